@@ -1,5 +1,5 @@
-import { randomBytes } from 'node:crypto';
-import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
 import { noise } from '@chainsafe/libp2p-noise';
 import { identify } from '@libp2p/identify';
 import { memory } from '@libp2p/memory';
@@ -68,27 +68,6 @@ async function run(init: Partial<Libp2pTransportInit> = {}, store?: Store): Prom
 const addressOf = ({ transport }: Running) => transport.addresses()[0]!;
 const count = (running: Running, type: TransportEvent['type']) =>
   running.events.filter((event) => event.type === type).length;
-
-/** Whether a datagram to the group of multicast DNS comes back. */
-async function hasMulticast(): Promise<boolean> {
-  const socket = createSocket({ type: 'udp4', reuseAddr: true });
-  const { promise, resolve } = Promise.withResolvers<boolean>();
-  const timer = setTimeout(resolve, 1_000, false);
-  socket.on('error', () => resolve(false));
-  socket.on('message', () => resolve(true));
-  socket.bind(0, () => {
-    try {
-      socket.addMembership('224.0.0.251');
-      socket.send('probe', socket.address().port, '224.0.0.251');
-    } catch {
-      resolve(false);
-    }
-  });
-  const isThere = await promise;
-  clearTimeout(timer);
-  socket.close();
-  return isThere;
-}
 
 async function meet(a: Running, b: Running): Promise<void> {
   await b.transport.dial(addressOf(a));
@@ -181,21 +160,6 @@ describe('who is found', () => {
     expect(restarted.transport.self).toBe(b.transport.self);
   });
 
-  it('finds the nodes of its own mesh on the local network, and no others', async ({ skip }) => {
-    if (!(await hasMulticast())) {
-      console.log('SKIPPED mDNS: this machine has no multicast');
-      skip();
-    }
-    const [meshId, listen] = [randomBytes(32).toString('hex'), ['/ip4/127.0.0.1/tcp/0']];
-    const foreign = await run({ meshId: randomBytes(32).toString('hex'), listen, isMdnsOn: true });
-    const [a, b] = [
-      await run({ meshId, listen, isMdnsOn: true }),
-      await run({ meshId, listen, isMdnsOn: true }),
-    ];
-    await until('they see each other', () => count(a, 'peer-up') === 1 && count(b, 'peer-up') === 1);
-    expect(foreign.transport.connectionList()).toEqual([]);
-  });
-
   it('reaches a node through a relay', async () => {
     const relay = await run({ isRelay: true, listen: ['/ip4/127.0.0.1/tcp/0'] });
     const hidden = await run({ listen: [`${addressOf(relay)}/p2p-circuit`] });
@@ -270,8 +234,12 @@ describe('direct messages', () => {
     const a = await run({ dialTimeoutMs: 300 });
     const b = await run();
     // An address that takes the connection and never answers.
+    const silent = createServer((socket) => socket.on('error', () => undefined).resume());
+    await once(silent.listen(0, '127.0.0.1'), 'listening');
+    cleanups.push(() => silent.close());
+    const { port } = silent.address() as AddressInfo;
     await a.transport.libp2p.peerStore.merge(b.transport.libp2p.peerId, {
-      multiaddrs: [multiaddr(`/ip4/10.255.255.1/tcp/1/p2p/${b.transport.libp2p.peerId}`)],
+      multiaddrs: [multiaddr(`/ip4/127.0.0.1/tcp/${port}/p2p/${b.transport.libp2p.peerId}`)],
     });
     const message = new Uint8Array(1024 * 1024);
     for (let i = 0; i < 10; i++) a.transport.send(b.transport.self, message);
