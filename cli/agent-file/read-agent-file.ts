@@ -52,10 +52,6 @@ const agentFields = z.strictObject({
 export type ModelChoice = z.infer<typeof modelFields>;
 export type AgentFile = z.infer<typeof agentFields> & { readonly name: string };
 
-export function isAgentFile(path: string): boolean {
-  return /\.ya?ml$/i.test(path);
-}
-
 /** @throws AmpError AMP-1501 with file, line, column and what to write instead */
 export function readAgentFile(path: string): AgentFile {
   const lines = new LineCounter();

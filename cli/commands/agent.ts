@@ -4,9 +4,8 @@ import type { Command } from 'commander';
 import type { Heard, Said } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
-import { findTrouble, openModel } from '../agent-file/open-model.ts';
-import { isAgentFile, readAgentFile, readModelKey } from '../agent-file/read-agent-file.ts';
-import { runFileAgents } from '../agent-file/run-file-agents.ts';
+import type { AgentKind, AgentWay } from '../agent-file/agent-kind.ts';
+import { runKind } from '../agent-file/run-kind.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes } from '../local-nodes.ts';
 import { type AgentsReport, runAgents } from '../run-agents.ts';
@@ -19,12 +18,15 @@ interface RunFlags {
   readonly tokenFile?: string;
   readonly name?: string;
   readonly count: string;
-  readonly first: string;
+  readonly first?: string;
   readonly of?: string;
   readonly set: readonly string[];
   readonly for?: string;
   readonly json?: boolean;
 }
+
+/** Kinds of agents that flags choose. */
+const ways: readonly AgentWay[] = [];
 
 /** Agents of one command; judgement: each holds a socket. */
 const countMax = 1_000;
@@ -39,10 +41,10 @@ export function addAgentCommand(program: Command): void {
       'before',
       'Examples:\n  ampmesh agent run writer.yaml\n  ampmesh agent run my-swarm.ts --count 4\n',
     );
-  agent
+  const run = agent
     .command('run')
     .argument(
-      '<file>',
+      '[file...]',
       'an agent with a model (YAML, see docs/agents.md), or a behaviour as `ampmesh sim new` writes it',
     )
     .summary('run agents from a file: with a language model, or the behaviour of a simulation')
@@ -63,24 +65,27 @@ export function addAgentCommand(program: Command): void {
     .option('--token-file <file>', 'a file with its token (AMPMESH_TOKEN_FILE)')
     .option('--name <name>', "agents are called <name>-<number> (default: the file's name)")
     .option('--count <n>', 'how many agents to run here', '1')
-    .option('--first <n>', 'number of the first agent here', '0')
+    .option('--first <n>', 'number of the first agent here (default: 0, or the first that does not run yet)')
     .option('--of <n>', 'how many agents there are on all machines (default: those here)')
     .option('--set <name=value>', 'a setting of the behaviour (repeat)', collect, [])
     .option('--for <seconds>', 'stop after this time (default: at Ctrl-C)')
     .option('--json', 'one line of JSON at the end instead of the timeline')
     .action(runCommand);
+  for (const way of ways) way.addFlags(run);
   for (const command of agent.commands) command.exitOverride();
 }
 
-async function runCommand(path: string, flags: RunFlags): Promise<void> {
+async function runCommand(words: readonly string[], flags: RunFlags): Promise<void> {
   const count = readWhole('--count', flags.count, 1, countMax);
-  const first = readWhole('--first', flags.first, 0, Number.MAX_SAFE_INTEGER - countMax);
+  const first = readWhole('--first', flags.first ?? '0', 0, Number.MAX_SAFE_INTEGER - countMax);
   const of = flags.of === undefined ? first + count : readWhole('--of', flags.of, first + count);
   const seconds = flags.for === undefined ? undefined : Number(flags.for);
   if (seconds !== undefined && !(seconds > 0))
     throw new AmpError('AMP-1502', `--for must be a number of seconds, not "${flags.for}".`);
   const isJson = flags.json === true;
-  if (isAgentFile(path)) return runFile(path, flags, { first, count, seconds });
+  const kind = await openKind(words, flags);
+  if (kind !== undefined) return runAgentsOf(kind, flags, { first, count, seconds });
+  const path = words[0]!;
   const behaviour = loadBehaviour(path, onePoint(flags.set));
   const nodes = findNodes(flags, 'agent');
   const abort = stopOnSignals(seconds);
@@ -106,25 +111,36 @@ async function runCommand(path: string, flags: RunFlags): Promise<void> {
   print(...(isJson ? [json(report)] : describeReport(report)));
 }
 
-/** Agents that think with a language model. The file is checked before anything is connected. */
-async function runFile(
-  path: string,
+/** `undefined` for a behaviour. All is checked before anything is connected. */
+async function openKind(words: readonly string[], flags: RunFlags): Promise<AgentKind | undefined> {
+  const dashesAt = process.argv.indexOf('--');
+  const command = dashesAt < 0 ? [] : process.argv.slice(dashesAt + 1);
+  for (const way of ways) {
+    const kind = await way.open({ ...flags }, command);
+    if (kind !== undefined) return kind;
+  }
+  const [path, second] = words;
+  if (path === undefined)
+    throw new AmpError('AMP-1502', 'Name the agent’s file: ampmesh agent run writer.yaml');
+  if (second !== undefined)
+    throw new AmpError('AMP-1502', `One file at a time: start "${second}" by itself.`);
+  if (!/\.ya?ml$/i.test(path)) return undefined;
+  const { openModelKind } = await import('../agent-file/model-kind.ts');
+  return openModelKind(path, note);
+}
+
+async function runAgentsOf(
+  kind: AgentKind,
   flags: RunFlags,
   told: { readonly first: number; readonly count: number; readonly seconds: number | undefined },
 ): Promise<void> {
-  const file = readAgentFile(path);
-  const model = await openModel(file.model, readModelKey(file.model, path));
   const nodes = findNodes(flags, 'agent');
   const abort = stopOnSignals(told.seconds);
-  void findTrouble(file.model).then((trouble) => {
-    if (trouble !== undefined) note(`${file.name}: ${trouble}`);
-  });
-  const agents = await runFileAgents({
-    file,
-    model,
+  const agents = await runKind({
+    kind,
     nodes,
-    name: flags.name ?? file.name,
-    first: told.first,
+    name: flags.name,
+    first: flags.first === undefined ? undefined : told.first,
     count: told.count,
     signal: abort.signal,
     ...(flags.json === true ? {} : { note: (name, line) => note(`${name} ${line}`) }),

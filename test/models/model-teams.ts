@@ -3,9 +3,8 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { openModel } from '../../cli/agent-file/open-model.ts';
-import { readAgentFile } from '../../cli/agent-file/read-agent-file.ts';
-import { runFileAgents } from '../../cli/agent-file/run-file-agents.ts';
+import { openModelKind } from '../../cli/agent-file/model-kind.ts';
+import { runKind } from '../../cli/agent-file/run-kind.ts';
 import type { NodeAccess } from '../../cli/local-nodes.ts';
 import { startMesh } from '../examples/mesh.ts';
 import { type Manner, type ModelCall, type ModelServerInit, startModelServer } from './model-server.ts';
@@ -88,14 +87,10 @@ export async function startModelTeams(init: ModelTeamsInit): Promise<ModelTeams>
     const model = { url: server.url, name: manner, silence: manner === 'hanging' ? init.silence : 60 };
     // JSON is YAML.
     writeFileSync(path, JSON.stringify({ ...role, model }));
-    const file = readAgentFile(path);
     const joined = Promise.withResolvers<void>();
-    const run = runFileAgents({
-      file,
-      model: await openModel(file.model, undefined),
+    const run = runKind({
+      kind: await openModelKind(path, (line) => warn(name, line)),
       nodes: [...nodes.slice(at), ...nodes.slice(0, at)],
-      name: file.name,
-      first: 0,
       count: 1,
       signal: over.signal,
       note: () => joined.resolve(),

@@ -1,0 +1,56 @@
+/** The folder of one agent: its key, and one SQLite file for all else. The file's lock keeps a second process out. */
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { type AgentKey, createAgentKey, readAgentKey } from '../../client/connection/index.ts';
+import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { Store } from '../../protocol/ports.ts';
+
+export interface AgentHome {
+  /** With its number. */
+  readonly name: string;
+  readonly folder: string;
+  /** Closing it frees the folder. */
+  readonly store: Store;
+}
+
+export function folderOfAgents(): string {
+  return join(process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), 'agents');
+}
+
+/** @throws AmpError AMP-1302 when the agent runs already, AMP-1502 for a name that is a path */
+export function openAgentHome(name: string): AgentHome {
+  if (/[/\\\p{C}]|^\.*$/u.test(name))
+    throw new AmpError(
+      'AMP-1502',
+      `"${name}" is no name for an agent: use letters, digits, ".", "_" and "-".`,
+    );
+  const folder = join(folderOfAgents(), name);
+  try {
+    return { name, folder, store: openSqliteStore({ file: join(folder, 'agent.db') }) };
+  } catch (error) {
+    if (!isRunningElsewhere(error)) throw error;
+    const where = error.facts.pid === undefined ? '' : `, as process ${error.facts.pid}`;
+    throw new AmpError('AMP-1302', `The agent ${name} runs already${where}.`, error.facts, error);
+  }
+}
+
+export function isRunningElsewhere(error: unknown): error is AmpError {
+  return error instanceof AmpError && error.code === 'AMP-1302';
+}
+
+/** An agent keeps its key, and with it its reputation, from one run to the next. */
+export async function keepKey(home: AgentHome): Promise<AgentKey> {
+  const file = join(home.folder, 'key');
+  if (existsSync(file)) return readAgentKey(readFileSync(file, 'utf8'));
+  const key = await createAgentKey();
+  await writeKey(home, key);
+  return key;
+}
+
+export async function writeKey({ folder }: AgentHome, key: AgentKey): Promise<void> {
+  // A process that is killed here leaves no half of a key behind.
+  writeFileSync(join(folder, 'key.new'), `${await key.export()}\n`, { mode: 0o600 });
+  renameSync(join(folder, 'key.new'), join(folder, 'key'));
+}
