@@ -75,6 +75,12 @@ const questions: Record<
   'orders.csv': [
     orders,
     ['Which customer bought the most and how much?', 'Carla Ruiz', '822.5'],
+    ['who still owes money?', 'Emma Lund', '534', 'Diego Ruiz', '310', 'Carla Ruiz', '24.5'],
+    ['who owes us the most?', 'Emma Lund', '534'],
+    ['how much is unpaid?', '868.5'],
+    ['how many orders does a customer place on average?', '2'],
+    ['how much does a customer spend on average?', '528.5'],
+    ['was May better than April?', '2024-04', '685.25'],
     ['who spent the least?', 'Diego Ruiz', '310'],
     ['what is the total amount?', '2,642.5'],
     ['total earnings for each country', 'Spain', '1,132.5', 'Germany', '359'],
@@ -253,6 +259,24 @@ test.each([
 test('a name that the table does not have is said, not counted as none', () => {
   expect(offerFor('how many orders from Atlantis?', 'orders.csv', orders)).not.toBeNull();
   expect(ask('how many orders from Atlantis?', 'orders.csv', orders)).toContain('nothing called “Atlantis”');
+});
+
+test.each([
+  ['how many orders were paid late?', 'late'],
+  ['how much did Anna cancel?', 'cancel'],
+])('a word that the figure leaves out is named before it: %s', (question, word) => {
+  expect(ask(question, 'orders.csv', orders)).toMatch(new RegExp(`^The table has nothing called “${word}”`));
+});
+
+test('nobody owes a cancelled invoice', () => {
+  const rows = 'Acme,100,paid\nAcme,20,open\nBorg,3,overdue\nBorg,4000,cancelled\n'.repeat(3);
+  expect(ask('how much is outstanding?', 'invoices.csv', `client,gross,status\n${rows}`)).toContain('**69**');
+});
+
+test('a total that one slip of the keyboard makes names its row, and other totals do not', () => {
+  const text = `member,fee\n${'Ann,12\nTom,18\n'.repeat(12)}Ann,1800\n`;
+  expect(ask('total fee of Ann', 'fees.csv', text)).toContain('Check row 26');
+  expect(ask('total fee of Tom', 'fees.csv', text)).not.toContain('Check row');
 });
 
 const letter = `Dear all, see https://en.wikipedia.org/wiki/Mesh_(network)?a=1&b=2#top, (www.example.org/a_b_c) and notes.md.

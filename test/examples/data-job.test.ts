@@ -15,6 +15,7 @@ import {
   outliers,
   quality,
   readTable,
+  report,
   statistics,
   summary,
   trends,
@@ -342,3 +343,10 @@ function expectWellFormed(markup: string): void {
   }
   expect(open).toEqual([]);
 }
+
+test('a short report has five findings and the charts, and no tables of statistics', () => {
+  const files = [dataFile('sales.csv')];
+  const { markdown } = report.work({ ...ask(files, runAll(files)), intent: 'Write a short report' });
+  expect(markdown.match(/^\d+\. /gm)).toHaveLength(5);
+  expect(markdown.match(/^## .*/gm)).toEqual(['## What stands out', '## Charts', '## Who did what']);
+});

@@ -2,6 +2,7 @@
  * Answers a concrete question about a table with that figure: "which customer bought the most", "average price for each
  * region". It offers when the question can be placed in the table, and says how it understood it.
  */
+import { sayFarValue } from './answer/far-value.ts';
 import { type TableWords, wordsOfTable } from './answer/pieces.ts';
 import type { Understanding } from './answer/query.ts';
 import { readQuestion } from './answer/read-question.ts';
@@ -52,7 +53,7 @@ function judgeTable(intent: string, fact: AttachmentFact): Judgement | null {
   // A name that is not there is an answer too; in a longer table it may stand further down.
   if (!isRead && isSeen && fact.head!.length >= fact.size && read.isAbsent !== true) return null;
   return {
-    confidence: isRead && read.problem === undefined ? placedConfidence : likelyConfidence,
+    confidence: isRead && (read.problem ?? read.warning) === undefined ? placedConfidence : likelyConfidence,
     offer: `I answer that from the table (${name})`,
     reads: [name],
     suffices: isSeen && (isRead ? fact.size <= tableBytesMax : read.isAbsent === true),
@@ -69,7 +70,10 @@ function wholeLines(head: Uint8Array, size: number): Uint8Array {
 }
 
 function answerFrom(table: Table, question: string): TablePart {
-  const { queries, problem, isDifference }: Understanding = readQuestion(question, wordsOfTable(table)) ?? {
+  const { queries, problem, warning, isDifference }: Understanding = readQuestion(
+    question,
+    wordsOfTable(table),
+  ) ?? {
     queries: [],
     problem: 'No figure is asked for.',
   };
@@ -86,13 +90,16 @@ function answerFrom(table: Table, question: string): TablePart {
   const said = queries.map((query, at) => sayAnswer(query, outcomes[at], table));
   const difference = isDifference === true ? sayDifference(queries, outcomes) : undefined;
   if (difference !== undefined) said.unshift({ sentence: difference });
-  if (problem !== undefined)
-    said[0] = { ...said[0]!, sentence: `${said[0]!.sentence} ${plain(problem, 300)}` };
+  // A figure that leaves a word of the question out must not be read without the warning.
+  const first = [plain(warning ?? '', 300), said[0]!.sentence, plain(problem ?? '', 300)];
+  said[0] = { ...said[0]!, sentence: first.join(' ').trim() };
+  const open = problem ?? warning;
+  const doubts = new Set(queries.flatMap((query) => sayFarValue(query, table) ?? []));
   const answers = said.map(({ sentence, understood = '' }) => ({ sentence, understood }));
   return {
-    markdown: joinAnswers(said),
+    markdown: joinAnswers([...said, ...Array.from(doubts, (sentence) => ({ sentence }))]),
     findings: [],
-    data: { answered: true, answers, ...(problem === undefined ? {} : { problem }) },
+    data: { answered: true, answers, ...(open === undefined ? {} : { problem: open }) },
   };
 }
 

@@ -17,6 +17,8 @@ import {
 } from './work.ts';
 
 const findingsShown = 12;
+const findingsShownInShort = 5;
+const short = /\b(?:short|brief|briefly|concise|one[- ]page|in a few (?:words|lines|sentences))\b/i;
 const doubtsShown = 5;
 
 export const report: WorkModule = {
@@ -63,13 +65,14 @@ export function composeReport(input: WorkInput): ReturnType<typeof finish> {
   const sources = orderSources(input.contributions.filter((contribution) => contribution.kind !== 'report'));
   const numbered = new Map(sources.map((source, index) => [source.id, index + 1] as const));
   const title = input.intent.trim() === '' ? 'Report' : plain(input.intent, 140);
+  const isShort = short.test(input.intent);
   const markdown = [
     `# ${title}`,
     `About ${input.attachments.length === 0 ? 'no files' : input.attachments.map((file) => `\`${file.name.replaceAll('`', "'")}\``).join(', ')}.`,
     '## What stands out',
-    listFindings(sources, numbered),
+    listFindings(sources, numbered, isShort),
     ...sources
-      .filter(hasContent)
+      .filter((source) => hasContent(source) && (!isShort || /^(?:charts|summary|answer)$/.test(source.kind)))
       .flatMap((source) => [
         `## ${plain(source.title, 100)}`,
         withoutTags(source.markdown).trim(),
@@ -135,8 +138,12 @@ function rankFindings(
     .sort((a, b) => b.finding.weight - a.finding.weight);
 }
 
-function listFindings(sources: readonly HeardContribution[], numbered: ReadonlyMap<string, number>): string {
-  const ranked = rankFindings(sources);
+function listFindings(
+  sources: readonly HeardContribution[],
+  numbered: ReadonlyMap<string, number>,
+  isShort: boolean,
+): string {
+  const ranked = rankFindings(sources).slice(0, isShort ? findingsShownInShort : undefined);
   if (sources.length === 0) return 'Nobody has contributed yet.';
   const refused = listRefused(sources);
   const doubts = listDoubts(sources);

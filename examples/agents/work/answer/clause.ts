@@ -80,7 +80,8 @@ function readClause(raw: Pieces, table: TableWords) {
     const isEach = piece.tag === 'u' && /^(?:of|per) an?$/i.test(`${raw[at - 2]?.text} ${raw[at - 1]?.text}`);
     return ' ,;'.includes(piece.tag) ? [] : isEach ? [{ ...piece, tag: 'R' as const }] : [piece];
   });
-  const pieces = placeAll(spoken, table);
+  const placed = placeAll(spoken, table);
+  const pieces = placed.filter((piece) => piece.isLeftOut !== true);
   const { columns } = table;
   const asked = pieces.filter((piece) => 'aohmsf'.includes(piece.tag));
   // "What is the total?" of a table with a column of that name.
@@ -89,6 +90,9 @@ function readClause(raw: Pieces, table: TableWords) {
   return {
     ...{ columns, pieces, said: raw },
     letters: lettersOf(pieces),
+    leftOut: placed
+      .filter((piece) => piece.isLeftOut === true || piece.tag === 'u')
+      .map((piece) => piece.text),
     /** What asks for a figure, in its order. */
     operators: asked.length > 0 ? asked : implied.map((piece) => ({ ...piece, tag: piece.sign!.tag })),
     /** Quantities that are named outside conditions. */

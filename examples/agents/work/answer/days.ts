@@ -31,7 +31,8 @@ export function readDay(words: readonly Word[], at: number): readonly [day: Day,
   const found = pattern.exec([first, ...more].join(' '));
   if (found === null) return undefined;
   const part = found.groups!;
-  const isMeant = !doubtful.test(found[0]) || beforeDates.test(words[at - 1]?.plain ?? '');
+  const isName = at > 0 && /^(?:May|March)$/.test(words[at]!.text) && words[at + 1]?.plain !== 'i';
+  const isMeant = !doubtful.test(found[0]) || isName || beforeDates.test(words[at - 1]?.plain ?? '');
   const numbers = {
     decade: part.decade ?? (part.short && `19${part.short}`),
     year: part.year,

@@ -107,14 +107,13 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
       const isKnown = counted!.tag === 'R' || pickColumn(counted!.columns!) !== undefined;
       return isKnown ? [{ ...counted!, tag: '>', having }] : undefined;
     }),
+    // "Was May better than April?" sets two times side by side.
+    rule('(?<=@)k(?=p*@)', ([piece]) => (/than$/i.test(piece!.text) ? asOrder(piece!) : undefined)),
     rule(`${before}(?<how>k)[pi]*(?<value>[#@a])${after}`, compare),
     rule('(?:(?<before>[QDN])[pig]*)?(?<value>[#@])(?<unit>U)?(?<after>[QDN])?(?<how>l)', compare),
     rule('(?:(?<before>D)[pig]*)?(?:(?<not>x)p*)?(?<value>@)', compare),
     // "Do women earn more than men?"
-    rule('k(?=[pi]*V)', ([piece]) => {
-      const { compare: how, hints = ['*'] } = piece!.sign!;
-      return [{ ...piece!, tag: 'o', sign: { tag: 'o', order: how === 'above' ? 'most' : 'least', hints } }];
-    }),
+    rule('k(?=[pi]*V)', ([piece]) => asOrder(piece!)),
     rule('z[pi]*[QND]|[QND][pi]*z', (matched) => {
       const named = pickColumn(find(matched, 'QND').columns!);
       return named === undefined ? undefined : [conditionOf(named, [{ type: 'missing' }])];
@@ -159,6 +158,10 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
       const [last, next] = [all[at - 1], all[at + 1]];
       // "Blue chairs", but "passengers survived".
       if (next?.tag === '=' && !/s$|^(?:people|children)$/.test(piece!.text)) return undefined;
+      // "Paid late", "did Tom cancel": these say something of the rows, and do not name them.
+      const isPredicate =
+        '=G'.includes(last?.tag ?? '-') && all[at - 2]?.tag === 'i' && all[at - 3]?.tag !== 'w';
+      if (isPredicate && !/s$/.test(piece!.text)) return undefined;
       const isKnown = all.some((one) => 'QNDVR=G'.includes(one.tag));
       const isNoun =
         last?.tag === 'o' ? last.sign?.hints?.includes('*') !== true : isKnown && next?.tag !== 'u';
@@ -184,7 +187,7 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     // What is done: "did Ruth fill up".
     rule('i[RNQ=]*u', (matched) => {
       const isDone = /^(?:do|does|did)$/i.test(matched[0]!.text) && !/^\p{Lu}/u.test(matched.at(-1)!.text);
-      return isDone ? matched.slice(0, -1) : undefined;
+      return isDone ? matched.with(-1, { ...matched.at(-1)!, tag: ' ', isLeftOut: true }) : undefined;
     }),
   ];
 
@@ -242,6 +245,11 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     if (named?.isKey === true && !named.isQuantity && group.period === undefined) return [];
     return [{ tag: 'G', text: column!.text, group: { ...group, and } }];
   }
+}
+
+function asOrder(piece: Piece): Pieces {
+  const { compare, hints = ['*'] } = piece.sign!;
+  return [{ ...piece, tag: 'o', sign: { tag: 'o', order: compare === 'above' ? 'most' : 'least', hints } }];
 }
 
 const isOfTwo = ({ tag, sign }: Piece): boolean => tag === 'f' || sign?.aggregates?.[0] === 'correlation';

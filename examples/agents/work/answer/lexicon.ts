@@ -67,7 +67,7 @@ const verbs = `
   earn earns earned: salary revenue earnings income sales amount total; sell sells sold selling buy buys
   bought order ordered placed purchased: *; pay pays paid spend spends spent: spending spend paid amount total
   cost price salary revenue; cost costs: price cost budget amount total; made make makes bring brings brought
-  take takes took: revenue *; weigh weighs: weight mass; last lasts lasted: duration length time days; scored
+  take takes took charge charged billed invoiced: revenue *; weigh weighs: weight mass; last lasts lasted: duration length time days; scored
   score: score points goals mark; travelled travel: distance; produced produce harvested harvest delivered
   deliver made: *`;
 
@@ -121,6 +121,8 @@ const plainSigns: readonly (readonly [words: string, sign: Sign])[] = [
   ['most|maximum|max|top|peak|leading|more|most money', { ...most, ...any }],
   ['least|minimum|min|fewest|bottom|fewer|less', { ...least, ...any }],
   ['most often|more often|most frequently|most common|most frequent|busiest|most popular', mostOften],
+  ['used the most|used most|most used', mostOften],
+  ['used the least|used least|least used', leastOften],
   ['least often|less often|least frequently|least common|rarest|quietest|least popular', leastOften],
   ['last|most recently', { ...most, ...inTime }],
   ['first', { ...least, ...inTime }],

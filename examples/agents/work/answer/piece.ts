@@ -17,6 +17,8 @@ export interface Piece {
   /** Put in place by the rules of `grammar.ts`. */
   readonly conditions?: readonly Condition[];
   readonly group?: Grouping;
+  /** A word that was not understood, and that the question can be answered without. */
+  readonly isLeftOut?: boolean;
   readonly having?: Query['having'];
 }
 

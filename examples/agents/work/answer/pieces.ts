@@ -1,9 +1,18 @@
 /** A question cut into pieces, each with what it means for this table. Of all ways to cut it the likeliest is taken. */
+import { commonWords } from '../../../../discovery/lexicon/common-words.ts';
 import { sortedOf } from '../measure.ts';
 import type { Table } from '../table/table.ts';
 import { readCells } from './cells.ts';
-import { type ColumnFind, findColumns, findPeople, type NamedColumn, nameColumns } from './columns.ts';
+import {
+  type ColumnFind,
+  findColumns,
+  findPeople,
+  type NamedColumn,
+  nameColumns,
+  usualQuantity,
+} from './columns.ts';
 import { readDay, readNumber } from './days.ts';
+import { readDebt } from './debts.ts';
 import { anybody, money, ordinals, people, signs, type Tag } from './lexicon.ts';
 import type { Piece, Reading } from './piece.ts';
 import { currencyOf, unitOf } from './units.ts';
@@ -113,6 +122,7 @@ function readSpan(
       : { piece: { tag: own.tag, sign: own }, fit: certainty[count > 1 ? 1 : 0]! },
     readNumber(span, before, table.span),
     readUnit(span, before, table),
+    readDebt(text, table.columns),
     count === 1 ? readWord(words, at, table) : readNamedCell(span, table),
     cells.fit > 0 ? { piece: { tag: 'V' }, fit: cells.fit } : undefined,
     columns.length > 0 ? { piece: { tag: tagOfColumn(columns) }, fit: columns[0]!.fit } : undefined,
@@ -175,7 +185,10 @@ function readWord(words: readonly Word[], at: number, table: TableWords): Readin
   if (likeFile >= 0.85 || table.rowNouns.some((noun) => closeness(words[at]!, noun) >= fitMin))
     return /^\d+$/.test(plain) ? { piece: { tag: ' ' }, fit: 0.98 } : { piece: { tag: 'R' }, fit: 0.82 };
   if (anybody.split(' ').includes(plain)) return { piece: { tag: 'R' }, fit: 0.5 };
-  if (signs.has(plain) || plain.length < 5) return undefined;
+  // "Amount" of a table whose money is called gross or fee.
+  const usual = /^amounts?$/.test(plain) ? usualQuantity(table.columns) : undefined;
+  if (usual !== undefined) return { piece: { tag: 'Q', columns: [{ named: usual, fit: 1 }] }, fit: 0.45 };
+  if (signs.has(plain) || commonWords.has(plain) || plain.length < 5) return undefined;
   const slip = [...signs].find(([name]) => isTypo(plain, name));
   return slip === undefined ? undefined : { piece: { tag: slip[1].tag, sign: slip[1] }, fit: 0.55 };
 }

@@ -81,6 +81,8 @@ export interface Understanding {
   readonly queries: readonly Query[];
   /** What was not understood, in a sentence. */
   readonly problem?: string | undefined;
+  /** Which words the queries leave out, in a sentence. */
+  readonly warning?: string | undefined;
   /** It is a name that the table does not have. */
   readonly isAbsent?: boolean;
   /** The difference between two figures is asked for. */

@@ -2,6 +2,7 @@
 import { sortedOf } from '../measure.ts';
 import { type Clause, lettersOf, pickNamed, readClauses, textOf } from './clause.ts';
 import { findColumns, findHinted, type NamedColumn, nameOfRows, usualQuantity } from './columns.ts';
+import { owing } from './debts.ts';
 import { money, pieces as stock } from './lexicon.ts';
 import { otherNames } from './other-names.ts';
 import type { Piece } from './piece.ts';
@@ -25,6 +26,7 @@ export function readQuestion(question: string, table: TableWords): Understanding
   return {
     queries: made.flatMap((one) => one.queries),
     problem: problems.length === 0 ? undefined : problems.join(' '),
+    warning: made.flatMap((one) => one.warning ?? []).join(' ') || undefined,
     isAbsent: made.some((one) => one.isAbsent),
     isDifference: pieces.some((piece) => piece.tag === 'f'),
   };
@@ -33,7 +35,7 @@ export function readQuestion(question: string, table: TableWords): Understanding
 /** Something is asked that is not another's trade, and no more of it is strange than known. */
 function isAboutTable(letters: string, { columns }: TableWords): boolean {
   const countOf = (tags: RegExp): number => letters.match(tags)?.length ?? 0;
-  const [known, strange] = [countOf(columns.length > 0 ? /[QNDVRd@#]/g : /[ahmos]/g), countOf(/u/g)];
+  const [known, strange] = [countOf(columns.length > 0 ? /[QNDVRd@#=]/g : /[ahmos]/g), countOf(/u/g)];
   const isKnown = known > 0 && known + countOf(/[aho]/g) >= strange;
   return isKnown || (strange < 2 && /[ahmos]/.test(letters));
 }
@@ -44,7 +46,7 @@ type Part = Partial<Query> & Pick<Query, 'aggregate'>;
 type Parts = readonly Part[] | string;
 
 function queriesOf(clause: Clause): Understanding {
-  const { pieces, letters, conditions, base, rowNoun } = clause;
+  const { pieces, letters, conditions, base, rowNoun, leftOut } = clause;
   const strange = pieces.filter((piece) => piece.tag === 'u').map((piece) => piece.text);
   const absent = strange.length > 0 ? `The table has nothing called “${strange.join('” or “')}”.` : undefined;
   const parts = findProblem(clause) ?? readParts(clause);
@@ -56,7 +58,9 @@ function queriesOf(clause: Clause): Understanding {
   if (!isDetail) return { queries: [], problem: absent, isAbsent };
   const unit = pieces.find((piece) => piece.tag === 'U')?.unit;
   const common = { conditions: [...base, ...conditions], unit: unitOf(unit ?? '') ?? unit, rowNoun };
-  return { queries: parts.map((part) => atLast(clause, { ...common, ...part })), problem: absent };
+  const warning = `The table has nothing called “${leftOut.join('” or “')}”, so the figure takes no account of that.`;
+  const queries = parts.map((part) => atLast(clause, { ...common, ...part }));
+  return { queries, warning: leftOut.length === 0 ? undefined : warning };
 }
 
 /** A population is that of the last year, unless another is named or all are told apart. */
@@ -120,6 +124,8 @@ function readParts(clause: Clause): Parts {
     if (subjects[0] === undefined) return 'Different what?';
     return [{ aggregate: has('h') ? 'distinct' : 'value', measure: subjects[0].column }];
   }
+  const typical = aggregates.includes('mean') ? readTypical(clause) : undefined;
+  if (typical !== undefined) return typical;
   if (has('h') && !(aggregates.includes('mean') && groupOf(clause) === undefined)) return readCount(clause);
   // "Customers who spent more than 500 in total."
   const having = /N.*=.*a/.test(letters) ? conditions.find((one) => one.test.type === 'number') : undefined;
@@ -129,13 +135,39 @@ function readParts(clause: Clause): Parts {
     return aggregates.map((aggregate) => ({ ...common, aggregate, conditions: others }));
   }
   if (aggregates.length > 0) return readAggregates(clause, aggregates);
+  const isDebt = pieces.some((piece) => owing.test(piece.text));
+  const debt = isDebt ? (measureOf(clause) ?? usualQuantity(clause.columns)) : undefined;
+  if (debt !== undefined) {
+    const each = groupOf(clause) ?? (letters.includes('w') ? subjects[0] : undefined);
+    return [{ aggregate: 'sum', measure: debt.column, group: each }];
+  }
   if (!has('m') && !has('f')) return readCells(clause);
   const measure = measureOf(clause) ?? usualQuantity(clause.columns);
   if (measure === undefined) return 'How much of what?';
   // "How much is it", "how much does it cost": a price, no total.
   const text = textOf(pieces);
-  const isPrice = /^how much (?:is|are|(?:does|do)\b.*\bcost)\b/i.test(text);
+  const isPriced = measure.isLevel || conditions.some((one) => isOfGoods(one.column.name));
+  const isPrice =
+    /^how much (?:does|do)\b.*\bcost\b/i.test(text) || (isPriced && /^how much (?:is|are)\b/i.test(text));
   return [{ aggregate: isPrice ? 'mean' : 'value', measure: measure.column, group: groupOf(clause) }];
+}
+
+/** "How much does a member pay on average?" is the mean of the members' totals, not of the rows. */
+function readTypical(clause: Clause): Parts | undefined {
+  const { letters, pieces, columns } = clause;
+  const at = /^[hm][^i]*ia?(?=N)/.exec(letters)?.[0].length;
+  const each = at === undefined || clause.group !== undefined ? undefined : pickNamed(pieces[at]!);
+  if (each === undefined || each.isKey) return undefined;
+  const group = { column: each.column };
+  if (letters.startsWith('h') && clause.measures.length === 0)
+    return readCount({
+      ...clause,
+      group,
+      subjects: clause.subjects.filter((one) => one.column !== each.column),
+    });
+  const measure = measureOf(clause) ?? usualQuantity(columns);
+  const isOfOne = measure === undefined || measure.isLevel || /\bcosts?\b/i.test(textOf(pieces));
+  return isOfOne ? undefined : [{ aggregate: 'sum', measure: measure.column, group, over: 'mean' }];
 }
 
 function aggregatesOf({ operators }: Clause): readonly Aggregate[] {
@@ -280,7 +312,9 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const isNumber = isCount || hints.includes('rows') || letters.includes('h');
   // "Which book was borrowed the most (in May)?", with a column `borrowed_on`.
   const counted = next === undefined || next.tag === 'p' ? pieces[pieces.indexOf(piece) - 1] : next;
-  const isCounted = compared === undefined && (isNumber || (isMany && 'R=ND'.includes(counted?.tag ?? '-')));
+  const isCounted =
+    compared === undefined &&
+    (isNumber || (isMany && 'R=ND'.includes(counted?.tag ?? '-') && !owing.test(counted!.text)));
   const named = subjects.filter((one) => one.column !== compared?.column);
   // "Which book was borrowed most often?", but "which match had the most visitors?"
   const isBest = measures.length === 0 && /^(?:most|least|best|worst)$/i.test(piece.text);
@@ -313,7 +347,7 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
     return { aggregate: extremeOf(way), measure: column.column, group: clause.group };
   // "Which area has the biggest flats" compares all flats, "the biggest flat" one.
   const test = next?.conditions?.[0]?.test;
-  const isOfAll = test?.type === 'cells' && test.said.endsWith('s');
+  const isOfAll = (test?.type === 'cells' && test.said.endsWith('s')) || /than$/i.test(piece.text);
   const isOne = next?.tag === 'R' || (next?.tag === '=' && !isMany && !isOfAll);
   const isSingle = isOne || column.column.type === 'date';
   if (entity === undefined || isRow(clause, entity) || isSingle) {

@@ -119,7 +119,7 @@ function compute({ aggregate, measure, other, change }: Figure, rows: readonly n
   return { sum, mean, deviation, value: () => values[0]! }[aggregate](values);
 }
 
-function filterRows(conditions: readonly Condition[], rowCount: number): readonly number[] {
+export function filterRows(conditions: readonly Condition[], rowCount: number): readonly number[] {
   const tests = conditions.map(testOf);
   const rows = Array.from({ length: rowCount }, (_, row) => row);
   return rows.filter((row) => tests.every((holds) => holds(row)));

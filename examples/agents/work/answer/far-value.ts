@@ -1,0 +1,19 @@
+/** One slip of the keyboard can make a total or a winner: the answer names the row, so that somebody looks at it. */
+import { figure, plain } from '../markdown.ts';
+import type { Table } from '../table/table.ts';
+import type { Query } from './query.ts';
+import { filterRows } from './run-query.ts';
+
+/** So many times the next largest value of its column, among so many values (judgement: a lost decimal point gives 10 or 100). */
+const [farFactor, valuesMin] = [8, 20];
+
+export function sayFarValue({ measure, aggregate, conditions }: Query, table: Table): string | undefined {
+  const values = measure?.type === 'number' && table.sampleCount === undefined ? measure.values : undefined;
+  if (measure === undefined || !values || !/^(?:sum|mean|value|deviation)$/.test(aggregate)) return undefined;
+  const sorted = values.filter((value) => value > 0).sort();
+  const [next = 0, largest = 0] = sorted.slice(-2);
+  if (sorted.length < valuesMin || largest < farFactor * next) return undefined;
+  const row = values.indexOf(largest);
+  if (!filterRows(conditions, table.rowCount).includes(row)) return undefined;
+  return `Check row ${table.rowNumbers[row]}, which is counted here: its ${plain(measure.name)} is ${figure(largest)}, and no other is above ${figure(next)}.`;
+}
