@@ -1,22 +1,17 @@
-/** Two nodes, and the clock of one machine: it slept, or it was wrong and is set right. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, afterEach, expect, it } from 'vitest';
 import { connectAgent, createAgentKey } from '../client/index.ts';
 import { untilReal as until } from '../test/contracts/world.ts';
-import { type RunningNode, startNode } from './start-node.ts';
+import { nodesInProcess } from '../test/harness/nodes.ts';
+import type { RunningNode } from './start-node.ts';
 
 const hourMs = 3_600_000;
-const folder = mkdtempSync(join(tmpdir(), 'ampmesh-clock-'));
+const mesh = nodesInProcess({ messagesPerSecondMax: 200 });
 const cleanups: (() => unknown)[] = [];
 
 afterEach(async () => {
   for (const clean of cleanups.splice(0).reverse()) await clean();
 });
-afterAll(() => {
-  rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
-});
+afterAll(() => mesh.stop());
 
 /** A node on a machine whose clock is wrong by what `wrongMs` says. */
 async function start(
@@ -24,22 +19,8 @@ async function start(
   bootstrap: readonly string[],
   wrongMs: () => number,
 ): Promise<RunningNode> {
-  const node = await startNode({
-    ...{
-      name,
-      data: mkdtempSync(join(folder, name)),
-      mesh: folder.slice(-6),
-      host: ['127.0.0.1'],
-      port: 0,
-      bootstrap,
-    },
-    ...{ listen: ['/ip4/127.0.0.1/tcp/0'], announce: [], mdns: false, relay: false, swarmKey: '' },
-    ...{ hosts: [], origins: [], blobBytesMax: 2 ** 20, messagesPerSecondMax: 200, wakeThreshold: 0.2 },
-    time: { wallMs: () => Date.now() + wrongMs(), steadyMs: () => performance.now() },
-    onFatal(error) {
-      throw error;
-    },
-  });
+  const time = { wallMs: () => Date.now() + wrongMs(), steadyMs: () => performance.now() };
+  const node = await mesh.start({ name, bootstrap, time });
   cleanups.push(() => node.stop());
   return node;
 }

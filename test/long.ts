@@ -40,7 +40,7 @@ const longRuns: Readonly<Record<string, LongRun>> = {
   },
   kills: {
     with: { AMPMESH_KILLS: '1000', AMPMESH_NODE_KILLS: '100' },
-    tests: ['test/contracts/store.test.ts', 'test/crdt/kill.test.ts', 'test/memory-real/kill-node.test.ts'],
+    tests: ['test/contracts/store.test.ts', 'test/crdt/kill.test.ts', 'test/memory/kill-node.test.ts'],
   },
   consensus: { with: { AMPMESH_CONSENSUS_SEEDS: 'long' }, tests: ['test/consensus'] },
   'planted-bugs': { with: { AMPMESH_SEEDS: '5' }, tests: ['test/sim-peers/planted-bugs.test.ts'] },

@@ -9,14 +9,14 @@ import {
   createAgentKey,
 } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { longRuns, startNodes, type TestNodes, until, untilKnown } from './nodes.ts';
+import { longRuns, type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 let left: Agent;
 let right: Agent;
 let neighbour: Agent;
 beforeAll(async () => {
-  mesh = await startNodes(3);
+  mesh = await nodesAsProcesses().startSome(3);
   left = await mesh.attach(1, 'left');
   right = await mesh.attach(2, 'right');
   neighbour = await mesh.attach(1, 'neighbour');
@@ -198,7 +198,7 @@ test('a channel survives dropped sockets on both sides: every word once, in orde
 }, 60_000);
 
 test('an open channel goes on when every other node is killed', async () => {
-  const more = await startNodes(5);
+  const more = await nodesAsProcesses().startSome(5);
   try {
     const [one, two] = [await more.attach(3, 'one'), await more.attach(4, 'two')];
     await untilKnown(one, [two]);

@@ -14,10 +14,10 @@ import {
 } from '../../client/index.ts';
 import { hashOfEntry } from '../../client/space/space.ts';
 import type { ContextDigest } from '../../protocol/context/index.ts';
-import { startNodes, type TestNodes, until, untilKnown } from './nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
 const run = promisify(execFile);
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 let asker: Agent;
 let worker: Agent;
 let hosted: Agent;
@@ -25,7 +25,7 @@ let space: Space;
 let seen: Space;
 let goal: string;
 beforeAll(async () => {
-  mesh = await startNodes(2);
+  mesh = await nodesAsProcesses().startSome(2);
   asker = await mesh.attach(0, 'asker');
   worker = await mesh.attach(1, 'worker');
   const { agentUrl: url, token } = mesh.nodes[1]!;

@@ -3,8 +3,8 @@ import { createCipheriv, createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
 import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
+import { longRuns, type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 import { type MeshEventOf, readEvents } from './events.ts';
-import { longRuns, startNodes, type TestNodes, until, untilKnown } from './nodes.ts';
 
 const mib = 1024 * 1024;
 const bytes = (longRuns.isBig ? 1024 : 192) * mib;
@@ -17,7 +17,7 @@ const growthBytesMax = 64 * mib;
 /** In the middle of a transfer: so much is there. */
 const beginBytes = 4 * mib;
 
-let mesh: TestNodes | undefined;
+let mesh: NodesAsProcesses | undefined;
 afterEach(() => mesh?.stop());
 
 /** The same bytes each time, made as fast as they can be sent: the key stream of AES in counter mode. */
@@ -92,7 +92,7 @@ function watchMemory(nodes: readonly NodeProcess[]) {
 }
 
 test('a large file crosses three nodes, survives kill -9 of receiver and holder, and memory stays flat', async () => {
-  mesh = await startNodes(3);
+  mesh = await nodesAsProcesses().startSome(3);
   const asker = await mesh.attach(0, 'asker');
   const reader = await mesh.attach(2, 'reader');
   await untilKnown(reader, [asker]);

@@ -16,9 +16,9 @@ import {
 import type { RunningNode } from '../../node/start-node.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
-import { createRealNodes, msUntil } from '../discovery-real/real-nodes.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
 
-const mesh = createRealNodes({ blobBytesMax: 8 * 2 ** 20 });
+const mesh = nodesInProcess({ blobBytesMax: 8 * 2 ** 20 });
 const text = (length: number) => 'Ein längerer Satz über 東京. '.repeat(length / 10).slice(0, length);
 let nodes: readonly RunningNode[];
 let writer: Agent;
@@ -30,12 +30,12 @@ beforeAll(async () => {
   writer = await mesh.attach(nodes[0]!, 'writer');
   reader = await mesh.attach(nodes[2]!, 'reader');
   reader.on('message', (message) => heard.push(message));
-  await msUntil(() => nodes[0]!.peer.nodeOf(reader.did) !== undefined);
+  await until(() => nodes[0]!.peer.nodeOf(reader.did) !== undefined);
 });
 afterAll(() => mesh.stop());
 
 async function hear(id: string): Promise<JsonObject> {
-  await msUntil(() => heard.some((one) => one.id === id));
+  await until(() => heard.some((one) => one.id === id));
   return heard.find((one) => one.id === id) as unknown as JsonObject;
 }
 
@@ -55,9 +55,9 @@ describe('content of any length', () => {
     (await connectAgent(at)).close();
     const from = await mesh.start();
     const brief = await mesh.attach(from, 'brief');
-    await msUntil(() => from.peer.nodeOf(key.did) !== undefined);
+    await until(() => from.peer.nodeOf(key.did) !== undefined);
     const id = await brief.send({ type: 'proposal', to: key.did, content: text(300_000) });
-    await msUntil(() => nodes[1]!.peer.events.since(-1, 20_000).some((one) => one.kind === 'blob-fetched'));
+    await until(() => nodes[1]!.peer.events.since(-1, 20_000).some((one) => one.kind === 'blob-fetched'));
     brief.close();
     await from.stop();
     const sleeper = await connectAgent(at);
@@ -71,17 +71,17 @@ describe('content of any length', () => {
     critic.on('message', ({ type, id: invitation, space }) => {
       if (type === 'invite') void critic.send({ type: 'accept', to: writer.did, space, invitation });
     });
-    await msUntil(() => nodes[0]!.peer.nodeOf(critic.did) !== undefined);
+    await until(() => nodes[0]!.peer.nodeOf(critic.did) !== undefined);
     const { space } = await connectSpace(writer, [critic.did], { goal: 'Write a novel' });
     const novel = text(300_000);
     const id = await space.post({ type: 'proposal', content: novel, meets: ['novel'] });
     expect(space.view().contributions[0]!.content === novel).toBe(true);
     await writer.send({ type: 'invite', to: reader.did, space: space.id, goal: 'Read it' });
-    await msUntil(() => heard.some((one) => one.type === 'invite' && one.space === space.id));
+    await until(() => heard.some((one) => one.type === 'invite' && one.space === space.id));
     const theirs = followSpace(reader, space.id);
     const invitation = heard.find((one) => one.space === space.id)!.id;
     await reader.send({ type: 'accept', to: writer.did, space: space.id, invitation });
-    await msUntil(() => theirs.entries().some((one) => one.id === id));
+    await until(() => theirs.entries().some((one) => one.id === id));
     expect(theirs.view().contributions[0]!.content === novel).toBe(true);
   });
 });
@@ -124,7 +124,7 @@ describe('what an agent says of itself', () => {
       text: `Does ${one}`,
     }));
     const agent = await connectAgent({ ...at(), name: 'able', key: await createAgentKey(), capabilities });
-    await msUntil(() => nodes[1]!.peer.capabilities.capabilitiesOf(agent.did).length === 40);
+    await until(() => nodes[1]!.peer.capabilities.capabilitiesOf(agent.did).length === 40);
     agent.close();
   });
 
@@ -147,7 +147,7 @@ describe('what an agent says of itself', () => {
 test('nobody waits for an agent that was closed', async () => {
   const agent = await mesh.attach(nodes[1]!, 'hasty');
   const asked = askPerson(agent, { question: 'May I?' });
-  await msUntil(() => nodes[1]!.peer.approvals.list().length > 0);
+  await until(() => nodes[1]!.peer.approvals.list().length > 0);
   const open = [agent.send({ type: 'proposal', to: reader.did, content: 'x' }), agent.query('agents')];
   agent.close();
   await expect(asked).rejects.toMatchObject({ code: 'AMP-1211' });
@@ -162,19 +162,17 @@ test('an agent of plain JSON says and hears as much as its socket holds, and eac
   await new Promise((resolve) => socket.once('open', resolve));
   const say = (message: object) => socket.send(JSON.stringify(message));
   const next = async (fits: (one: Record<string, unknown>) => boolean) => {
-    await msUntil(() => got.some(fits));
+    await until(() => got.some(fits));
     return got.find(fits)!;
   };
   say({ type: 'join', name: 'plain', token: nodes[1]!.token });
   const { did } = (await next((one) => one.type === 'welcome')) as { did: string };
-  await msUntil(() => nodes[0]!.peer.nodeOf(did as never) !== undefined);
+  await until(() => nodes[0]!.peer.nodeOf(did as never) !== undefined);
 
   const short = text(150_000);
   say({ type: 'proposal', to: reader.did, content: short });
   say({ type: 'proposal', to: reader.did, content: 'after it' });
-  await msUntil(() =>
-    heard.some((one) => one.from === did && 'content' in one && one.content === 'after it'),
-  );
+  await until(() => heard.some((one) => one.from === did && 'content' in one && one.content === 'after it'));
   const [first] = heard.filter((one) => one.from === did);
   expect(first).toMatchObject({ content: short });
 

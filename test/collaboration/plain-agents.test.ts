@@ -1,13 +1,13 @@
 /** An agent that knows only `broadcast`, `capability_match`, `award` and `result` takes part in a job. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Agent, ask, type Delivered, type Expert, runExpert } from '../../client/index.ts';
-import { startNodes, type TestNodes, untilKnown } from './nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 let asker: Agent;
 
 beforeAll(async () => {
-  mesh = await startNodes(1);
+  mesh = await nodesAsProcesses().startSome(1);
   asker = await mesh.attach(0, 'asker');
 }, 40_000);
 afterAll(() => mesh.stop(), 20_000);

@@ -9,14 +9,14 @@ import {
   type ExpertInit,
   runExpert,
 } from '../../client/index.ts';
-import { startNodes, type TestNodes, untilKnown } from './nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 let asker: Agent;
 const ends: (() => void)[] = [];
 
 beforeAll(async () => {
-  mesh = await startNodes(1);
+  mesh = await nodesAsProcesses().startSome(1);
   asker = await mesh.attach(0, 'asker');
 }, 40_000);
 afterAll(() => {

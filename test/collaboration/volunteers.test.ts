@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { type Expert, runExpert } from '../../client/index.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
+import { until } from '../harness/nodes.ts';
 import { createFakeSpace, type FakeSpace } from './fake-space.ts';
-import { until } from './nodes.ts';
 
 /** An expert of no trade: it takes whatever nobody does, as fit as told. */
 function volunteer(fitness: number): Expert {

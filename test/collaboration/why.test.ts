@@ -4,14 +4,14 @@ import { describeStep, gatherWhy } from '../../cli/commands/why.ts';
 import type { NodeAccess } from '../../cli/local-nodes.ts';
 import { type Agent, acceptChannels, collaborate, requestTask, serveTasks } from '../../client/index.ts';
 import { newTaskId } from '../../client/work/tasks.ts';
-import { startNodes, type TestNodes, until, untilKnown } from './nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 let asker: Agent;
 let worker: Agent;
 let helper: Agent;
 beforeAll(async () => {
-  mesh = await startNodes(3);
+  mesh = await nodesAsProcesses().startSome(3);
   asker = await mesh.attach(0, 'asker');
   worker = await mesh.attach(1, 'worker');
   helper = await mesh.attach(2, 'helper');

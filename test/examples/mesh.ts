@@ -1,6 +1,3 @@
-/** A few real nodes on loopback and agents spread over them, in one process: what the end-to-end tests of the examples run on. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import {
   type Agent,
@@ -14,8 +11,9 @@ import {
 import { catalog } from '../../examples/agents/catalog.ts';
 import { createSimilarity, type StartedAgent, startAgent } from '../../examples/agents/start-agent.ts';
 import type { Attachment } from '../../examples/agents/work/index.ts';
-import { type RunningNode, startNode } from '../../node/start-node.ts';
+import type { RunningNode } from '../../node/start-node.ts';
 import type { Did } from '../../protocol/brand.ts';
+import { nodesInProcess } from '../harness/nodes.ts';
 
 export interface TestMesh {
   readonly asker: Agent;
@@ -54,19 +52,14 @@ export async function startMesh(told: {
   /** Longer than an asker's usual one: tests share their cores. */
   offerWindowMs?: number;
 }): Promise<TestMesh> {
-  const folder = mkdtempSync(join(tmpdir(), 'ampmesh-examples-'));
-  const nodes: RunningNode[] = [];
+  const mesh = nodesInProcess({ blobBytesMax: 1024 ** 3, messagesPerSecondMax: 1000, wakeThreshold: 0 });
+  const { nodes, folder } = mesh;
   const similarity = createSimilarity();
   const notes: string[] = [];
   const agents = new Map<string, StartedAgent>();
   const bare: Agent[] = [];
-  for (let at = 0; at < told.nodes; at += 1) {
-    nodes.push(
-      await startNode(
-        settingsOf(at, { folder, bootstrap: nodes.flatMap((node) => [...node.transport.addresses()]) }),
-      ),
-    );
-  }
+  for (let at = 0; at < told.nodes; at += 1)
+    await mesh.start({ name: `node-${at}`, data: join(folder, String(at)) });
   const addresses: NodeAddress[] = nodes.map((node) => ({ url: node.agentUrl, token: node.agentToken }));
   const from = (at: number): NodeAddress[] =>
     addresses.map((_, index) => addresses[(at + index) % addresses.length]!);
@@ -132,35 +125,7 @@ export async function startMesh(told: {
       asker.close();
       for (const agent of bare) agent.close();
       for (const { stop } of agents.values()) stop();
-      await Promise.all(nodes.map((node) => node.stop()));
-      rmSync(folder, { recursive: true, force: true });
-    },
-  };
-}
-
-function settingsOf(
-  at: number,
-  told: { folder: string; bootstrap: readonly string[] },
-): Parameters<typeof startNode>[0] {
-  return {
-    name: `node-${at}`,
-    data: join(told.folder, String(at)),
-    mesh: `examples-test-${process.pid}`,
-    host: ['127.0.0.1'],
-    port: 0,
-    listen: ['/ip4/127.0.0.1/tcp/0'],
-    announce: [],
-    bootstrap: told.bootstrap,
-    mdns: false,
-    relay: false,
-    swarmKey: '',
-    hosts: [],
-    origins: [],
-    blobBytesMax: 1024 ** 3,
-    messagesPerSecondMax: 1000,
-    wakeThreshold: 0,
-    onFatal(error) {
-      throw error;
+      await mesh.stop();
     },
   };
 }

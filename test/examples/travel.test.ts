@@ -7,7 +7,7 @@ import { teams } from '../../examples/agents/catalog.ts';
 import type { MeshEvent } from '../../node/runtime/core/events.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { coordinate } from '../../protocol/job/roles.ts';
-import { until } from '../collaboration/nodes.ts';
+import { until } from '../harness/nodes.ts';
 import { startMesh, type TestMesh } from './mesh.ts';
 
 const intent = 'Book travel to NYC';

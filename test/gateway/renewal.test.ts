@@ -1,12 +1,12 @@
 /** An agent with its own key stays attached for longer than an attachment holds. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Agent, connectAgent } from '../../client/index.ts';
-import { createRealNodes } from '../discovery-real/real-nodes.ts';
+import { nodesInProcess } from '../harness/nodes.ts';
 
 /** A day, for this test. */
 const attachmentLifetimeMs = 1_200;
 
-const mesh = createRealNodes({ attachmentLifetimeMs });
+const mesh = nodesInProcess({ attachmentLifetimeMs });
 let agent: Agent;
 let other: Agent;
 beforeAll(async () => {

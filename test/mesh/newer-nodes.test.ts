@@ -13,9 +13,9 @@ import { toBase64Url, utf8 } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
-import { createRealNodes, msUntil } from '../discovery-real/real-nodes.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
 
-const mesh = createRealNodes();
+const mesh = nodesInProcess();
 const later = { mood: { colour: 'red', depth: [1, { two: true }] } };
 let near: RunningNode;
 let far: RunningNode;
@@ -33,7 +33,7 @@ beforeAll(async () => {
   writer = await connectAgent({ nodes: [{ url: near.agentUrl, token: near.token }], name: 'writer', key });
   reader = await mesh.attach(far, 'reader', [{ text: 'Tunes pianos' }]);
   reader.on('message', (message) => heard.push(message));
-  await msUntil(() => near.peer.nodeOf(reader.did) === far.did && far.peer.nodeOf(writer.did) === near.did);
+  await until(() => near.peer.nodeOf(reader.did) === far.did && far.peer.nodeOf(writer.did) === near.did);
 });
 afterAll(async () => {
   writer.close();
@@ -54,7 +54,7 @@ async function sayLater(said: JsonObject): Promise<JsonObject> {
 
 async function expectHeard(message: JsonObject): Promise<void> {
   const find = () => heard.find((one) => one.id === message.id);
-  await msUntil(() => find() !== undefined);
+  await until(() => find() !== undefined);
   const { delivery: _, ...envelope } = find()!;
   expect(envelope).toEqual(message);
 }
@@ -74,10 +74,10 @@ test('published: a broadcast, and a word of an unknown type in its thread', asyn
 test('in a space, for a newcomer, and after a restart of the node that kept it', async () => {
   const space = newId() as string as SpaceId;
   await writer.send({ type: 'invite', to: reader.did, space, goal: 'Sing' });
-  await msUntil(() => heard.some((one) => one.type === 'invite'));
+  await until(() => heard.some((one) => one.type === 'invite'));
   const invitation = heard.find((one) => one.type === 'invite')!.id;
   await reader.send({ type: 'accept', to: writer.did, space, invitation });
-  await msUntil(() => far.peer.spaces.machine.isMember(space, reader.did));
+  await until(() => far.peer.spaces.machine.isMember(space, reader.did));
   const sung = await sayLater({ type: 'sing', space, content: 'la' });
   await expectHeard(sung);
 
@@ -86,10 +86,10 @@ test('in a space, for a newcomer, and after a restart of the node that kept it',
   expect(far.peer.spaces.envelopes(space)).toContainEqual(sung);
   const latecomer = await mesh.attach(far, 'latecomer');
   latecomer.on('message', (message) => heard.push(message));
-  await msUntil(() => near.peer.nodeOf(latecomer.did) === far.did);
+  await until(() => near.peer.nodeOf(latecomer.did) === far.did);
   heard.length = 0;
   await writer.send({ type: 'invite', to: latecomer.did, space, goal: 'Sing' });
-  await msUntil(() => heard.some((one) => one.type === 'invite'));
+  await until(() => heard.some((one) => one.type === 'invite'));
   await latecomer.send({ type: 'accept', to: writer.did, space, invitation: heard[0]!.id });
   await expectHeard(sung);
 });
@@ -98,9 +98,9 @@ test('as a dead letter that follows its sender to another node', async () => {
   const lost = await sayLater({ type: 'sing', to: { capability: 'Breeds zebras', min: 1 }, content: 'la' });
   const letterAt = (node: RunningNode) =>
     node.peer.delivery.machine.deadLetters().find(({ mail }) => mail.id === lost.id)?.mail.text;
-  await msUntil(() => letterAt(near) !== undefined);
+  await until(() => letterAt(near) !== undefined);
   writer.close();
   writer = await connectAgent({ nodes: [{ url: far.agentUrl, token: far.token }], name: 'writer', key });
-  await msUntil(() => letterAt(far) !== undefined);
+  await until(() => letterAt(far) !== undefined);
   expect(JSON.parse(letterAt(far)!)).toEqual(lost);
 });

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { commandFlags, type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
-import { until } from '../collaboration/nodes.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
+import { until } from '../harness/nodes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-tokens-'));
 const mesh = `tokens-${process.pid}`;

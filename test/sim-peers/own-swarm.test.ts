@@ -1,46 +1,32 @@
 /** The file that `ampmesh sim new` writes, simulated and then run as it is on real nodes. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { describeHeard, describeSaid } from '../../cli/commands/agent.ts';
 import { writeNewSwarm } from '../../cli/sim/new-swarm.ts';
 import { defineBehaviour, runBehaviour } from '../../client/index.ts';
-import { type RunningNode, startNode } from '../../node/start-node.ts';
+import type { RunningNode } from '../../node/start-node.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import { PeerWorld } from '../../sim/peers/peer-world.ts';
 import { Workload } from '../../sim/peers/workload.ts';
+import { nodesInProcess } from '../harness/nodes.ts';
 
 const command = resolve(import.meta.dirname, '../../cli/ampmesh.js');
-const folder = mkdtempSync(join(tmpdir(), 'ampmesh-own-'));
+const mesh = nodesInProcess({ messagesPerSecondMax: 200 });
+const { nodes, folder } = mesh;
 const file = join(folder, 'rumour.ts');
-const nodes: RunningNode[] = [];
 const env = { PATH: process.env.PATH ?? '', HOME: folder, AMPMESH_HOME: folder, NO_COLOR: '1' };
-
-const boot = (at: number, port: number) =>
-  startNode({
-    ...{ name: `n${at}`, data: join(folder, `n${at}`), mesh: folder.slice(-6), host: ['127.0.0.1'], port },
-    ...{ listen: ['/ip4/127.0.0.1/tcp/0'], announce: [], mdns: false, relay: false, swarmKey: '' },
-    bootstrap: nodes.filter((_, other) => other !== at).flatMap((node) => [...node.transport.addresses()]),
-    ...{ hosts: [], origins: [], blobBytesMax: 2 ** 20, messagesPerSecondMax: 200, wakeThreshold: 0.2 },
-    onFatal(error) {
-      throw error;
-    },
-  });
 
 beforeAll(async () => {
   const cwd = process.cwd();
   process.chdir(folder);
   writeNewSwarm('rumour');
   process.chdir(cwd);
-  for (const at of [0, 1]) nodes.push(await boot(at, 0));
+  await mesh.startSome(2);
 });
-afterAll(async () => {
-  await Promise.all(nodes.map((node) => node.stop()));
-  rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
-});
+afterAll(() => mesh.stop());
 
 /** The timeline of four simulated agents in the words of `ampmesh agent run`, and what they counted. */
 function simulate(): { readonly lines: readonly string[]; readonly reached: number | undefined } {
@@ -131,7 +117,7 @@ describe('a behaviour as a real agent', () => {
   });
 
   test('is started again after its node restarted, without the alarms from before', async () => {
-    const node = await boot(2, 0);
+    const node = await mesh.restart(2, { port: 0 });
     const words: string[] = [];
     const begun = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const late = Promise.withResolvers<void>();
@@ -166,7 +152,7 @@ describe('a behaviour as a real agent', () => {
     await begun[0]!.promise;
     const { port } = new URL(node.agentUrl);
     await node.stop();
-    const again = await boot(2, Number(port));
+    const again = await mesh.restart(2, { port: Number(port) });
     await begun[1]!.promise;
     await late.promise;
     agent.stop();

@@ -12,7 +12,7 @@ import {
   onDebate,
 } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { createRealNodes, type RealNodes } from '../discovery-real/real-nodes.ts';
+import { type NodesInProcess, nodesInProcess } from '../harness/nodes.ts';
 
 const bin = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
 const options = ['yes', 'no'];
@@ -23,12 +23,12 @@ const minds = [
   { name: 'cid', opinion: 'no', yields: true },
   { name: 'dan', opinion: 'no', yields: true },
 ];
-let world: RealNodes;
+let world: NodesInProcess;
 let agents: Agent[];
 
 beforeAll(async () => {
-  world = createRealNodes({ gates: ['dissolve', 'deploy'] });
-  for (let at = 0; at < 3; at++) await world.start();
+  world = nodesInProcess({ gates: ['dissolve', 'deploy'] });
+  await world.startSome(3);
   agents = await Promise.all(
     minds.map(({ name }, at) =>
       world.attach(world.nodes[at % 3]!, name, [{ text: 'Releases software to production' }]),

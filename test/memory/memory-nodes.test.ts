@@ -3,14 +3,14 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Agent, connectSpace, type MemoryChange, openMemory } from '../../client/index.ts';
 import type { AmpError } from '../../protocol/errors.ts';
-import { startNodes, type TestNodes, until, untilKnown } from '../collaboration/nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 let ann: Agent;
 let ben: Agent;
 
 beforeAll(async () => {
-  mesh = await startNodes(2);
+  mesh = await nodesAsProcesses().startSome(2);
   ann = await mesh.attach(0, 'ann');
   ben = await mesh.attach(1, 'ben');
   await Promise.all([untilKnown(ann, [ben]), untilKnown(ben, [ann])]);

@@ -3,7 +3,8 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Agent } from '../../client/index.ts';
-import { createRealNodes, discover, msUntil } from './real-nodes.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
+import { discover } from './discover.ts';
 
 /** The model understands one thing that no shared word and no lexicon tells: what a zorblax is. */
 function embed(text: string): readonly number[] {
@@ -12,7 +13,7 @@ function embed(text: string): readonly number[] {
 
 let isBroken = false;
 let service: Server;
-let mesh: ReturnType<typeof createRealNodes>;
+let mesh: ReturnType<typeof nodesInProcess>;
 let seeker: Agent;
 let plumber: Agent;
 
@@ -31,8 +32,8 @@ beforeAll(async () => {
   });
   await new Promise<void>((resolve) => service.listen(0, '127.0.0.1', resolve));
   const url = `http://127.0.0.1:${(service.address() as AddressInfo).port}`;
-  mesh = createRealNodes({ embedder: 'remote', embedderUrl: url, embedderModel: 'fake' });
-  for (let at = 0; at < 2; at += 1) await mesh.start();
+  mesh = nodesInProcess({ embedder: 'remote', embedderUrl: url, embedderModel: 'fake' });
+  await mesh.startSome(2);
   plumber = await mesh.attach(mesh.nodes[0]!, 'plumber', [{ text: 'unplug drains and pipes' }]);
   await mesh.attach(mesh.nodes[0]!, 'poet', [{ text: 'write poems for birthdays' }]);
   seeker = await mesh.attach(mesh.nodes[1]!, 'seeker');
@@ -46,7 +47,7 @@ afterAll(async () => {
 
 test("a query is compared in the model's space with vectors that the announcing node signed", async () => {
   const index = () => mesh.nodes[1]!.peer.capabilities.index;
-  await msUntil(() => index().spaceOf(plumber.did, 'main') === 'remote:fake/3');
+  await until(() => index().spaceOf(plumber.did, 'main') === 'remote:fake/3');
   const { hits, explain } = await discover(seeker, 'my zorblax is stuck', { similarityMin: 0.5 });
   expect(explain.space).toBe('remote:fake/3');
   expect(hits.map((hit) => hit.agent)).toEqual([plumber.did]);
@@ -65,7 +66,7 @@ test('when the model fails the built-in space answers and says why', async () =>
 }, 20_000);
 
 test('a model that cannot be opened is no reason not to start, but it is told', async () => {
-  const lone = createRealNodes({
+  const lone = nodesInProcess({
     embedder: 'remote',
     embedderUrl: 'http://127.0.0.1:1',
     embedderModel: 'none',

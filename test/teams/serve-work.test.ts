@@ -13,9 +13,9 @@ import {
 } from '../../client/index.ts';
 import type { MessageId } from '../../protocol/brand.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
-import { createRealNodes, msUntil, type RealNodes } from '../discovery-real/real-nodes.ts';
+import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 
-let world: RealNodes;
+let world: NodesInProcess;
 let asker: Agent;
 const makeId = (): MessageId =>
   createMessageId(Date.now(), { bytes: (count) => crypto.getRandomValues(new Uint8Array(count)) });
@@ -23,15 +23,15 @@ const times = { bidMs: 1_500, leaseMs: 3_000, endMs: 20_000 };
 const skills = ['add up numbers'];
 
 beforeAll(async () => {
-  world = createRealNodes();
-  for (let at = 0; at < 2; at++) await world.start();
+  world = nodesInProcess();
+  await world.startSome(2);
   asker = await world.attach(world.nodes[0]!, 'asker');
 }, 60_000);
 afterAll(() => world?.stop(), 20_000);
 
 async function attach(name: string, text = 'Adds up numbers of any kind'): Promise<Agent> {
   const agent = await world.attach(world.nodes[1]!, name, [{ text }]);
-  await msUntil(() => world.nodes[0]!.peer.nodeOf(agent.did) !== undefined);
+  await until(() => world.nodes[0]!.peer.nodeOf(agent.did) !== undefined);
   return agent;
 }
 const sum = (content: Work['content']) =>

@@ -4,7 +4,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Agent } from '../../client/index.ts';
 import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
 import { makeCapabilityText, makeQuestion } from '../../sim/models/discovery/capability-texts.ts';
-import { createRealNodes, discover, msUntil } from './real-nodes.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
+import { discover } from './discover.ts';
 
 const nodeCount = 12;
 /** Five in the long run: attaching one takes dozens of messages among twelve nodes on this machine. */
@@ -15,12 +16,12 @@ const seed = 4;
 const generator = xoroshiro128plus(seed);
 const random = () => (generator.next() >>> 0) / 2 ** 32;
 const vectors = createBuiltinVectors();
-const mesh = createRealNodes({ index: 'dht' });
+const mesh = nodesInProcess({ index: 'dht' });
 const agents: { readonly agent: Agent; readonly text: string }[] = [];
 
 beforeAll(async () => {
-  for (let at = 0; at < nodeCount; at += 1) await mesh.start();
-  await msUntil(() => mesh.nodes.every(({ peer }) => peer.capabilities.nodeCount() === nodeCount));
+  await mesh.startSome(nodeCount);
+  await until(() => mesh.nodes.every(({ peer }) => peer.capabilities.nodeCount() === nodeCount));
   const texts = new Set<string>();
   while (texts.size < nodeCount * agentsPerNode) texts.add(makeCapabilityText(random));
   const attaching = [...texts].map(async (text, at) => {
@@ -29,7 +30,7 @@ beforeAll(async () => {
   });
   agents.push(...(await Promise.all(attaching)));
   // Every record lies with its holders, found by real lookups.
-  await msUntil(() => heldCount() >= agents.length * 3);
+  await until(() => heldCount() >= agents.length * 3);
 }, 120_000);
 
 afterAll(() => mesh.stop(), 30_000);
@@ -87,7 +88,7 @@ test('what is withdrawn is gone from the DHT, and a node without it says so', as
     (await discover(seeker, text, { via: 'dht' })).hits.some((hit) => hit.agent === agent.did);
   expect(await isFound()).toBe(true);
   agent.withdraw('main');
-  await msUntil(async () => !(await isFound()));
+  await until(async () => !(await isFound()));
   const { explain } = await discover(seeker, text, { via: 'gossip' });
   expect(explain.reasons).toContain('only-own-records-here');
 }, 30_000);

@@ -18,14 +18,14 @@ import {
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { nothing } from '../../protocol/budget/index.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
-import { createRealNodes, type RealNodes } from '../discovery-real/real-nodes.ts';
+import { type NodesInProcess, nodesInProcess } from '../harness/nodes.ts';
 
-let world: RealNodes;
+let world: NodesInProcess;
 const agents: Agent[] = [];
 
 beforeAll(async () => {
-  world = createRealNodes();
-  for (let at = 0; at < 3; at++) await world.start();
+  world = nodesInProcess();
+  await world.startSome(3);
   for (const [at, name] of ['ann', 'bob', 'cid'].entries())
     agents.push(await world.attach(world.nodes[at]!, name));
 }, 60_000);

@@ -2,16 +2,16 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import * as Y from 'yjs';
 import { type Agent, connectSpace, type Delivered, type Memory, openMemory } from '../../client/index.ts';
-import { startNodes, type TestNodes, until, untilKnown } from '../collaboration/nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 let ann: Agent;
 let ben: Agent;
 let mine: Memory;
 let theirs: Memory;
 
 beforeAll(async () => {
-  mesh = await startNodes(2);
+  mesh = await nodesAsProcesses().startSome(2);
   ann = await mesh.attach(0, 'ann');
   ben = await mesh.attach(1, 'ben');
   await Promise.all([untilKnown(ann, [ben]), untilKnown(ben, [ann])]);
@@ -120,7 +120,7 @@ test('two editors bind to one document: texts, maps and a paste of 100 kB come t
   await mesh.nodes[0]!.kill();
   left.doc.getText('body').insert(0, 'In the dark. ');
   right.doc.getText('body').insert(0, 'Meanwhile. ');
-  await mesh.restart(0, Number(port));
+  await mesh.restart(0, { port: Number(port) });
   await until(
     () =>
       textOf(right.doc).includes('In the dark. ') &&

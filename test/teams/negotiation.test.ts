@@ -15,15 +15,15 @@ import {
   stewardResource,
   summariseThread,
 } from '../../client/index.ts';
-import { createRealNodes, type RealNodes } from '../discovery-real/real-nodes.ts';
+import { type NodesInProcess, nodesInProcess } from '../harness/nodes.ts';
 
-let world: RealNodes;
+let world: NodesInProcess;
 let agents: readonly [Agent, Agent, Agent];
 let space: string;
 
 beforeAll(async () => {
-  world = createRealNodes();
-  for (let at = 0; at < 3; at++) await world.start();
+  world = nodesInProcess();
+  await world.startSome(3);
   const attach = (at: number, name: string, text?: string) =>
     world.attach(world.nodes[at]!, name, text === undefined ? [] : [{ text }]);
   agents = [

@@ -13,16 +13,16 @@ import {
 import { createCopyRows } from '../../client/memory/copy-records.ts';
 import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
 import type { AmpError } from '../../protocol/errors.ts';
-import { startNodes, type TestNodes, until, untilKnown } from '../collaboration/nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 let ann: Agent;
 let ben: Agent;
 let mine: Memory;
 let theirs: Memory;
 
 beforeAll(async () => {
-  mesh = await startNodes(2);
+  mesh = await nodesAsProcesses().startSome(2);
   ann = await mesh.attach(0, 'ann');
   ben = await mesh.attach(1, 'ben');
   await Promise.all([untilKnown(ann, [ben]), untilKnown(ben, [ann])]);
@@ -81,7 +81,7 @@ test('a copy answers like its node, also while the node is dead, and sends what 
   expect(copy.open()).toEqual([]);
   const away = await theirs.claim({ type: 'hypothesis', text: 'Said while the other node was dead' });
 
-  await mesh.restart(0, Number(port));
+  await mesh.restart(0, { port: Number(port) });
   await Promise.all(said);
   expect(copy.waitingCount).toBe(0);
   await until(() => copy.query({ ids: [away] }).length === 1);

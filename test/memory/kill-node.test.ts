@@ -17,8 +17,8 @@ import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import type { Members } from '../../protocol/records.ts';
 import { membersBucket } from '../../protocol/space/space-machine.ts';
-import { until, untilKnown } from '../collaboration/nodes.ts';
 import { Draw } from '../crdt/harness.ts';
+import { until, untilKnown } from '../harness/nodes.ts';
 
 const killCount = Number(process.env.AMPMESH_NODE_KILLS ?? 10);
 delete process.env.AMPMESH_NODE_KILLS;

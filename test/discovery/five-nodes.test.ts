@@ -4,21 +4,22 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
 import { beaconIntervalMinMs, leaseIntervals } from '../../discovery/presence.ts';
-import { createRealNodes, discover, msUntil } from './real-nodes.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
+import { discover } from './discover.ts';
 
 /** What the beacons of a small mesh state. */
 const leaseMs = beaconIntervalMinMs * leaseIntervals;
 /** A look takes its time on a busy machine. */
 const lookMs = 500;
 
-const mesh = createRealNodes();
+const mesh = nodesInProcess();
 /** One agent that only looks, on each of the five. */
 const seekers: Agent[] = [];
 let child: NodeProcess;
 let inChild: Agent;
 
 beforeAll(async () => {
-  for (let at = 0; at < 4; at += 1) await mesh.start();
+  await mesh.startSome(4);
   child = await spawnNode({
     ...{ name: 'child', data: join(mesh.folder, 'child'), mesh: mesh.mesh },
     bootstrap: mesh.nodes.flatMap((node) => [...node.transport.addresses()]),
@@ -29,7 +30,7 @@ beforeAll(async () => {
     ...{ nodes: [access], name: 'glazier', key: await createAgentKey() },
     capabilities: [{ text: 'repair broken window glass' }],
   });
-  await msUntil(() => mesh.nodes.every((node) => node.peer.peers().length === 4));
+  await until(() => mesh.nodes.every((node) => node.peer.peers().length === 4));
 }, 60_000);
 
 afterAll(async () => {
@@ -45,7 +46,7 @@ async function isFoundBy(seeker: Agent, text: string, agent: string): Promise<bo
 
 /** The slowest of all seekers. */
 async function msUntilAll(holds: (seeker: Agent) => Promise<boolean>): Promise<number> {
-  return Math.max(...(await Promise.all(seekers.map((seeker) => msUntil(() => holds(seeker))))));
+  return Math.max(...(await Promise.all(seekers.map((seeker) => until(() => holds(seeker))))));
 }
 
 test('an agent announced on one node is found from every other within 2 s', async () => {

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { commandFlags } from '../../cli/bench/spawn-node.ts';
 import { main } from '../../cli/main.ts';
 import { type Agent, openMemory } from '../../client/index.ts';
-import { startNodes, type TestNodes } from '../collaboration/nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses } from '../harness/nodes.ts';
 
 const command = new URL('../../cli/ampmesh.js', import.meta.url).pathname;
 
@@ -43,12 +43,12 @@ async function run(...args: string[]): Promise<Ended> {
   }
 }
 
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 let ann: Agent;
 const claims: string[] = [];
 
 beforeAll(async () => {
-  mesh = await startNodes(1);
+  mesh = await nodesAsProcesses().startSome(1);
   ann = await mesh.attach(0, 'ann');
   const memory = openMemory(ann, 'commons');
   claims.push(await memory.claim({ type: 'question', text: 'Is "a < b" & why?' }));

@@ -13,11 +13,11 @@ import {
   readAgentKey,
 } from '../../client/index.ts';
 import { openSqliteStore } from '../../node/adapters/index.ts';
-import { startNodes, type TestNodes, until, untilKnown } from '../collaboration/nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
-let mesh: TestNodes;
+let mesh: NodesAsProcesses;
 beforeAll(async () => {
-  mesh = await startNodes(2);
+  mesh = await nodesAsProcesses().startSome(2);
 }, 60_000);
 afterAll(() => mesh.stop(), 60_000);
 

@@ -2,12 +2,12 @@
 import { afterAll, expect, test } from 'vitest';
 import { type Agent, connectAgent } from '../../client/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
-import { createRealNodes, msUntil } from './real-nodes.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
 
 /** One more than a node tells a new neighbour of. */
 const agentCount = 65;
 
-const mesh = createRealNodes({ index: 'dht' });
+const mesh = nodesInProcess({ index: 'dht' });
 const agents: Agent[] = [];
 
 afterAll(async () => {
@@ -22,7 +22,7 @@ async function host(node: RunningNode, name: string): Promise<Agent> {
 }
 
 test('five real nodes: a message reaches an agent that its sender’s node has never heard of', async () => {
-  for (let at = 0; at < 4; at += 1) await mesh.start();
+  await mesh.startSome(4);
   const far = mesh.nodes[3]!;
   for (let at = 0; at < agentCount; at += 1) await host(far, `agent-${at}`);
   const stranger = agents.at(-1)!;
@@ -32,13 +32,13 @@ test('five real nodes: a message reaches an agent that its sender’s node has n
   });
 
   const near = await mesh.start();
-  await msUntil(() => near.peer.capabilities.nodeCount() === 5);
-  await msUntil(() => near.peer.nodeOf(agents[0]!.did) !== undefined);
+  await until(() => near.peer.capabilities.nodeCount() === 5);
+  await until(() => near.peer.nodeOf(agents[0]!.did) !== undefined);
   expect(near.peer.nodeOf(stranger.did)).toBeUndefined();
 
   const sender = await host(near, 'sender');
   await sender.send({ type: 'question', to: stranger.did, content: 'Are you there?' });
-  await msUntil(() => heard.length > 0);
+  await until(() => heard.length > 0);
   expect(heard).toEqual(['Are you there?']);
   expect(near.peer.nodeOf(stranger.did)).toBe(far.peer.self);
 }, 60_000);

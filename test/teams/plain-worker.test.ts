@@ -11,15 +11,15 @@ import {
   serveWork,
 } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { createRealNodes, msUntil, type RealNodes } from '../discovery-real/real-nodes.ts';
+import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 
-let world: RealNodes;
+let world: NodesInProcess;
 let asker: Agent;
 const sockets: WebSocket[] = [];
 
 beforeAll(async () => {
-  world = createRealNodes();
-  for (let at = 0; at < 2; at++) await world.start();
+  world = nodesInProcess();
+  await world.startSome(2);
   asker = await world.attach(world.nodes[0]!, 'asker');
 }, 60_000);
 afterAll(() => {
@@ -62,7 +62,7 @@ async function startPlainWorker(name: string, answer: (content: unknown) => unkn
     }
   });
   const did = await joined.promise;
-  await msUntil(() => world.nodes[0]!.peer.nodeOf(did) !== undefined);
+  await until(() => world.nodes[0]!.peer.nodeOf(did) !== undefined);
   return { did, heard, say, socket };
 }
 
@@ -101,7 +101,7 @@ test('it serves an award, a call for proposals, a team and a handoff, longer tha
 test('it works in a team beside members that know all of it', async () => {
   const worker = await startPlainWorker('beside', () => 'plain');
   const member = await world.attach(world.nodes[1]!, 'member', [{ text: 'Draws charts' }]);
-  await msUntil(() => world.nodes[0]!.peer.nodeOf(member.did) !== undefined);
+  await until(() => world.nodes[0]!.peer.nodeOf(member.did) !== undefined);
   const service = serveWork(member, { work: () => 'full' });
   const skills = ['draw charts', 'count words'];
   const wanted = { goal: 'a report', skills, ...times, leaseMs: 3_000, bidMs: 10_000 };
@@ -123,7 +123,7 @@ test('it is given its part again by an asker that restarts', async () => {
   const skills = [{ skill: 'count', content: slow }];
   const wanted = { goal: 'a list', skills, to: [worker.did], ...times, bidMs: 10_000, store };
   const first = await formCoalition(asker, wanted);
-  await msUntil(() => awards() === 1);
+  await until(() => awards() === 1);
   first.stop();
   const [second] = await resumeCoalitions(asker, { store });
   const { outcome, results } = await second!.ended;
@@ -139,18 +139,18 @@ test('who loses a call hears that it is over, and works on nothing', async () =>
   const call = { to: [one!.did, other!.did], content: 'x', skills: ['count'], ...times };
   const end = await callForProposals(asker, call);
   const loser = end.kind === 'result' && end.winner === one!.did ? other! : one!;
-  await msUntil(() => loser.heard.some(({ type }) => type === 'cancel'));
+  await until(() => loser.heard.some(({ type }) => type === 'cancel'));
   expect(loser.heard.filter(({ type }) => type === 'award')).toEqual([]);
 }, 40_000);
 
 test('it gives work too: a call, an award and a handoff in plain messages', async () => {
   const boss = await startPlainWorker('boss', () => undefined);
   const worker = await world.attach(world.nodes[0]!, 'worker', [{ text: 'Counts words' }]);
-  await msUntil(() => world.nodes[1]!.peer.nodeOf(worker.did) !== undefined);
+  await until(() => world.nodes[1]!.peer.nodeOf(worker.did) !== undefined);
   let workCount = 0;
   const service = serveWork(worker, { work: ({ content }) => `did ${content} (${++workCount})` });
   const next = async (type: string, task: string) => {
-    await msUntil(() => boss.heard.some((one) => one.type === type && one.task === task));
+    await until(() => boss.heard.some((one) => one.type === type && one.task === task));
     return boss.heard.find((one) => one.type === type && one.task === task)!;
   };
   const [called, handed] = [crypto.randomUUID(), crypto.randomUUID()].map((id) =>
