@@ -1,5 +1,5 @@
 /** `ampmesh certificate verify <file>`: check an outcome with its file alone, without a node and a network. */
-import { outcomeSchema, outcomeSignature, type TeamOutcome } from '../protocol/coalition/index.ts';
+import { outcomeSignature, type TeamOutcome, teamOutcomeSchema } from '../protocol/coalition/index.ts';
 import { type VerifiedAgreement, verifyAgreement } from '../protocol/consensus/index.ts';
 import { type BallotCertificate, verifyBallotCertificate } from '../protocol/decisions/index.ts';
 import { matchSchema } from '../protocol/decode.ts';
@@ -44,7 +44,7 @@ function verifyTeamOutcome(
   object: Readonly<Record<string, unknown>>,
   keys: Pick<Keys, 'verify'>,
 ): Checked<VerifiedCertificate> {
-  const read = matchSchema(outcomeSchema, object as never);
+  const read = matchSchema(teamOutcomeSchema, object as never);
   if (!read.ok) return read;
   const team: TeamOutcome = read.value;
   if (!checkSignature(keys, outcomeSignature(team)))

@@ -3,7 +3,7 @@ import type { MeshEvent } from '../node/runtime/core/index.ts';
 import type { NodeAccess } from './local-nodes.ts';
 import { request } from './node-client.ts';
 
-export interface FollowInit {
+export interface FollowEventsInit {
   /** Start after this event of each node; -1 for all that is kept. */
   readonly since: number;
   readonly signal: AbortSignal;
@@ -13,7 +13,7 @@ export interface FollowInit {
 }
 
 /** Resolves when the node ends the stream or the signal ends it. */
-export async function followEvents(node: NodeAccess, init: FollowInit): Promise<void> {
+export async function followEvents(node: NodeAccess, init: FollowEventsInit): Promise<void> {
   try {
     const response = await request(node, `/events?follow&since=${init.since}&limit=20000`, {
       signal: init.signal,

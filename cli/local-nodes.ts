@@ -83,7 +83,7 @@ export interface NodeAccess {
 }
 
 /** Who a command speaks as: it takes the token that gives no more than it needs. */
-export type Speaker = 'operator' | 'agent';
+export type CommandSpeaker = 'operator' | 'agent';
 
 export interface NodeChoice {
   /** `ws://…`, `http://…`, or the name of a node on this machine; several, separated by commas. */
@@ -99,7 +99,7 @@ export interface NodeChoice {
  */
 export function findNodes(
   choice: NodeChoice,
-  speaker: Speaker,
+  speaker: CommandSpeaker,
   environment: NodeJS.ProcessEnv = process.env,
 ): readonly NodeAccess[] {
   const named = choice.node ?? environment.AMPMESH_NODE;
@@ -116,7 +116,7 @@ export function findNodes(
   return named.split(',').map((one) => toAccess(one.trim(), running, speaker, token));
 }
 
-function accessOf(node: LocalNode, speaker: Speaker, token: string | undefined): NodeAccess {
+function accessOf(node: LocalNode, speaker: CommandSpeaker, token: string | undefined): NodeAccess {
   const file = speaker === 'agent' ? (node.agentTokenFile ?? node.tokenFile) : node.tokenFile;
   return {
     agentUrl: node.agentUrl,
@@ -130,7 +130,7 @@ function accessOf(node: LocalNode, speaker: Speaker, token: string | undefined):
 function toAccess(
   named: string,
   running: readonly LocalNode[],
-  speaker: Speaker,
+  speaker: CommandSpeaker,
   token: string | undefined,
 ): NodeAccess {
   const origin = originOf(named);

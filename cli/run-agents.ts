@@ -51,7 +51,7 @@ const reachMsDefault = 3_000;
  * Join one after the other, in the order of their numbers, and run until `signal` or until one of them ends.
  * @throws AmpError AMP-1503, AMP-1202, AMP-1205 when one cannot join; AMP-1506, AMP-1907 for the behaviour
  */
-export async function runAgents(init: RunAgentsInit): Promise<AgentsReport> {
+export async function runBehaviourAgents(init: RunAgentsInit): Promise<AgentsReport> {
   const running: RunningBehaviour[] = [];
   const reports: AgentReport[] = [];
   const figures: Record<string, number> = {};

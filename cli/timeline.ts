@@ -18,7 +18,7 @@ export interface TimelineInit {
 
 export interface Timeline {
   /** Several nodes see the same entry: it is shown once. */
-  take(event: MeshEvent): void;
+  showEvent(event: MeshEvent): void;
   /** A line of the caller's own. */
   say(who: string, what: string): void;
 }
@@ -58,7 +58,7 @@ export function createTimeline(init: TimelineInit): Timeline {
     return true;
   }
 
-  function take(event: MeshEvent): void {
+  function showEvent(event: MeshEvent): void {
     if (typeof event.name === 'string' && typeof event.agent === 'string') names.set(event.agent, event.name);
     if (init.isAboutJob?.(event) === false) return;
     switch (event.kind) {
@@ -79,7 +79,7 @@ export function createTimeline(init: TimelineInit): Timeline {
         );
       }
       case 'space-entry':
-        return takeEntry(event);
+        return showEntry(event);
       case 'members':
         if (isNew(`members ${event.space} ${event.version}`) && (event.added as string[]).length > 0) {
           line(
@@ -114,12 +114,12 @@ export function createTimeline(init: TimelineInit): Timeline {
     }
   }
 
-  function takeEntry(event: MeshEvent): void {
+  function showEntry(event: MeshEvent): void {
     const id = String(event.message);
     const name = String(event.name ?? String(event.from).slice(-8));
     entries.set(id, { name, type: String(event.type) });
     if (!isNew(id)) return;
-    if (event.type === 'progress') return takeNote(event, name);
+    if (event.type === 'progress') return showNote(event, name);
     const references = [
       ...((event.references as string[] | undefined) ?? []),
       ...(event.parent === undefined ? [] : [String(event.parent)]),
@@ -138,7 +138,7 @@ export function createTimeline(init: TimelineInit): Timeline {
   }
 
   /** Of what is said about the work: who holds the lease to coordinate, and what it closed. */
-  function takeNote(event: MeshEvent, name: string): void {
+  function showNote(event: MeshEvent, name: string): void {
     const said = String(event.excerpt ?? '');
     const space = String(event.space);
     if (said.includes('"closing":'))
@@ -150,7 +150,7 @@ export function createTimeline(init: TimelineInit): Timeline {
   }
 
   return {
-    take,
+    showEvent,
     say: (who, what) => line(Date.now(), who, what),
   };
 }

@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../protocol/brand.ts';
-import { createFakeKeys, didOf } from '../test/discovery/fakes.ts';
+import { createStandInKeys, standInDid } from '../test/discovery/fakes.ts';
 import { AntiEntropy, sessionGapMs, sessionRestMaxMs } from './anti-entropy.ts';
 import { BucketDigests } from './bucket-digests.ts';
 import { syncBucketCount } from './index-messages.ts';
 import { PresenceLeases } from './presence-leases.ts';
 import { bucketOf, RecordTable } from './record-table.ts';
 
-const [self, first, second] = [0, 1, 2].map((number) => didOf(number, 'node') as NodeId);
+const [self, first, second] = [0, 1, 2].map((number) => standInDid(number, 'node') as NodeId);
 const stepMs = 100;
 
 /** When the second neighbour is asked, the first having answered at once, while something changes until `untilMs`. */
 function secondAskedAtMs(untilMs: number): number {
-  const { hash } = createFakeKeys();
+  const { hash } = createStandInKeys();
   const sync = new AntiEntropy({
     self: self!,
     digests: new BucketDigests<NodeId>({ hash, eachName: () => undefined, describe: String }),
@@ -43,7 +43,7 @@ describe('comparing with the next neighbour', () => {
 });
 
 test('comparing rests twice as long after each neighbour in a row that had nothing to add, until one comes', () => {
-  const { hash } = createFakeKeys();
+  const { hash } = createStandInKeys();
   const sync = new AntiEntropy({
     self: self!,
     digests: new BucketDigests<NodeId>({ hash, eachName: () => undefined, describe: String }),
@@ -51,7 +51,7 @@ test('comparing rests twice as long after each neighbour in a row that had nothi
     leases: new PresenceLeases(),
     mayNodeSee: () => false,
   });
-  const peers = Array.from({ length: 12 }, (_, at) => didOf(at + 10, 'node') as NodeId);
+  const peers = Array.from({ length: 12 }, (_, at) => standInDid(at + 10, 'node') as NodeId);
   const askedAtMs: number[] = [];
   const answer = (sent: readonly { readonly to: NodeId }[], nowMs: number) => {
     for (const { to } of sent) {
@@ -70,7 +70,7 @@ test('comparing rests twice as long after each neighbour in a row that had nothi
 describe('bucket digests', () => {
   test('are not made of what goes to a node that holds nothing', () => {
     let hashCount = 0;
-    const { hash } = createFakeKeys();
+    const { hash } = createStandInKeys();
     const digests = new BucketDigests<NodeId>({
       hash(bytes) {
         hashCount++;

@@ -4,13 +4,13 @@ import { utf8 } from '../protocol/bytes.ts';
 import { toCanonicalJson } from '../protocol/canonical.ts';
 import { errorTable } from '../protocol/errors.ts';
 import {
-  createFakeKeys,
-  didOf,
+  createStandInKeys,
   draftOf,
   fakeMesh,
   fakeNowMs,
   hourMs,
   sealedOf,
+  standInDid,
 } from '../test/discovery/fakes.ts';
 import {
   type CapabilityContext,
@@ -25,7 +25,7 @@ import {
 import { type HeldSequence, SequenceMemory } from './sequence-memory.ts';
 
 const nowMs = fakeNowMs;
-const keys = createFakeKeys();
+const keys = createStandInKeys();
 const context: CapabilityContext = { mesh: fakeMesh, nowMs, keys, checkAuthority: ownKeyOnly };
 /** 100,000 and more in the long run; CI takes a slice. */
 const mutantCount = Number(process.env.AMPMESH_MUTANTS ?? 8_000);
@@ -67,7 +67,7 @@ describe('a capability record', () => {
     expect(refusedBecause({ createdAt: nowMs - hourMs, expiresAt: nowMs })).toBe('AMP-1602');
     expect(refusedBecause({ expiresAt: nowMs + 24 * hourMs + 1 })).toBe('AMP-1602');
     expect(refusedBecause({ expiresAt: nowMs - 1 })).toBe('AMP-1602');
-    expect(refusedBecause({ key: didOf(9) })).toBe('AMP-1603');
+    expect(refusedBecause({ key: standInDid(9) })).toBe('AMP-1603');
     expect(refusedBecause({ text: '  ' })).toBe('AMP-1601');
     expect(refusedBecause({ text: 'x'.repeat(2_000), tags: ['y'.repeat(65)] })).toBe('AMP-1005');
   });
@@ -80,10 +80,10 @@ describe('a capability record', () => {
   });
 
   test('may be signed by a session key when the callback says so, and by no other key then', () => {
-    const session = didOf(77);
+    const session = standInDid(77);
     const sealed = sealCapability({ ...full, key: session }, keys);
     expect(codeOf(sealed.bytes, { checkAuthority: () => session })).toBe('accepted');
-    expect(codeOf(sealed.bytes, { checkAuthority: () => didOf(1) })).toBe('AMP-1101');
+    expect(codeOf(sealed.bytes, { checkAuthority: () => standInDid(1) })).toBe('AMP-1101');
     expect(codeOf(sealed.bytes, { checkAuthority: () => undefined })).toBe('AMP-1603');
   });
 
@@ -148,10 +148,10 @@ const mutations: Record<string, Mutation> = {
   'a polluted key': (bytes) => utf8(`{"__proto__":{"ok":true},${new TextDecoder().decode(bytes).slice(1)}`),
   'a higher number without a new signature': (_, record, random) =>
     rewrite({ ...record, seq: record.seq + 1 + (random % 1_000) }),
-  'another agent': (_, record, random) => rewrite({ ...record, agent: didOf(2 + (random % 1_000)) }),
+  'another agent': (_, record, random) => rewrite({ ...record, agent: standInDid(2 + (random % 1_000)) }),
   'a signature by another key': (_, record, random) => {
     const { sig: _sig, ...draft } = record;
-    const forged = sealCapability({ ...draft, agent: didOf(5_000 + (random % 99)) }, keys);
+    const forged = sealCapability({ ...draft, agent: standInDid(5_000 + (random % 99)) }, keys);
     return rewrite({ ...record, sig: forged.body.sig });
   },
   'a longer life': (_, record, random) => rewrite({ ...record, expiresAt: record.expiresAt + 1 + random }),

@@ -11,8 +11,14 @@ import type { Keys } from '../protocol/ports.ts';
 import { attachmentSchema } from '../protocol/records.ts';
 import type { Verified } from '../protocol/signing.ts';
 import { discoveryLimits } from './limits.ts';
-import type { Sealed } from './sealed.ts';
-import { isSignedBy, type ReadContext, type RecordForm, readRecord, sealRecord } from './signed-record.ts';
+import type { SealedBytes } from './sealed.ts';
+import {
+  isSignedBy,
+  type ReadContext,
+  type RecordForm,
+  readSignedRecord,
+  sealRecord,
+} from './signed-record.ts';
 
 const label = z.string().min(1).max(64);
 const labels = (countMax: number) => z.array(label).max(countMax);
@@ -71,7 +77,7 @@ export const capabilitySchema = z.strictObject({
 
 export type CapabilityRecord = z.infer<typeof capabilitySchema>;
 export type CapabilityDraft = Omit<CapabilityRecord, 'sig'>;
-export type SealedCapability = Sealed<CapabilityRecord>;
+export type SealedCapability = SealedBytes<CapabilityRecord>;
 
 export const capabilityForm: RecordForm<CapabilityRecord> = {
   domain: 'amp/1/capability',
@@ -99,7 +105,7 @@ export function decodeCapability(
   bytes: Uint8Array,
   context: CapabilityContext,
 ): Checked<Verified<SealedCapability>> {
-  const sealed = readRecord(capabilityForm, bytes, context.keys.hash);
+  const sealed = readSignedRecord(capabilityForm, bytes, context.keys.hash);
   return sealed.ok ? checkSealedCapability(sealed.value, context) : sealed;
 }
 

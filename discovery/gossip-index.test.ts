@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { didOf, fakeMesh, fakeNowMs, hourMs, sealedOf } from '../test/discovery/fakes.ts';
+import { fakeMesh, fakeNowMs, hourMs, sealedOf, standInDid } from '../test/discovery/fakes.ts';
 import { GossipNetwork, type NetworkNode } from '../test/discovery/gossip-network.ts';
 import { capabilityForm, capabilityKey, sealCapability, withdrawalOf } from './capability-record.ts';
 import { beaconBucket, GossipIndex, recordBucket, sequenceBucket } from './gossip-index.ts';
 import { discoveryLimits } from './limits.ts';
-import { readRecord } from './signed-record.ts';
+import { readSignedRecord } from './signed-record.ts';
 import { sealAnnex, writeVector } from './vector-annex.ts';
 
 function announce(network: GossipNetwork, node: NetworkNode, agent: number, text: string, fields = {}) {
@@ -30,7 +30,7 @@ describe('the gossip index', () => {
     const { network, nodes } = fullMesh(5);
     announce(network, nodes[0]!, 1, 'books flights');
     network.run(2_000);
-    for (const node of nodes) expect(agentsFound(network, node, 'flights')).toEqual([didOf(1)]);
+    for (const node of nodes) expect(agentsFound(network, node, 'flights')).toEqual([standInDid(1)]);
   });
 
   test('gives a late joiner with one neighbour everything within 5 s: 40 nodes, 2,000 records', () => {
@@ -113,7 +113,7 @@ describe('the gossip index', () => {
     network.feed(node!, { type: 'announce', atMs: network.nowMs, entry: { capability: newer! } });
     const bucketsOf = (one: NetworkNode) =>
       [...one.disk.keys()].filter((path) => !path.startsWith(beaconBucket)).map((path) => path.split(' ')[0]);
-    const row = (bucket: string) => [`${bucket}/${didOf(1)}`];
+    const row = (bucket: string) => [`${bucket}/${standInDid(1)}`];
     expect(bucketsOf(node!)).toEqual(row(recordBucket));
     const replay = () => ({
       ...{ type: 'record-received' as const, atMs: network.nowMs, entry: { capability: longLived } },
@@ -138,7 +138,7 @@ describe('the gossip index', () => {
     const before = nodes[0]!.index.sizes().nodeCount;
     network.nowMs -= 5_000; // The wall clock was set back while the node was down.
     const again = restart(network, nodes[1]!, [capability]);
-    expect(agentsFound(network, again, 'flights')).toEqual([didOf(1)]);
+    expect(agentsFound(network, again, 'flights')).toEqual([standInDid(1)]);
     const drafts = network
       .feed(again, { type: 'start', atMs: network.nowMs })
       .filter((effect) => effect.type === 'sign-beacon');
@@ -163,7 +163,7 @@ describe('the gossip index', () => {
     network.run(1_000);
     isLate = true;
     network.run(200_000);
-    expect(agentsFound(network, here, 'flights')).toEqual([didOf(1)]);
+    expect(agentsFound(network, here, 'flights')).toEqual([standInDid(1)]);
     network.kill(busy);
     expect(agentsFound(network, here, 'flights')).toEqual([]);
   });
@@ -174,7 +174,7 @@ describe('the gossip index', () => {
     announce(network, late, 1, 'books flights');
     network.run(500);
     network.kill(late);
-    expect(agentsFound(network, nodes[0]!, 'flights')).toEqual([didOf(1)]);
+    expect(agentsFound(network, nodes[0]!, 'flights')).toEqual([standInDid(1)]);
     network.run(5_600);
     for (const node of nodes) expect(agentsFound(network, node, 'flights')).toEqual([]);
   });
@@ -213,13 +213,13 @@ describe('the gossip index', () => {
     const { network, nodes } = fullMesh(2);
     announce(network, nodes[0]!, 1, 'books flights');
     announce(network, nodes[0]!, 2, 'books flights');
-    const load = { busy: new Map([[didOf(2), 0.5]]), away: new Set([didOf(1)]) };
+    const load = { busy: new Map([[standInDid(2), 0.5]]), away: new Set([standInDid(1)]) };
     network.feed(nodes[0]!, { type: 'load-changed', atMs: network.nowMs, ...load });
     network.run(3_000);
     for (const node of nodes) {
       const [hit, ...rest] = network.search(node, 'flights').skills[0]!.hits;
       expect(rest).toEqual([]);
-      expect(hit).toMatchObject({ agent: didOf(2), factors: { because: { load: 0.5 } } });
+      expect(hit).toMatchObject({ agent: standInDid(2), factors: { because: { load: 0.5 } } });
     }
   });
 
@@ -236,10 +236,12 @@ describe('the gossip index', () => {
   });
 
   test('keeps records for an audience away from nodes that are outside it', () => {
-    const inside = didOf(1, 'node');
+    const inside = standInDid(1, 'node');
     const { network, nodes } = fullMesh(3, { mayNodeSee: (node: string) => node === inside });
-    const effects = announce(network, nodes[0]!, 1, 'secret flights', { audience: [didOf(50)] });
-    expect(effects).toContainEqual(expect.objectContaining({ type: 'send-private', audience: [didOf(50)] }));
+    const effects = announce(network, nodes[0]!, 1, 'secret flights', { audience: [standInDid(50)] });
+    expect(effects).toContainEqual(
+      expect.objectContaining({ type: 'send-private', audience: [standInDid(50)] }),
+    );
     expect(effects.some((effect) => effect.type === 'publish-record')).toBe(false);
     const have: string[] = [];
     const wants = [{ node: nodes[0]!.id, part: 0, partCount: 1, have }];
@@ -257,8 +259,8 @@ describe('the gossip index', () => {
     expect(answered).toEqual([1, 0]);
     network.run(1_000);
     expect(agentsFound(network, nodes[1]!, 'flights')).toEqual([]);
-    expect(agentsFound(network, nodes[1]!, 'flights', { agent: didOf(50) })).toEqual([didOf(1)]);
-    expect(agentsFound(network, nodes[2]!, 'flights', { agent: didOf(50) })).toEqual([]);
+    expect(agentsFound(network, nodes[1]!, 'flights', { agent: standInDid(50) })).toEqual([standInDid(1)]);
+    expect(agentsFound(network, nodes[2]!, 'flights', { agent: standInDid(50) })).toEqual([]);
   });
 
   test('holds at most so many records of one agent, and takes a withdrawal even then', () => {
@@ -306,7 +308,7 @@ describe('the gossip index', () => {
     network.feed(nodes[1]!, { ...input, entry: { capability, annex: annexOf(nodes[1]!.id) } });
     expect(search('model-x').provenance.reasons).toContain('no-vectors-of-that-space');
     network.feed(nodes[1]!, { ...input, entry: { capability, annex: annexOf(nodes[0]!.id) } });
-    expect(search('model-x').skills[0]!.hits.map((hit) => hit.agent)).toEqual([didOf(1)]);
+    expect(search('model-x').skills[0]!.hits.map((hit) => hit.agent)).toEqual([standInDid(1)]);
     expect(search('model-y').provenance.reasons).toContain('no-vectors-of-that-space');
   });
 
@@ -331,10 +333,10 @@ describe('the gossip index', () => {
   test('ignores what is foreign to it', () => {
     const { network, nodes } = fullMesh(1);
     const atMs = fakeNowMs;
-    const foreign = sealedOf(1, 'x', { node: didOf(7, 'node'), nowMs: network.nowMs });
+    const foreign = sealedOf(1, 'x', { node: standInDid(7, 'node'), nowMs: network.nowMs });
     const reasons = [
       nodes[0]!.index.step({ type: 'timer-fired', atMs, timer: 'other' }),
-      nodes[0]!.index.step({ type: 'peer-down', atMs, node: didOf(7, 'node') }),
+      nodes[0]!.index.step({ type: 'peer-down', atMs, node: standInDid(7, 'node') }),
       nodes[0]!.index.step({ type: 'announce', atMs, entry: { capability: foreign } }),
     ].map((effects) => effects.map((effect) => effect.type === 'ignored' && effect.reason));
     expect(reasons).toEqual([['foreign-timer'], ['not-up'], ['not-my-agent']]);
@@ -361,7 +363,7 @@ function restart(
   const rowsOf = (bucket: string) => rows.filter((row) => row.bucket === bucket);
   const held = new Set(records.map((record) => capabilityKey(record.body)));
   const lapsed = rowsOf(recordBucket).flatMap(({ key, value }) => {
-    const read = readRecord(capabilityForm, value as Uint8Array, network.keys.hash);
+    const read = readSignedRecord(capabilityForm, value as Uint8Array, network.keys.hash);
     return read.ok && !held.has(key) ? [read.value] : [];
   });
   network.feed(fresh, {

@@ -28,7 +28,7 @@ import {
   type SealedBeacon,
 } from './presence.ts';
 import { leaseTimer, type PresenceEffect, type PresenceInput, PresenceLeases } from './presence-leases.ts';
-import type { Answer } from './query.ts';
+import type { SearchAnswer } from './query.ts';
 import { isPublic, RecordTable, sequenceOf } from './record-table.ts';
 import { RecordVectors } from './record-vectors.ts';
 import { type SearchRequest, searchRecords } from './search.ts';
@@ -117,9 +117,9 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       case 'announce':
         return this.#announce(input.entry, atMs);
       case 'record-received':
-        return this.#takeForeign(input.entry, atMs);
+        return this.#admitForeign(input.entry, atMs);
       case 'presence-received':
-        return this.#takeBeacon(input.beacon, atMs);
+        return this.#admitBeacon(input.beacon, atMs);
       case 'beacon-unheard':
         this.#arrivedAtMs = undefined;
         return [];
@@ -138,9 +138,9 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       case 'pull-received':
         return this.#antiEntropy.answerPull(input.from, input.message, atMs);
       case 'beacons-received':
-        return this.#takeRelayedBeacons(input.from, input.beacons, input.isLast, atMs);
+        return this.#admitRelayedBeacons(input.from, input.beacons, input.isLast, atMs);
       case 'records-received': {
-        const taken = input.entries.flatMap((entry) => this.#takeForeign(entry, atMs));
+        const taken = input.entries.flatMap((entry) => this.#admitForeign(entry, atMs));
         return [...taken, ...this.#antiEntropy.recordsTaken(input.from, input.isLast, atMs)];
       }
       case 'timer-fired':
@@ -153,7 +153,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   // Views. They change nothing and never read the clock.
 
   /** Exact search over everything held. */
-  search(request: SearchRequest): Answer {
+  search(request: SearchRequest): SearchAnswer {
     const behindCount = this.#countBehind(request.nowMs);
     const reasons: string[] = [];
     if (this.#neighbours.length > 0 && this.#antiEntropy.finishedCount === 0)
@@ -245,7 +245,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   #announce(entry: OpenedEntry, atMs: number): readonly GossipIndexEffect[] {
     const { body } = entry.capability;
     if (body.node !== this.#init.self) return ignore('not-my-agent');
-    const taken = this.#take(entry, atMs);
+    const taken = this.#admitEntry(entry, atMs);
     if (taken[0]?.type === 'ignored') return taken;
     const spread: GossipIndexEffect =
       body.audience === 'mesh'
@@ -308,7 +308,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
 
   // What others say.
 
-  #takeBeacon(beacon: Verified<SealedBeacon>, atMs: number): readonly GossipIndexEffect[] {
+  #admitBeacon(beacon: Verified<SealedBeacon>, atMs: number): readonly GossipIndexEffect[] {
     const effects = this.#stepLeases({ type: 'presence-received', atMs, beacon });
     if (effects[0]?.type === 'ignored') return effects;
     const node = beacon.body.node as NodeId;
@@ -321,7 +321,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return [...effects, ...this.#sendPrivateTo(node)];
   }
 
-  #takeRelayedBeacons(
+  #admitRelayedBeacons(
     from: NodeId,
     beacons: readonly OpenedBeacon[],
     isLast: boolean,
@@ -336,14 +336,14 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return [...effects, ...this.#antiEntropy.beaconsTaken(from, nodes, isLast, atMs)];
   }
 
-  #takeForeign(entry: OpenedEntry, atMs: number): readonly GossipIndexEffect[] {
+  #admitForeign(entry: OpenedEntry, atMs: number): readonly GossipIndexEffect[] {
     const { node, audience } = entry.capability.body;
     // A record for an audience never lies in the DHT: the nodes of its audience keep it in both modes.
     const isKept = node === this.#init.self || audience !== 'mesh' || this.#holdsAll();
-    return isKept ? this.#take(entry, atMs) : ignore('dht-mode');
+    return isKept ? this.#admitEntry(entry, atMs) : ignore('dht-mode');
   }
 
-  #take(entry: OpenedEntry, atMs: number): readonly GossipIndexEffect[] {
+  #admitEntry(entry: OpenedEntry, atMs: number): readonly GossipIndexEffect[] {
     const { capability, annex } = entry;
     const { body, id } = capability;
     const key = this.#keyOf(body);
@@ -351,7 +351,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     const before = this.#table.find(body.agent, key);
     const sequence = before === undefined ? undefined : sequenceOf(before.sealed);
     const verdict = this.#sequences.judgeBeside(sequence, key, body.seq, id);
-    if (verdict === 'same') return this.#takeAnnex(before, annex);
+    if (verdict === 'same') return this.#admitAnnex(before, annex);
     if (verdict !== 'new') return ignore(verdict);
     if (before === undefined && this.#isOverQuota(capability)) return ignore('quota');
     const effects: GossipIndexEffect[] = [...this.#sequences.taken(key, sequenceOf(capability), sequence)];
@@ -363,13 +363,13 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       { type: 'persist', bucket: recordBucket, key, value: capability.bytes },
       { type: 'capability-changed', change, key, record: capability },
     );
-    if (annex !== undefined) this.#takeAnnex(held, annex);
+    if (annex !== undefined) this.#admitAnnex(held, annex);
     effects.push(...this.#setExpiryTimer(body.expiresAt));
     return effects;
   }
 
   /** A dense vector counts only for exactly the record that it names, signed by the record's own node. */
-  #takeAnnex(
+  #admitAnnex(
     held: HeldRecord | undefined,
     annex: Verified<SealedAnnex> | undefined,
   ): readonly GossipIndexEffect[] {

@@ -1,6 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { createFakeKeys, didOf, fakeMesh, fakeNowMs, hourMs, sealedOf } from '../test/discovery/fakes.ts';
+import {
+  createStandInKeys,
+  fakeMesh,
+  fakeNowMs,
+  hourMs,
+  sealedOf,
+  standInDid,
+} from '../test/discovery/fakes.ts';
 import { ownKeyOnly } from './capability-record.ts';
 import {
   cutIntoPages,
@@ -16,16 +23,16 @@ import { decodeBeacon, sealBeacon } from './presence.ts';
 import { decodeOutcome, sealOutcome } from './reputation/outcome-record.ts';
 import { decodeAnnex, sealAnnex, writeVector } from './vector-annex.ts';
 
-const keys = createFakeKeys();
+const keys = createStandInKeys();
 const context = { mesh: fakeMesh, nowMs: fakeNowMs, keys, checkAuthority: ownKeyOnly };
-const node = didOf(1, 'node');
+const node = standInDid(1, 'node');
 const capability = sealedOf(1, 'books flights', { node });
 const mutantCount = Number(process.env.AMPMESH_MUTANTS ?? 4_000);
 
 const beacon = sealBeacon(
   {
     ...{ record: 'presence', mesh: fakeMesh, node, seq: 3, at: fakeNowMs, intervalMs: 2_000 },
-    ...{ busy: [{ agent: didOf(1), load: 0.5 }], records: { count: 1, hash: 'a'.repeat(64) } },
+    ...{ busy: [{ agent: standInDid(1), load: 0.5 }], records: { count: 1, hash: 'a'.repeat(64) } },
   },
   keys,
 );
@@ -36,7 +43,7 @@ const annex = sealAnnex(
       mesh: fakeMesh,
       node,
       of: capability.id,
-      agent: didOf(1),
+      agent: standInDid(1),
       capability: 'main',
       space: 'm',
     },
@@ -46,7 +53,14 @@ const annex = sealAnnex(
 );
 const outcome = sealOutcome(
   {
-    ...{ record: 'outcome', mesh: fakeMesh, rater: didOf(2), agent: didOf(1), capability: 'main', score: 1 },
+    ...{
+      record: 'outcome',
+      mesh: fakeMesh,
+      rater: standInDid(2),
+      agent: standInDid(1),
+      capability: 'main',
+      score: 1,
+    },
     ...{ task: '01890000-0000-7000-8000-000000000001', at: fakeNowMs },
   },
   keys,
@@ -61,14 +75,17 @@ const messages: readonly IndexMessage[] = [
   },
   { kind: 'pull', wants: [{ node, part: 0, partCount: 1, have: ['0123456789abcdef'] }] },
   { kind: 'records', records: [packEntry(capability, annex)], isLast: false },
-  { kind: 'probe', request: 'dht/1', agents: [didOf(1)] },
+  { kind: 'probe', request: 'dht/1', agents: [standInDid(1)] },
 ];
 
 type Decoder = (bytes: Uint8Array) => { readonly ok: boolean };
 const decoders: Record<string, readonly [Uint8Array, Decoder]> = {
   beacon: [beacon.bytes, (bytes) => decodeBeacon(bytes, context)],
   annex: [annex.bytes, (bytes) => decodeAnnex(bytes, context)],
-  outcome: [outcome.bytes, (bytes) => decodeOutcome(bytes, { ...context, checkAuthority: () => didOf(2) })],
+  outcome: [
+    outcome.bytes,
+    (bytes) => decodeOutcome(bytes, { ...context, checkAuthority: () => standInDid(2) }),
+  ],
 };
 
 describe.each(Object.entries(decoders))('%s records', (_, [bytes, decode]) => {

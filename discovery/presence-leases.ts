@@ -50,7 +50,7 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
   step(input: PresenceInput): readonly PresenceEffect[] {
     switch (input.type) {
       case 'presence-received':
-        return this.#take(input);
+        return this.#renewLease(input);
       case 'timer-fired':
         return input.timer === leaseTimer ? this.#expire(input.atMs) : ignore('foreign-timer');
     }
@@ -102,7 +102,7 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
     return this.#upCount;
   }
 
-  #take(input: PresenceReceived): readonly PresenceEffect[] {
+  #renewLease(input: PresenceReceived): readonly PresenceEffect[] {
     const { beacon, atMs } = input;
     const node = beacon.body.node as NodeId;
     const before = this.#nodes.get(node);

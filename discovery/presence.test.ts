@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../protocol/brand.ts';
-import { createFakeKeys, didOf, fakeMesh, fakeNowMs } from '../test/discovery/fakes.ts';
+import { createStandInKeys, fakeMesh, fakeNowMs, standInDid } from '../test/discovery/fakes.ts';
 import {
   type BeaconDraft,
   beaconIntervalMaxMs,
@@ -10,8 +10,8 @@ import {
 } from './presence.ts';
 import { leaseTimer, PresenceLeases } from './presence-leases.ts';
 
-const keys = createFakeKeys();
-const node = didOf(1, 'node') as NodeId;
+const keys = createStandInKeys();
+const node = standInDid(1, 'node') as NodeId;
 const nowMs = fakeNowMs;
 const context = { mesh: fakeMesh, nowMs, keys };
 
@@ -100,7 +100,7 @@ describe('a lease', () => {
 
   test('tells how busy each agent is, idle ones included, and that an absent one cannot be reached', () => {
     const leases = new PresenceLeases();
-    const [idle, busy, gone] = [didOf(1), didOf(2), didOf(3)];
+    const [idle, busy, gone] = [standInDid(1), standInDid(2), standInDid(3)];
     receive(leases, 1, nowMs, { busy: [{ agent: busy, load: 0.75 }], away: [gone] });
     expect([idle, busy, gone].map((agent) => leases.loadOf(agent, node, nowMs))).toEqual([
       0,
@@ -112,7 +112,7 @@ describe('a lease', () => {
 
   describe('of a node that does not know yet how large the mesh is', () => {
     const unknown = { intervalMs: beaconIntervalMaxMs };
-    const others = Array.from({ length: 100 }, (_, at) => didOf(at + 2, 'node') as NodeId);
+    const others = Array.from({ length: 100 }, (_, at) => standInDid(at + 2, 'node') as NodeId);
     const meet = (leases: PresenceLeases, nodes: readonly NodeId[], atMs: number) => {
       for (const other of nodes) receive(leases, 1, atMs, { node: other, at: atMs, intervalMs: 100_000 });
     };

@@ -7,8 +7,14 @@ import * as f from '../protocol/message-fields.ts';
 import type { Keys } from '../protocol/ports.ts';
 import type { Verified } from '../protocol/signing.ts';
 import { discoveryLimits } from './limits.ts';
-import type { Sealed } from './sealed.ts';
-import { isSignedBy, type ReadContext, type RecordForm, readRecord, sealRecord } from './signed-record.ts';
+import type { SealedBytes } from './sealed.ts';
+import {
+  isSignedBy,
+  type ReadContext,
+  type RecordForm,
+  readSignedRecord,
+  sealRecord,
+} from './signed-record.ts';
 
 /** The shortest interval between two beacons of a node. Judgement: a small mesh notices a death in 6 s. */
 export const beaconIntervalMinMs = 2_000;
@@ -60,7 +66,7 @@ export const beaconSchema = z.strictObject({
 });
 export type Beacon = z.infer<typeof beaconSchema>;
 export type BeaconDraft = Omit<Beacon, 'sig'>;
-export type SealedBeacon = Sealed<Beacon>;
+export type SealedBeacon = SealedBytes<Beacon>;
 
 export const beaconForm: RecordForm<Beacon> = {
   domain: 'amp/1/presence',
@@ -75,7 +81,7 @@ export interface BeaconContext extends ReadContext {
 
 /** Read and check a beacon from untrusted bytes. Total. A beacon is stale when its lease and a clock skew are over. */
 export function decodeBeacon(bytes: Uint8Array, context: BeaconContext): Checked<Verified<SealedBeacon>> {
-  const sealed = readRecord(beaconForm, bytes, context.keys.hash);
+  const sealed = readSignedRecord(beaconForm, bytes, context.keys.hash);
   return sealed.ok ? checkBeacon(sealed.value, context) : sealed;
 }
 

@@ -36,7 +36,7 @@ export const querySchema = z.strictObject({
   /** Hits below this similarity are left out, and a skill without a hit above it is not covered. */
   similarityMin: f.share.optional(),
 });
-export type Query = z.infer<typeof querySchema>;
+export type SearchQuery = z.infer<typeof querySchema>;
 
 /** What a query asks for when it does not say. */
 export const queryDefaults = {
@@ -85,7 +85,7 @@ export interface Provenance {
   readonly reasons: readonly string[];
 }
 
-export interface Answer {
+export interface SearchAnswer {
   /** In the order of the query; a query with a text only has one. */
   readonly skills: readonly SkillAnswer[];
   readonly uncoveredSkills: readonly string[];
@@ -105,7 +105,7 @@ export interface AgentSummary {
 }
 
 /** The texts to search for, one per skill. Refuses a query that asks for nothing. */
-export function skillsOf(query: Query): Checked<readonly string[]> {
+export function skillsOf(query: SearchQuery): Checked<readonly string[]> {
   const wanted = [...(query.text === undefined ? [] : [query.text]), ...(query.skills ?? [])];
   const skills = [...new Set(wanted.map((skill) => skill.trim()).filter((skill) => skill !== ''))];
   return skills.length > 0
@@ -114,7 +114,7 @@ export function skillsOf(query: Query): Checked<readonly string[]> {
 }
 
 /** Put the parts of an answer together. */
-export function composeAnswer(skills: readonly SkillAnswer[], provenance: Provenance): Answer {
+export function composeSearchAnswer(skills: readonly SkillAnswer[], provenance: Provenance): SearchAnswer {
   return {
     skills,
     uncoveredSkills: skills.filter((part) => !part.isCovered).map((part) => part.skill),
@@ -171,13 +171,13 @@ function isWithinCost(cost: CapabilityRecord['cost'], wants: QueryFilter['cost']
 }
 
 /** Who asks, as far as audiences care. */
-export interface Viewer {
+export interface Seeker {
   readonly agent?: Did;
   readonly spaces?: ReadonlySet<string>;
 }
 
 /** Whether the record is meant for this viewer. The agent that signed it always sees it. */
-export function isInAudience(record: CapabilityRecord, viewer: Viewer): boolean {
+export function isInAudience(record: CapabilityRecord, viewer: Seeker): boolean {
   if (record.audience === 'mesh' || viewer.agent === record.agent) return true;
   return record.audience.some((entry) => entry === viewer.agent || viewer.spaces?.has(entry) === true);
 }

@@ -1,12 +1,19 @@
 import { describe, expect, test } from 'vitest';
 import { type Attachment, recordDomains } from '../protocol/records.ts';
 import { signObject } from '../protocol/signing.ts';
-import { createFakeKeys, didOf, draftOf, fakeMesh, fakeNowMs, hourMs } from '../test/discovery/fakes.ts';
+import {
+  createStandInKeys,
+  draftOf,
+  fakeMesh,
+  fakeNowMs,
+  hourMs,
+  standInDid,
+} from '../test/discovery/fakes.ts';
 import { decodeCapability, sealCapability } from './capability-record.ts';
 import { findSigner } from './record-authority.ts';
 
-const keys = createFakeKeys();
-const [agent, node, session] = [didOf(1), didOf(0, 'node'), didOf(7, 'session')];
+const keys = createStandInKeys();
+const [agent, node, session] = [standInDid(1), standInDid(0, 'node'), standInDid(7, 'session')];
 const context = { mesh: fakeMesh, nowMs: fakeNowMs, keys };
 
 function attach(fields: Partial<Attachment> = {}, signer = agent): Attachment {
@@ -43,12 +50,12 @@ describe('a record signed with a session key', () => {
   test('is refused without an attachment, or with one that gives no such right', () => {
     expect(verdictOf(undefined)).toBe('AMP-1603');
     expect(verdictOf(attach({ scopes: ['votes'] }))).toBe('AMP-1603');
-    expect(verdictOf(attach({ agent: didOf(2) }, didOf(2)))).toBe('AMP-1603');
-    expect(verdictOf(attach({ node: didOf(9, 'node') }))).toBe('AMP-1603');
-    expect(verdictOf(attach({ sessionKey: didOf(8) }))).toBe('AMP-1603');
+    expect(verdictOf(attach({ agent: standInDid(2) }, standInDid(2)))).toBe('AMP-1603');
+    expect(verdictOf(attach({ node: standInDid(9, 'node') }))).toBe('AMP-1603');
+    expect(verdictOf(attach({ sessionKey: standInDid(8) }))).toBe('AMP-1603');
     expect(verdictOf(attach({ mesh: 'other' }))).toBe('AMP-1603');
     expect(verdictOf(attach({ at: fakeNowMs - hourMs, expiresAt: fakeNowMs }))).toBe('AMP-1603');
-    expect(verdictOf(attach({}, didOf(3)))).toBe('AMP-1603');
+    expect(verdictOf(attach({}, standInDid(3)))).toBe('AMP-1603');
   });
 
   test('needs no attachment when the agent signs itself', () => {

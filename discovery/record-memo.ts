@@ -7,7 +7,7 @@ import type { Did } from '../protocol/brand.ts';
 import { toHex, utf8 } from '../protocol/bytes.ts';
 import type { SignatureDomain } from '../protocol/canonical.ts';
 import type { Keys } from '../protocol/ports.ts';
-import type { Sealed } from './sealed.ts';
+import type { SealedBytes } from './sealed.ts';
 
 /** Records of one kind remembered, oldest first out: a few MiB. Judgement. */
 const recordsMaxDefault = 4_096;
@@ -21,7 +21,7 @@ export interface RecordMemoInit {
 
 export class RecordMemo {
   /** By domain, then by text. */
-  readonly #byText = new Map<SignatureDomain, Map<string, Sealed<unknown>>>();
+  readonly #byText = new Map<SignatureDomain, Map<string, SealedBytes<unknown>>>();
   /** Bodies as remembered above, and who was proved to have signed them. */
   readonly #signers = new WeakMap<object, Did>();
   readonly #init: RecordMemoInit;
@@ -31,14 +31,14 @@ export class RecordMemo {
   }
 
   /** The record that this base64url text was read as before, in the form of this domain. */
-  recall(domain: SignatureDomain, text: string): Sealed<unknown> | undefined {
+  recall(domain: SignatureDomain, text: string): SealedBytes<unknown> | undefined {
     return this.#byText.get(domain)?.get(text);
   }
 
   /** Keep a record, and make sure that nobody changes it. */
-  keep<Body>(domain: SignatureDomain, text: string, sealed: Sealed<Body>): Sealed<Body> {
+  keep<Body>(domain: SignatureDomain, text: string, sealed: SealedBytes<Body>): SealedBytes<Body> {
     const kept = Object.freeze({ ...sealed, body: freezeDeep(sealed.body) });
-    const known = this.#byText.get(domain) ?? new Map<string, Sealed<unknown>>();
+    const known = this.#byText.get(domain) ?? new Map<string, SealedBytes<unknown>>();
     this.#byText.set(domain, known);
     known.set(text, kept);
     const { recordsMax = recordsMaxDefault, recordsMaxOf } = this.#init;

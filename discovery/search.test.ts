@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Did } from '../protocol/brand.ts';
-import { createWordVectors, didOf, fakeNowMs, sealedOf } from '../test/discovery/fakes.ts';
+import { createWordVectors, fakeNowMs, sealedOf, standInDid } from '../test/discovery/fakes.ts';
 import type { CapabilityDraft } from './capability-record.ts';
 import type { HeldRecord } from './known-nodes.ts';
-import { type Query, queryDefaults } from './query.ts';
+import { queryDefaults, type SearchQuery } from './query.ts';
 import { explainRank, scoreOf, weighCandidate } from './rank.ts';
-import { neutralStanding, type SearchRequest, type Standing, searchRecords } from './search.ts';
+import { type AgentStanding, neutralStanding, type SearchRequest, searchRecords } from './search.ts';
 import { FlatVectorIndex } from './vector-index.ts';
 
 const vectors = createWordVectors(256);
@@ -17,7 +17,7 @@ interface Agent extends Partial<CapabilityDraft> {
   readonly load?: number | null;
 }
 
-function search(agents: readonly Agent[], query: Query, request: Partial<SearchRequest> = {}) {
+function search(agents: readonly Agent[], query: SearchQuery, request: Partial<SearchRequest> = {}) {
   const index = new FlatVectorIndex<HeldRecord>(256);
   const loads = new Map<string, number | undefined>();
   for (const [number, { says, load, ...fields }] of agents.entries()) {
@@ -44,12 +44,12 @@ describe('a query', () => {
     ];
     const answer = search(agents, { skills: ['flights', 'hotels', 'heart surgery'] });
     expect(found(answer).map((part) => part.sort())).toEqual([
-      [didOf(0), didOf(2)].sort(),
-      [didOf(1), didOf(2)].sort(),
+      [standInDid(0), standInDid(2)].sort(),
+      [standInDid(1), standInDid(2)].sort(),
       [],
     ]);
     expect(answer.uncoveredSkills).toEqual(['heart surgery']);
-    expect(answer.agents[0]).toMatchObject({ agent: didOf(2), skills: ['flights', 'hotels'] });
+    expect(answer.agents[0]).toMatchObject({ agent: standInDid(2), skills: ['flights', 'hotels'] });
   });
 
   test('that asks for nothing says so instead of finding nobody', () => {
@@ -63,9 +63,9 @@ describe('a query', () => {
       { says: 'books flights', cost: { amount: 1, unit: 'USD' }, maxTimeMs: 60_000 },
       { says: 'books flights', resources: { gpuMemoryMiB: 8_000, tools: ['browser'], models: ['m'] } },
     ];
-    const numbersFor = (filter: Query['filter']) => {
+    const numbersFor = (filter: SearchQuery['filter']) => {
       const hits = found(search(agents, { text: 'flights', filter }))[0]!;
-      return [0, 1, 2, 3].filter((number) => hits.includes(didOf(number)));
+      return [0, 1, 2, 3].filter((number) => hits.includes(standInDid(number)));
     };
     expect(numbersFor({ tags: ['travel'] })).toEqual([0, 1]);
     expect(numbersFor({ tags: ['travel', 'air'] })).toEqual([0]);
@@ -74,28 +74,28 @@ describe('a query', () => {
     expect(numbersFor({ tools: ['browser'], models: ['m'], gpuMemoryMiBMin: 8_000 })).toEqual([3]);
     expect(numbersFor({ timeMsMax: 30_000 })).toEqual([0, 1, 3]);
     expect(numbersFor({ lang: 'en' })).toEqual([0, 2, 3]);
-    expect(numbersFor({ without: [didOf(0), didOf(3)] })).toEqual([1, 2]);
+    expect(numbersFor({ without: [standInDid(0), standInDid(3)] })).toEqual([1, 2]);
   });
 
   test('finds only whom the asker may see, and nobody who is away', () => {
     const space = '01890000-0000-7000-8000-000000000000';
     const agents: Agent[] = [
-      { says: 'flights', audience: [didOf(70)] },
+      { says: 'flights', audience: [standInDid(70)] },
       { says: 'flights', audience: [space] },
       { says: 'flights', load: null },
     ];
     expect(found(search(agents, { text: 'flights' }))).toEqual([[]]);
-    expect(found(search(agents, { text: 'flights' }, { viewer: { agent: didOf(70) } }))).toEqual([
-      [didOf(0)],
+    expect(found(search(agents, { text: 'flights' }, { viewer: { agent: standInDid(70) } }))).toEqual([
+      [standInDid(0)],
     ]);
     expect(found(search(agents, { text: 'flights' }, { viewer: { spaces: new Set([space]) } }))).toEqual([
-      [didOf(1)],
+      [standInDid(1)],
     ]);
   });
 
   test('leaves out what is below its threshold', () => {
     const agents = [{ says: 'flights' }, { says: 'flights to far away cities with many other words' }];
-    expect(found(search(agents, { text: 'flights', similarityMin: 0.9 }))).toEqual([[didOf(0)]]);
+    expect(found(search(agents, { text: 'flights', similarityMin: 0.9 }))).toEqual([[standInDid(0)]]);
     expect(queryDefaults.similarityMin).toBeGreaterThan(0);
   });
 
@@ -118,7 +118,7 @@ describe('a query', () => {
     for (const limit of [1, 10]) {
       const seen = Array.from({ length: 100 }, (_, at) =>
         found(search(agents, { text: 'flights', limit }, { trafficDraw: at / 100 }))[0]!.map((did) =>
-          did === didOf(1) ? '2' : '1',
+          did === standInDid(1) ? '2' : '1',
         ),
       );
       const each = limit === 1 ? ['1'] : ['1', '1'];
@@ -156,7 +156,7 @@ describe('the rank', () => {
   });
 
   test('of an answer is the same as in an exhaustive search, whatever the standings', () => {
-    const standing: Standing = {
+    const standing: AgentStanding = {
       ...neutralStanding,
       reputationOf: (agent: Did) => (agent.charCodeAt(20) % 7) / 7,
       affinityOf: (agent: Did) => (agent.charCodeAt(21) % 5) / 5,

@@ -3,17 +3,17 @@ import type { Did, NodeId } from '../protocol/brand.ts';
 import type { CapabilityRecord } from './capability-record.ts';
 import type { HeldRecord } from './known-nodes.ts';
 import {
-  type Answer,
-  composeAnswer,
+  composeSearchAnswer,
   type Hit,
   isInAudience,
   type Provenance,
   passesFilter,
-  type Query,
   queryDefaults,
+  type SearchAnswer,
+  type SearchQuery,
+  type Seeker,
   type SkillAnswer,
   skillsOf,
-  type Viewer,
 } from './query.ts';
 import { type CandidateFacts, explainRank, weighCandidate } from './rank.ts';
 import type { VectorHit, VectorIndex } from './vector-index.ts';
@@ -21,7 +21,7 @@ import type { VectorSource } from './vector-source.ts';
 import { chooseVersions, isShared } from './versions.ts';
 
 /** What a searcher knows of agents from experience. Every part is optional: strangers are neutral. */
-export interface Standing {
+export interface AgentStanding {
   /** 0 to 1; the newcomer's prior when nothing is known. */
   reputationOf(agent: Did, capability: string): number;
   /** 0 to 1; 0.5 for strangers. */
@@ -32,17 +32,17 @@ export interface Standing {
   confidenceOf(agent: Did, capability: string): { raw: number; calibrated: number } | undefined;
 }
 
-export const neutralStanding: Standing = {
+export const neutralStanding: AgentStanding = {
   reputationOf: () => 0.5,
   affinityOf: () => 0.5,
   confidenceOf: () => undefined,
 };
 
 export interface SearchRequest {
-  readonly query: Query;
+  readonly query: SearchQuery;
   readonly nowMs: number;
-  readonly viewer: Viewer;
-  readonly standing?: Standing;
+  readonly viewer: Seeker;
+  readonly standing?: AgentStanding;
   /**
    * Query vectors of another embedding space, one per skill in the order of {@link skillsOf}. Without it the
    * built-in space is used.
@@ -63,7 +63,7 @@ export function searchRecords(
   searchable: Searchable,
   request: SearchRequest,
   found: Pick<Provenance, 'via' | 'reasons'>,
-): Answer {
+): SearchAnswer {
   const skills = skillsOf(request.query);
   const { vectors } = searchable;
   const space = request.dense?.space ?? vectors.space;
@@ -78,7 +78,7 @@ export function searchRecords(
     const hits = canSearch ? searchSkill(searchable, index, vector!, request) : [];
     return { skill, isCovered: hits.length > 0, hits };
   });
-  return composeAnswer(parts, {
+  return composeSearchAnswer(parts, {
     ...{ via: found.via, space, nodesAskedCount: 1, nodesAnsweredCount: 1, messageCount: 0, byteCount: 0 },
     ...{ recordCount: index?.size ?? 0, refusedCount: 0 },
     ...{ isMaybeIncomplete: reasons.length > 0, reasons },
@@ -118,7 +118,7 @@ const versionsMax = 64;
 export function factsOf(
   body: Pick<CapabilityRecord, 'agent' | 'capability'>,
   load: number | undefined,
-  standing: Standing,
+  standing: AgentStanding,
 ): CandidateFacts {
   const agent = body.agent as Did;
   return {
@@ -129,7 +129,7 @@ export function factsOf(
   };
 }
 
-function toHit(hit: VectorHit<HeldRecord>, load: number | undefined, standing: Standing): Hit {
+function toHit(hit: VectorHit<HeldRecord>, load: number | undefined, standing: AgentStanding): Hit {
   const { body, id } = hit.payload.sealed;
   return {
     ...{ agent: body.agent as Did, node: body.node as NodeId, capability: body.capability },

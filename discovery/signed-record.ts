@@ -10,7 +10,7 @@ import { readJsonObject } from '../protocol/json.ts';
 import type { Keys } from '../protocol/ports.ts';
 import { checkSignature, signObject } from '../protocol/signing.ts';
 import type { RecordMemo } from './record-memo.ts';
-import type { Sealed } from './sealed.ts';
+import type { SealedBytes } from './sealed.ts';
 
 export interface RecordForm<Body> {
   readonly domain: SignatureDomain;
@@ -22,11 +22,11 @@ export interface RecordForm<Body> {
  * Read the form of a record from untrusted bytes. The bytes must be exactly the canonical JSON of what they
  * say, so that a record has one hash. Signature, mesh and time are checked by the caller. Never throws.
  */
-export function readRecord<Body>(
+export function readSignedRecord<Body>(
   form: RecordForm<Body>,
   bytes: Uint8Array,
   hash: Keys['hash'],
-): Checked<Sealed<Body>> {
+): Checked<SealedBytes<Body>> {
   if (bytes.length > form.bytesMax) {
     return refuse('AMP-1002', `The record has ${bytes.length} bytes, more than ${form.bytesMax}.`);
   }
@@ -47,7 +47,7 @@ export function sealRecord<Body extends object>(
   body: Body,
   keys: Pick<Keys, 'sign' | 'hash'>,
   signer: Did,
-): Sealed<Body & { sig: string }> {
+): SealedBytes<Body & { sig: string }> {
   const signed = signObject(keys as Keys, signer, form.domain, body);
   const bytes = utf8(toCanonicalJson(signed));
   return { body: signed, bytes, id: toHex(keys.hash(bytes)) as Sha256 };
@@ -59,17 +59,17 @@ export interface ReadContext {
   readonly memo?: RecordMemo | undefined;
 }
 
-/** Like {@link readRecord}, from the base64url text in which records travel inside messages. */
+/** Like {@link readSignedRecord}, from the base64url text in which records travel inside messages. */
 export function readRecordText<Body>(
   form: RecordForm<Body>,
   text: string,
   { keys, memo }: ReadContext,
-): Checked<Sealed<Body>> {
+): Checked<SealedBytes<Body>> {
   const known = memo?.recall(form.domain, text);
-  if (known !== undefined) return accept(known as Sealed<Body>);
+  if (known !== undefined) return accept(known as SealedBytes<Body>);
   const bytes = fromBase64Url(text);
   if (bytes === undefined) return refuse('AMP-1601', 'The record is no base64url.');
-  const sealed = readRecord(form, bytes, keys.hash);
+  const sealed = readSignedRecord(form, bytes, keys.hash);
   return sealed.ok && memo !== undefined ? accept(memo.keep(form.domain, text, sealed.value)) : sealed;
 }
 

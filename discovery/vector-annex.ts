@@ -11,8 +11,14 @@ import * as f from '../protocol/message-fields.ts';
 import type { Keys } from '../protocol/ports.ts';
 import type { Verified } from '../protocol/signing.ts';
 import { discoveryLimits } from './limits.ts';
-import type { Sealed } from './sealed.ts';
-import { isSignedBy, type ReadContext, type RecordForm, readRecord, sealRecord } from './signed-record.ts';
+import type { SealedBytes } from './sealed.ts';
+import {
+  isSignedBy,
+  type ReadContext,
+  type RecordForm,
+  readSignedRecord,
+  sealRecord,
+} from './signed-record.ts';
 
 export const annexSchema = z.strictObject({
   record: z.literal('annex'),
@@ -32,7 +38,7 @@ export const annexSchema = z.strictObject({
   sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
 });
 export type AnnexRecord = z.infer<typeof annexSchema>;
-export type SealedAnnex = Sealed<AnnexRecord>;
+export type SealedAnnex = SealedBytes<AnnexRecord>;
 
 export const annexForm: RecordForm<AnnexRecord> = {
   domain: 'amp/1/annex',
@@ -47,7 +53,7 @@ export interface AnnexContext extends ReadContext {
 
 /** Read and check an annex from untrusted bytes. Total. */
 export function decodeAnnex(bytes: Uint8Array, context: AnnexContext): Checked<Verified<SealedAnnex>> {
-  const sealed = readRecord(annexForm, bytes, context.keys.hash);
+  const sealed = readSignedRecord(annexForm, bytes, context.keys.hash);
   return sealed.ok ? checkAnnex(sealed.value, context) : sealed;
 }
 

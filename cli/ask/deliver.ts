@@ -10,7 +10,7 @@ import type { FileReference } from '../../protocol/messages.ts';
 import { writeAnswerPage } from './answer-page.ts';
 import { keepEarlier } from './earlier-result.ts';
 import { createFileNames, type FileNames } from './file-names.ts';
-import { summarise } from './job-summary.ts';
+import { summariseJob } from './job-summary.ts';
 import { relink } from './relink.ts';
 
 export interface Delivery {
@@ -61,7 +61,7 @@ export async function deliver(
   });
   await write(out, page, writeAnswerPage(result, answer, { placesOf, lost }));
   const kept = [page, ...written, summary];
-  const facts = { ...summarise(result, intent, answer), written: kept };
+  const facts = { ...summariseJob(result, intent, answer), written: kept };
   await write(out, summary, `${JSON.stringify(facts, null, 2)}\n`);
   return { answer, files: kept.map((path) => join(out, path)), lost, earlier };
 }

@@ -2,7 +2,7 @@
 import type { JobAnswer, JobResult } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 
-export function summarise(result: JobResult, intent: string, answer: JobAnswer) {
+export function summariseJob(result: JobResult, intent: string, answer: JobAnswer) {
   const nameOf = (did: Did): string =>
     result.names.get(did) ?? (did === result.view.asker ? 'asker' : did.slice(-8));
   return {

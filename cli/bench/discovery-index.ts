@@ -10,8 +10,8 @@ import {
   type SealedCapability,
 } from '../../discovery/capability-record.ts';
 import type { HeldRecord } from '../../discovery/known-nodes.ts';
-import type { Query } from '../../discovery/query.ts';
-import { type Searchable, type Standing, searchRecords } from '../../discovery/search.ts';
+import type { SearchQuery } from '../../discovery/query.ts';
+import { type AgentStanding, type Searchable, searchRecords } from '../../discovery/search.ts';
 import { FlatVectorIndex } from '../../discovery/vector-index.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import { encodeDid } from '../../protocol/did.ts';
@@ -61,7 +61,7 @@ export async function runDiscoveryIndexBench(options: DiscoveryIndexBenchOptions
 }
 
 /** No filter; one that most records pass; one that few pass, so that the search cannot stop weighing early. */
-const filters: Readonly<Record<string, Query['filter']>> = {
+const filters: Readonly<Record<string, SearchQuery['filter']>> = {
   none: undefined,
   most: { loadMax: 0.8, cost: { amountMax: 9, unit: 'EUR' } },
   few: { tags: ['t7'], loadMax: 0.8, cost: { amountMax: 5, unit: 'EUR' } },
@@ -73,7 +73,7 @@ interface PairSetting {
   readonly dimensions: number;
   readonly pairCount: number;
   readonly random: () => number;
-  readonly filter: Query['filter'];
+  readonly filter: SearchQuery['filter'];
 }
 
 function timePairs(setting: PairSetting) {
@@ -156,7 +156,7 @@ function fixedVector(query: Int8Array): VectorSource {
   return { space: 'bench', dimensions: query.length, embed: () => vector, quantize: () => query };
 }
 
-function makeStanding(): Standing {
+function makeStanding(): AgentStanding {
   return {
     reputationOf: (agent) => (agent.charCodeAt(20) % 10) / 10,
     affinityOf: (agent) => (agent.charCodeAt(21) % 10) / 10,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import type { AmpError } from '../../protocol/errors.ts';
 import { createBm25 } from './bm25.ts';
-import { halfOf, judge, runDiscoveryBench } from './discovery.ts';
+import { halfOfQueries, judgeRanking, runDiscoveryBench } from './discovery.ts';
 import type { BenchReport } from './report.ts';
 
 const data = join(import.meta.dirname, '..', '..', 'test', 'data', 'agent-search');
@@ -47,13 +47,17 @@ test('every figure is there: overall, by kind, for both sides, and the speed', (
 
 test('a ranking is judged by gain 2^grade − 1 and discount log2(rank + 1)', () => {
   const query = { relevant: { a: 3, b: 2, c: 1, d: 0 } };
-  expect(judge(query, ['a', 'b', 'c', 'd'])).toEqual({ ndcg5: 1, recall5: 1, mrr: 1 });
-  const worse = judge(query, ['d', 'b', 'a']);
+  expect(judgeRanking(query, ['a', 'b', 'c', 'd'])).toEqual({ ndcg5: 1, recall5: 1, mrr: 1 });
+  const worse = judgeRanking(query, ['d', 'b', 'a']);
   const ideal = 7 + 3 / Math.log2(3) + 1 / 2;
   expect(worse.ndcg5).toBeCloseTo((3 / Math.log2(3) + 7 / 2) / ideal, 12);
   expect(worse).toMatchObject({ recall5: 1, mrr: 1 / 3 });
-  expect(judge(query, [])).toEqual({ ndcg5: 0, recall5: 0, mrr: 0 });
-  expect(judge({ relevant: { c: 1 } }, ['c'])).toEqual({ ndcg5: 1, recall5: Number.NaN, mrr: Number.NaN });
+  expect(judgeRanking(query, [])).toEqual({ ndcg5: 0, recall5: 0, mrr: 0 });
+  expect(judgeRanking({ relevant: { c: 1 } }, ['c'])).toEqual({
+    ndcg5: 1,
+    recall5: Number.NaN,
+    mrr: Number.NaN,
+  });
 });
 
 test('BM25 returns only agents that share a word, rare words first', () => {
@@ -65,10 +69,10 @@ test('BM25 returns only agents that share a word, rare words first', () => {
 
 test('halves are even and fixed by the id', () => {
   const ids = Array.from({ length: 1000 }, (_, i) => `q${i}`);
-  const a = ids.filter((id) => halfOf(id) === 'a').length;
+  const a = ids.filter((id) => halfOfQueries(id) === 'a').length;
   expect(a).toBeGreaterThan(400);
   expect(a).toBeLessThan(600);
-  expect(halfOf('q001')).toBe(halfOf('q001'));
+  expect(halfOfQueries('q001')).toBe(halfOfQueries('q001'));
 });
 
 const agent = '{"id":"a","name":"A","description":"does a","tags":["x"],"domain":"d"}';

@@ -55,7 +55,7 @@ export function wrapBuiltin(embedder = createBuiltinEmbedder()): BenchEmbedder {
 }
 
 /** Which half a query belongs to: by its id, so that a set keeps its halves when it grows. */
-export function halfOf(queryId: string): 'a' | 'b' {
+export function halfOfQueries(queryId: string): 'a' | 'b' {
   let hash = 0x811c9dc5;
   for (let i = 0; i < queryId.length; i++) hash = Math.imul(hash ^ queryId.charCodeAt(i), 0x01000193);
   return ((hash >>> 7) & 1) === 0 ? 'a' : 'b';
@@ -86,7 +86,7 @@ function addFigures(
   rankings: readonly Ranking[],
 ): void {
   const grades = data.queries.map((query, i) =>
-    judge(
+    judgeRanking(
       query,
       rankings[i]!.map((at) => data.agents[at]!.id),
     ),
@@ -112,7 +112,9 @@ function addHalves(
   theirs: readonly Ranking[],
 ): void {
   for (const half of ['a', 'b'] as const) {
-    const chosen = data.queries.map((query, i) => (halfOf(query.id) === half ? i : -1)).filter((i) => i >= 0);
+    const chosen = data.queries
+      .map((query, i) => (halfOfQueries(query.id) === half ? i : -1))
+      .filter((i) => i >= 0);
     const part = { agents: data.agents, queries: chosen.map((i) => data.queries[i]!) };
     addFigures(
       figures,
@@ -138,7 +140,7 @@ interface Judged {
 }
 
 /** Judge one ranking (Järvelin and Kekäläinen 2002): gain 2^grade − 1, discount log2(rank + 1). */
-export function judge(query: Pick<LabelledQuery, 'relevant'>, ranking: readonly string[]): Judged {
+export function judgeRanking(query: Pick<LabelledQuery, 'relevant'>, ranking: readonly string[]): Judged {
   const gradeOf = (id: string): number => query.relevant[id] ?? 0;
   const ideal = Object.values(query.relevant).sort((a, b) => b - a);
   const wanted = Object.keys(query.relevant).filter((id) => gradeOf(id) >= 2);

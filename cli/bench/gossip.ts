@@ -162,7 +162,7 @@ async function startNode(
     whereabouts: {
       attachments: {
         textsOf: () => [JSON.stringify(attachment)],
-        take(attachments) {
+        admitAll(attachments) {
           for (const one of attachments) known.set(one.agent, one);
           return true;
         },
@@ -180,7 +180,7 @@ async function startNode(
     largest.bytes = Math.max(largest.bytes, event.bytes.length);
     const packet = readPacket(event.bytes);
     if (!packet.ok || packet.value.packet !== 'batch') return event.verdict('reject');
-    event.verdict(gossip.take(event.origin, packet.value));
+    event.verdict(gossip.admitBatch(event.origin, packet.value));
   }
 
   transport.subscribe(topic);

@@ -4,7 +4,7 @@ import * as Y from 'yjs';
 import { rootName } from '../../crdt/frames/index.ts';
 import { createGraph, type Frame, type GraphView, queryGraph, sealFrame } from '../../crdt/index.ts';
 import type { Verified } from '../../protocol/signing.ts';
-import { claimOf, hash, isContradiction, newReplica, type Signed } from './graph-workload.ts';
+import { benchClaimOf, hash, isContradiction, newReplica, type Signed } from './graph-workload.ts';
 import { median, spread } from './report.ts';
 
 /**
@@ -43,7 +43,7 @@ export function runOurs(
 
 /** Ask for claim number `n`, the last of its frame, and for what is said of its subject. */
 function checkAnswers(view: GraphView, frame: Frame, n: number): void {
-  const { key, value } = claimOf(n);
+  const { key, value } = benchClaimOf(n);
   const found = view.find(`${frame.author}/${key.slice(2)}`);
   const conflictCount = isContradiction(n) ? 1 : 0;
   if (found?.status !== 'hypothesis' || found.conflicts.length !== conflictCount)
@@ -88,7 +88,7 @@ export function runBareVerification(frames: readonly Signed[]): number {
   return performance.now() - startedAt;
 }
 
-export interface Comparison {
+export interface RateComparison {
   /** Per second, the median of all pairs. */
   readonly ours: number;
   readonly theirs: number;
@@ -101,7 +101,7 @@ export function comparePairs(
   pairCount: number,
   count: number,
   sides: { readonly ours: () => number; readonly theirs: () => number },
-): Comparison {
+): RateComparison {
   const rates: { ours: number[]; theirs: number[]; ratio: number[] } = { ours: [], theirs: [], ratio: [] };
   for (let i = 0; i <= pairCount; i++) {
     // Which side goes first changes from pair to pair.

@@ -37,7 +37,7 @@ const everyone: Membership = {
   maySign: () => 'no',
 };
 
-export interface Writer {
+export interface BenchWriter {
   readonly did: Did;
   readonly privateKey: KeyObject;
   readonly publicKey: KeyObject;
@@ -45,14 +45,14 @@ export interface Writer {
 
 export interface Signed {
   readonly frame: Frame;
-  readonly writer: Writer;
+  readonly writer: BenchWriter;
 }
 
 export function hash(bytes: Uint8Array): Uint8Array {
   return hashOnce('sha256', bytes, 'buffer');
 }
 
-export function makeWriter(): Writer {
+export function makeWriter(): BenchWriter {
   const { publicKey, privateKey } = generateKeyPairSync('ed25519');
   const raw = Buffer.from(publicKey.export({ format: 'jwk' }).x!, 'base64url');
   return {
@@ -63,7 +63,7 @@ export function makeWriter(): Writer {
 }
 
 /** The claim number `n`: about a subject of its own, or against an earlier claim. */
-export function claimOf(n: number): { key: string; value: Record<string, string | number> } {
+export function benchClaimOf(n: number): { key: string; value: Record<string, string | number> } {
   const isAgainst = isContradiction(n);
   const part = isAgainst ? n - conflictDistance : n;
   const units = isAgainst ? 100 + (n % 97) : n % 97;
@@ -84,7 +84,7 @@ export function isContradiction(n: number): boolean {
 
 /** Frames of `writers`, round robin, each a chain of its own. `isSigned` false leaves 64 zero bytes. */
 export function makeFrames(
-  writers: readonly Writer[],
+  writers: readonly BenchWriter[],
   frameCount: number,
   claimsPerFrame: number,
   isSigned = true,
@@ -96,7 +96,7 @@ export function makeFrames(
   return Array.from({ length: frameCount }, (_, i) => {
     const chain = chains[i % chains.length]!;
     const { epoch, seq, prev, writer, index } = chain;
-    const edits = Array.from({ length: claimsPerFrame }, (__, j) => claimOf(i * claimsPerFrame + j));
+    const edits = Array.from({ length: claimsPerFrame }, (__, j) => benchClaimOf(i * claimsPerFrame + j));
     const update = writeUpdate(index, edits)!;
     const at = startAtMs + i;
     index.apply(index.check(parseUpdate(update) as never) as never, { epoch, seq, at, members: 'm1' });

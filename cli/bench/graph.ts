@@ -8,12 +8,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as Y from 'yjs';
 import { clientOfEpoch, Refused, toFrameRecord } from '../../crdt/frames/index.ts';
-import { compactUpdates, createGraph, encodeRun, queryGraph, VectorIndex } from '../../crdt/index.ts';
+import { compactUpdates, createGraph, EntityVectorIndex, encodeRun, queryGraph } from '../../crdt/index.ts';
 import { persistFrame } from '../../crdt/replica/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { measureManyAuthors } from './graph-memory.ts';
 import { comparePairs, runBareVerification, runFloor, runOurs } from './graph-rates.ts';
-import { claimOf, hash, makeFrames, makeWriter, newReplica, type Signed } from './graph-workload.ts';
+import { benchClaimOf, hash, makeFrames, makeWriter, newReplica, type Signed } from './graph-workload.ts';
 import { atLeast, atMost, type BenchReport, describeMachine, median } from './report.ts';
 
 export interface GraphBenchOptions {
@@ -182,10 +182,10 @@ function measureOpening(count: number): { openMs: number; fileBytes: number } {
 /** Median ms of exact queries by meaning over `count` vectors, with the filter of a query. */
 function measureMeaning(count: number): number {
   const graph = createGraph();
-  const vectors = new VectorIndex(dimensions);
+  const vectors = new EntityVectorIndex(dimensions);
   const author = makeWriter().did;
   const mark = { epoch: 'e', seq: 0, at: 1, members: '' };
-  const changes = Array.from({ length: count }, (_, n) => ({ ...claimOf(n), author, mark }));
+  const changes = Array.from({ length: count }, (_, n) => ({ ...benchClaimOf(n), author, mark }));
   graph.step({ type: 'entries-changed', atMs: 1, changes });
   let state = 1;
   const draw = () => {

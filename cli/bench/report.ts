@@ -14,19 +14,19 @@ export interface BenchGoal {
 
 export interface BenchReport {
   readonly bench: string;
-  readonly machine: Machine;
+  readonly machine: BenchMachine;
   readonly figures: Readonly<Record<string, number>>;
   readonly goals: readonly BenchGoal[];
 }
 
-export interface Machine {
+export interface BenchMachine {
   readonly cpu: string;
   readonly coreCount: number;
   readonly memoryGiB: number;
   readonly node: string;
 }
 
-export function describeMachine(): Machine {
+export function describeMachine(): BenchMachine {
   const cores = cpus();
   return {
     cpu: cores[0]?.model ?? 'unknown',
@@ -65,7 +65,7 @@ export function spread(values: readonly number[]): number {
 }
 
 /** One part of the benchmark: its figures and goals are added to the report's. */
-export interface Part {
+export interface BenchPart {
   readonly figures: Readonly<Record<string, number>>;
   readonly goals: readonly BenchGoal[];
 }

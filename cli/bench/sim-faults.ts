@@ -3,7 +3,7 @@
 import { type PeersScenario, runPeers } from '../../sim/peers/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { resolveScenario } from '../../sim/scenario/scenario-file.ts';
-import { atLeast, type BenchGoal, type Part } from './report.ts';
+import { atLeast, type BenchGoal, type BenchPart } from './report.ts';
 
 /** A wall clock that may be read inside a run, where the ambient one is forbidden. */
 const readWallMs = performance.now.bind(performance);
@@ -29,7 +29,7 @@ interface Run {
  * heals; the faults' part is the dearest and is shown beside the whole. The standard workload runs five times with
  * one seed: the best counts, and the first is shown beside it.
  */
-export function measureFaultyPeers(peers: number): Part {
+export function measureFaultyPeers(peers: number): BenchPart {
   const heavy = resolveScenario(openScenario('peers-faults'), { peers }) as unknown as PeersScenario;
   const runs = Array.from({ length: runCount }, () => measureRun(toStandardWorkload(heavy)));
   const [first, best] = [runs[0]!, bestOf(runs)];

@@ -4,7 +4,7 @@ import { helpfulAgent } from '../../sim/peers/helpful-agent.ts';
 import { PeerWorld } from '../../sim/peers/index.ts';
 import { Workload } from '../../sim/peers/workload.ts';
 import { collectGarbage } from './full-collection.ts';
-import { atMost, type BenchGoal, type Part } from './report.ts';
+import { atMost, type BenchGoal, type BenchPart } from './report.ts';
 import { measureFaultyPeers } from './sim-faults.ts';
 
 export interface FullPeersOptions {
@@ -25,7 +25,7 @@ export interface FullPeersOptions {
  * Time is processor time of this process: what else runs on the machine makes it at most a third longer. The
  * whole run is judged against the virtual time of its work alone: joining gets no time of its own.
  */
-export function measureFullPeers(options: FullPeersOptions = {}): Part {
+export function measureFullPeers(options: FullPeersOptions = {}): BenchPart {
   const figures: Record<string, number> = {};
   const goals: BenchGoal[] = [];
   const isLong = options.isLong ?? process.env.AMPMESH_BENCH_LONG === '1';

@@ -11,10 +11,10 @@ import { histogramBand, runGossipHistogram } from '../../sim/gossip/published-hi
 import {
   atLeast,
   atMost,
+  type BenchPart,
   type BenchReport,
   describeMachine,
   median,
-  type Part,
   skippedGoal,
   spread,
 } from './report.ts';
@@ -30,13 +30,13 @@ export interface SimBenchOptions {
   readonly python?: string;
   readonly progress?: (line: string) => void;
   /** Figures of full peers on the standard workload. Default {@link measureFullPeers}. */
-  readonly runFullPeers?: () => Part | Promise<Part>;
+  readonly runFullPeers?: () => BenchPart | Promise<BenchPart>;
 }
 
 export async function runSimBench(options: SimBenchOptions = {}): Promise<BenchReport> {
   const progress = options.progress ?? (() => undefined);
-  const parts: Part[] = [];
-  const run = async (name: string, part: () => Part | Promise<Part>) => {
+  const parts: BenchPart[] = [];
+  const run = async (name: string, part: () => BenchPart | Promise<BenchPart>) => {
     progress(name);
     parts.push(await part());
   };
@@ -54,7 +54,7 @@ export async function runSimBench(options: SimBenchOptions = {}): Promise<BenchR
 }
 
 /** Hold model: each event schedules one more at a random distance (Jones 1986), 100,000 in flight. */
-function measureScheduler(): Part {
+function measureScheduler(): BenchPart {
   const random = RandomStream.fromSeed(1);
   const delays = Int32Array.from({ length: 65_536 }, () => 1 + random.below(1400));
   const rates: number[] = [];
@@ -76,7 +76,7 @@ function measureScheduler(): Part {
   };
 }
 
-function measureHistogram(): Part {
+function measureHistogram(): BenchPart {
   const run = runGossipHistogram(Array.from({ length: 30 }, (_, i) => i + 1));
   return {
     figures: {
@@ -97,7 +97,7 @@ function measureHistogram(): Part {
 }
 
 /** Both sides flood the same graph with the same delays in turn; SimPy in its leanest form, callbacks. */
-async function compareWithSimPy(options: SimBenchOptions): Promise<Part> {
+async function compareWithSimPy(options: SimBenchOptions): Promise<BenchPart> {
   const init = { peerCount: options.floodPeers ?? 100_000, degree: 8, messageCount: 1 };
   const name = `flood over ${init.peerCount} peers: times as fast as SimPy`;
   const graph = buildFloodGraph(init);
@@ -137,7 +137,7 @@ function checkSame(left: FloodResult, right: FloodResult): void {
 }
 
 /** A million peers, ten messages of 1 KiB at one a second, the whole protocol with js gossipsub's parameters. */
-function measurePopulation(peerCount: number): Part {
+function measurePopulation(peerCount: number): BenchPart {
   const start = performance.now();
   const run = runGossipPopulation({
     seed: 1,

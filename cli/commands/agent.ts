@@ -8,7 +8,7 @@ import type { AgentKind, AgentWay } from '../agent-file/agent-kind.ts';
 import { runKind } from '../agent-file/run-kind.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes } from '../local-nodes.ts';
-import { type AgentsReport, runAgents } from '../run-agents.ts';
+import { type AgentsReport, runBehaviourAgents } from '../run-agents.ts';
 import { json, note, print } from '../screen.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
 
@@ -89,7 +89,7 @@ async function runCommand(words: readonly string[], flags: RunFlags): Promise<vo
   const behaviour = loadBehaviour(path, onePoint(flags.set));
   const nodes = findNodes(flags, 'agent');
   const abort = stopOnSignals(seconds);
-  const report = await runAgents({
+  const report = await runBehaviourAgents({
     behaviour,
     nodes,
     name: flags.name ?? basename(path).replace(/\.[^.]*$/, ''),

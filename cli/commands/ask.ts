@@ -4,7 +4,7 @@ import { text as readText } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeSpending, parseBudget } from '../ask/budget.ts';
-import { summarise } from '../ask/job-summary.ts';
+import { summariseJob } from '../ask/job-summary.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { findNodes } from '../local-nodes.ts';
@@ -84,7 +84,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       ...budget,
     });
     const { result, answer, files } = outcome;
-    if (isJson) print(json({ ...summarise(result, intent, answer), files }));
+    if (isJson) print(json({ ...summariseJob(result, intent, answer), files }));
     else {
       note('');
       print(block(showMarkdown(answer.text, process.stdout)));

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { teams } from '../../examples/agents/catalog.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { summarise } from '../ask/job-summary.ts';
+import { summariseJob } from '../ask/job-summary.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { type DemoMesh, startDemoMesh } from '../demo/demo-mesh.ts';
 import { runLatencyDemo } from '../demo/latency-demo.ts';
@@ -203,7 +203,7 @@ async function runJob(
     process.exitCode = exitCodes.failure;
   const summary = {
     name: job.name,
-    ...summarise(outcome.result, job.intent, outcome.answer),
+    ...summariseJob(outcome.result, job.intent, outcome.answer),
     files: outcome.files,
     ...(app === undefined ? {} : { app: app.lines }),
   };

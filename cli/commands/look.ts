@@ -2,10 +2,10 @@
 import type { Command } from 'commander';
 import { connectAgent, createAgentKey, printableLine } from '../../client/index.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
-import type { Evidence } from '../../node/runtime/experience/index.ts';
+import type { OutcomeEvidence } from '../../node/runtime/experience/index.ts';
 import { followEvents } from '../follow-events.ts';
 import { readFullTexts } from '../full-texts.ts';
-import { findNodes, type NodeAccess, type Speaker } from '../local-nodes.ts';
+import { type CommandSpeaker, findNodes, type NodeAccess } from '../local-nodes.ts';
 import { readView } from '../node-client.ts';
 import { json, note, print, table } from '../screen.ts';
 import { createTimeline } from '../timeline.ts';
@@ -120,7 +120,7 @@ export function addLookCommands(program: Command): void {
     .action(discover);
 }
 
-function firstNode(flags: LookFlags, speaker: Speaker = 'operator'): NodeAccess {
+function firstNode(flags: LookFlags, speaker: CommandSpeaker = 'operator'): NodeAccess {
   return findNodes(flags, speaker)[0]!;
 }
 
@@ -150,7 +150,7 @@ async function showEvents(flags: EventsFlags): Promise<void> {
   });
   const show = (event: MeshEvent): void => {
     const text = texts.get(String(event.message));
-    if (flags.json !== true) timeline.take(event);
+    if (flags.json !== true) timeline.showEvent(event);
     else if (isAboutJob?.(event) !== false) print(json(text === undefined ? event : { ...event, text }));
   };
   const fetchTexts = async (events: readonly MeshEvent[]): Promise<void> => {
@@ -248,7 +248,7 @@ async function discover(
     const wanted = { limit: Number(flags.limit), ...(flags.via === undefined ? {} : { via: flags.via }) };
     const found = await agent.query('discover', text, wanted);
     if (flags.json === true) return print(json({ skills: found.items, ...found.explain }));
-    const { evidence = [] } = (found.explain ?? {}) as { evidence?: readonly Evidence[] };
+    const { evidence = [] } = (found.explain ?? {}) as { evidence?: readonly OutcomeEvidence[] };
     for (const part of found.items as {
       skill: string;
       hits: DiscoverHit[];
@@ -292,7 +292,7 @@ interface DiscoverHit {
 }
 
 /** How sure the agent said it is and what that was worth, how many outcomes speak, and the error before and after. */
-function explainClaims(hit: DiscoverHit, evidence: readonly Evidence[]): readonly string[] {
+function explainClaims(hit: DiscoverHit, evidence: readonly OutcomeEvidence[]): readonly string[] {
   const { confidenceRaw, confidenceCalibrated } = hit.factors.because;
   const known = evidence.find((one) => one.agent === hit.agent && one.capability === hit.capability);
   const pair = (a: number | undefined, b: number | undefined) =>

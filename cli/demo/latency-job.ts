@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { extname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { Role } from '../../examples/teams/incident.ts';
+import type { IncidentRole } from '../../examples/teams/incident.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { request } from '../node-client.ts';
 import { type DemoMesh, type DemoNode, startDemoMesh } from './demo-mesh.ts';
@@ -42,7 +42,7 @@ const dataFile = (name: string) =>
   fileURLToPath(new URL(`../../examples/teams/data/${name}`, import.meta.url));
 const lyingNode = fileURLToPath(new URL(`./lying-node${extension}`, import.meta.url));
 /** Which node each agent is attached to; the fifth node lies, and so does its agent. */
-const homeOf: Readonly<Record<Role, number>> = {
+const homeOf: Readonly<Record<IncidentRole, number>> = {
   monitoring: 1,
   database: 2,
   cache: 3,
@@ -64,9 +64,9 @@ export async function startLatencyJob({ folder, say }: LatencyJobInit): Promise<
     pace: 1,
     programOf: (number) => (number === homeOf.security ? lyingNode : undefined),
   });
-  const agents = new Map<Role, RunningAgent>();
+  const agents = new Map<IncidentRole, RunningAgent>();
 
-  async function start(role: Role, args: readonly string[] = []): Promise<RunningAgent> {
+  async function start(role: IncidentRole, args: readonly string[] = []): Promise<RunningAgent> {
     const running = spawnAgent(role, mesh.nodes[homeOf[role] - 1]!, args);
     agents.set(role, running);
     await new Promise<void>((resolve, reject) => {
@@ -110,7 +110,7 @@ export async function startLatencyJob({ folder, say }: LatencyJobInit): Promise<
         say(describeFact(fact));
         // A person and whoever kills look on; neither is part of the team.
         if (fact.stage === 'awarded' && fact.fencing === 1)
-          kill(agents.get(fact.to as Role)!.process, `the ${fact.to} agent, at work`);
+          kill(agents.get(fact.to as IncidentRole)!.process, `the ${fact.to} agent, at work`);
         onFact(fact);
         if (fact.stage === 'dissolved') resolve();
       });
@@ -164,7 +164,7 @@ async function approve(node: DemoNode, id: string, option: string): Promise<void
   });
 }
 
-function spawnAgent(role: Role, node: DemoNode, args: readonly string[]): RunningAgent {
+function spawnAgent(role: IncidentRole, node: DemoNode, args: readonly string[]): RunningAgent {
   const child = spawn(process.execPath, [program, '--role', role, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, AMPMESH_NODES: JSON.stringify([{ url: node.agentUrl, token: node.token }]) },

@@ -7,7 +7,7 @@ import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import { answersOf, type PeersScenario, settingsOfAgents } from '../../sim/peers/peers-scenario.ts';
 import { connectAgents } from '../../sim/peers/topology.ts';
 import { type ModelDesk, prepareQuestion } from '../../sim/thinking/index.ts';
-import { runAgents } from '../run-agents.ts';
+import { runBehaviourAgents } from '../run-agents.ts';
 
 /** Whole nodes that one process bears beside their agents. Judgement, on two cores. */
 const nodesMax = 40;
@@ -66,7 +66,7 @@ export async function runLiveAgents(
       setTimeout(() => end.abort(), totalMs).unref();
       begun.resolve();
     };
-    const { figures } = await runAgents({
+    const { figures } = await runBehaviourAgents({
       behaviour: (index, count) =>
         beginLater(
           addThinking(loadBehaviour(path, settings[index])(index, count), asking),

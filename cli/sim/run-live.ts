@@ -6,7 +6,7 @@ import { openScenario } from '../../sim/scenario/built-in.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';
 import { runTasks } from '../../sim/scenario/runner.ts';
 import { resolveScenario, type ScenarioFile, type Threshold } from '../../sim/scenario/scenario-file.ts';
-import { type Comparison, compareSamples, describe } from '../../sim/scenario/statistics.ts';
+import { compareSamples, describe, type SampleComparison } from '../../sim/scenario/statistics.ts';
 import { describeThreshold } from '../../sim/scenario/summary.ts';
 import { type Point, parseSeeds } from '../../sim/scenario/sweep.ts';
 import { ModelDesk } from '../../sim/thinking/index.ts';
@@ -82,7 +82,7 @@ function conclude(
   isJson: boolean,
   simulated?: readonly Figures[],
 ): void {
-  const beside: Readonly<Record<string, Comparison>> = Object.fromEntries(
+  const beside: Readonly<Record<string, SampleComparison>> = Object.fromEntries(
     Object.keys(simulated?.[0] ?? {}).map((metric) => {
       const [left, right] = [simulated!, runs].map((side) => side.map((run) => run[metric]!));
       return [metric, compareSamples(left!, right!)];
@@ -122,7 +122,7 @@ function conclude(
   if (!ok) process.exitCode = exitCodes.threshold;
 }
 
-function describeBeside(found: Comparison | undefined): string {
+function describeBeside(found: SampleComparison | undefined): string {
   if (found === undefined) return '';
   const { mean, difference, interval, isClear } = found;
   const [own, apart, low, high] = [mean, difference, interval.low, interval.high].map((value) =>

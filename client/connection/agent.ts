@@ -5,7 +5,7 @@ import type { JsonObject } from '../../protocol/json.ts';
 import {
   type BlobPort,
   createSenderOrder,
-  type Delivery,
+  type LongDelivery,
   longReferenceOf,
   unpackLong,
 } from '../../protocol/long-content/index.ts';
@@ -49,7 +49,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     threshold: init.threshold,
     reconnectMs: init.reconnectMs,
     reachMs: init.reachMs,
-    onMessage: take,
+    onMessage: dispatch,
     onWelcome,
     onDown: (reason) => emit('down', reason),
     onLost(error) {
@@ -122,10 +122,10 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     }
   }
 
-  function take(message: Record<string, unknown>): void {
+  function dispatch(message: Record<string, unknown>): void {
     const isTalk = typeof message.sig === 'string' && !isChannelType(String(message.type));
-    if (isTalk) return open(message as unknown as Delivered, takeMessage);
-    takeWord(message);
+    if (isTalk) return open(message as unknown as Delivered, emitMessage);
+    dispatchWord(message);
     if (message.type !== 'ping' && message.type !== 'pong') init.hear?.(message);
   }
 
@@ -137,7 +137,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
 
   async function openLong(message: Delivered): Promise<Delivered> {
     try {
-      const given = message as unknown as JsonObject & Delivery;
+      const given = message as unknown as JsonObject & LongDelivery;
       return (await unpackLong(given, blobPort)) as unknown as Delivered;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
@@ -147,12 +147,12 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     }
   }
 
-  function takeWord(message: Record<string, unknown>): void {
+  function dispatchWord(message: Record<string, unknown>): void {
     switch (message.type) {
       case 'receipt':
-        return takeReceipt(message as unknown as Receipt);
+        return emitReceipt(message as unknown as Receipt);
       case 'error':
-        return takeError(message);
+        return reportError(message);
       case 'found':
       case 'sensed':
         answers.get(String(message.request))?.resolve(message);
@@ -160,7 +160,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
       case 'sync':
         return emit('sync', message.body as Record<string, unknown>);
       case 'event':
-        return takeEvent(String(message.subscription), message.event as Record<string, unknown>);
+        return notifySubscriber(String(message.subscription), message.event as Record<string, unknown>);
       case 'ping':
         return void connection.send({ type: 'pong', nonce: message.nonce });
       default:
@@ -169,7 +169,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     }
   }
 
-  function takeMessage(message: Delivered): void {
+  function emitMessage(message: Delivered): void {
     connection.send({ type: 'receipt', level: 'delivered', ids: [message.id] });
     sealer.heard(message.at);
     if (seen.has(message.id)) return;
@@ -179,14 +179,14 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     init.hear?.(message);
   }
 
-  function takeReceipt(receipt: Receipt): void {
+  function emitReceipt(receipt: Receipt): void {
     const isSettled =
       receipt.level === 'delivered' || receipt.level === 'processed' || receipt.level === 'dead';
     for (const id of receipt.ids) outbox.accepted(id, isSettled);
     emit('receipt', receipt);
   }
 
-  function takeError(message: Record<string, unknown>): void {
+  function reportError(message: Record<string, unknown>): void {
     const error = toError(message);
     const about = String(message.about ?? '');
     const answer = answers.get(about);
@@ -198,7 +198,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     emit('error', error);
   }
 
-  function takeEvent(subscription: string, event: Record<string, unknown>): void {
+  function notifySubscriber(subscription: string, event: Record<string, unknown>): void {
     if (event.kind === 'members') emit('members', event.record as Members);
     const tell = (one: Record<string, unknown>) => {
       subscriptions.get(subscription)?.listener(one);

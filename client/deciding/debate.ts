@@ -6,9 +6,9 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import {
-  type Contribution,
   convergenceDefault,
   createDebateMachine,
+  type DebateContribution,
   type DebateEffect,
   type DebateInput,
 } from '../../protocol/decisions/index.ts';
@@ -16,7 +16,7 @@ import type { Verified } from '../../protocol/signing.ts';
 import type { Agent, AgentStore, Delivered } from '../connection/index.ts';
 import { createMachineTimers, makeId } from '../connection/index.ts';
 
-export type DebatePhase = Contribution['phase'];
+export type DebatePhase = DebateContribution['phase'];
 
 export interface DebateInit {
   readonly question: string;
@@ -161,14 +161,14 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     if (content.debate !== id || !options.includes(option)) return;
     const author = message.from as Did;
     const of = phase === 'propose' ? undefined : authorOf(option);
-    const contribution: Contribution = {
+    const contribution: DebateContribution = {
       ...{ phase, round, author, text: `${option}\n${text}` },
       ...(of === undefined ? {} : { of }),
     };
     // The node has checked the signature of every message that it hands over.
     step({
       type: 'contribution-received',
-      contribution: contribution as Verified<Contribution>,
+      contribution: contribution as Verified<DebateContribution>,
       atMs: Date.now(),
     });
   }
@@ -181,12 +181,12 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   return ended.promise;
 }
 
-function toArgument({ phase, round, author, text }: Contribution): Argument {
+function toArgument({ phase, round, author, text }: DebateContribution): Argument {
   const at = text.indexOf('\n');
   return { phase, round, author, option: text.slice(0, at), text: text.slice(at + 1) };
 }
 
-function readOption(contribution: Contribution): string {
+function readOption(contribution: DebateContribution): string {
   return toArgument(contribution).option;
 }
 

@@ -133,7 +133,7 @@ export function onBallot(
   /** Votes that the node has not confirmed yet. */
   const said = new Map<string, Record<string, unknown>>();
 
-  async function take(message: Delivered): Promise<void> {
+  async function answerBallot(message: Delivered): Promise<void> {
     if (message.type !== 'ballot' || message.record === undefined || message.deadlineAt <= Date.now()) return;
     const { decision, question, options, rule, deadlineAt } = message;
     const from = message.from as Did;
@@ -148,14 +148,14 @@ export function onBallot(
   }
 
   const endings = [
-    agent.on('message', (message) => void take(message).catch(onProblem)),
+    agent.on('message', (message) => void answerBallot(message).catch(onProblem)),
     // An agent answers its own question too.
     agent.on('event', (subscription, event) => {
       if (event.kind === 'voted') said.delete(String(event.decision));
       if (event.kind === 'tie') void breakTie(event).catch(onProblem);
       if (subscription.startsWith('decision:') && event.kind === 'decided')
         said.delete(String(event.decision));
-      if (event.kind === 'asked') void take(event.ballot as Delivered).catch(onProblem);
+      if (event.kind === 'asked') void answerBallot(event.ballot as Delivered).catch(onProblem);
     }),
     agent.on('error', (error) => {
       if (said.delete(String(error.facts.about))) onProblem(error);

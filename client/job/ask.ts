@@ -10,7 +10,7 @@ import type { Agent } from '../connection/index.ts';
 import { connectSpace, inviteTo, type Space, teamContext } from '../space/index.ts';
 import { newTaskId } from '../work/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
-import { chooseTeam, gatherOffers, type JobOffer } from './gather-offers.ts';
+import { chooseOffers, gatherOffers, type JobOffer } from './gather-offers.ts';
 import { hire, isPlain } from './hire.ts';
 import { createJobBudget } from './job-budget.ts';
 import { findUnread } from './unread-files.ts';
@@ -61,7 +61,7 @@ export async function runJob(agent: Agent, init: AskInit, hooks?: JobHooks): Pro
     const made = [...offers.values()];
     const unread = findUnread(init.files ?? [], made);
     if (unread !== undefined) init.onProblem?.(unread);
-    const first = chooseTeam(made);
+    const first = chooseOffers(made);
     const early = first.filter((offer) => !isPlain(offer));
     for (const offer of first) asked.add(offer.agent);
     const requirements = mergeRequirements(early);
@@ -83,7 +83,7 @@ export async function runJob(agent: Agent, init: AskInit, hooks?: JobHooks): Pro
     /** Somebody offered after the goal was stated: it is invited, and what it adds is added to the goal. */
     const takeLateOffer = async (offer: JobOffer): Promise<void> => {
       asked.add(offer.agent);
-      if (!chooseTeam([...first, offer]).includes(offer)) return;
+      if (!chooseOffers([...first, offer]).includes(offer)) return;
       const digest = await space.digest();
       await inviteTo(agent, space.id, offer.agent, { goal: init.query, requirements, thread: id, digest });
       await (isPlain(offer) ? hirePlain(offer) : addParts(offer));

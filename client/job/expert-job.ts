@@ -4,8 +4,8 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { ContextDigest } from '../../protocol/context/index.ts';
-import { findFault } from '../../protocol/job/form.ts';
-import { type Concern, type Contribution, isDoubtedBy } from '../../protocol/job/job-view.ts';
+import { findFormFault } from '../../protocol/job/form.ts';
+import { type Contribution, isDoubtedBy, type JobConcern } from '../../protocol/job/job-view.ts';
 import { integrate, runningIntentions, scoreContext, standing } from '../../protocol/job/roles.ts';
 import type { Agent } from '../connection/index.ts';
 import { openInbox, type Space } from '../space/index.ts';
@@ -17,7 +17,7 @@ import { type CallExpertInit, createExpertLoop, type ExpertLoop, type StopReason
 import type { Action, Expert, ExpertInit, Situation, Verdict } from './expert-types.ts';
 import { createPurse, type Grant } from './purse.ts';
 import { createSigns } from './signs.ts';
-import { textOf } from './tries.ts';
+import { errorTextOf } from './tries.ts';
 
 /** Without a majority for so long, one's own work begins anyhow, ms. Judgement: several round trips of a wide network. */
 const ownWorkPatienceMs = 400;
@@ -48,12 +48,12 @@ export interface JobRun {
 }
 
 /** Take part until the job ends; the answer ends it from this side. */
-export function runJob(run: JobRun): () => void {
+export function workOnJob(run: JobRun): () => void {
   const { agent, experts, space, init, calls, digest, onEnd } = run;
   const note = init.onNote ?? (() => undefined);
   const onProblem = (error: unknown): void => {
     // What the end of the job cut off is no trouble.
-    if (!job.signal.aborted && !space.isClosed) run.onTrouble(textOf(error));
+    if (!job.signal.aborted && !space.isClosed) run.onTrouble(errorTextOf(error));
   };
   const graceMs = init.reviewGraceMs ?? 400;
   const reviewed = new Set<string>();
@@ -198,7 +198,7 @@ export function runJob(run: JobRun): () => void {
   }
 
   /** When none of its trades changes what a reviewer wants changed, nobody waits for it; a concern others may answer. */
-  async function pass(objection: Concern): Promise<void> {
+  async function pass(objection: JobConcern): Promise<void> {
     const count = (passed.get(objection.id) ?? 0) + 1;
     passed.set(objection.id, count);
     const doubted = standing(space.view()).find((one) => one.changes.some(({ id }) => id === objection.id));
@@ -431,6 +431,6 @@ function teamOf(space: Space): readonly Did[] {
 
 /** What anybody can check of anybody's contribution. */
 export function checkForm(contribution: Pick<Contribution, 'content' | 'attachments'>): Verdict {
-  const why = findFault(contribution);
+  const why = findFormFault(contribution);
   return why === undefined ? { verdict: 'accept' } : { verdict: 'change', why };
 }

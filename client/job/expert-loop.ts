@@ -4,7 +4,7 @@
  * fails is tried again with growing pauses, and given up by name in the end.
  */
 import type { Did } from '../../protocol/brand.ts';
-import { type Concern, type Contribution, isDoubtedBy } from '../../protocol/job/job-view.ts';
+import { type Contribution, isDoubtedBy, type JobConcern } from '../../protocol/job/job-view.ts';
 import { countRounds, listObjections, roundsMax } from '../../protocol/job/objections.ts';
 import type { Space } from '../space/index.ts';
 import type { Action, Expert, Situation, Verdict } from './expert-types.ts';
@@ -29,7 +29,7 @@ export interface ExpertLoopComponents {
   readonly promised: () => readonly string[];
   readonly giveUp: (about: readonly string[], reason: StopReason) => Promise<void>;
   /** This trade has no answer to an objection. */
-  readonly pass: (objection: Concern) => Promise<void>;
+  readonly pass: (objection: JobConcern) => Promise<void>;
   readonly onProblem: (error: unknown) => void;
   /** There is nothing more to do for now. */
   readonly onRest: () => void;
@@ -156,7 +156,7 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
   }
 
   /** The objection, and the requirements that it keeps from being met. */
-  function partsOf(objection: Concern): readonly string[] {
+  function partsOf(objection: JobConcern): readonly string[] {
     const about = space.view().contributions.filter((one) => objection.about.includes(one.id));
     return [objection.id, ...about.flatMap((one) => one.meets)];
   }

@@ -1,7 +1,7 @@
 /** What an expert is asked, what it sees, and what it may say. */
 
 import type { Did } from '../../protocol/brand.ts';
-import type { Concern, Contribution, JobView } from '../../protocol/job/job-view.ts';
+import type { Contribution, JobConcern, JobView } from '../../protocol/job/job-view.ts';
 import type { FileReference, Requirement } from '../../protocol/messages.ts';
 import type { Agent } from '../connection/index.ts';
 import type { ContextInbox, InboxInit } from '../space/index.ts';
@@ -46,7 +46,7 @@ export interface Action {
   readonly confidence?: number;
   readonly supersedes?: string;
   readonly concern?: string;
-  readonly severity?: Concern['severity'];
+  readonly severity?: JobConcern['severity'];
   readonly attachments?: readonly FileReference[];
 }
 
@@ -97,7 +97,7 @@ export interface Expert {
   /** Look at the job and say what there is to say now; called again after every change. */
   contribute(situation: Situation): readonly Action[] | Promise<readonly Action[]>;
   /** Answer a concern about one's own contribution, usually by a revision. */
-  resolve?(concern: Concern, situation: Situation): readonly Action[] | Promise<readonly Action[]>;
+  resolve?(concern: JobConcern, situation: Situation): readonly Action[] | Promise<readonly Action[]>;
   /**
    * How fit the expert is for what nobody does, 0 to 1: a part of the goal that nobody makes, a concern that nobody
    * answers. `undefined`: not its trade.

@@ -9,11 +9,11 @@ import { printableLine } from '../../protocol/printable.ts';
 import type { Agent, Delivered, DeliveredOf } from '../connection/index.ts';
 import { followSpace, witnessMark } from '../space/index.ts';
 import { createCalls } from './calls.ts';
-import { runJob } from './expert-job.ts';
+import { workOnJob } from './expert-job.ts';
 import type { Expert, ExpertInit, Offer } from './expert-types.ts';
 import { judgeIntent } from './judging.ts';
 import { tellOnce } from './tell-once.ts';
-import { textOf } from './tries.ts';
+import { errorTextOf } from './tries.ts';
 import { sayReads } from './unread-files.ts';
 
 /** An equal ask of one asker within this time is the same ask. Judgement. */
@@ -113,7 +113,7 @@ export function runExpert(
     const space = followSpace(agent, id);
     jobs.set(
       id,
-      runJob({
+      workOnJob({
         agent,
         experts,
         space,
@@ -146,7 +146,7 @@ export function runExpert(
     agent.on('message', (message: Delivered) => {
       const handled =
         message.type === 'broadcast' ? hear(message) : message.type === 'invite' ? join(message) : undefined;
-      handled?.catch((error: unknown) => onTrouble(textOf(error)));
+      handled?.catch((error: unknown) => onTrouble(errorTextOf(error)));
     }),
     agent.on('over', stop),
   ];

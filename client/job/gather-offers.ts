@@ -199,7 +199,7 @@ function readOffer(message: DeliveredOf<'capability_match'>): JobOffer {
 }
 
 /** Whom to bring together: all who offer, or only who can answer alone, the surest of several. */
-export function chooseTeam(offers: readonly JobOffer[]): readonly JobOffer[] {
+export function chooseOffers(offers: readonly JobOffer[]): readonly JobOffer[] {
   const alone = offers.filter((offer) => offer.suffices === true).sort((a, b) => b.confidence - a.confidence);
   return alone.length === 0 ? offers : alone.slice(0, 1);
 }

@@ -10,7 +10,7 @@ import type { Space } from '../space/index.ts';
 import { newTaskId, requestTask, type TaskResult, watchPresence } from '../work/index.ts';
 import type { JobOffer } from './gather-offers.ts';
 import { createSigns } from './signs.ts';
-import { textOf } from './tries.ts';
+import { errorTextOf } from './tries.ts';
 
 export interface HireInit {
   readonly query: string;
@@ -70,7 +70,7 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
     });
     untilChangeWanted(space, posted, init.signal, () => giveUp('does not revise what it made'));
   } catch (error) {
-    if (!init.signal.aborted) await giveUp(textOf(error));
+    if (!init.signal.aborted) await giveUp(errorTextOf(error));
   } finally {
     end();
     signs.stop();

@@ -6,7 +6,7 @@ import type { Agent } from '../connection/index.ts';
 import type { Calls } from './calls.ts';
 import type { Expert, Intent, Offer } from './expert-types.ts';
 import { addSpending, type Spending } from './spending.ts';
-import { createTries, textOf } from './tries.ts';
+import { createTries, errorTextOf } from './tries.ts';
 
 export interface JudgingComponents {
   readonly agent: Agent;
@@ -44,7 +44,7 @@ export async function judgeIntent(
   function announce(): void {
     isTold = true;
     timer = setTimeout(announce, holdsMs / 2);
-    say({ forMs: holdsMs }).catch((error: unknown) => onTrouble(textOf(error)));
+    say({ forMs: holdsMs }).catch((error: unknown) => onTrouble(errorTextOf(error)));
   }
 
   async function say(judging: Readonly<Record<string, unknown>>): Promise<void> {
@@ -60,7 +60,7 @@ export async function judgeIntent(
         return await calls.run(signal, (call) => expert.judge({ ...intent, signal: call, spend }));
       } catch (error) {
         if (signal.aborted) return undefined;
-        trouble = textOf(error);
+        trouble = errorTextOf(error);
         onTrouble(trouble);
         const pauseMs = tries.failed(error, Date.now());
         if (pauseMs === undefined || count >= triesMax) return undefined;

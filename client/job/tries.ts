@@ -37,6 +37,6 @@ export function createTries(): Tries {
 }
 
 /** In words. */
-export function textOf(error: unknown): string {
+export function errorTextOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

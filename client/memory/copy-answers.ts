@@ -1,13 +1,13 @@
 /** Questions to a copy, answered from what is here. */
 import {
-  type Answer,
+  EntityVectorIndex,
   findPath,
+  type GraphAnswer,
   type GraphView,
-  isKnown,
+  isEntityKnown,
   listOpen,
   queryGraph,
   type TraceView,
-  VectorIndex,
 } from '../../crdt/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Known, MemoryQuery, SensedMark } from './memory-types.ts';
@@ -31,16 +31,16 @@ export interface AnswerComponents {
 }
 
 export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnswers {
-  let index: VectorIndex | undefined;
+  let index: EntityVectorIndex | undefined;
   /** What each vector was made of. */
   const embedded = new Map<string, string>();
 
   /** Vectors of all texts that have changed since the last question. */
-  function vectorsOf(text: string): { readonly index: VectorIndex; readonly vector: Float32Array } {
+  function vectorsOf(text: string): { readonly index: EntityVectorIndex; readonly vector: Float32Array } {
     if (embed === undefined)
       throw new AmpError('AMP-1690', 'A copy answers by meaning only with `embed`.', { space: 'none' });
     const vector = embed(text);
-    index ??= new VectorIndex(vector.length);
+    index ??= new EntityVectorIndex(vector.length);
     for (const [id, { body }] of graph.nodes) {
       if (embedded.get(id) === body.text) continue;
       index.set(id, embed(body.text));
@@ -54,7 +54,7 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
     return { index, vector };
   }
 
-  const say = (answers: readonly Answer[]) => answers as unknown as readonly Known[];
+  const say = (answers: readonly GraphAnswer[]) => answers as unknown as readonly Known[];
   return {
     query({ text, min, ...filter } = {}) {
       if (text === undefined) return say(queryGraph(graph, filter as object));
@@ -67,7 +67,7 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
     open: () => say(listOpen(graph)),
     isKnown(problem, min) {
       const { index, vector } = vectorsOf(problem);
-      return say(isKnown(graph, index, vector, min));
+      return say(isEntityKnown(graph, index, vector, min));
     },
     path: (from, to) => findPath(graph, from, to) ?? [],
     sense: (location, isPrefix = false) => traces.sense(location, Date.now(), isPrefix),

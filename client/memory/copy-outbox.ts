@@ -27,7 +27,7 @@ export interface OutboxComponents {
 }
 
 /** Each resolves once the write is on the node's disk; until then it waits here. */
-export interface Outbox {
+export interface CopyOutbox {
   claim(claim: Claim): Promise<string>;
   attest(target: string, attestation: Attestation | Attestation['stance']): Promise<string>;
   relate(kind: string, from: string, to: string): Promise<string>;
@@ -53,7 +53,7 @@ const bucket = 'copy-outbox';
 /** Judgement: a day's work of a busy agent. */
 const waitingMax = 10_000;
 
-export function createOutbox({ agent, space, store, digest, graph }: OutboxComponents): Outbox {
+export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxComponents): CopyOutbox {
   const waiting: Waiting[] = [];
   /** What the chains hold under keys that wait. */
   const beneath = new Map<string, EntryChange>();

@@ -26,9 +26,9 @@ export type CopyStore = Pick<Store, 'scan' | 'commit'>;
 export interface CopyRecords extends KnownAttachments {
   members(): Members | undefined;
   /** Take a newer version by an owner of the one before; false for one that is provably wrong. */
-  takeMembers(record: unknown): Promise<boolean>;
+  admitMembers(record: unknown): Promise<boolean>;
   /** Keep attachments; false when one is provably wrong. */
-  takeAttachments(attachments: readonly Attachment[]): Promise<boolean>;
+  admitAttachments(attachments: readonly Attachment[]): Promise<boolean>;
   /** Who runs whom, as far as attachments say: the node of the latest. */
   owners(): readonly AgentOwner[];
 }
@@ -58,7 +58,7 @@ export function createCopyRecords(
     if ((latest.get(agent)?.seq ?? -1) < attachment.seq) latest.set(agent, attachment);
   }
 
-  async function takeAttachments(attachments: readonly Attachment[]): Promise<boolean> {
+  async function admitAttachments(attachments: readonly Attachment[]): Promise<boolean> {
     for (const attachment of attachments) {
       const { agent, sessionKey } = attachment;
       const known = byAuthor.get(agent)?.get(sessionKey);
@@ -73,7 +73,7 @@ export function createCopyRecords(
     return true;
   }
 
-  async function takeMembers(object: unknown): Promise<boolean> {
+  async function admitMembers(object: unknown): Promise<boolean> {
     const read = matchSchema(membersSchema, object as JsonObject);
     if (!read.ok) return false;
     const record = read.value;
@@ -91,8 +91,8 @@ export function createCopyRecords(
 
   return {
     members: () => members,
-    takeMembers,
-    takeAttachments,
+    admitMembers,
+    admitAttachments,
     find: (author, key) => byAuthor.get(author)?.get(key),
     isAttached: (author) => byAuthor.has(author),
     owners: () => [...latest].map(([agent, { node }]) => ({ agent: agent as Did, owner: node })),

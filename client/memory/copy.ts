@@ -34,7 +34,7 @@ import type { Agent } from '../connection/index.ts';
 import { sha256 } from '../connection/index.ts';
 import { createChecker } from './checker.ts';
 import { answerFrom, type CopyAnswers } from './copy-answers.ts';
-import { createOutbox, type Outbox } from './copy-outbox.ts';
+import { type CopyOutbox, createCopyOutbox } from './copy-outbox.ts';
 import { type CopyStore, createCopyRecords, createCopyRows } from './copy-records.ts';
 
 export interface FollowInit {
@@ -51,7 +51,7 @@ export interface FollowInit {
   readonly onProblem?: (error: AmpError) => void;
 }
 
-export interface MemoryCopy extends CopyAnswers, Pick<Outbox, 'claim' | 'attest' | 'relate' | 'retract'> {
+export interface MemoryCopy extends CopyAnswers, Pick<CopyOutbox, 'claim' | 'attest' | 'relate' | 'retract'> {
   readonly space: string;
   /** Writes that wait for a node. */
   readonly waitingCount: number;
@@ -159,7 +159,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
 
   // The node.
 
-  async function take(object: Record<string, unknown>): Promise<void> {
+  async function applyBody(object: Record<string, unknown>): Promise<void> {
     if (object.space !== space || isClosed) return;
     const read = readMemoryBody(object as JsonObject);
     if (!read.ok) return report(`The node's words have no form: ${read.refusal.message}`, {});
@@ -167,7 +167,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
     const heard = readBody(body, place);
     if (!heard.ok) return report(heard.refusal.message, { kind: body.kind });
     const { inputs, claims, signers } = heard.value;
-    const hasVouchers = !('attachments' in body) || (await records.takeAttachments(body.attachments));
+    const hasVouchers = !('attachments' in body) || (await records.admitAttachments(body.attachments));
     const areSigned = (await Promise.all(claims.map(isSigned))).every(Boolean);
     const areVouched = signers.every(
       ({ author, key }) => key === undefined || records.find(author, key)?.scopes.includes('frames') === true,
@@ -180,9 +180,9 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
     for (const input of inputs) give({ ...input, from } as DistributiveOmit<ReplicaInput, 'atMs'>);
   }
 
-  async function takeMembers(record: unknown): Promise<void> {
+  async function updateMembers(record: unknown): Promise<void> {
     if ((record as { readonly space?: unknown } | undefined)?.space !== space || isClosed) return;
-    if (!(await records.takeMembers(record)))
+    if (!(await records.admitMembers(record)))
       return report("The members' record that the node showed is not by an owner.", {});
     judgeAgain();
     give({ type: 'membership-changed' });
@@ -197,7 +197,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
   async function fetchMembers(): Promise<void> {
     if (space === 'commons' || !agent.isUp) return;
     const { explain } = await agent.query('space', space);
-    if (explain?.members !== undefined) await takeMembers(explain.members);
+    if (explain?.members !== undefined) await updateMembers(explain.members);
   }
 
   function greet(): void {
@@ -210,10 +210,10 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
     });
   }
 
-  const outbox = createOutbox({ agent, space, store, digest, graph });
+  const outbox = createCopyOutbox({ agent, space, store, digest, graph });
   const endings = [
-    agent.on('sync', (body) => inOrder(() => take(body))),
-    agent.on('members', (record) => inOrder(() => takeMembers(record))),
+    agent.on('sync', (body) => inOrder(() => applyBody(body))),
+    agent.on('members', (record) => inOrder(() => updateMembers(record))),
     agent.on('up', () => {
       greet();
       outbox.flush();

@@ -3,7 +3,7 @@
  * nobody has said or announced yet. Relevance is nearness to the agent's capabilities and to an open need; cool-down and
  * budget keep one agent from talking all the time; what is redundant is not done.
  */
-import { createAttention, type Similarity, scoreRelevance } from '../../protocol/attention/index.ts';
+import { createAttention, scoreRelevance, type TextSimilarity } from '../../protocol/attention/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { Memory } from './memory.ts';
@@ -26,7 +26,7 @@ export interface MonitorComponents {
   readonly memory: Pick<Memory, 'subscribe' | 'query' | 'open' | 'claim' | 'relate' | 'retract'>;
   readonly self: Did;
   /** How near two texts are in meaning, 0 to 1. */
-  readonly similarity: Similarity;
+  readonly similarity: TextSimilarity;
   /** What to do about a change; `undefined` for nothing. */
   readonly plan: (change: Known) => Plan | undefined | Promise<Plan | undefined>;
   readonly onProblem: (error: unknown) => void;

@@ -77,7 +77,7 @@ export function bindDocument(
   doc.on('update', onUpdate);
 
   const endSubscription = agent.subscribe({ topic: 'document', space, document }, (event) => {
-    for (const said of event.updates as Said[]) take(said);
+    for (const said of event.updates as Said[]) applySaid(said);
   });
   // What came while the connection was down was told to nobody here.
   const endUp = agent.on('up', () => {
@@ -87,7 +87,7 @@ export function bindDocument(
   const ready = pull().then(sendInitial);
   ready.catch(onProblem);
 
-  function take({ author, id, update }: Said): void {
+  function applySaid({ author, id, update }: Said): void {
     if (taken.has(`${author}/${id}`)) return;
     taken.add(`${author}/${id}`);
     const bytes = fromBase64Url(update);
@@ -122,7 +122,7 @@ export function bindDocument(
   async function pull(): Promise<void> {
     for (let after = ''; !isClosed; ) {
       const answer = await agent.query('document', undefined, { space, document, after });
-      for (const said of answer.items as Said[]) take(said);
+      for (const said of answer.items as Said[]) applySaid(said);
       const next = answer.explain?.next;
       if (typeof next !== 'string') return;
       after = next;

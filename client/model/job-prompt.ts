@@ -1,5 +1,5 @@
 /** What a model is told of a job: the request, its files, the parts of the answer, and what was said. */
-import type { Concern, Contribution, RequirementStatus } from '../../protocol/job/job-view.ts';
+import type { Contribution, JobConcern, RequirementStatus } from '../../protocol/job/job-view.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Situation } from '../job/index.ts';
 import { type Block, oneLine } from './prompt.ts';
@@ -54,7 +54,7 @@ export function describeContributions(contributions: readonly Contribution[]): r
   }));
 }
 
-export function describeConcern(concern: Concern, situation: Situation): Block {
+export function describeConcern(concern: JobConcern, situation: Situation): Block {
   const by = situation.view.contributions.find((one) => one.author === concern.author);
   return {
     label: `concern of ${by === undefined ? 'another agent' : nameOf(by)} (${concern.severity})`,

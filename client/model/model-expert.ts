@@ -5,7 +5,7 @@
  */
 import { AmpError } from '../../protocol/errors.ts';
 import { listGivenUp } from '../../protocol/job/coordination.ts';
-import type { Concern, Contribution, JobView } from '../../protocol/job/job-view.ts';
+import type { Contribution, JobConcern, JobView } from '../../protocol/job/job-view.ts';
 import type { Agent } from '../connection/index.ts';
 import type { Action, Expert, Intent, Offer, Situation, Verdict } from '../job/index.ts';
 import { type AnswerForm, judgementForm, readAnswer, reviewForm } from './answers.ts';
@@ -243,7 +243,7 @@ export function createModelExpert(
   }
 
   /** Out of patience it says nothing, and its text stays as it is. */
-  async function resolve(concern: Concern, situation: Situation): Promise<readonly Action[]> {
+  async function resolve(concern: JobConcern, situation: Situation): Promise<readonly Action[]> {
     const mine = situation.mine.find((one) => concern.about.includes(one.id));
     if (mine === undefined || !hasPatience(situation)) return [];
     const news = listNews(mine, situation);

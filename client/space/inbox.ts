@@ -5,8 +5,8 @@
  */
 import {
   createAttention,
-  type Similarity,
   scoreRelevance,
+  type TextSimilarity,
   wordSimilarity,
 } from '../../protocol/attention/index.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
@@ -33,7 +33,7 @@ export interface InboxInit {
   /** What the agent can do. @default the texts of the capabilities that it announced */
   readonly capabilities?: readonly string[];
   /** @default wordSimilarity */
-  readonly similarity?: Similarity;
+  readonly similarity?: TextSimilarity;
   /** Only changes of this space, and what is said to the agent. @default all of its spaces */
   readonly space?: string;
 }

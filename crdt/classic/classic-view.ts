@@ -17,7 +17,7 @@ interface Part {
   readonly value: EntryJson;
 }
 
-export interface Lease {
+export interface LeaseState {
   readonly holder: Did;
   /** Rises with each new holder: who acts under a lower one is too late. Advisory: exclusion needs a vote. */
   readonly fence: number;
@@ -151,7 +151,7 @@ export class ClassicView {
   }
 
   /** Who holds it now: the highest fence, then the earliest claim, then the author's name. */
-  lease(name: string, nowMs: number): Lease | undefined {
+  lease(name: string, nowMs: number): LeaseState | undefined {
     const claims = this.leases(name).filter(({ expiresAt }) => expiresAt > nowMs);
     claims.sort((a, b) => b.fence - a.fence || a.at - b.at || compareText(a.holder, b.holder));
     const [best] = claims;
@@ -160,7 +160,7 @@ export class ClassicView {
       : { holder: best.holder, fence: best.fence, expiresAt: best.expiresAt };
   }
 
-  private leases(name: string): (Lease & { at: number })[] {
+  private leases(name: string): (LeaseState & { at: number })[] {
     return this.partsOf('lease', name).flatMap(({ author, at, value }) => {
       const { fence, expiresAt } = isFields(value) ? value : {};
       if (!Number.isSafeInteger(fence) || typeof expiresAt !== 'number') return [];

@@ -15,7 +15,7 @@ import type { MemoryBody } from './memory-body.ts';
 type WithoutShell<T> = T extends unknown ? Omit<T, 'atMs' | 'from'> : never;
 
 /** What a replica is given, but for the time and the sender. */
-export type HeardInput = WithoutShell<
+export type HeardReplicaInput = WithoutShell<
   Extract<
     ReplicaInput,
     {
@@ -30,8 +30,8 @@ export type HeardInput = WithoutShell<
   >
 >;
 
-export interface Heard {
-  readonly inputs: readonly HeardInput[];
+export interface HeardBody {
+  readonly inputs: readonly HeardReplicaInput[];
   /** Each must hold, or nothing of the body counts. */
   readonly claims: readonly SignatureClaim[];
   /** Who signed by a session key where the replica does not ask: an attachment must let the key sign frames. */
@@ -42,7 +42,7 @@ export interface Heard {
 export function readBody(
   body: MemoryBody,
   place: { readonly mesh: string; readonly hash: HashBytes },
-): Checked<Heard> {
+): Checked<HeardBody> {
   const { hash } = place;
   switch (body.kind) {
     case 'frames': {
@@ -88,14 +88,14 @@ export function readBody(
   }
 }
 
-function plain(input: HeardInput): Checked<Heard> {
+function plain(input: HeardReplicaInput): Checked<HeardBody> {
   return accept({ inputs: [input], claims: [], signers: [] });
 }
 
 function readPage(
   { space, author, epoch, run, hasMore }: Extract<MemoryBody, { kind: 'page' }>,
   { mesh, hash }: { readonly mesh: string; readonly hash: HashBytes },
-): Checked<Heard> {
+): Checked<HeardBody> {
   const bytes = fromBase64Url(run);
   if (bytes === undefined) return refuse('AMP-1701', 'The page is no base64url.', 'run');
   const frames = decodeRun(bytes, { mesh, space, author: author as Did, epoch }, hash);

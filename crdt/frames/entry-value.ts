@@ -6,7 +6,7 @@
 import { type ByteReader, Refused } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';
 import type { EntryJson } from './entry-json.ts';
-import { keysOf, type Shape, type ValuePool } from './value-pool.ts';
+import { shapeKeysOf, type ValuePool, type ValueShape } from './value-pool.ts';
 
 /** `null` at the top means that the key is empty (a tombstone that also reaches earlier epochs). */
 export type EntryValue = EntryJson | Uint8Array;
@@ -81,23 +81,23 @@ function readShaped(reader: ByteReader, pool: ValuePool, count: number, depth: n
   return pool.fill(shape, values);
 }
 
-function addKey(pool: ValuePool, shape: Shape, key: string): Shape | undefined {
+function addKey(pool: ValuePool, shape: ValueShape, key: string): ValueShape | undefined {
   if (forbiddenKeys.has(key)) throw new Refused('forbidden-key');
-  if (keysOf(shape).includes(key)) throw new Refused('duplicate-key');
+  if (shapeKeysOf(shape).includes(key)) throw new Refused('duplicate-key');
   return pool.add(shape, key);
 }
 
 /** There are too many shapes: the object is built field by field. `key` was read, its value not yet. */
 function readRest(
   reader: ByteReader,
-  shape: Shape,
+  shape: ValueShape,
   values: readonly EntryJson[],
   key: string,
   count: number,
   depth: number,
 ): EntryJson {
   const object: Record<string, EntryJson> = {};
-  keysOf(shape).forEach((one, i) => {
+  shapeKeysOf(shape).forEach((one, i) => {
     object[one] = values[i]!;
   });
   object[key] = readValue(reader, depth);

@@ -20,12 +20,12 @@ interface TextMaker {
 type Fields = Record<string, EntryJson>;
 
 /** The keys so far, in order: a tree from the empty object on. */
-export interface Shape {
+export interface ValueShape {
   readonly key: string | undefined;
-  readonly before: Shape | undefined;
+  readonly before: ValueShape | undefined;
   /** The shapes with one key more; the one met last comes first to mind. */
-  readonly next: Map<string, Shape>;
-  last: Shape | undefined;
+  readonly next: Map<string, ValueShape>;
+  last: ValueShape | undefined;
   /** All keys, and an object of exactly these to be copied; made at the first use. */
   layout: { readonly keys: readonly string[]; readonly template: Fields } | undefined;
 }
@@ -33,7 +33,7 @@ export interface Shape {
 export class ValuePool {
   private readonly texts: (string | undefined)[] = new Array(textPlaces).fill(undefined);
   private shapeCount = 0;
-  readonly emptyShape: Shape = makeShape(undefined, undefined);
+  readonly emptyShape: ValueShape = makeShape(undefined, undefined);
 
   /** The ASCII text at `from`, at most {@link sharedTextBytesMax} bytes long, made only when it is not here. */
   text(bytes: Uint8Array, from: number, length: number, mix: number, reader: TextMaker): string {
@@ -46,7 +46,7 @@ export class ValuePool {
   }
 
   /** The shape with `key` after those of `shape`, when it is known. */
-  find(shape: Shape, key: string): Shape | undefined {
+  find(shape: ValueShape, key: string): ValueShape | undefined {
     if (shape.last?.key === key) return shape.last;
     const next = shape.next.get(key);
     if (next !== undefined) shape.last = next;
@@ -54,7 +54,7 @@ export class ValuePool {
   }
 
   /** A new shape; `key` is none of those before. `undefined` when there are too many already. */
-  add(shape: Shape, key: string): Shape | undefined {
+  add(shape: ValueShape, key: string): ValueShape | undefined {
     if (this.shapeCount >= shapesMax) return undefined;
     this.shapeCount += 1;
     const next = makeShape(key, shape);
@@ -63,8 +63,8 @@ export class ValuePool {
   }
 
   /** An object of this shape with these values, in the order of its keys. */
-  fill(shape: Shape, values: readonly EntryJson[]): Fields {
-    shape.layout ??= makeLayout(keysOf(shape));
+  fill(shape: ValueShape, values: readonly EntryJson[]): Fields {
+    shape.layout ??= makeLayout(shapeKeysOf(shape));
     const { keys, template } = shape.layout;
     const object = { ...template };
     for (let i = 0; i < keys.length; i++) object[keys[i]!] = values[i]!;
@@ -73,7 +73,7 @@ export class ValuePool {
 }
 
 /** Each field has held a number and a text, so that the engine lays it out for any value from the start. */
-function makeLayout(keys: readonly string[]): NonNullable<Shape['layout']> {
+function makeLayout(keys: readonly string[]): NonNullable<ValueShape['layout']> {
   const template = JSON.parse(`{${keys.map((key) => `${JSON.stringify(key)}:null`)}}`) as Fields;
   for (const key of keys) {
     for (const value of [0, '', null]) template[key] = value;
@@ -81,14 +81,14 @@ function makeLayout(keys: readonly string[]): NonNullable<Shape['layout']> {
   return { keys, template };
 }
 
-function makeShape(key: string | undefined, before: Shape | undefined): Shape {
+function makeShape(key: string | undefined, before: ValueShape | undefined): ValueShape {
   return { key, before, next: new Map(), last: undefined, layout: undefined };
 }
 
 /** The keys of a shape, in order. */
-export function keysOf(shape: Shape): string[] {
+export function shapeKeysOf(shape: ValueShape): string[] {
   const keys: string[] = [];
-  for (let at: Shape | undefined = shape; at?.key !== undefined; at = at.before) keys.unshift(at.key);
+  for (let at: ValueShape | undefined = shape; at?.key !== undefined; at = at.before) keys.unshift(at.key);
   return keys;
 }
 

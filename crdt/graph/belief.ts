@@ -7,7 +7,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 
-export interface Opinion {
+export interface BeliefOpinion {
   readonly author: Did;
   readonly value: number;
   /** 0 to 1. */
@@ -30,7 +30,7 @@ const enough = 1e-9;
  * `trust(a, b)`: how much `a` listens to `b`, at least 0; default 1. Answers `undefined` without opinions.
  */
 export function aggregateBelief(
-  opinions: readonly Opinion[],
+  opinions: readonly BeliefOpinion[],
   trust: (from: Did, to: Did) => number = () => 1,
 ): Belief | undefined {
   if (opinions.length === 0) return undefined;
@@ -56,7 +56,11 @@ export function aggregateBelief(
 }
 
 /** What one agent makes of the others: its own confidence is its weight for itself. Sums to 1. */
-function rowOf(from: Opinion, all: readonly Opinion[], trust: (from: Did, to: Did) => number): number[] {
+function rowOf(
+  from: BeliefOpinion,
+  all: readonly BeliefOpinion[],
+  trust: (from: Did, to: Did) => number,
+): number[] {
   const raw = all.map((to) => {
     const weight = to.author === from.author ? 1 : Math.max(0, trust(from.author, to.author));
     return weight * Math.max(to.confidence, 1e-6);

@@ -5,8 +5,14 @@
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
-import { type Around, type Conflict, type EntityNode, isStanding, type Resolution } from './graph-entity.ts';
-import { type Policy, type PolicyFacts, type Verdict, weigh } from './policy.ts';
+import {
+  type Around,
+  type ClaimConflict,
+  type EntityNode,
+  isStanding,
+  type Resolution,
+} from './graph-entity.ts';
+import { type FactVerdict, type Policy, type PolicyFacts, weigh } from './policy.ts';
 import { SubjectIndex } from './subject-index.ts';
 
 const oppositeSimilarityDefault = 0.85;
@@ -17,7 +23,7 @@ export interface JudgedGraph {
   readonly around: ReadonlyMap<string, Around>;
   readonly policy: Policy;
   readonly policyFacts: PolicyFacts;
-  judge(id: string, node: EntityNode): Verdict;
+  judge(id: string, node: EntityNode): FactVerdict;
 }
 
 export class ConflictIndex {
@@ -184,13 +190,13 @@ export class ConflictIndex {
     });
   }
 
-  private isSameSide(conflict: Conflict, a: string, b: string): boolean {
+  private isSameSide(conflict: ClaimConflict, a: string, b: string): boolean {
     if (conflict.kind !== 'exclusive-values') return a === b;
     const [left, right] = [this.view.nodes.get(a), this.view.nodes.get(b)];
     return left !== undefined && right !== undefined && valueTextOf(left) === valueTextOf(right);
   }
 
-  private describe(id: string): Conflict | undefined {
+  private describe(id: string): ClaimConflict | undefined {
     const pair = this.pairs.get(id);
     if (pair === undefined) return this.describeGroup(this.groupNamed(id));
     return this.finish(id, pair.kind, pair.sides, (node) => node.key);
@@ -206,7 +212,7 @@ export class ConflictIndex {
     return noIds;
   }
 
-  private describeGroup(ids: readonly string[]): Conflict | undefined {
+  private describeGroup(ids: readonly string[]): ClaimConflict | undefined {
     if (ids.length < 2) return undefined;
     const values = new Set(ids.map((id) => valueTextOf(this.view.nodes.get(id)!)));
     if (values.size < 2) return undefined;
@@ -216,10 +222,10 @@ export class ConflictIndex {
 
   private finish(
     id: string,
-    kind: Conflict['kind'],
+    kind: ClaimConflict['kind'],
     sides: readonly string[],
     sideOf: (node: EntityNode) => string,
-  ): Conflict {
+  ): ClaimConflict {
     const live = sides.filter((side) => {
       const node = this.view.nodes.get(side);
       return node !== undefined && isStanding(node);
@@ -234,7 +240,7 @@ export class ConflictIndex {
   }
 
   /** The side that a quorum of independent voters keeps; none when two sides have one. */
-  private countVotes(conflict: string, live: readonly string[]): Conflict['resolution'] {
+  private countVotes(conflict: string, live: readonly string[]): ClaimConflict['resolution'] {
     const votes = [...(this.votes.get(conflict)?.values() ?? [])].sort((a, b) =>
       compareText(a.author, b.author),
     );
@@ -255,7 +261,7 @@ export class ConflictIndex {
     return winners.length === 1 ? winners[0] : undefined;
   }
 
-  list(): Conflict[] {
+  list(): ClaimConflict[] {
     const groups = this.groups.shared().flatMap(([subject, predicate]) => {
       return this.describeGroup(this.groupAt(subject, predicate)) ?? [];
     });

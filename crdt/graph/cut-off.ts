@@ -8,14 +8,14 @@
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { FrameMark } from '../frames/grammar-index.ts';
-import type { Around, CutOffContent, EntityNode, Written } from './graph-entity.ts';
+import type { Around, CutOffContent, EntityNode, WrittenEntity } from './graph-entity.ts';
 import type { EntityBody, QuoteBody } from './graph-entry.ts';
 import type { WorldFacts } from './world-facts.ts';
 
 export interface CutOffSource {
   readonly id: string;
   readonly around: Around | undefined;
-  readonly quotes: ReadonlyMap<Did, Written<QuoteBody>> | undefined;
+  readonly quotes: ReadonlyMap<Did, WrittenEntity<QuoteBody>> | undefined;
   readonly facts: WorldFacts;
   readonly digestOf: (body: EntityBody) => string;
 }
@@ -67,8 +67,8 @@ function collectAttesters(around: Around | undefined): Map<string, Set<Did>> {
 }
 
 /** Quotes by the digest of what they repeat, by author: a wrong one names a content that nobody relies on. */
-function collectQuotes({ quotes, digestOf }: CutOffSource): Map<string, Written<QuoteBody>[]> {
-  const byContent = new Map<string, Written<QuoteBody>[]>();
+function collectQuotes({ quotes, digestOf }: CutOffSource): Map<string, WrittenEntity<QuoteBody>[]> {
+  const byContent = new Map<string, WrittenEntity<QuoteBody>[]>();
   const sorted = [...(quotes?.values() ?? [])].sort((a, b) => compareText(a.author, b.author));
   for (const quote of sorted) {
     const content = digestOf(quote.body.body);

@@ -3,7 +3,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 import { makeCutOff } from './cut-off.ts';
-import type { Around, EntityNode, Written } from './graph-entity.ts';
+import type { Around, EntityNode, WrittenEntity } from './graph-entity.ts';
 import { type EntityBody, type QuoteBody, readQuote } from './graph-entry.ts';
 import type { WorldFacts } from './world-facts.ts';
 
@@ -21,7 +21,7 @@ export class ForkMarks {
   private readonly digestOf: (body: EntityBody) => string;
   private readonly forked = new Set<Did>();
   /** By entity, then by who repeats it. */
-  private readonly quotes = new Map<string, Map<Did, Written<QuoteBody>>>();
+  private readonly quotes = new Map<string, Map<Did, WrittenEntity<QuoteBody>>>();
   private readonly targets = new Map<string, string>();
   private quotable: Quotable[] = [];
 
@@ -47,7 +47,7 @@ export class ForkMarks {
   }
 
   /** A quote came, changed or went. Answers with the entities it concerns. */
-  takeQuote({ author, key, value, mark }: EntryChange): string[] {
+  recordQuote({ author, key, value, mark }: EntryChange): string[] {
     const place = `${author}/${key}`;
     const touched: string[] = [];
     const old = this.targets.get(place);
@@ -60,7 +60,7 @@ export class ForkMarks {
     const body = readQuote(value);
     // The key names the target, so that one author has one quote of each entity.
     if (body === undefined || key !== `q/${body.target}`) return touched;
-    const known = this.quotes.get(body.target) ?? new Map<Did, Written<QuoteBody>>();
+    const known = this.quotes.get(body.target) ?? new Map<Did, WrittenEntity<QuoteBody>>();
     this.quotes.set(body.target, known.set(author, { author, key, body, mark }));
     this.targets.set(place, body.target);
     return [...touched, body.target];
@@ -81,7 +81,7 @@ export class ForkMarks {
   }
 
   /** What was offered since the last asking. */
-  takeQuotable(): readonly Quotable[] {
+  drainQuotable(): readonly Quotable[] {
     const { quotable } = this;
     if (quotable.length > 0) this.quotable = [];
     return quotable;

@@ -25,28 +25,28 @@ export type EntityStatus =
   | 'waiting'
   | 'settled';
 
-export interface Written<Body> {
+export interface WrittenEntity<Body> {
   readonly author: Did;
   readonly key: string;
   readonly body: Body;
   readonly mark: FrameMark;
 }
 
-export interface EntityNode extends Written<EntityBody> {
+export interface EntityNode extends WrittenEntity<EntityBody> {
   status: EntityStatus;
-  retraction: Written<RetractionBody> | undefined;
+  retraction: WrittenEntity<RetractionBody> | undefined;
   /** Only of status `author-forked`. */
   readonly cutOff?: CutOff;
 }
 
 /** What others say about an entity: kept by id, since it may come before the entity itself. */
 export interface Around {
-  readonly attestations: Map<Did, Written<AttestationBody>>;
-  readonly from: Map<string, Written<RelationBody>>;
-  readonly to: Map<string, Written<RelationBody>>;
+  readonly attestations: Map<Did, WrittenEntity<AttestationBody>>;
+  readonly from: Map<string, WrittenEntity<RelationBody>>;
+  readonly to: Map<string, WrittenEntity<RelationBody>>;
 }
 
-export interface Conflict {
+export interface ClaimConflict {
   /** Derived from what conflicts, so it is the same everywhere. */
   readonly id: string;
   readonly kind: 'exclusive-values' | 'contradicts' | 'opposite';
@@ -60,7 +60,7 @@ export interface Conflict {
 }
 
 /** An entity as queries answer with it. */
-export interface Found {
+export interface FoundEntity {
   readonly id: string;
   readonly author: Did;
   readonly body: EntityBody;
@@ -94,7 +94,7 @@ export interface GraphChange {
   readonly isRewritten?: true;
 }
 
-export type Resolution = Written<ResolutionBody>;
+export type Resolution = WrittenEntity<ResolutionBody>;
 
 export function entityId(author: Did, key: string): string {
   return `${author}/${key.slice(2)}`;

@@ -12,7 +12,7 @@ import { quoteEdit } from './graph-entry.ts';
 import { type GraphFilter, matches } from './graph-queries.ts';
 import { type GraphComponents, GraphView } from './graph-view.ts';
 import type { Policy } from './policy.ts';
-import { VectorIndex } from './vector-index.ts';
+import { EntityVectorIndex } from './vector-index.ts';
 import type { AgentOwner, CertifiedClaim } from './world-facts.ts';
 
 /** Texts handed to the embedder in one effect. */
@@ -74,12 +74,12 @@ export interface GraphInit {
 
 export interface Graph extends Machine<GraphInput, GraphEffect> {
   readonly view: GraphView;
-  readonly vectors: VectorIndex | undefined;
+  readonly vectors: EntityVectorIndex | undefined;
 }
 
 export function createGraph(components: GraphComponents = {}, init: GraphInit = {}): Graph {
   const view = new GraphView(components, init.policy);
-  const vectors = init.dimensions === undefined ? undefined : new VectorIndex(init.dimensions);
+  const vectors = init.dimensions === undefined ? undefined : new EntityVectorIndex(init.dimensions);
   const subscriptions = new Map<string, GraphFilter>();
   const tell = (changes: readonly GraphChange[]) => [
     ...followNeeds(view, changes),
@@ -100,7 +100,7 @@ export function createGraph(components: GraphComponents = {}, init: GraphInit = 
       case 'policy-changed':
         return tell(view.rejudge(input.policy));
       case 'vectors-known':
-        for (const known of input.vectors) takeVector(view, vectors, known);
+        for (const known of input.vectors) indexVector(view, vectors, known);
         return [];
       case 'subscribe':
         if (subscriptions.size >= subscriptionsMax) return ignore('too-many-subscriptions');
@@ -125,7 +125,7 @@ function followNeeds(view: GraphView, changes: readonly GraphChange[]): GraphEff
 
 function wantVectors(
   view: GraphView,
-  vectors: VectorIndex | undefined,
+  vectors: EntityVectorIndex | undefined,
   changes: readonly GraphChange[],
 ): GraphEffect[] {
   if (vectors === undefined) return [];
@@ -144,9 +144,9 @@ function wantVectors(
   return effects;
 }
 
-function takeVector(
+function indexVector(
   view: GraphView,
-  vectors: VectorIndex | undefined,
+  vectors: EntityVectorIndex | undefined,
   { id, vector, text }: { readonly id: string; readonly vector: Float32Array; readonly text?: string },
 ): undefined {
   const node = view.nodes.get(id);
@@ -154,7 +154,7 @@ function takeVector(
 }
 
 function wantQuotes(view: GraphView): GraphEffect[] {
-  return view.takeQuotable().flatMap(({ entity, body, attesters, certificate }): GraphEffect[] => {
+  return view.drainQuotable().flatMap(({ entity, body, attesters, certificate }): GraphEffect[] => {
     const edit = quoteEdit(entity, body);
     return edit.ok ? [{ type: 'quote', entity, attesters, certificate, edit: edit.value }] : [];
   });

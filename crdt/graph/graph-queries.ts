@@ -2,10 +2,10 @@
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { aggregateBelief, type Belief } from './belief.ts';
-import { type EntityStatus, type Found, isStanding, saidAt } from './graph-entity.ts';
+import { type EntityStatus, type FoundEntity, isStanding, saidAt } from './graph-entity.ts';
 import type { EntityType, RelationKind } from './graph-entry.ts';
 import type { GraphView } from './graph-view.ts';
-import type { VectorIndex } from './vector-index.ts';
+import type { EntityVectorIndex } from './vector-index.ts';
 
 export interface GraphFilter {
   readonly ids?: readonly string[];
@@ -29,7 +29,7 @@ export interface GraphQuery extends GraphFilter {
   readonly limit?: number;
 }
 
-export type Answer = Found & { readonly similarity?: number };
+export type GraphAnswer = FoundEntity & { readonly similarity?: number };
 
 const limitDefault = 100;
 /** Of a path: judgement, what a person still follows. */
@@ -67,7 +67,7 @@ function isRelated(
 }
 
 /** Entities that match, by meaning when asked so, else by id. */
-export function queryGraph(view: GraphView, query: GraphQuery, vectors?: VectorIndex): Answer[] {
+export function queryGraph(view: GraphView, query: GraphQuery, vectors?: EntityVectorIndex): GraphAnswer[] {
   const limit = query.limit ?? limitDefault;
   const { near, limit: _, ...filter } = query;
   if (near !== undefined) {
@@ -149,7 +149,7 @@ function stepsFrom(view: GraphView, id: string, kinds: readonly RelationKind[] |
 }
 
 /** Open questions, needs, goals, requirements and gaps. */
-export function listOpen(view: GraphView): Found[] {
+export function listOpen(view: GraphView): FoundEntity[] {
   return queryGraph(view, {
     types: ['question', 'need', 'goal', 'requirement', 'gap'],
     statuses: ['open'],
@@ -158,7 +158,12 @@ export function listOpen(view: GraphView): Found[] {
 }
 
 /** Solved problems near in meaning: solutions and facts that were not retracted, disputed or contested. */
-export function isKnown(view: GraphView, vectors: VectorIndex, problem: Float32Array, min = 0.8): Answer[] {
+export function isEntityKnown(
+  view: GraphView,
+  vectors: EntityVectorIndex,
+  problem: Float32Array,
+  min = 0.8,
+): GraphAnswer[] {
   return queryGraph(
     view,
     { near: { vector: problem, min }, limit: 5, types: ['solution', 'fact', 'hypothesis', 'question'] },

@@ -12,14 +12,14 @@ import { ConflictIndex } from './conflicts.ts';
 import { ForkMarks, type Quotable } from './fork-marks.ts';
 import {
   type Around,
-  type Conflict,
+  type ClaimConflict,
   type EntityNode,
   type EntityStatus,
   entityId,
-  type Found,
+  type FoundEntity,
   type GraphChange,
   saidAt,
-  type Written,
+  type WrittenEntity,
 } from './graph-entity.ts';
 import {
   type AttestationBody,
@@ -35,10 +35,10 @@ import {
 import {
   type CountedAttestation,
   defaultPolicy,
+  type FactVerdict,
   judgeClaim,
   type Policy,
   type PolicyFacts,
-  type Verdict,
 } from './policy.ts';
 import { type AgentOwner, type CertifiedClaim, WorldFacts } from './world-facts.ts';
 
@@ -61,8 +61,8 @@ export class GraphView {
   readonly conflicts: ConflictIndex;
   /** Entities of the types that stay few, so that lists of needs and gaps need no scan. */
   readonly listed = new Map<string, Set<string>>();
-  private readonly written = new Map<string, Written<RelationBody> | Written<AttestationBody>>();
-  private readonly retractions = new Map<string, Written<RetractionBody>>();
+  private readonly written = new Map<string, WrittenEntity<RelationBody> | WrittenEntity<AttestationBody>>();
+  private readonly retractions = new Map<string, WrittenEntity<RetractionBody>>();
   private readonly world = new WorldFacts();
   private readonly forks: ForkMarks;
   private readonly components: GraphComponents;
@@ -87,7 +87,7 @@ export class GraphView {
   /** Take in what `view-changed` told. Answers with what changed in the graph, each entity once, by id. */
   apply(changes: readonly EntryChange[]): GraphChange[] {
     const before = new Map<string, Before | undefined>();
-    for (const change of changes) this.takeEntry(change, before);
+    for (const change of changes) this.applyEntry(change, before);
     return this.settle(before);
   }
 
@@ -106,8 +106,8 @@ export class GraphView {
   }
 
   /** What is being cut off although others rely on it, told once. */
-  takeQuotable(): readonly Quotable[] {
-    return this.forks.takeQuotable();
+  drainQuotable(): readonly Quotable[] {
+    return this.forks.drainQuotable();
   }
 
   /** Another policy: judge everything again. */
@@ -127,16 +127,16 @@ export class GraphView {
     return this.settle(new Map());
   }
 
-  private takeEntry(change: EntryChange, before: Map<string, Before | undefined>): undefined {
+  private applyEntry(change: EntryChange, before: Map<string, Before | undefined>): undefined {
     switch (change.key.slice(0, 2)) {
       case 'e/':
-        return this.takeEntity(change, before);
+        return this.applyEntity(change, before);
       case 'r/':
-        return this.takeRelation(change);
+        return this.applyRelation(change);
       case 'a/':
-        return this.takeAttestation(change);
+        return this.applyAttestation(change);
       case 'x/':
-        return this.takeRetraction(change);
+        return this.applyRetraction(change);
       case 'v/': {
         const body = readResolution(change.value);
         for (const id of this.conflicts.vote(change.author, change.key, body && { ...change, body }))
@@ -144,14 +144,14 @@ export class GraphView {
         return;
       }
       case 'q/':
-        for (const id of this.forks.takeQuote(change)) this.dirty.add(id);
+        for (const id of this.forks.recordQuote(change)) this.dirty.add(id);
         return;
       default:
         return;
     }
   }
 
-  private takeEntity(change: EntryChange, before: Map<string, Before | undefined>): undefined {
+  private applyEntity(change: EntryChange, before: Map<string, Before | undefined>): undefined {
     const id = entityId(change.author, change.key);
     const old = this.nodes.get(id);
     if (!before.has(id)) before.set(id, old && { status: old.status, text: old.body.text });
@@ -189,7 +189,7 @@ export class GraphView {
     return ids;
   }
 
-  private takeRelation(change: EntryChange): undefined {
+  private applyRelation(change: EntryChange): undefined {
     const place = `${change.author}/${change.key}`;
     this.unlinkRelation(place);
     this.written.delete(place);
@@ -201,7 +201,7 @@ export class GraphView {
 
   /** A retracted relation stays written and links nothing. */
   private linkRelation(place: string): undefined {
-    const relation = this.written.get(place) as Written<RelationBody> | undefined;
+    const relation = this.written.get(place) as WrittenEntity<RelationBody> | undefined;
     if (relation === undefined || this.retractions.has(place)) return;
     this.aroundOf(relation.body.from).from.set(place, relation);
     this.aroundOf(relation.body.to).to.set(place, relation);
@@ -209,7 +209,7 @@ export class GraphView {
   }
 
   private unlinkRelation(place: string): undefined {
-    const relation = this.written.get(place) as Written<RelationBody> | undefined;
+    const relation = this.written.get(place) as WrittenEntity<RelationBody> | undefined;
     if (relation === undefined) return;
     this.around.get(relation.body.from)?.from.delete(place);
     this.around.get(relation.body.to)?.to.delete(place);
@@ -222,9 +222,9 @@ export class GraphView {
     if (kind === 'contradicts') for (const id of this.conflicts.contradict(from, to)) this.dirty.add(id);
   }
 
-  private takeAttestation(change: EntryChange): undefined {
+  private applyAttestation(change: EntryChange): undefined {
     const place = `${change.author}/${change.key}`;
-    const old = this.written.get(place) as Written<AttestationBody> | undefined;
+    const old = this.written.get(place) as WrittenEntity<AttestationBody> | undefined;
     if (old !== undefined) {
       this.aroundOf(old.body.target).attestations.delete(change.author);
       this.touchClaim(old.body.target);
@@ -246,7 +246,7 @@ export class GraphView {
     if (node !== undefined) for (const other of this.conflicts.touch(id, node)) this.dirty.add(other);
   }
 
-  private takeRetraction(change: EntryChange): undefined {
+  private applyRetraction(change: EntryChange): undefined {
     const key = change.key.slice(2);
     const place = `${change.author}/${key}`;
     const body = readRetraction(change.value);
@@ -325,7 +325,7 @@ export class GraphView {
   }
 
   /** What the policy says of a claim, without regard to conflicts. */
-  judge(id: string, node: EntityNode): Verdict {
+  judge(id: string, node: EntityNode): FactVerdict {
     const around = this.around.get(id);
     const attestations = around === undefined ? [] : this.countable(node, around);
     const content = this.world.isCertified(id) ? this.contentOf(node) : undefined;
@@ -349,7 +349,7 @@ export class GraphView {
   }
 
   /** An entity with its provenance, or `undefined`. */
-  find(id: string): Found | undefined {
+  find(id: string): FoundEntity | undefined {
     const node = this.nodes.get(id);
     if (node === undefined) return undefined;
     const { support, dispute } = this.judge(id, node);
@@ -378,7 +378,7 @@ export class GraphView {
   }
 
   /** Open and resolved conflicts, by id. */
-  listConflicts(): Conflict[] {
+  listConflicts(): ClaimConflict[] {
     return this.conflicts.list();
   }
 

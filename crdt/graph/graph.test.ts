@@ -7,14 +7,14 @@ import {
   claimDecision,
   contentDigest,
   createGraph,
+  EntityVectorIndex,
   findPath,
   GraphView,
-  isKnown,
+  isEntityKnown,
   listOpen,
   type Policy,
   queryGraph,
   readClaimDecision,
-  VectorIndex,
 } from './index.ts';
 
 const [ann, ben, cat, dan] = ['ann', 'ben', 'cat', 'dan'].map(didOf) as [
@@ -332,13 +332,15 @@ describe('questions', () => {
     expect(
       queryGraph(view, { relation: { kind: 'refines', to: id(ann, 'b') } }).map((one) => one.id),
     ).toEqual([id(ann, 'a')]);
-    const vectors = new VectorIndex(2);
+    const vectors = new EntityVectorIndex(2);
     vectors.set(id(ann, 'a'), Float32Array.of(1, 0));
     vectors.set(id(ann, 'c'), Float32Array.of(0.6, 0.8));
     expect(
       queryGraph(view, { near: { vector: Float32Array.of(0.8, 0.6) } }, vectors).map((one) => one.id),
     ).toEqual([id(ann, 'c'), id(ann, 'a')]);
-    expect(isKnown(view, vectors, Float32Array.of(0.6, 0.8)).map((one) => one.id)).toEqual([id(ann, 'c')]);
+    expect(isEntityKnown(view, vectors, Float32Array.of(0.6, 0.8)).map((one) => one.id)).toEqual([
+      id(ann, 'c'),
+    ]);
   });
 
   test('belief converges to the confidence-weighted mean when all trust all alike', () => {

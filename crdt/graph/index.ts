@@ -8,19 +8,19 @@
  * ```
  */
 export { aggregateBelief } from './belief.ts';
-export type { Conflict } from './graph-entity.ts';
+export type { ClaimConflict } from './graph-entity.ts';
 export { attestEdit, claimEdit, relateEdit, resolveEdit, retractEdit } from './graph-entry.ts';
 export { createGraph, type Graph, type GraphEffect, type GraphInput } from './graph-machine.ts';
 export {
-  type Answer,
   askBelief,
   findPath,
+  type GraphAnswer,
   type GraphFilter,
-  isKnown,
+  isEntityKnown,
   listOpen,
   queryGraph,
 } from './graph-queries.ts';
 export { contentDigest, GraphView } from './graph-view.ts';
 export { defaultPolicy, type Policy } from './policy.ts';
-export { VectorIndex } from './vector-index.ts';
+export { EntityVectorIndex } from './vector-index.ts';
 export { type AgentOwner, type CertifiedClaim, claimDecision, readClaimDecision } from './world-facts.ts';

@@ -51,7 +51,7 @@ export interface PolicyFacts {
   hasCertificate(entity: string, content: string | undefined): boolean;
 }
 
-export interface Verdict {
+export interface FactVerdict {
   readonly outcome: 'hypothesis' | 'fact' | 'disputed';
   /** Weight of independent groups. */
   readonly support: number;
@@ -65,7 +65,7 @@ export function judgeClaim(
   facts: PolicyFacts,
   claim: { readonly id: string; readonly author: Did; readonly content?: string | undefined },
   attestations: readonly CountedAttestation[],
-): Verdict {
+): FactVerdict {
   const isCertified =
     policy.certificate !== 'ignored' &&
     policy.certificate !== undefined &&

@@ -11,7 +11,7 @@ export interface Near {
 /** Places of an index that begins; it doubles. Most spaces of most nodes hold a handful of entities. */
 const placesMin = 4;
 
-export class VectorIndex {
+export class EntityVectorIndex {
   readonly dimensions: number;
   private packed: Float32Array;
   private readonly ids: (string | undefined)[] = [];

@@ -10,7 +10,7 @@ import { touch } from './sync.ts';
 /** Checkpoints kept of one author: the newest say all that counts. */
 const checkpointsMax = 64;
 
-export function takeCheckpoint(state: ReplicaState, checkpoint: Checkpoint): undefined {
+export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint): undefined {
   const { mesh, space } = state.settings;
   if (checkpoint.mesh !== mesh || checkpoint.space !== space) return state.ignore('wrong-space');
   if (!state.components.membership.isKnown(checkpoint.author)) return state.ignore('unknown-author');

@@ -8,7 +8,7 @@ import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { type ForkProof, proveFork, toForkProofRecord } from '../frames/fork-proof.ts';
 import type { Frame } from '../frames/frame.ts';
 import { EpochLog, logId } from './epoch-log.ts';
-import { frameBucket, proofBucket, readRow, rowKey, rowRange } from './frame-rows.ts';
+import { frameBucket, frameRowKey, frameRowRange, proofBucket, readRow } from './frame-rows.ts';
 import { dropParked } from './parked-frames.ts';
 import { epochCostBytes, type ReplicaState } from './replica-state.ts';
 import { requestRange, touch } from './sync.ts';
@@ -37,17 +37,17 @@ export function suspectFork(
 
 function proveWithOwn(state: ReplicaState, log: EpochLog, frame: Frame): undefined {
   const { mesh, space } = state.settings;
-  const range = rowRange(space, log.author, log.epoch, frame.seq, frame.seq);
+  const range = frameRowRange(space, log.author, log.epoch, frame.seq, frame.seq);
   state.load(frameBucket, range, 1, (rows) => {
     const own = rows[0] === undefined ? undefined : readRow(rows[0], mesh, space, state.components.hash);
     const proof = own === undefined ? undefined : proveFork(own, frame);
     if (proof === undefined) state.ignore('fork-without-own-frame');
-    else takeProof(state, proof, true);
+    else admitForkProof(state, proof, true);
   });
 }
 
 /** Freeze by a proof, found here or told by a peer. `isNews`: others may not know it yet. */
-export function takeProof(state: ReplicaState, proof: ForkProof, isNews: boolean): undefined {
+export function admitForkProof(state: ReplicaState, proof: ForkProof, isNews: boolean): undefined {
   const { author, epoch, seq, key, mesh, space } = proof.left;
   if (mesh !== state.settings.mesh || space !== state.settings.space) return state.ignore('wrong-space');
   if (!state.components.membership.isKnown(author)) return state.ignore('unknown-author');
@@ -82,7 +82,7 @@ export function shorten(state: ReplicaState, log: EpochLog): undefined {
     state.effects.push({
       type: 'persist',
       bucket: frameBucket,
-      key: rowKey(space, author, epoch, gone),
+      key: frameRowKey(space, author, epoch, gone),
       value: null,
     });
   }
@@ -98,7 +98,7 @@ function rebuild(state: ReplicaState, log: EpochLog, fresh: EpochLog): undefined
   const { author, epoch } = log;
   if (fresh.seq >= fresh.limit) return replace(state, log, fresh);
   const to = Math.min(fresh.limit, fresh.seq + rebuildRows);
-  state.load(frameBucket, rowRange(space, author, epoch, fresh.seq + 1, to), rebuildRows, (rows) => {
+  state.load(frameBucket, frameRowRange(space, author, epoch, fresh.seq + 1, to), rebuildRows, (rows) => {
     let isBroken = rows.length === 0;
     for (const row of rows) {
       const frame = readRow(row, mesh, space, state.components.hash);

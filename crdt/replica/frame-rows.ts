@@ -18,19 +18,19 @@ export const checkpointBucket = 'checkpoint';
 export const writerBucket = 'writer';
 const checkBytes = 8;
 
-export function rowKey(space: string, author: Did, epoch: string, seq: number): string {
+export function frameRowKey(space: string, author: Did, epoch: string, seq: number): string {
   return `${space}/${author}/${epoch}/${seq.toString(16).padStart(8, '0')}`;
 }
 
 /** The rows of a chain from one seq to another, as a half-open key range. */
-export function rowRange(
+export function frameRowRange(
   space: string,
   author: Did,
   epoch: string,
   fromSeq: number,
   toSeq: number,
 ): [string, string] {
-  return [rowKey(space, author, epoch, fromSeq), rowKey(space, author, epoch, toSeq + 1)];
+  return [frameRowKey(space, author, epoch, fromSeq), frameRowKey(space, author, epoch, toSeq + 1)];
 }
 
 /** All rows of a space: `/` is followed by `0` in the order of the keys. */
@@ -43,7 +43,7 @@ export function persistFrame(frame: Frame, hash: HashBytes): Persist {
   return {
     type: 'persist',
     bucket: frameBucket,
-    key: rowKey(frame.space, frame.author, frame.epoch, frame.seq),
+    key: frameRowKey(frame.space, frame.author, frame.epoch, frame.seq),
     value,
   };
 }

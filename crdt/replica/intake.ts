@@ -13,7 +13,7 @@ import { type AuthorState, epochCostBytes, type ReplicaState } from './replica-s
 import { requestRange, touch } from './sync.ts';
 
 /** Take one verified frame in, and whatever waited for it. */
-export function takeFrame(state: ReplicaState, frame: Frame, from: NodeId): undefined {
+export function admitFrame(state: ReplicaState, frame: Frame, from: NodeId): undefined {
   const author = judge(state, frame, from);
   if (author !== undefined) drain(state, author, frame.epoch);
 }
@@ -103,13 +103,13 @@ export function retryParked(state: ReplicaState): undefined {
     for (const { frame, from } of waiting) {
       if (!author.parked?.has(`${frame.epoch}/${frame.seq}`)) continue;
       unpark(state, author, frame);
-      takeFrame(state, frame, from);
+      admitFrame(state, frame, from);
     }
   }
 }
 
 /** A frame that this node's own writer signed: its chain was looked at when it was made. */
-export function takeOwnFrame(state: ReplicaState, frame: Frame): ChainProblem | 'refused' | undefined {
+export function admitOwnFrame(state: ReplicaState, frame: Frame): ChainProblem | 'refused' | undefined {
   const log = state.log(frame.author, frame.epoch) ?? state.addLog(frame.author, frame.epoch, frame.key);
   const problem = log.isSuperseded || frame.seq > log.limit ? 'refused' : log.findProblem(frame);
   if (problem !== undefined) return problem;

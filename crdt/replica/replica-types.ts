@@ -11,12 +11,12 @@ import type { FrameMark } from '../frames/grammar-index.ts';
 import type { Edit } from '../frames/update-writer.ts';
 
 /** `unknown` parks the frame until `membership-changed`; `no` refuses it. */
-export type Standing = 'yes' | 'no' | 'unknown';
+export type AuthorStanding = 'yes' | 'no' | 'unknown';
 
 /** Who may write. Pure functions of records that the runtime holds; a change is told by `membership-changed`. */
 export interface Membership {
   /** May this author write a frame that names this version of the members? */
-  mayWrite(author: Did, members: string): Standing;
+  mayWrite(author: Did, members: string): AuthorStanding;
   /** Does any known version name this author (so that its frames are worth asking for)? */
   isKnown(author: Did): boolean;
   /**
@@ -25,7 +25,7 @@ export interface Membership {
    */
   cutAt(author: Did, epoch: string): number | undefined;
   /** Does an attachment let `key` sign frames for `author` at that time? Asked only when they differ. */
-  maySign(author: Did, key: Did, at: number): Standing;
+  maySign(author: Did, key: Did, at: number): AuthorStanding;
 }
 
 export interface ReplicaComponents {
@@ -64,7 +64,7 @@ export interface Head {
  * each of 256 buckets, then the heads of the buckets that differ.
  * @see Meyer, "Range-Based Set Reconciliation", 2023
  */
-export type Summary =
+export type ReplicaSummary =
   | { readonly kind: 'root'; readonly space: string; readonly digest: string }
   | { readonly kind: 'buckets'; readonly space: string; readonly digests: readonly string[] }
   | {
@@ -116,7 +116,11 @@ export type ReplicaInput =
     })
   /** This node can be reached again, or holds the space now: compare with it. */
   | (MachineInput & { readonly type: 'holder-up'; readonly node: NodeId })
-  | (MachineInput & { readonly type: 'summary-received'; readonly from: NodeId; readonly summary: Summary })
+  | (MachineInput & {
+      readonly type: 'summary-received';
+      readonly from: NodeId;
+      readonly summary: ReplicaSummary;
+    })
   | (MachineInput & {
       readonly type: 'range-requested';
       readonly from: NodeId;
@@ -217,7 +221,7 @@ export type ReplicaEffect =
   /** Without `to`: to one or more members that the runtime picks, others each time. */
   | {
       readonly type: 'send-summary';
-      readonly summary: Summary;
+      readonly summary: ReplicaSummary;
       readonly to?: NodeId;
       /** Rounds that others opened with this one since its last: with many, fewer need to be told. 0 when rounds are rare. */
       readonly heardCount?: number;

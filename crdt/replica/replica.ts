@@ -9,9 +9,9 @@ import type { Machine } from '../../protocol/machine.ts';
 import type { EntryValue } from '../frames/entry-value.ts';
 import type { ForkProof } from '../frames/fork-proof.ts';
 import { loadAll } from './boot.ts';
-import { takeCheckpoint } from './checkpoints.ts';
-import { shorten, takeProof } from './forks.ts';
-import { retryParked, takeFrame } from './intake.ts';
+import { admitCheckpoint } from './checkpoints.ts';
+import { admitForkProof, shorten } from './forks.ts';
+import { admitFrame, retryParked } from './intake.ts';
 import { findWinner, ReplicaState } from './replica-state.ts';
 import type {
   EntryChange,
@@ -22,22 +22,22 @@ import type {
   ReplicaInput,
 } from './replica-types.ts';
 import {
+  compareSummary,
   continueRange,
   serveRanges,
   summarize,
   summaryTimer,
-  takeSummary,
   tellSummary,
   touch,
 } from './sync.ts';
 import {
   closeWriter,
+  commitSignedCheckpoint,
+  commitSignedFrame,
   compactAuthor,
+  failSigning,
   openWriter,
-  takeEdit,
-  takeSigned,
-  takeSignedCheckpoint,
-  takeSignFailure,
+  queueEdit,
 } from './writer.ts';
 
 export interface Replica extends Machine<ReplicaInput, ReplicaEffect> {
@@ -96,46 +96,46 @@ function dispatch(state: ReplicaState, input: ReplicaInput): undefined {
     case 'start':
       return loadAll(state, () => becomeReady(state));
     case 'loaded':
-      return takeRows(state, input.request, input.rows);
+      return routeReadRows(state, input.request, input.rows);
     case 'frame-received':
-      return takeFrame(state, input.frame, input.from);
+      return admitFrame(state, input.frame, input.from);
     case 'page-received':
-      for (const frame of input.frames) takeFrame(state, frame, input.from);
+      for (const frame of input.frames) admitFrame(state, frame, input.from);
       if (input.frames.length > 0) continueRange(state, input.frames.at(-1)!, input.hasMore, input.from);
       return;
     case 'holder-up':
       state.effects.push({ type: 'send-summary', to: input.node, summary: summarize(state) });
       return;
     case 'summary-received':
-      return takeSummary(state, input.summary, input.from);
+      return compareSummary(state, input.summary, input.from);
     case 'range-requested':
       return serveRanges(state, input.ranges, input.from);
     case 'proof-received':
-      return takeProof(state, input.proof, true);
+      return admitForkProof(state, input.proof, true);
     case 'checkpoint-received':
-      return takeCheckpoint(state, input.checkpoint);
+      return admitCheckpoint(state, input.checkpoint);
     case 'membership-changed':
-      return takeMembership(state);
+      return applyMembership(state);
     case 'open-writer':
       return openWriter(state, input.author, input.key, input.freshEpoch);
     case 'close-writer':
       return closeWriter(state, input.author);
     case 'local-edit':
-      return takeEdit(state, input.author, input.request, input.members, input.edits);
+      return queueEdit(state, input.author, input.request, input.members, input.edits);
     case 'frame-signed':
-      return takeSigned(state, input.request, input.frame);
+      return commitSignedFrame(state, input.request, input.frame);
     case 'sign-failed':
-      return takeSignFailure(state, input.request, input.reason);
+      return failSigning(state, input.request, input.reason);
     case 'compact-author':
       return compactAuthor(state, input.author, input.request, input.members, input.freshEpoch);
     case 'checkpoint-signed':
-      return takeSignedCheckpoint(state, input.request, input.checkpoint);
+      return commitSignedCheckpoint(state, input.request, input.checkpoint);
     case 'timer-fired':
       return input.timer === summaryTimer ? tellSummary(state) : state.ignore('unknown-timer');
   }
 }
 
-function takeRows(
+function routeReadRows(
   state: ReplicaState,
   request: string,
   rows: Parameters<Parameters<ReplicaState['load']>[3]>[0],
@@ -152,7 +152,7 @@ function becomeReady(state: ReplicaState): undefined {
   tellSummary(state);
 }
 
-function takeMembership(state: ReplicaState): undefined {
+function applyMembership(state: ReplicaState): undefined {
   for (const log of state.logs()) {
     const cutAt = state.components.membership.cutAt(log.author, log.epoch);
     if (cutAt === log.cutAt) continue;

@@ -1,7 +1,7 @@
 /** Check the form of what peers send about heads and ranges, before a replica sees it. */
 import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
-import type { Head, RangeRequest, Summary } from './replica-types.ts';
+import type { Head, RangeRequest, ReplicaSummary } from './replica-types.ts';
 import { bucketCount, headsMax, rangesMax } from './sync.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -12,26 +12,28 @@ const seqMax = 2 ** 31;
 /** Heads in the opening of a round may be as many as a small space has chains. */
 const openingHeadsMax = Math.max(headsMax, 32);
 
-export function readSummary(value: unknown): Checked<Summary> {
+export function readSummary(value: unknown): Checked<ReplicaSummary> {
   if (typeof value !== 'object' || value === null) return bad('', 'is no object');
   const fields = value as Fields;
   if (typeof fields.space !== 'string' || fields.space.length > 64) return bad('space', 'is no space');
   switch (fields.kind) {
     case 'root':
-      return isDigest(fields.digest) ? accept(value as Summary) : bad('digest', 'is no digest');
+      return isDigest(fields.digest) ? accept(value as ReplicaSummary) : bad('digest', 'is no digest');
     case 'buckets': {
       const { digests } = fields;
       const isWhole = Array.isArray(digests) && digests.length === bucketCount && digests.every(isDigest);
-      return isWhole ? accept(value as Summary) : bad('digests', `is no list of ${bucketCount} digests`);
+      return isWhole
+        ? accept(value as ReplicaSummary)
+        : bad('digests', `is no list of ${bucketCount} digests`);
     }
     case 'heads':
-      return readHeads(fields, value as Summary);
+      return readHeads(fields, value as ReplicaSummary);
     default:
       return bad('kind', 'is unknown');
   }
 }
 
-function readHeads(fields: Fields, summary: Summary): Checked<Summary> {
+function readHeads(fields: Fields, summary: ReplicaSummary): Checked<ReplicaSummary> {
   const { buckets, heads, isReply } = fields;
   const isBucket = (one: unknown) => isCount(one, bucketCount);
   const isList = Array.isArray(buckets) && buckets.length <= bucketCount && buckets.every(isBucket);

@@ -8,9 +8,9 @@ import type { StoredRow } from '../../protocol/ports.ts';
 import type { Frame } from '../frames/frame.ts';
 import { encodeRun } from '../frames/frame-run.ts';
 import { type EpochLog, logId } from './epoch-log.ts';
-import { frameBucket, readRow, rowRange } from './frame-rows.ts';
+import { frameBucket, frameRowRange, readRow } from './frame-rows.ts';
 import { type ReplicaState, wantedMax } from './replica-state.ts';
-import type { Head, RangeRequest, Summary } from './replica-types.ts';
+import type { Head, RangeRequest, ReplicaSummary } from './replica-types.ts';
 
 export const summaryTimer = 'replica-summary';
 /** Beyond, waiting grows no more. */
@@ -134,11 +134,11 @@ function setSummaryTimer(state: ReplicaState, inMs: number): undefined {
 }
 
 /** The opening of a round: one digest. It is computed only after a chain has changed: most rounds find all in step. */
-export function summarize(state: ReplicaState): Summary {
+export function summarize(state: ReplicaState): ReplicaSummary {
   return { kind: 'root', space: state.settings.space, digest: rootDigestOf(state) };
 }
 
-export function takeSummary(state: ReplicaState, summary: Summary, from: NodeId): undefined {
+export function compareSummary(state: ReplicaState, summary: ReplicaSummary, from: NodeId): undefined {
   const { space } = state.settings;
   if (summary.space !== space) return state.ignore('wrong-space');
   if (summary.kind === 'root') {
@@ -161,7 +161,7 @@ export function takeSummary(state: ReplicaState, summary: Summary, from: NodeId)
 }
 
 /** Heads when there are few, digests of all buckets otherwise. */
-function answerRoot(state: ReplicaState, buckets: Buckets): Summary {
+function answerRoot(state: ReplicaState, buckets: Buckets): ReplicaSummary {
   const { space } = state.settings;
   let count = 0;
   for (const heads of buckets.values()) count += heads.length;
@@ -172,8 +172,8 @@ function answerRoot(state: ReplicaState, buckets: Buckets): Summary {
 }
 
 /** Whole buckets to a message where they fit; one that does not fit goes in parts that claim no completeness. */
-function packHeads(space: string, buckets: Buckets, wanted: readonly number[]): Summary[] {
-  const messages: Summary[] = [];
+function packHeads(space: string, buckets: Buckets, wanted: readonly number[]): ReplicaSummary[] {
+  const messages: ReplicaSummary[] = [];
   let named: number[] = [];
   let heads: Head[] = [];
   const flush = () => {
@@ -203,7 +203,7 @@ function packHeads(space: string, buckets: Buckets, wanted: readonly number[]): 
   return messages;
 }
 
-type HeadsSummary = Extract<Summary, { kind: 'heads' }>;
+type HeadsSummary = Extract<ReplicaSummary, { kind: 'heads' }>;
 
 function compareHeads(state: ReplicaState, summary: HeadsSummary, from: NodeId, buckets: Buckets): undefined {
   const before = state.effects.length;
@@ -221,7 +221,13 @@ function compareHeads(state: ReplicaState, summary: HeadsSummary, from: NodeId, 
   if (!summary.isReply) {
     for (let at = 0; at < answer.length; at += headsMax) {
       const heads = answer.slice(at, at + headsMax);
-      const reply: Summary = { kind: 'heads', space: summary.space, buckets: [], heads, isReply: true };
+      const reply: ReplicaSummary = {
+        kind: 'heads',
+        space: summary.space,
+        buckets: [],
+        heads,
+        isReply: true,
+      };
       state.effects.push({ type: 'send-summary', to: from, summary: reply });
     }
   }
@@ -306,7 +312,7 @@ export function serveRanges(state: ReplicaState, ranges: readonly RangeRequest[]
     )
       continue;
     served += 1;
-    const rows = rowRange(state.settings.space, range.author, range.epoch, range.fromSeq, toSeq);
+    const rows = frameRowRange(state.settings.space, range.author, range.epoch, range.fromSeq, toSeq);
     state.load(frameBucket, rows, pageRowsMax, (found) => sendPage(state, log, found, toSeq, to));
   }
   if (served === 0) state.ignore('nothing-to-send');

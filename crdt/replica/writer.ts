@@ -13,9 +13,9 @@ import { clientOfEpoch, type Frame, type FrameContent } from '../frames/frame.ts
 import { GrammarIndex } from '../frames/grammar-index.ts';
 import { keyBytesMax, parseUpdate } from '../frames/update-parser.ts';
 import { type Edit, writeUpdate } from '../frames/update-writer.ts';
-import { takeCheckpoint } from './checkpoints.ts';
+import { admitCheckpoint } from './checkpoints.ts';
 import { writerBucket } from './frame-rows.ts';
-import { takeOwnFrame } from './intake.ts';
+import { admitOwnFrame } from './intake.ts';
 import { findWinner, type Job, type ReplicaState, type Writer } from './replica-state.ts';
 
 /** A writer's clock follows what it has seen by at most this much: others accept 60 s. */
@@ -83,7 +83,7 @@ function markerKey(state: ReplicaState, author: Did): string {
   return `${state.settings.space}/${author}`;
 }
 
-export function takeEdit(
+export function queueEdit(
   state: ReplicaState,
   author: Did,
   request: string,
@@ -193,7 +193,7 @@ function followClock(state: ReplicaState): number {
 }
 
 /** The runtime signed what `sign-frame` asked for. */
-export function takeSigned(state: ReplicaState, request: string, frame: Frame): undefined {
+export function commitSignedFrame(state: ReplicaState, request: string, frame: Frame): undefined {
   const writer = state.writers.get(frame.author);
   const pending = writer?.pending;
   if (writer === undefined || pending?.content === undefined || pending.job.request !== request) {
@@ -204,7 +204,7 @@ export function takeSigned(state: ReplicaState, request: string, frame: Frame): 
     return state.ignore('not-what-was-asked');
   }
   writer.pending = undefined;
-  const problem = takeOwnFrame(state, frame);
+  const problem = admitOwnFrame(state, frame);
   if (problem !== undefined) {
     refuseEdit(state, request, problem);
   } else {
@@ -215,7 +215,7 @@ export function takeSigned(state: ReplicaState, request: string, frame: Frame): 
   pump(state, writer);
 }
 
-export function takeSignFailure(state: ReplicaState, request: string, reason: string): undefined {
+export function failSigning(state: ReplicaState, request: string, reason: string): undefined {
   const writer = [...state.writers.values()].find((one) => one.pending?.job.request === request);
   if (writer === undefined) return state.ignore('not-pending');
   writer.pending = undefined;
@@ -320,7 +320,7 @@ function startCheckpoint(
   });
 }
 
-export function takeSignedCheckpoint(
+export function commitSignedCheckpoint(
   state: ReplicaState,
   request: string,
   checkpoint: Checkpoint,
@@ -330,7 +330,7 @@ export function takeSignedCheckpoint(
     return state.ignore('not-pending');
   }
   writer.pending = undefined;
-  takeCheckpoint(state, checkpoint);
+  admitCheckpoint(state, checkpoint);
   state.effects.push({ type: 'publish-checkpoint', checkpoint }, { type: 'compacted', request, checkpoint });
   pump(state, writer);
 }

@@ -30,7 +30,7 @@ export interface Sensed {
   readonly authors: readonly Did[];
 }
 
-export const amountMax = 1_000;
+export const traceAmountMax = 1_000;
 export const halfLifeMinMs = 100;
 export const halfLifeMaxMs = 30 * 24 * 3_600_000;
 /** Marks of one author that count: those with the first keys, the same everywhere. */
@@ -62,10 +62,10 @@ export class TraceView {
   private readonly byAuthor = new Map<Did, Map<string, Mark>>();
 
   apply(changes: readonly EntryChange[]): void {
-    for (const change of changes) if (change.key.startsWith('d/')) this.take(change);
+    for (const change of changes) if (change.key.startsWith('d/')) this.applyChange(change);
   }
 
-  private take({ author, key, value, mark }: EntryChange): void {
+  private applyChange({ author, key, value, mark }: EntryChange): void {
     const own = this.byAuthor.get(author) ?? new Map<string, Mark>();
     this.byAuthor.set(author, own);
     const old = own.get(key);
@@ -92,7 +92,7 @@ export class TraceView {
       return refuse('AMP-1707', `An author has at most ${marksPerAuthorMax} marks in a space.`);
     }
     const left = old === undefined ? 0 : strengthAt(old, nowMs);
-    const sum = Math.max(-amountMax, Math.min(amountMax, left + amount));
+    const sum = Math.max(-traceAmountMax, Math.min(traceAmountMax, left + amount));
     const body: TraceBody = { location, kind, amount: sum, halfLifeMs, at: nowMs };
     if (readTrace({ ...body }, nowMs) === undefined)
       return refuse('AMP-1705', 'The deposit has a wrong form.');
@@ -190,7 +190,7 @@ function readTrace(value: EntryValue | undefined, frameAt: number): TraceBody | 
     typeof kind === 'string' &&
     /^[a-z0-9-]{1,32}$/.test(kind) &&
     typeof amount === 'number' &&
-    Math.abs(amount) <= amountMax &&
+    Math.abs(amount) <= traceAmountMax &&
     typeof halfLifeMs === 'number' &&
     halfLifeMs >= halfLifeMinMs &&
     halfLifeMs <= halfLifeMaxMs &&

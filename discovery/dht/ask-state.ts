@@ -1,10 +1,10 @@
 /** What one query through the DHT knows while it is under way, and what it ends with. */
 import type { NodeId } from '../../protocol/brand.ts';
 import type { SealedCapability } from '../capability-record.ts';
-import { type Query, queryDefaults } from '../query.ts';
+import { queryDefaults, type SearchQuery } from '../query.ts';
 
 /** A verified record that came back for a skill. */
-export interface Candidate {
+export interface DhtCandidate {
   readonly capability: SealedCapability;
   readonly similarity: number;
   /** What its node said when it was probed: `undefined` when it did not answer, or says that the agent is away. */
@@ -14,14 +14,14 @@ export interface Candidate {
 export interface SkillCandidates {
   readonly skill: string;
   /** Alive ones only, most similar first: more than asked for, so that ranking has something to choose from. */
-  readonly candidates: readonly Candidate[];
+  readonly candidates: readonly DhtCandidate[];
 }
 
 /** A query is over. `composeFound` makes an answer of it. */
-export interface Found {
+export interface DhtFound {
   readonly type: 'found';
   readonly request: string;
-  readonly query: Query;
+  readonly query: SearchQuery;
   readonly skills: readonly SkillCandidates[];
   readonly nodesAskedCount: number;
   readonly nodesAnsweredCount: number;
@@ -56,7 +56,7 @@ export interface Skill {
 
 export interface Ask {
   readonly request: string;
-  readonly query: Query;
+  readonly query: SearchQuery;
   readonly limit: number;
   readonly skills: Skill[];
   readonly asked: Set<NodeId>;

@@ -14,14 +14,14 @@ import {
   shortIdLength,
   writeIndexMessage,
 } from '../index-messages.ts';
-import { passesFilter, type Query, queryDefaults, skillsOf } from '../query.ts';
+import { passesFilter, queryDefaults, type SearchQuery, skillsOf } from '../query.ts';
 import { writeVector } from '../vector-annex.ts';
 import { cosine } from '../vector-index.ts';
 import type { VectorSource } from '../vector-source.ts';
 import type { FindClosest } from './announcer.ts';
 import {
   type Ask,
-  type Found,
+  type DhtFound,
   newSearch,
   poolSize,
   type Search,
@@ -40,7 +40,7 @@ export interface AskerComponents {
   keyOf(bucket: string): Uint8Array;
   nextRequest(): string;
   /** What this node itself holds of a bucket, and which agents are attached to it. */
-  ownRecords(bucket: string, vector: Int8Array, query: Query, nowMs: number): readonly OpenedEntry[];
+  ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[];
   readonly self: NodeId;
   /** All other nodes, and the bucket of their own records, in a mesh that is small enough to ask them all. */
   everybody(skillCount: number): { readonly bucket: string; readonly nodes: readonly NodeId[] } | undefined;
@@ -49,7 +49,7 @@ export interface AskerComponents {
   ownLoad(agent: string, node: string): number | undefined | 'foreign';
 }
 
-export type AskerEffect = FindClosest | SendIndexMessage | Found;
+export type DhtAskerEffect = FindClosest | SendIndexMessage | DhtFound;
 
 /** Rounds of probing end when this many candidates beyond the limit turned out dead. */
 const probesPerSkillMax = 24;
@@ -80,7 +80,7 @@ export class Asker {
     return dueAtMs;
   }
 
-  begin(request: string, query: Query, nowMs: number): readonly AskerEffect[] {
+  begin(request: string, query: SearchQuery, nowMs: number): readonly DhtAskerEffect[] {
     const { settings, vectors, buckets } = this.#components;
     const texts = skillsOf(query);
     const skillTexts = texts.ok ? texts.value : [];
@@ -127,7 +127,7 @@ export class Asker {
     nodes: readonly NodeId[],
     cost: { readonly messageCount: number; readonly byteCount: number },
     nowMs: number,
-  ): readonly AskerEffect[] {
+  ): readonly DhtAskerEffect[] {
     const found = this.#searches.get(request);
     if (found === undefined || found.search.state !== 'looking') return [];
     const { ask, search } = found;
@@ -156,7 +156,7 @@ export class Asker {
     entries: readonly OpenedEntry[],
     received: { readonly refusedCount: number; readonly byteCount: number },
     nowMs: number,
-  ): readonly AskerEffect[] {
+  ): readonly DhtAskerEffect[] {
     const found = this.#searches.get(message.request);
     if (found === undefined || !found.search.waiting.delete(from)) return [];
     const { ask, skill, search } = found;
@@ -178,7 +178,7 @@ export class Asker {
     message: IndexMessageOf<'alive'>,
     byteCount: number,
     nowMs: number,
-  ): readonly AskerEffect[] {
+  ): readonly DhtAskerEffect[] {
     const ask = this.#probes.get(message.request);
     const probe = ask?.probes.get(message.request);
     if (ask === undefined || probe?.node !== from) return [];
@@ -192,8 +192,8 @@ export class Asker {
   }
 
   /** A direct send failed: the node counts as silent at once. */
-  lost(node: NodeId, nowMs: number): readonly AskerEffect[] {
-    const effects: AskerEffect[] = [];
+  lost(node: NodeId, nowMs: number): readonly DhtAskerEffect[] {
+    const effects: DhtAskerEffect[] = [];
     for (const found of [...this.#searches.values()])
       if (found.search.waiting.delete(node) && found.search.waiting.size === 0)
         effects.push(...this.#afterHolders(found, nowMs));
@@ -206,8 +206,8 @@ export class Asker {
     return effects;
   }
 
-  wake(nowMs: number): readonly AskerEffect[] {
-    const effects: AskerEffect[] = [];
+  wake(nowMs: number): readonly DhtAskerEffect[] {
+    const effects: DhtAskerEffect[] = [];
     for (const ask of [...this.#asks.values()]) {
       if (ask.deadlineMs <= nowMs) {
         ask.reasons.add('deadline');
@@ -243,7 +243,7 @@ export class Asker {
     found: { ask: Ask; skill: Skill; search: Search },
     nodes: readonly NodeId[],
     nowMs: number,
-  ): readonly AskerEffect[] {
+  ): readonly DhtAskerEffect[] {
     const { ask, skill, search } = found;
     for (const entry of this.#components.ownRecords(search.bucket, skill.vector, ask.query, nowMs))
       this.#addCandidate(ask, skill, entry);
@@ -272,7 +272,7 @@ export class Asker {
     { ask, skill, search }: { ask: Ask; skill: Skill; search: Search },
     holders: readonly NodeId[],
     nowMs: number,
-  ): readonly AskerEffect[] {
+  ): readonly DhtAskerEffect[] {
     const { settings, vectors } = this.#components;
     search.dueAtMs = nowMs + settings.answerMs;
     const best = sortCandidates(skill).slice(0, poolSize(ask));
@@ -296,7 +296,7 @@ export class Asker {
   }
 
   /** Everybody asked so far answered or had its time: the rest of the ring, the next ring, or done. */
-  #afterHolders(found: { ask: Ask; skill: Skill; search: Search }, nowMs: number): readonly AskerEffect[] {
+  #afterHolders(found: { ask: Ask; skill: Skill; search: Search }, nowMs: number): readonly DhtAskerEffect[] {
     const { ask, skill, search } = found;
     const { ringsMax, ringSize, messagesMax, bytesMax } = this.#components.settings;
     if (search.state === 'asking' && search.next.length > 0)
@@ -319,7 +319,7 @@ export class Asker {
   }
 
   /** Once all searches are done: probe, as long as too few of the best are known to be alive; then finish. */
-  #proceed(ask: Ask, nowMs: number): readonly AskerEffect[] {
+  #proceed(ask: Ask, nowMs: number): readonly DhtAskerEffect[] {
     if (!this.#asks.has(ask.request) || ask.probes.size > 0) return [];
     if (ask.skills.some((skill) => skill.searches.some((search) => search.state !== 'done'))) return [];
     const wider = ask.isProbing ? [] : this.#widen(ask, nowMs);
@@ -329,9 +329,9 @@ export class Asker {
   }
 
   /** Look into one more bucket for each skill that has found too little, while the limits allow. */
-  #widen(ask: Ask, nowMs: number): readonly AskerEffect[] {
+  #widen(ask: Ask, nowMs: number): readonly DhtAskerEffect[] {
     const { messagesMax, bytesMax, ringSize } = this.#components.settings;
-    const effects: AskerEffect[] = [];
+    const effects: DhtAskerEffect[] = [];
     for (const skill of ask.skills) {
       if (sortCandidates(skill).length >= poolSize(ask) || skill.spare.length === 0) continue;
       const { messages, bytes } = costOf(ask, 0, ringSize, effects.length);
@@ -343,7 +343,7 @@ export class Asker {
     return effects;
   }
 
-  #probeNext(ask: Ask, nowMs: number): readonly AskerEffect[] {
+  #probeNext(ask: Ask, nowMs: number): readonly DhtAskerEffect[] {
     const { answerMs, messagesMax, spareCount } = this.#components.settings;
     const wanted = new Map<NodeId, Set<string>>();
     for (const skill of ask.skills) {
@@ -370,7 +370,7 @@ export class Asker {
       }
     }
     ask.isProbing = true;
-    const effects: AskerEffect[] = [];
+    const effects: DhtAskerEffect[] = [];
     for (const [to, agents] of wanted) {
       if (ask.messageCount + 2 > messagesMax) {
         ask.reasons.add('message-limit');
@@ -388,7 +388,7 @@ export class Asker {
     return effects;
   }
 
-  #finish(ask: Ask): Found {
+  #finish(ask: Ask): DhtFound {
     this.#asks.delete(ask.request);
     for (const request of ask.probes.keys()) this.#probes.delete(request);
     for (const skill of ask.skills)

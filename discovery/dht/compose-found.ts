@@ -1,20 +1,27 @@
 /** From what the DHT found to an answer: the same rank, factors and form as the gossip index gives. */
 import type { Did, NodeId } from '../../protocol/brand.ts';
-import { type Answer, composeAnswer, type Hit, isInAudience, queryDefaults, type Viewer } from '../query.ts';
+import {
+  composeSearchAnswer,
+  type Hit,
+  isInAudience,
+  queryDefaults,
+  type SearchAnswer,
+  type Seeker,
+} from '../query.ts';
 import { explainRank, scoreOf } from '../rank.ts';
-import { factsOf, neutralStanding, type Standing } from '../search.ts';
+import { type AgentStanding, factsOf, neutralStanding } from '../search.ts';
 import { chooseVersions } from '../versions.ts';
-import type { Candidate, Found } from './ask-state.ts';
+import type { DhtCandidate, DhtFound } from './ask-state.ts';
 
 export interface ComposeContext {
   readonly space: string;
-  readonly viewer: Viewer;
-  readonly standing?: Standing;
+  readonly viewer: Seeker;
+  readonly standing?: AgentStanding;
   readonly trafficDraw?: number;
 }
 
 /** Rank what was found. A DHT never knows everybody, so its answer is always marked as maybe incomplete. */
-export function composeFound(found: Found, context: ComposeContext): Answer {
+export function composeFound(found: DhtFound, context: ComposeContext): SearchAnswer {
   const { standing = neutralStanding, viewer, trafficDraw } = context;
   const limit = found.query.limit ?? queryDefaults.limit;
   const parts = found.skills.map(({ skill, candidates }) => {
@@ -25,7 +32,7 @@ export function composeFound(found: Found, context: ComposeContext): Answer {
       .slice(0, limit);
     return { skill, isCovered: hits.length > 0, hits };
   });
-  return composeAnswer(parts, {
+  return composeSearchAnswer(parts, {
     ...{ via: 'dht', space: context.space },
     ...{ nodesAskedCount: found.nodesAskedCount, nodesAnsweredCount: found.nodesAnsweredCount },
     ...{ messageCount: found.messageCount, byteCount: found.byteCount },
@@ -34,7 +41,7 @@ export function composeFound(found: Found, context: ComposeContext): Answer {
   });
 }
 
-function toHit({ capability, similarity, load }: Candidate, standing: Standing): Hit {
+function toHit({ capability, similarity, load }: DhtCandidate, standing: AgentStanding): Hit {
   const { body, id } = capability;
   const factors = explainRank(similarity, factsOf(body, load, standing));
   return {

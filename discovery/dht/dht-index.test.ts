@@ -2,14 +2,14 @@ import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../../protocol/brand.ts';
 import {
   createWordVectors,
-  didOf,
   fakeMesh,
   fakeNowMs,
   sealedOf,
   sha256,
+  standInDid,
 } from '../../test/discovery/fakes.ts';
 import { packEntry } from '../index-messages.ts';
-import type { Found } from './ask-state.ts';
+import type { DhtFound } from './ask-state.ts';
 import { createCodebookKeys } from './bucket-keys.ts';
 import { composeFound } from './compose-found.ts';
 import { DhtIndex, type DhtIndexEffect } from './dht-index.ts';
@@ -20,7 +20,7 @@ const buckets = createCodebookKeys(
   ['flights', 'walls', 'hearts'].map((word) => vectors.embed(word)),
   1,
 );
-const node = (number: number) => didOf(number, 'node') as NodeId;
+const node = (number: number) => standInDid(number, 'node') as NodeId;
 const atMs = fakeNowMs;
 
 function create(settings: Partial<DhtSettings> = {}): DhtIndex {
@@ -132,7 +132,7 @@ describe('announcing', () => {
   });
 
   test('never puts a record that is for an audience', () => {
-    const secret = sealedOf(3, 'flights', { nowMs: atMs, node: node(0), audience: [didOf(9)] });
+    const secret = sealedOf(3, 'flights', { nowMs: atMs, node: node(0), audience: [standInDid(9)] });
     expect(create().step({ type: 'announce', atMs, entry: { capability: secret } })).toEqual([
       { type: 'ignored', reason: 'private' },
     ]);
@@ -161,10 +161,10 @@ describe('asking', () => {
     // Too little was found, so one more bucket is looked up before the probe.
     const [wider] = only(ranked(index, node(3), request, []), 'find-closest');
     const [probe] = sends(index.step({ type: 'directory-failed', atMs, request: wider!.request }));
-    expect(probe).toMatchObject({ to: node(5), message: { kind: 'probe', agents: [didOf(1)] } });
+    expect(probe).toMatchObject({ to: node(5), message: { kind: 'probe', agents: [standInDid(1)] } });
   });
 
-  function finish(index: DhtIndex, request: string, agents: { agent: string; load: number }[]): Found {
+  function finish(index: DhtIndex, request: string, agents: { agent: string; load: number }[]): DhtFound {
     const [wider] = only(ranked(index, node(3), request, []), 'find-closest');
     const [probe] = sends(index.step({ type: 'directory-failed', atMs, request: wider!.request }));
     const { request: probeRequest } = probe!.message as { request: string };
@@ -185,10 +185,13 @@ describe('asking', () => {
 
   test('answers with what is alive, how it was found, and that it may be incomplete', () => {
     const index = create();
-    const answer = composeFound(finish(index, askThree(index), [{ agent: didOf(1), load: 0.5 }]), {
+    const answer = composeFound(finish(index, askThree(index), [{ agent: standInDid(1), load: 0.5 }]), {
       ...{ space: vectors.space, viewer: {} },
     });
-    expect(answer.skills[0]!.hits[0]).toMatchObject({ agent: didOf(1), factors: { because: { load: 0.5 } } });
+    expect(answer.skills[0]!.hits[0]).toMatchObject({
+      agent: standInDid(1),
+      factors: { because: { load: 0.5 } },
+    });
     expect(answer.provenance).toMatchObject({
       ...{ via: 'dht', nodesAskedCount: 4, nodesAnsweredCount: 4, recordCount: 1, refusedCount: 4 },
       isMaybeIncomplete: true,
@@ -226,7 +229,7 @@ describe('asking', () => {
 
   test('finds own agents without asking anybody about them', () => {
     const index = create();
-    index.step({ type: 'load-changed', atMs, attached: new Map([[didOf(2), 0.25]]) });
+    index.step({ type: 'load-changed', atMs, attached: new Map([[standInDid(2), 0.25]]) });
     index.step({ type: 'announce', atMs, entry: { capability: own } });
     ask(index);
     const [done] = only(
@@ -277,9 +280,11 @@ describe('holding', () => {
       message: { ...query, ...limits, space: 'x' },
     });
     expect(other[0]).toEqual({ type: 'ignored', reason: 'other-space' });
-    index.step({ type: 'load-changed', atMs, attached: new Map([[didOf(2), 0.25]]) });
-    const probe = { kind: 'probe' as const, request: 's', agents: [didOf(1), didOf(2)] };
+    index.step({ type: 'load-changed', atMs, attached: new Map([[standInDid(2), 0.25]]) });
+    const probe = { kind: 'probe' as const, request: 's', agents: [standInDid(1), standInDid(2)] };
     const alive = sends(index.step({ type: 'probe-received', atMs, from: node(9), message: probe }));
-    expect(alive[0]).toMatchObject({ message: { kind: 'alive', agents: [{ agent: didOf(2), load: 0.25 }] } });
+    expect(alive[0]).toMatchObject({
+      message: { kind: 'alive', agents: [{ agent: standInDid(2), load: 0.25 }] },
+    });
   });
 });

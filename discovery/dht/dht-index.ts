@@ -15,11 +15,11 @@ import type { SendIndexMessage } from '../anti-entropy.ts';
 import { capabilityText } from '../capability-record.ts';
 import { type IndexMessageOf, type OpenedEntry, packEntry } from '../index-messages.ts';
 import { discoveryLimits } from '../limits.ts';
-import type { Query } from '../query.ts';
+import type { SearchQuery } from '../query.ts';
 import { readVector } from '../vector-annex.ts';
 import type { VectorSource } from '../vector-source.ts';
 import { Announcer, type AnnouncerComponents, type FindClosest } from './announcer.ts';
-import type { Found } from './ask-state.ts';
+import type { DhtFound } from './ask-state.ts';
 import { Asker, type AskerComponents } from './asker.ts';
 import { type BucketKeys, bucketKey } from './bucket-keys.ts';
 import { type DhtSettings, dhtDefaults } from './dht-settings.ts';
@@ -52,7 +52,7 @@ export type DhtIndexInput =
   /** An agent of this node announced, updated or withdrew. Records for an audience do not belong here. */
   | (MachineInput & { readonly type: 'announce'; readonly entry: OpenedEntry })
   /** `request` is the caller's own name for the query and comes back with `found`. */
-  | (MachineInput & { readonly type: 'ask'; readonly request: string; readonly query: Query })
+  | (MachineInput & { readonly type: 'ask'; readonly request: string; readonly query: SearchQuery })
   /** The directory answered a `find-closest`. `byteCount` is what the lookup sent and received, if known. */
   | (MachineInput & {
       readonly type: 'closest-found';
@@ -112,7 +112,7 @@ export type DhtIndexInput =
     })
   | (MachineInput & { readonly type: 'timer-fired'; readonly timer: string });
 
-export type DhtIndexEffect = FindClosest | SendIndexMessage | Found | SetTimer | Ignored;
+export type DhtIndexEffect = FindClosest | SendIndexMessage | DhtFound | SetTimer | Ignored;
 
 const none: ReadonlyMap<string, number> = new Map();
 
@@ -166,7 +166,7 @@ export class DhtIndex
       case 'directory-failed':
         return this.#closestFound({ ...input, nodes: [], lookupMessageCount: 0 });
       case 'put-received':
-        return this.#takePut(input.from, input.message, input.entries, atMs);
+        return this.#admitPut(input.from, input.message, input.entries, atMs);
       case 'put-done-received':
         return this.#announcer.putDone(input.from, input.message, atMs);
       case 'query-received':
@@ -221,7 +221,7 @@ export class DhtIndex
     ];
   }
 
-  #takePut(
+  #admitPut(
     from: NodeId,
     message: IndexMessageOf<'put'>,
     entries: readonly OpenedEntry[],
@@ -329,7 +329,7 @@ export class DhtIndex
   }
 
   /** What this node can add to an answer without asking anybody. */
-  ownRecords(bucket: string, vector: Int8Array, query: Query, nowMs: number): readonly OpenedEntry[] {
+  ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[] {
     const wanted = { vector, limit: 100, similarityMin: 0, have: new Set<string>(), filter: query.filter };
     const kept = this.#holder.query({ ...wanted, bucket }, nowMs);
     const own = this.#own.query({ ...wanted, bucket: ownBucket }, nowMs);

@@ -1,5 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { createFakeKeys, createWordVectors, didOf, fakeNowMs, sealedOf } from '../../test/discovery/fakes.ts';
+import {
+  createStandInKeys,
+  createWordVectors,
+  fakeNowMs,
+  sealedOf,
+  standInDid,
+} from '../../test/discovery/fakes.ts';
 import { sealCapability, withdrawalOf } from '../capability-record.ts';
 import { dhtDefaults } from './dht-settings.ts';
 import { HolderStore } from './holder-store.ts';
@@ -11,7 +17,7 @@ const vectorOf = (text: string) => vectors.quantize(vectors.embed(text));
 function put(store: HolderStore, agent: number, text: string, fields = {}, bucket = 'b') {
   return store.put(
     bucket,
-    { capability: sealedOf(agent, text, { nowMs, node: didOf(agent, 'node'), ...fields }) },
+    { capability: sealedOf(agent, text, { nowMs, node: standInDid(agent, 'node'), ...fields }) },
     vectorOf(text),
     nowMs,
   );
@@ -36,13 +42,13 @@ describe('a holder', () => {
     put(store, 2, 'flights', { tags: ['air'] });
     put(store, 3, 'paints walls');
     put(store, 4, 'flights', {}, 'other');
-    expect(find(store, 'flights')).toEqual([didOf(2), didOf(1)]);
-    expect(find(store, 'flights', nowMs, { limit: 1 })).toEqual([didOf(2)]);
-    expect(find(store, 'flights', nowMs, { filter: { tags: ['air'] } })).toEqual([didOf(2)]);
+    expect(find(store, 'flights')).toEqual([standInDid(2), standInDid(1)]);
+    expect(find(store, 'flights', nowMs, { limit: 1 })).toEqual([standInDid(2)]);
+    expect(find(store, 'flights', nowMs, { filter: { tags: ['air'] } })).toEqual([standInDid(2)]);
     const have = new Set([
-      sealedOf(2, 'flights', { nowMs, node: didOf(2, 'node'), tags: ['air'] }).id.slice(0, 16),
+      sealedOf(2, 'flights', { nowMs, node: standInDid(2, 'node'), tags: ['air'] }).id.slice(0, 16),
     ]);
-    expect(find(store, 'flights', nowMs, { have })).toEqual([didOf(1)]);
+    expect(find(store, 'flights', nowMs, { have })).toEqual([standInDid(1)]);
   });
 
   test('refuses a lower number, keeps a withdrawal as a tombstone, and shows neither', () => {
@@ -51,7 +57,7 @@ describe('a holder', () => {
     expect(put(store, 1, 'flights', { seq: 4 })).toBe('old');
     const withdrawn = sealCapability(
       withdrawalOf(sealedOf(1, 'flights', { seq: 5, nowMs }).body, nowMs),
-      createFakeKeys(),
+      createStandInKeys(),
     );
     store.put('b', { capability: withdrawn }, vectorOf('flights'), nowMs);
     expect(find(store, 'flights')).toEqual([]);
@@ -70,7 +76,7 @@ describe('a holder', () => {
   });
 
   test('is bounded by bucket, by agent, by node and in all', () => {
-    const sameNode = { node: didOf(7, 'node') };
+    const sameNode = { node: standInDid(7, 'node') };
     const byAgent = new HolderStore({ ...dhtDefaults, agentRecordsMax: 2 });
     const agentPuts = ['a', 'b', 'c'].map((capability) => put(byAgent, 1, 'flights', { capability }));
     expect(agentPuts).toEqual(['taken', 'taken', 'quota']);

@@ -12,7 +12,7 @@
  * const answer = composeFound(found, { space: vectors.space, viewer: {} });
  * ```
  */
-export type { Found } from './ask-state.ts';
+export type { DhtFound } from './ask-state.ts';
 export { createCodebookKeys } from './bucket-keys.ts';
 export { composeFound } from './compose-found.ts';
 export { createConceptCodebook } from './concept-codebook.ts';

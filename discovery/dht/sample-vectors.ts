@@ -14,7 +14,7 @@ export interface SampleInit {
   readonly random: () => number;
 }
 
-export interface Sample {
+export interface VectorSample {
   readonly vectors: readonly Float32Array[];
   readonly queries: readonly Float32Array[];
   /** The exact nearest ten of each query, best first. */
@@ -30,7 +30,7 @@ const shapes = {
   diffuse: { vectorsPerCentre: 2, centreShare: 0.45 },
 } as const;
 
-export function makeSample(init: SampleInit): Sample {
+export function makeSample(init: SampleInit): VectorSample {
   const { kind, dimensions, vectorCount, queryCount, random } = init;
   const { vectorsPerCentre, centreShare } = shapes[kind];
   const centres = Array.from({ length: Math.ceil(vectorCount / vectorsPerCentre) }, () =>

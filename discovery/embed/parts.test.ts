@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { phraseScopes } from './negation.ts';
 import { discountSettings } from './setting.ts';
 import { stem } from './stem.ts';
-import { clauseMark, textCharsMax, tokenize, wordCharsMax } from './tokenize.ts';
+import { clauseMark, embeddedCharsMax, tokenize, wordCharsMax } from './tokenize.ts';
 
 test.each([
   [
@@ -20,7 +20,7 @@ test.each([
 });
 
 test('long texts and long words are cut at their named limits', () => {
-  expect(tokenize('ab '.repeat(textCharsMax))).toHaveLength(Math.ceil(textCharsMax / 3));
+  expect(tokenize('ab '.repeat(embeddedCharsMax))).toHaveLength(Math.ceil(embeddedCharsMax / 3));
   expect(tokenize('x'.repeat(1000))[0]).toHaveLength(wordCharsMax);
 });
 

@@ -6,14 +6,14 @@ export type Token = string;
 export const clauseMark = '\n';
 
 /** Characters of a text that are read; the rest is ignored. 16 KiB holds every record's text (judgement). */
-export const textCharsMax = 16_384;
+export const embeddedCharsMax = 16_384;
 
 /** Characters of one word that are kept; longer runs are encoded data, not words (judgement). */
 export const wordCharsMax = 48;
 
 /** The words of a text, at most one per character. Han, kana and Thai runs become pairs of characters. */
 export function tokenize(text: string): Token[] {
-  const plain = text.length > textCharsMax ? text.slice(0, textCharsMax) : text;
+  const plain = text.length > embeddedCharsMax ? text.slice(0, embeddedCharsMax) : text;
   const folded = isAscii(plain) ? plain : fold(plain);
   const tokens: Token[] = [];
   let start = -1;

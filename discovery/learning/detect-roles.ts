@@ -5,10 +5,10 @@
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 
-export type Role = 'coordinator' | 'specialist' | 'gap-filler' | 'mediator';
+export type EmergedRole = 'coordinator' | 'specialist' | 'gap-filler' | 'mediator';
 
 /** Counts of one agent's deeds over a window that the caller chooses. */
-export interface Behaviour {
+export interface ObservedConduct {
   readonly agent: Did;
   /** Contributions of others that build on its own, and awards and answers it gave. */
   readonly ledCount: number;
@@ -22,7 +22,7 @@ export interface Behaviour {
 
 export interface RoleFinding {
   readonly agent: Did;
-  readonly role: Role;
+  readonly role: EmergedRole;
   /** 0 to 1: how much of the group's deeds of this sort are its own, or how narrow it is. */
   readonly strength: number;
 }
@@ -35,7 +35,7 @@ export const roleShareMin = 0.3;
 export const specialistShareMin = 0.7;
 
 /** At most one finding per agent and role, strongest first. */
-export function detectRoles(behaviours: readonly Behaviour[]): readonly RoleFinding[] {
+export function detectRoles(behaviours: readonly ObservedConduct[]): readonly RoleFinding[] {
   const findings = [
     ...findLeaders(behaviours, 'coordinator', (b) => b.ledCount),
     ...findLeaders(behaviours, 'gap-filler', (b) => b.rescuedCount),
@@ -45,7 +45,11 @@ export function detectRoles(behaviours: readonly Behaviour[]): readonly RoleFind
   return findings.sort((a, b) => b.strength - a.strength || compareText(a.agent, b.agent));
 }
 
-function findLeaders(all: readonly Behaviour[], role: Role, count: (b: Behaviour) => number): RoleFinding[] {
+function findLeaders(
+  all: readonly ObservedConduct[],
+  role: EmergedRole,
+  count: (b: ObservedConduct) => number,
+): RoleFinding[] {
   const total = all.reduce((sum, behaviour) => sum + count(behaviour), 0);
   if (total < deedsMin) return [];
   const shareMin = Math.max(roleShareMin, Math.min(0.9, 2 / all.length));
@@ -54,7 +58,7 @@ function findLeaders(all: readonly Behaviour[], role: Role, count: (b: Behaviour
     .filter((finding) => finding.strength >= shareMin);
 }
 
-function findSpecialty({ agent, doneBySkill }: Behaviour): RoleFinding[] {
+function findSpecialty({ agent, doneBySkill }: ObservedConduct): RoleFinding[] {
   const counts = Object.values(doneBySkill);
   const total = counts.reduce((a, b) => a + b, 0);
   if (total < deedsMin) return [];

@@ -8,7 +8,7 @@
  * book.expect('diagnose', agent, claimedQuality, nowMs); // { mean, deviation, evidence }
  */
 export { rankWorkers } from './choose-worker.ts';
-export { type Behaviour, detectRoles, type RoleFinding } from './detect-roles.ts';
+export { detectRoles, type ObservedConduct, type RoleFinding } from './detect-roles.ts';
 export {
   decodePlay,
   type Play,

@@ -3,7 +3,6 @@ import type { Did } from '../../protocol/brand.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import {
   askerWeightMax,
-  type Behaviour,
   baselineCount,
   createDriftWatch,
   createGroupWatch,
@@ -12,6 +11,7 @@ import {
   type DriftEffect,
   detectRoles,
   measureGroup,
+  type ObservedConduct,
   type Play,
   playHalfLifeMs,
   rankWorkers,
@@ -22,7 +22,7 @@ const [ann, bob, cid] = ['did:ann' as Did, 'did:bob' as Did, 'did:cid' as Did];
 
 describe('roles', () => {
   const none = { ledCount: 0, doneBySkill: {}, rescuedCount: 0, settledCount: 0 };
-  const group: Behaviour[] = [
+  const group: ObservedConduct[] = [
     { ...none, agent: ann, ledCount: 9, doneBySkill: { a: 3, b: 3 } },
     { ...none, agent: bob, ledCount: 1, doneBySkill: { a: 9, b: 1 }, rescuedCount: 1 },
     { ...none, agent: cid, rescuedCount: 7, settledCount: 2 },

@@ -8,8 +8,8 @@ import type { Keys } from '../../protocol/ports.ts';
 import { attachmentSchema } from '../../protocol/records.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { discoveryLimits } from '../limits.ts';
-import type { Sealed } from '../sealed.ts';
-import { isSignedBy, type RecordForm, readRecord, sealRecord } from '../signed-record.ts';
+import type { SealedBytes } from '../sealed.ts';
+import { isSignedBy, type RecordForm, readSignedRecord, sealRecord } from '../signed-record.ts';
 
 /** Plays older than this say nothing any more: with a half-life of 7 days a weight of 1/20 is left. */
 export const playAgeMaxMs = 30 * 24 * 3_600_000;
@@ -43,7 +43,7 @@ export const playSchema = z.strictObject({
 export type Play = Readonly<z.infer<typeof playSchema>>;
 
 export type PlayDraft = Omit<Play, 'sig'>;
-export type SealedPlay = Sealed<Play>;
+export type SealedPlay = SealedBytes<Play>;
 
 export const playForm: RecordForm<Play> = {
   domain: 'amp/1/play',
@@ -61,7 +61,7 @@ export interface PlayContext {
 
 /** Read and check a play from untrusted bytes. Total. */
 export function decodePlay(bytes: Uint8Array, context: PlayContext): Checked<Verified<SealedPlay>> {
-  const sealed = readRecord(playForm, bytes, context.keys.hash);
+  const sealed = readSignedRecord(playForm, bytes, context.keys.hash);
   if (!sealed.ok) return sealed;
   const { body } = sealed.value;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The play is for mesh ${body.mesh}.`, 'mesh');

@@ -94,15 +94,15 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
   function step(input: PlaybookInput): readonly PlaybookEffect[] {
     switch (input.type) {
       case 'play-received':
-        return take(input.play, input.atMs);
+        return admitPlay(input.play, input.atMs);
       case 'play-loaded':
-        return take(input.play, input.atMs).filter((effect) => effect.type !== 'persist');
+        return admitPlay(input.play, input.atMs).filter((effect) => effect.type !== 'persist');
       case 'prune':
         return prune(input.atMs);
     }
   }
 
-  function take(sealed: Verified<SealedPlay>, atMs: number): readonly PlaybookEffect[] {
+  function admitPlay(sealed: Verified<SealedPlay>, atMs: number): readonly PlaybookEffect[] {
     const { body: play, bytes, id } = sealed;
     const key = `${play.asker} ${play.coalition}`;
     if (seen.has(key)) return ignore('duplicate');

@@ -4,7 +4,7 @@
  *
  * @see Brier 1950, Verification of forecasts expressed in terms of probability
  */
-import { addOutcome, type Evidence, evidenceAt, noEvidence } from './evidence.ts';
+import { addOutcome, evidenceAt, noEvidence, type ReputationEvidence } from './evidence.ts';
 
 const binCount = 10;
 /** How much a neighbouring bin says, per bin of distance. Judgement: claims of 0.8 and 0.9 mean nearly the same. */
@@ -22,15 +22,15 @@ export interface BrierScores {
   readonly weight: number;
 }
 
-export class Calibration {
-  readonly #bins: Evidence[] = Array.from({ length: binCount }, () => noEvidence);
+export class ConfidenceCalibration {
+  readonly #bins: ReputationEvidence[] = Array.from({ length: binCount }, () => noEvidence);
   readonly #halfLifeMs: number;
-  readonly #parent: Calibration | undefined;
-  #rawError: Evidence = noEvidence;
-  #calibratedError: Evidence = noEvidence;
+  readonly #parent: ConfidenceCalibration | undefined;
+  #rawError: ReputationEvidence = noEvidence;
+  #calibratedError: ReputationEvidence = noEvidence;
 
   /** `parent` is what holds for the agent's other capabilities: the prior of this one. */
-  constructor(halfLifeMs: number, parent?: Calibration) {
+  constructor(halfLifeMs: number, parent?: ConfidenceCalibration) {
     this.#halfLifeMs = halfLifeMs;
     this.#parent = parent;
   }

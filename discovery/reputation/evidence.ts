@@ -1,13 +1,13 @@
 /** Two sums that fade: how much went well and how much did not, each outcome halved once per half-life. */
 
 /** Weights as they were worth at `atMs`. */
-export interface Evidence {
+export interface ReputationEvidence {
   readonly good: number;
   readonly bad: number;
   readonly atMs: number;
 }
 
-export const noEvidence: Evidence = { good: 0, bad: 0, atMs: 0 };
+export const noEvidence: ReputationEvidence = { good: 0, bad: 0, atMs: 0 };
 
 /** What is left of a weight after `ageMs`. Negative ages count as none. */
 export function fade(ageMs: number, halfLifeMs: number): number {
@@ -16,10 +16,10 @@ export function fade(ageMs: number, halfLifeMs: number): number {
 
 /** Add an outcome of `score` (0 to 1) that happened at `atMs`. The order of additions does not matter. */
 export function addOutcome(
-  known: Evidence,
+  known: ReputationEvidence,
   outcome: { readonly score: number; readonly atMs: number; readonly weight?: number },
   halfLifeMs: number,
-): Evidence {
+): ReputationEvidence {
   const atMs = Math.max(known.atMs, outcome.atMs);
   const keep = fade(atMs - known.atMs, halfLifeMs);
   const weight = (outcome.weight ?? 1) * fade(atMs - outcome.atMs, halfLifeMs);
@@ -31,7 +31,7 @@ export function addOutcome(
 }
 
 /** The sums as they are worth at `nowMs`. */
-export function evidenceAt(known: Evidence, nowMs: number, halfLifeMs: number): Evidence {
+export function evidenceAt(known: ReputationEvidence, nowMs: number, halfLifeMs: number): ReputationEvidence {
   const keep = fade(nowMs - known.atMs, halfLifeMs);
   return { good: known.good * keep, bad: known.bad * keep, atMs: nowMs };
 }

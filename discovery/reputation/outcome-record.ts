@@ -8,8 +8,8 @@ import type { Keys } from '../../protocol/ports.ts';
 import { attachmentSchema } from '../../protocol/records.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { discoveryLimits } from '../limits.ts';
-import type { Sealed } from '../sealed.ts';
-import { isSignedBy, type RecordForm, readRecord, sealRecord } from '../signed-record.ts';
+import type { SealedBytes } from '../sealed.ts';
+import { isSignedBy, type RecordForm, readSignedRecord, sealRecord } from '../signed-record.ts';
 
 /** Outcomes older than this say nothing any more: with a half-life of 7 days a weight of 1/20 is left. */
 export const outcomeAgeMaxMs = 30 * 24 * 3_600_000;
@@ -37,7 +37,7 @@ export const outcomeSchema = z.strictObject({
 });
 export type OutcomeRecord = z.infer<typeof outcomeSchema>;
 export type OutcomeDraft = Omit<OutcomeRecord, 'sig'>;
-export type SealedOutcome = Sealed<OutcomeRecord>;
+export type SealedOutcome = SealedBytes<OutcomeRecord>;
 
 export const outcomeForm: RecordForm<OutcomeRecord> = {
   domain: 'amp/1/outcome',
@@ -55,7 +55,7 @@ export interface OutcomeContext {
 
 /** Read and check an outcome from untrusted bytes. Total. */
 export function decodeOutcome(bytes: Uint8Array, context: OutcomeContext): Checked<Verified<SealedOutcome>> {
-  const sealed = readRecord(outcomeForm, bytes, context.keys.hash);
+  const sealed = readSignedRecord(outcomeForm, bytes, context.keys.hash);
   if (!sealed.ok) return sealed;
   const { body } = sealed.value;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The outcome is for mesh ${body.mesh}.`, 'mesh');

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
-import { createFakeKeys, didOf, fakeMesh, fakeNowMs } from '../../test/discovery/fakes.ts';
-import { Calibration } from './calibration.ts';
+import { createStandInKeys, fakeMesh, fakeNowMs, standInDid } from '../../test/discovery/fakes.ts';
+import { ConfidenceCalibration } from './calibration.ts';
 import { decodeOutcome, type OutcomeDraft, outcomeAgeMaxMs, sealOutcome } from './outcome-record.ts';
 import { StandingBook, type StandingInput, standingDefaults, trustTimer } from './standing-book.ts';
 import { computeTrust } from './trust.ts';
 
-const keys = createFakeKeys();
-const me = didOf(1);
+const keys = createStandInKeys();
+const me = standInDid(1);
 const dayMs = 24 * 3_600_000;
 let taskNumber = 0;
 
@@ -36,7 +36,7 @@ const meanOf = (book: StandingBook, agent: Did, capability = 'plan', nowMs = fak
 describe('an outcome', () => {
   const context = { mesh: fakeMesh, nowMs: fakeNowMs, keys };
   const codeOf = (fields: Partial<OutcomeDraft>) => {
-    const { bytes } = sealOutcome(draft(me, didOf(2), 0, fields), keys);
+    const { bytes } = sealOutcome(draft(me, standInDid(2), 0, fields), keys);
     const result = decodeOutcome(bytes, {
       ...context,
       checkAuthority: (body) => (body.key ?? body.rater) as Did,
@@ -55,7 +55,7 @@ describe('an outcome', () => {
   });
 
   test('with a changed byte is refused', () => {
-    const { bytes } = sealOutcome(draft(me, didOf(2), 1), keys);
+    const { bytes } = sealOutcome(draft(me, standInDid(2), 1), keys);
     const text = new TextDecoder().decode(bytes).replace('"score":1', '"score":0');
     const result = decodeOutcome(new TextEncoder().encode(text), { ...context, checkAuthority: () => me });
     expect(result.ok === false && result.refusal.code).toBe('AMP-1101');
@@ -63,7 +63,7 @@ describe('an outcome', () => {
 
   test('of one task counts once', () => {
     const book = new StandingBook({ trusted: [me] });
-    const outcome = sealOutcome(draft(me, didOf(2), 1), keys);
+    const outcome = sealOutcome(draft(me, standInDid(2), 1), keys);
     const input: StandingInput = { type: 'outcome-received', atMs: fakeNowMs, outcome };
     expect(book.step(input)[0]).toMatchObject({ type: 'persist' });
     expect(book.step(input)).toEqual([{ type: 'ignored', reason: 'duplicate' }]);
@@ -73,27 +73,27 @@ describe('an outcome', () => {
 describe('reputation', () => {
   test('of a newcomer is the documented prior, and moves with each outcome', () => {
     const book = new StandingBook({ trusted: [me] });
-    expect(meanOf(book, didOf(2))).toBe(standingDefaults.priorMean);
-    take(book, me, didOf(2), 1);
-    expect(meanOf(book, didOf(2))).toBeCloseTo(2 / 3, 12);
-    take(book, me, didOf(2), 0);
-    expect(meanOf(book, didOf(2))).toBeCloseTo(1 / 2, 12);
+    expect(meanOf(book, standInDid(2))).toBe(standingDefaults.priorMean);
+    take(book, me, standInDid(2), 1);
+    expect(meanOf(book, standInDid(2))).toBeCloseTo(2 / 3, 12);
+    take(book, me, standInDid(2), 0);
+    expect(meanOf(book, standInDid(2))).toBeCloseTo(1 / 2, 12);
   });
 
   test('is kept for each capability, and carries over to others only as a prior', () => {
     const book = new StandingBook({ trusted: [me] });
-    for (let i = 0; i < 8; i++) take(book, me, didOf(2), 1, { capability: 'code' });
-    const [code, draw] = ['code', 'draw'].map((capability) => meanOf(book, didOf(2), capability));
+    for (let i = 0; i < 8; i++) take(book, me, standInDid(2), 1, { capability: 'code' });
+    const [code, draw] = ['code', 'draw'].map((capability) => meanOf(book, standInDid(2), capability));
     expect(code).toBeGreaterThan(draw!);
     expect(draw).toBeGreaterThan(0.5);
   });
 
   test('halves its evidence once per half-life and returns to the prior', () => {
     const book = new StandingBook({ trusted: [me], halfLifeMs: dayMs });
-    for (let i = 0; i < 4; i++) take(book, me, didOf(2), 1);
-    expect(book.reputationOf(didOf(2), 'plan', fakeNowMs).weight).toBeCloseTo(4, 9);
-    expect(book.reputationOf(didOf(2), 'plan', fakeNowMs + dayMs).weight).toBeCloseTo(2, 9);
-    expect(meanOf(book, didOf(2), 'plan', fakeNowMs + 30 * dayMs)).toBeCloseTo(0.5, 6);
+    for (let i = 0; i < 4; i++) take(book, me, standInDid(2), 1);
+    expect(book.reputationOf(standInDid(2), 'plan', fakeNowMs).weight).toBeCloseTo(4, 9);
+    expect(book.reputationOf(standInDid(2), 'plan', fakeNowMs + dayMs).weight).toBeCloseTo(2, 9);
+    expect(meanOf(book, standInDid(2), 'plan', fakeNowMs + 30 * dayMs)).toBeCloseTo(0.5, 6);
   });
 
   test('does not depend on the order in which outcomes arrive', () => {
@@ -103,7 +103,10 @@ describe('reputation', () => {
       fc.nat(1_000),
       (outcomes, seed) => {
         const drafts = outcomes.map(({ score, day, rater }) =>
-          sealOutcome(draft(didOf(rater + 1), didOf(9), score, { at: fakeNowMs - day * dayMs }), keys),
+          sealOutcome(
+            draft(standInDid(rater + 1), standInDid(9), score, { at: fakeNowMs - day * dayMs }),
+            keys,
+          ),
         );
         const shuffled = [...drafts].sort(
           (a, b) => (a.body.task > b.body.task ? 1 : -1) * ((seed % 2) * 2 - 1),
@@ -112,7 +115,7 @@ describe('reputation', () => {
           const book = new StandingBook({ trusted: [me] });
           for (const entry of order) book.step({ type: 'outcome-received', atMs: fakeNowMs, outcome: entry });
           refresh(book);
-          return meanOf(book, didOf(9));
+          return meanOf(book, standInDid(9));
         });
         expect(means[0]).toBeCloseTo(means[1]!, 9);
       },
@@ -122,17 +125,17 @@ describe('reputation', () => {
 
   test('is moved by any number of invented raters no further than by two own outcomes', () => {
     const book = new StandingBook({ trusted: [me] });
-    for (let i = 0; i < 500; i++) take(book, didOf(100 + i), didOf(2), 1);
+    for (let i = 0; i < 500; i++) take(book, standInDid(100 + i), standInDid(2), 1);
     refresh(book);
     const twoOwn = new StandingBook({ trusted: [me] });
-    take(twoOwn, me, didOf(2), 1);
-    take(twoOwn, me, didOf(2), 1);
-    expect(meanOf(book, didOf(2))).toBeLessThanOrEqual(meanOf(twoOwn, didOf(2)) + 1e-9);
+    take(twoOwn, me, standInDid(2), 1);
+    take(twoOwn, me, standInDid(2), 1);
+    expect(meanOf(book, standInDid(2))).toBeLessThanOrEqual(meanOf(twoOwn, standInDid(2)) + 1e-9);
   });
 
   test('listens to a rater whose work was good and whose word held, and no more to one whose word did not', () => {
     const book = new StandingBook({ trusted: [me] });
-    const [honest, liar, seen, unseen] = [didOf(10), didOf(11), didOf(12), didOf(13)];
+    const [honest, liar, seen, unseen] = [standInDid(10), standInDid(11), standInDid(12), standInDid(13)];
     for (const rater of [honest, liar]) for (let i = 0; i < 4; i++) take(book, me, rater, 1);
     for (let i = 0; i < 4; i++) take(book, me, seen, 0);
     for (let i = 0; i < 4; i++) take(book, honest, seen, 0);
@@ -149,7 +152,7 @@ describe('reputation', () => {
     const book = new StandingBook({ trusted: [me] });
     const outcomes = Array.from({ length: 60 }, (_, i) =>
       sealOutcome(
-        draft(didOf((i % 3) + 1), didOf(4 + (i % 5)), i % 4 === 0 ? 0 : 1, {
+        draft(standInDid((i % 3) + 1), standInDid(4 + (i % 5)), i % 4 === 0 ? 0 : 1, {
           confidence: 0.9,
           at: fakeNowMs + i,
         }),
@@ -161,8 +164,8 @@ describe('reputation', () => {
     const again = new StandingBook({ trusted: [me] });
     again.step({ type: 'load', atMs: fakeNowMs + 99, outcomes: [...outcomes].reverse() });
     for (let agent = 4; agent < 9; agent++)
-      expect(meanOf(again, didOf(agent), 'plan', fakeNowMs + 99)).toBeCloseTo(
-        meanOf(book, didOf(agent), 'plan', fakeNowMs + 99),
+      expect(meanOf(again, standInDid(agent), 'plan', fakeNowMs + 99)).toBeCloseTo(
+        meanOf(book, standInDid(agent), 'plan', fakeNowMs + 99),
         9,
       );
     expect(again.outcomeCount).toBe(60);
@@ -170,7 +173,7 @@ describe('reputation', () => {
 
   test('forgets outcomes after 30 days, on disk too', () => {
     const book = new StandingBook({ trusted: [me] });
-    take(book, me, didOf(2), 1);
+    take(book, me, standInDid(2), 1);
     const gone = refresh(book, fakeNowMs + outcomeAgeMaxMs);
     expect(gone[0]).toMatchObject({ type: 'persist', value: null });
     expect(book.outcomeCount).toBe(0);
@@ -210,7 +213,7 @@ describe('trust', () => {
 
 describe('calibration', () => {
   test('learns that a boaster’s 0.95 means 0.2, and improves the Brier score', () => {
-    const calibration = new Calibration(dayMs);
+    const calibration = new ConfidenceCalibration(dayMs);
     for (let i = 0; i < 50; i++) calibration.learn(0.95, i % 5 === 0 ? 1 : 0, fakeNowMs);
     expect(calibration.calibrate(0.95, fakeNowMs)).toBeCloseTo(0.2, 1);
     const { raw, calibrated } = calibration.brier(fakeNowMs);
@@ -219,7 +222,7 @@ describe('calibration', () => {
   });
 
   test('leaves an honest forecaster nearly as it is, and takes a stranger’s word at half', () => {
-    const calibration = new Calibration(dayMs);
+    const calibration = new ConfidenceCalibration(dayMs);
     expect(calibration.calibrate(0.9, fakeNowMs)).toBeCloseTo(0.7, 9);
     for (let i = 0; i < 100; i++) calibration.learn(0.85, i % 20 < 17 ? 1 : 0, fakeNowMs);
     expect(calibration.calibrate(0.85, fakeNowMs)).toBeCloseTo(0.85, 1);
@@ -234,7 +237,7 @@ describe('calibration', () => {
       fc.array(pair, { maxLength: 30, size: 'max' }),
       fc.double({ min: 0, max: 1, noNaN: true }),
       (pairs, raw) => {
-        const calibration = new Calibration(dayMs, new Calibration(dayMs));
+        const calibration = new ConfidenceCalibration(dayMs, new ConfidenceCalibration(dayMs));
         for (const [claim, score] of pairs) calibration.learn(claim, score, fakeNowMs);
         const value = calibration.calibrate(raw, fakeNowMs);
         expect(value >= 0 && value <= 1).toBe(true);
@@ -247,11 +250,11 @@ describe('calibration', () => {
 describe('affinity', () => {
   test('grows with success, falls with failure, and fades to neutral', () => {
     const book = new StandingBook({ trusted: [me], halfLifeMs: dayMs });
-    expect(book.affinityOf(me, didOf(2), fakeNowMs)).toBe(0.5);
-    take(book, me, didOf(2), 1);
-    take(book, me, didOf(3), 0);
-    expect(book.affinityOf(me, didOf(2), fakeNowMs)).toBeCloseTo(0.6, 9);
-    expect(book.affinityOf(me, didOf(3), fakeNowMs)).toBeCloseTo(0.4, 9);
-    expect(book.affinityOf(me, didOf(2), fakeNowMs + dayMs)).toBeCloseTo(0.55, 9);
+    expect(book.affinityOf(me, standInDid(2), fakeNowMs)).toBe(0.5);
+    take(book, me, standInDid(2), 1);
+    take(book, me, standInDid(3), 0);
+    expect(book.affinityOf(me, standInDid(2), fakeNowMs)).toBeCloseTo(0.6, 9);
+    expect(book.affinityOf(me, standInDid(3), fakeNowMs)).toBeCloseTo(0.4, 9);
+    expect(book.affinityOf(me, standInDid(2), fakeNowMs + dayMs)).toBeCloseTo(0.55, 9);
   });
 });

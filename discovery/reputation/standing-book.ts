@@ -15,9 +15,9 @@ import {
   type SetTimer,
 } from '../../protocol/machine.ts';
 import type { Verified } from '../../protocol/signing.ts';
-import type { Standing } from '../search.ts';
-import { type BrierScores, Calibration } from './calibration.ts';
-import { addOutcome, type Evidence, evidenceAt, noEvidence } from './evidence.ts';
+import type { AgentStanding } from '../search.ts';
+import { type BrierScores, ConfidenceCalibration } from './calibration.ts';
+import { addOutcome, evidenceAt, noEvidence, type ReputationEvidence } from './evidence.ts';
 import { outcomeAgeMaxMs, type SealedOutcome } from './outcome-record.ts';
 import { computeTrust } from './trust.ts';
 
@@ -84,13 +84,16 @@ export interface Reputation {
 }
 
 /** One rater's outcomes about one capability of one agent. */
-type ByRater = Map<string, Evidence>;
+type ByRater = Map<string, ReputationEvidence>;
 
 export class StandingBook implements Machine<StandingInput, StandingEffect> {
   readonly #halfLifeMs: number;
   readonly #outcomes = new Map<string, { id: string; atMs: number }>();
   readonly #reputations = new Map<string, Map<string, ByRater>>();
-  readonly #calibrations = new Map<string, { all: Calibration; each: Map<string, Calibration> }>();
+  readonly #calibrations = new Map<
+    string,
+    { all: ConfidenceCalibration; each: Map<string, ConfidenceCalibration> }
+  >();
   readonly #affinities = new Map<string, { share: number; atMs: number }>();
   #trusted: ReadonlySet<string>;
   #trust: ReadonlyMap<string, number> = new Map();
@@ -109,7 +112,7 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
       case 'load':
         return this.#load(input.outcomes, input.atMs);
       case 'outcome-received':
-        return this.#take(input.outcome, input.atMs);
+        return this.#admitOutcome(input.outcome, input.atMs);
       case 'trusted-changed':
         this.#trusted = new Set(input.trusted);
         this.#computeTrust(input.atMs);
@@ -177,7 +180,11 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
   }
 
   /** What ranking asks for, seen by one asker. `confidences` are what candidates said about themselves. */
-  standingFor(asker: string | undefined, nowMs: number, confidences?: ReadonlyMap<string, number>): Standing {
+  standingFor(
+    asker: string | undefined,
+    nowMs: number,
+    confidences?: ReadonlyMap<string, number>,
+  ): AgentStanding {
     return {
       reputationOf: (agent, capability) => this.reputationOf(agent, capability, nowMs).mean,
       affinityOf: (agent) => (asker === undefined ? 0.5 : this.affinityOf(asker, agent, nowMs)),
@@ -215,7 +222,7 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
     };
   }
 
-  #take(outcome: Verified<SealedOutcome>, atMs: number): readonly StandingEffect[] {
+  #admitOutcome(outcome: Verified<SealedOutcome>, atMs: number): readonly StandingEffect[] {
     const { body, id, bytes } = outcome;
     if (body.at + outcomeAgeMaxMs <= atMs) return ignore('old');
     if (this.#outcomes.has(outcomeKey(body))) return ignore('duplicate');
@@ -238,7 +245,7 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
     const halfLifeMs = this.#halfLifeMs;
     this.#outcomes.set(outcomeKey(body), { id, atMs: body.at });
     const byCapability = getOrSet(this.#reputations, body.agent, () => new Map<string, ByRater>());
-    const raters = getOrSet(byCapability, body.capability, () => new Map<string, Evidence>());
+    const raters = getOrSet(byCapability, body.capability, () => new Map<string, ReputationEvidence>());
     const outcome = { score: body.score, atMs: body.at };
     raters.set(body.rater, addOutcome(raters.get(body.rater) ?? noEvidence, outcome, halfLifeMs));
     this.#strengthen(body.rater, body.agent, outcome);
@@ -249,9 +256,9 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
     // A forecast is judged by those whose judgement counts, or anybody could ruin anybody's calibration.
     if (body.confidence === undefined || this.trustOf(body.rater) < calibrationTrustMin) return;
     const known = getOrSet(this.#calibrations, body.agent, () => {
-      return { all: new Calibration(halfLifeMs), each: new Map<string, Calibration>() };
+      return { all: new ConfidenceCalibration(halfLifeMs), each: new Map<string, ConfidenceCalibration>() };
     });
-    const own = getOrSet(known.each, body.capability, () => new Calibration(halfLifeMs, known.all));
+    const own = getOrSet(known.each, body.capability, () => new ConfidenceCalibration(halfLifeMs, known.all));
     own.learn(body.confidence, body.score, body.at);
     known.all.learn(body.confidence, body.score, body.at);
   }
@@ -368,7 +375,7 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
 
 /** Raters with less trust than this do not move calibrations. */
 const calibrationTrustMin = 0.05;
-const newcomer = new Calibration(standingDefaults.halfLifeMs);
+const newcomer = new ConfidenceCalibration(standingDefaults.halfLifeMs);
 
 function outcomeKey(body: SealedOutcome['body']): string {
   return `${body.rater} ${body.task} ${body.agent}`;

@@ -17,7 +17,7 @@ import { kindOf, readHeard, sayContribution } from './wire.ts';
 import { formByName } from './work/file-form.ts';
 import type { Concern, Contribution, Similarity, WorkInput, WorkModule } from './work/work.ts';
 
-export interface ExpertInit {
+export interface ModuleExpertInit {
   readonly similarity: Similarity;
   /** Looks into files whose names do not tell what they are. @default judges by name alone */
   readonly look?: Look;
@@ -57,7 +57,7 @@ const groundMax = 64;
 const jobsMax = 32;
 
 /** Make an expert of a module. */
-export function expertOf(module: WorkModule, init: ExpertInit): Expert {
+export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   const jobs = new Map<string, JobMemory>();
   let keeper: Keeper | undefined;
   const patienceMs = init.patienceMs ?? 2_000;
@@ -308,7 +308,7 @@ export function expertOf(module: WorkModule, init: ExpertInit): Expert {
   };
 }
 
-async function judge(module: WorkModule, intent: Intent, init: ExpertInit): Promise<Offer | undefined> {
+async function judge(module: WorkModule, intent: Intent, init: ModuleExpertInit): Promise<Offer | undefined> {
   const facts = await Promise.all(
     intent.files.map(async (file) => {
       const named = formByName(file);

@@ -3,7 +3,7 @@
  * trade, and a concern that nobody answers, about work of its own trade or in words of it.
  */
 import type { Action, OpenWork, Situation } from '../../client/index.ts';
-import type { Concern as JobConcern, Contribution as JobContribution } from '../../protocol/job/job-view.ts';
+import type { JobConcern, Contribution as JobContribution } from '../../protocol/job/job-view.ts';
 import { kindOf, sayContribution } from './wire.ts';
 import { meaningMin } from './work/judge.ts';
 import type { Concern, Similarity, WorkInput, WorkModule } from './work/work.ts';

@@ -19,11 +19,11 @@ import { toPromise } from './delay.ts';
 import {
   diagnose,
   type Incident,
+  type IncidentRole,
+  incidentRoles,
   look,
-  type Role,
   readIncident,
   repair,
-  roles,
   type ServiceConfig,
 } from './incident.ts';
 import { runIncident } from './run-incident.ts';
@@ -42,7 +42,7 @@ const { values } = parseArgs({
   },
 });
 
-const capabilities: Readonly<Record<Role, string>> = {
+const capabilities: Readonly<Record<IncidentRole, string>> = {
   monitoring: 'Watches metrics of services and notices when latency or errors rise',
   database: 'Finds and repairs slow queries, full connection pools and load of databases',
   cache: 'Finds and repairs caches: hit rates, evictions, time to live',
@@ -51,8 +51,8 @@ const capabilities: Readonly<Record<Role, string>> = {
 };
 
 async function main(): Promise<void> {
-  const role = values.role as Role;
-  if (!roles.includes(role)) throw new Error(`--role must be one of ${roles.join(', ')}`);
+  const role = values.role as IncidentRole;
+  if (!incidentRoles.includes(role)) throw new Error(`--role must be one of ${incidentRoles.join(', ')}`);
   const agent = await connectAgent({
     nodes: JSON.parse(process.env.AMPMESH_NODES ?? '[]') as { url: string; token: string }[],
     name: role,
@@ -70,7 +70,7 @@ async function main(): Promise<void> {
 }
 
 /** What a specialist does: look, join, vote, bid, repair. */
-function serve(agent: Agent, role: Role): void {
+function serve(agent: Agent, role: IncidentRole): void {
   /** By the id of the call for help. */
   const incidents = new Map<string, Promise<Incident>>();
   let latest: Promise<Incident> | undefined;

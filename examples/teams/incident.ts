@@ -1,7 +1,7 @@
 /** What the five agents can see in the metrics, the log and the configuration: plain arithmetic, offline. */
 
-export const roles = ['monitoring', 'database', 'cache', 'network', 'security'] as const;
-export type Role = (typeof roles)[number];
+export const incidentRoles = ['monitoring', 'database', 'cache', 'network', 'security'] as const;
+export type IncidentRole = (typeof incidentRoles)[number];
 
 /** What may be the matter; one of these is voted for. */
 export const causes = ['cache ttl too short', 'database overloaded', 'network degraded', 'attack'] as const;
@@ -52,7 +52,7 @@ function median(values: readonly number[]): number {
   return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? 0;
 }
 
-const metricOf: Readonly<Record<Role, string>> = {
+const metricOf: Readonly<Record<IncidentRole, string>> = {
   monitoring: 'api_p99_ms',
   cache: 'cache_misses_per_100',
   database: 'db_queries',
@@ -60,14 +60,14 @@ const metricOf: Readonly<Record<Role, string>> = {
   security: 'login_failures',
 };
 
-export interface Finding {
+export interface IncidentFinding {
   readonly confidence: number;
   readonly text: string;
   readonly jump: Jump | undefined;
 }
 
 /** What one role finds in its own metric: sure where it changed for good, unconcerned where it did not. */
-export function look(role: Role, incident: Incident): Finding {
+export function look(role: IncidentRole, incident: Incident): IncidentFinding {
   const metric = metricOf[role];
   const jump = findJump(incident, metric);
   if (jump === undefined) return { confidence: 0.05, text: `${metric} is as usual`, jump };
@@ -76,7 +76,7 @@ export function look(role: Role, incident: Incident): Finding {
   return { confidence, text, jump };
 }
 
-const roleOf: Readonly<Record<Cause, Role>> = {
+const roleOf: Readonly<Record<Cause, IncidentRole>> = {
   'cache ttl too short': 'cache',
   'database overloaded': 'database',
   'network degraded': 'network',
@@ -98,7 +98,7 @@ export function diagnose(incident: Incident): { readonly cause: Cause; readonly 
 }
 
 /** A change of a component that the log notes within the five minutes before. */
-function changeBefore({ log, minutes }: Incident, role: Role, at: number): string | undefined {
+function changeBefore({ log, minutes }: Incident, role: IncidentRole, at: number): string | undefined {
   const from = minutes[Math.max(0, at - 5)]!;
   const to = minutes[at]!;
   return log.find((line) => line.includes(`"${role}.`) && line.slice(0, 5) >= from && line.slice(0, 5) <= to);

@@ -14,8 +14,8 @@ import {
   causes,
   diagnose,
   findJump,
+  type IncidentRole,
   isRepaired,
-  type Role,
   readIncident,
   type ServiceConfig,
 } from './incident.ts';
@@ -29,7 +29,7 @@ export interface IncidentInit {
 
 interface Helper {
   readonly did: Did;
-  readonly role: Role;
+  readonly role: IncidentRole;
   readonly confidence: number;
 }
 
@@ -129,7 +129,7 @@ async function askForHelp(
   const enough = Promise.withResolvers<void>();
   const ending = agent.on('message', (message) => {
     if (message.type !== 'capability_match' || typeof message.offer !== 'object') return;
-    const { role } = message.offer as { readonly role: Role };
+    const { role } = message.offer as { readonly role: IncidentRole };
     helpers.push({ did: message.from as Did, role, confidence: message.confidence });
     if (helpers.length === helperCount) enough.resolve();
   });

@@ -41,7 +41,7 @@ const relayBytesMax = 1024n * 1024n * 1024n;
 const relayDurationMs = 12 * 3_600_000;
 const relayReservationsMax = 64;
 
-export interface NodeSettings {
+export interface Libp2pSettings {
   /** 32 bytes: the Ed25519 seed whose DID is the node's name. */
   readonly seed: Uint8Array;
   /** Hash of the mesh's name and swarm key fingerprint; in protocol ids and the mDNS tag. */
@@ -72,7 +72,7 @@ export type NodeServices = {
 export type MeshLibp2p = Libp2p<NodeServices>;
 
 /** Build the node; it neither listens nor dials before its `start`. */
-export async function createNode(settings: NodeSettings): Promise<MeshLibp2p> {
+export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> {
   const { listen, announce } = settings;
   const optional = await loadOptionalModules(settings);
   return createLibp2p<NodeServices>({
@@ -123,7 +123,7 @@ export async function createNode(settings: NodeSettings): Promise<MeshLibp2p> {
 }
 
 /** What few nodes need is loaded when asked for: each of these costs 1 to 5 MB of memory. */
-async function loadOptionalModules(settings: NodeSettings) {
+async function loadOptionalModules(settings: Libp2pSettings) {
   const { listen, metrics, swarmKey, isMdnsOn, meshId, topics } = settings;
   const needsMemory = listen.some((address) => address.startsWith('/memory/'));
   return {

@@ -76,7 +76,7 @@ function createWorld() {
 
 async function openWorld() {
   const world = createWorld();
-  world.desk.take(world.said(a, { type: 'channel_open', to: b, windowBytes: 1_000 }));
+  world.desk.followMessage(world.said(a, { type: 'channel_open', to: b, windowBytes: 1_000 }));
   await Promise.resolve();
   await Promise.resolve();
   world.hear(b, { type: 'channel_open', windowBytes: 1_000 });
@@ -92,16 +92,16 @@ test('a word from another agent ends the channel', async () => {
 
 test('an agent cannot send beyond what the other end granted', async () => {
   const world = await openWorld();
-  world.desk.take(world.said(a, { type: 'channel_data', seq: 0, data: 'x'.repeat(1_000) }));
+  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 0, data: 'x'.repeat(1_000) }));
   expect(world.sent.length).toBe(2);
-  world.desk.take(world.said(a, { type: 'channel_data', seq: 1, data: 'x' }));
+  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 1, data: 'x' }));
   expect(world.reasons()).toEqual(['over-window']);
   expect(world.sent.at(-1)).toBe('{"ended":"over-window"}');
 });
 
 test('an agent that is no party of a channel cannot speak in it', async () => {
   const world = await openWorld();
-  world.desk.take(world.said(c, { type: 'channel_data', seq: 0, data: 'x' }));
+  world.desk.followMessage(world.said(c, { type: 'channel_data', seq: 0, data: 'x' }));
   expect(world.reasons()).toEqual(['not-yours']);
   expect(world.desk.channelCount).toBe(1);
 });
@@ -109,21 +109,23 @@ test('an agent that is no party of a channel cannot speak in it', async () => {
 test('a node that does not read is given up', async () => {
   const world = await openWorld();
   world.fill(3 * 1024 * 1024);
-  world.desk.take(world.said(a, { type: 'channel_data', seq: 0, data: 'x' }));
+  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 0, data: 'x' }));
   expect(world.reasons()).toEqual(['slow-carrier']);
 });
 
 test('an old opening is not played again', async () => {
   const world = await openWorld();
-  world.desk.take(world.said(a, { type: 'channel_close', seq: 0, reason: 'done' }));
-  world.desk.take(world.said(a, { type: 'channel_open', to: b, windowBytes: 1_000 }));
+  world.desk.followMessage(world.said(a, { type: 'channel_close', seq: 0, reason: 'done' }));
+  world.desk.followMessage(world.said(a, { type: 'channel_open', to: b, windowBytes: 1_000 }));
   expect(world.reasons()).toEqual(['id-used']);
 });
 
 test('an agent has at most 64 channels', () => {
   const world = createWorld();
   for (let at = 0; at < 65; at += 1)
-    world.desk.take(world.said(a, { type: 'channel_open', channel: `c${at}`, to: b, windowBytes: 10 }));
+    world.desk.followMessage(
+      world.said(a, { type: 'channel_open', channel: `c${at}`, to: b, windowBytes: 10 }),
+    );
   expect(world.desk.channelCount).toBe(64);
   expect(world.reasons()).toEqual(['too-many-channels']);
 });
@@ -147,7 +149,7 @@ test('a relayed connection is named by its relay, and a direct one is preferred'
 
 test('an agent that lost its connection hears what it lacks, once and in order, and is told where to go on', async () => {
   const world = await openWorld();
-  world.desk.take(world.said(a, { type: 'channel_data', seq: 0, data: 'mine' }));
+  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 0, data: 'mine' }));
   world.hear(b, { type: 'channel_data', seq: 0, data: 'heard' });
   world.hear(b, { type: 'channel_data', seq: 1, data: 'lost with the socket' });
   world.lose(a);
@@ -156,7 +158,7 @@ test('an agent that lost its connection hears what it lacks, once and in order, 
   expect([world.desk.channelCount, world.timers.map((one) => one.ms)]).toEqual([1, [15_000]]);
   world.comeBack(a);
   const before = world.heardBy(a).length;
-  world.desk.take(world.said(a, { type: 'channel_open', resumeFrom: 1 }));
+  world.desk.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 1 }));
   const after = world.heardBy(a).slice(before);
   expect(after[0]!.event).toMatchObject({ state: 'resumed', nextSeq: 1 });
   expect(after.slice(1).map((one) => one.data ?? one.reason)).toEqual([
@@ -173,17 +175,17 @@ test('an agent that does not come back in time is gone, and hears why when it co
   world.timers[0]!.fire();
   expect(world.sent.at(-1)).toBe('{"ended":"agent-gone"}');
   world.comeBack(a);
-  world.desk.take(world.said(a, { type: 'channel_open', resumeFrom: 0 }));
+  world.desk.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 0 }));
   expect(world.reasons()).toEqual(['agent-gone']);
 });
 
 test('words that were consumed are not kept, and one that asks for them anyway is cut off', async () => {
   const world = await openWorld();
   world.hear(b, { type: 'channel_data', seq: 0, data: 'x'.repeat(900) });
-  world.desk.take(world.said(a, { type: 'channel_data', seq: 0, creditBytes: 900 }));
+  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 0, creditBytes: 900 }));
   world.lose(a);
   world.comeBack(a);
-  world.desk.take(world.said(a, { type: 'channel_open', resumeFrom: 0 }));
+  world.desk.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 0 }));
   expect(world.reasons()).toEqual(['words-lost']);
 });
 

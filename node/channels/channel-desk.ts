@@ -40,7 +40,7 @@ export interface ChannelDeskComponents {
 export interface ChannelDesk {
   start(): Promise<void>;
   /** A channel word of a local agent. */
-  take(message: SealedEnvelope): void;
+  followMessage(message: SealedEnvelope): void;
   /**
    * A local agent's connection is gone. Its open channels wait for it for `resumeMs`; those of an agent that left on
    * purpose end now.
@@ -92,7 +92,7 @@ export function createChannelDesk(components: ChannelDeskComponents): ChannelDes
 
   // From local agents.
 
-  function take(message: SealedEnvelope): void {
+  function followMessage(message: SealedEnvelope): void {
     const { envelope } = message;
     if (!isChannelEnvelope(envelope)) return;
     const channel = channels.get(envelope.channel);
@@ -370,7 +370,7 @@ export function createChannelDesk(components: ChannelDeskComponents): ChannelDes
 
   return {
     start: () => carrier.serve(accept),
-    take,
+    followMessage,
     gone(agent, hasLeft = false) {
       for (const channel of [...channels.values()]) {
         if (!channel.ends.has(agent)) continue;

@@ -12,8 +12,8 @@ import {
   type BlobPort,
   beginningsOf,
   createSenderOrder,
-  type Delivery,
   fitsMessage,
+  type LongDelivery,
   longKey,
   longReferenceOf,
   packLong,
@@ -76,7 +76,7 @@ export function createLongTalk({ socket, blobs }: LongTalkComponents, init: Long
   }
 
   /** One long message after the other, so that memory holds one: a node may deliver a whole mailbox at once. */
-  function unpack(message: JsonObject & Delivery, text: string): Promise<string> {
+  function unpack(message: JsonObject & LongDelivery, text: string): Promise<string> {
     const whole = lastWhole.then(async () => {
       while (!isStopped && socket.bufferedAmount > init.bufferedBytesMax) await pause(drainCheckMs);
       if (isStopped) return text;
@@ -102,7 +102,7 @@ export function createLongTalk({ socket, blobs }: LongTalkComponents, init: Long
     },
     hear(text, next) {
       if (order.isIdle && !text.includes(longKey)) return next(text);
-      const message = JSON.parse(text) as JsonObject & Delivery;
+      const message = JSON.parse(text) as JsonObject & LongDelivery;
       const reference = longReferenceOf(message);
       const isLong = reference !== undefined && reference.bytes <= socketBytesMax;
       order.pass(message.from, isLong ? unpack(message, text) : text, next);

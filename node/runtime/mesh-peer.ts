@@ -176,10 +176,10 @@ class Peer implements MeshPeer, TimerOwner {
     delivery.mail.start();
     delivery.deadLetters.look();
     for (const topic of [core.topics.commons, core.topics.presence]) core.transport.subscribe(topic);
-    core.transport.start((event) => this.#takeTransport(event));
+    core.transport.start((event) => this.#routeTransportEvent(event));
     // On the network first: whoever looks itself up is answered by others.
     this.#directory?.start((event) => {
-      if (!capabilities.takeDirectory(event)) whereabouts.attachments.takeDirectory(event);
+      if (!capabilities.applyDirectoryEvent(event)) whereabouts.attachments.applyDirectoryEvent(event);
     });
     capabilities.start();
     experience.start();
@@ -215,7 +215,7 @@ class Peer implements MeshPeer, TimerOwner {
 
   // What the network brings.
 
-  #takeTransport(event: TransportEvent): void {
+  #routeTransportEvent(event: TransportEvent): void {
     if (this.#isStopped) return;
     const { core, whereabouts, capabilities, delivery } = this.#rooms;
     switch (event.type) {

@@ -24,26 +24,26 @@ export class PacketRouter {
     const packet = read.value;
     switch (packet.packet) {
       case 'mail':
-        return this.#takeMail(from, packet);
+        return this.#routeMail(from, packet);
       case 'receipts':
         if (packet.record.node !== from || !checkSignature(this.#core.keys, receiptsSignature(packet.record)))
           return this.#core.countIgnored('packet', 'bad-receipts');
-        return this.#rooms.delivery.mail.takeReceipts(from, packet.record);
+        return this.#rooms.delivery.mail.applyReceipts(from, packet.record);
       case 'attachments':
-        if (!this.#rooms.whereabouts.attachments.take(packet.attachments))
+        if (!this.#rooms.whereabouts.attachments.admitAll(packet.attachments))
           this.#core.countIgnored('packet', 'bad-attachment');
         return this.#rooms.whereabouts.attachments.sync?.answered(from, packet.attachments.length);
       case 'space':
         return this.#rooms.spaces.desk.onPacket(from, packet);
       case 'machine':
-        return this.#takeMachine(from, packet.machine, packet.body as JsonObject, bytes.length);
+        return this.#routeToMachine(from, packet.machine, packet.body as JsonObject, bytes.length);
       case 'batch':
       case 'bundle':
         return this.#core.countIgnored('packet', `${packet.packet}-sent-directly`);
     }
   }
 
-  #takeMachine(from: NodeId, machine: string, body: JsonObject, byteCount: number): void {
+  #routeToMachine(from: NodeId, machine: string, body: JsonObject, byteCount: number): void {
     switch (machine) {
       case 'tokens':
         return this.#rooms.tokens.onPacket(from, body);
@@ -52,7 +52,7 @@ export class PacketRouter {
       case 'index':
         return this.#rooms.capabilities.onPacket(from, body, byteCount);
       case 'evidence':
-        return this.#rooms.experience.takeEvidence(from, body);
+        return this.#rooms.experience.admitEvidence(from, body);
       case 'dead-letters':
         return this.#rooms.delivery.deadLetters.onPacket(from, body);
       case 'handover':
@@ -60,7 +60,7 @@ export class PacketRouter {
       case 'attachments':
         return this.#rooms.whereabouts.attachments.sync?.onPacket(from, body);
       case 'beacon':
-        return void this.#rooms.capabilities.takeBeacon(body);
+        return void this.#rooms.capabilities.admitBeacon(body);
       case 'consensus':
         return this.#rooms.deciding.consensus.onPacket(from, body);
       case 'decision':
@@ -70,17 +70,17 @@ export class PacketRouter {
     }
   }
 
-  #takeMail(from: NodeId, packet: PacketOf<'mail'>): void {
-    if (!this.#rooms.whereabouts.attachments.take(packet.attachments))
+  #routeMail(from: NodeId, packet: PacketOf<'mail'>): void {
+    if (!this.#rooms.whereabouts.attachments.admitAll(packet.attachments))
       return this.#core.countIgnored('packet', 'bad-attachment');
     for (const item of packet.items) {
       const message = this.#rooms.whereabouts.envelopes.open(item.envelope as JsonObject);
-      if (message.ok) this.#takeOneMail(from, message.value, item.to as Did[]);
+      if (message.ok) this.#routeMessage(from, message.value, item.to as Did[]);
       else this.#core.countIgnored('mail', message.refusal.code);
     }
   }
 
-  #takeOneMail(from: NodeId, message: SealedEnvelope, receivers: readonly Did[]): void {
+  #routeMessage(from: NodeId, message: SealedEnvelope, receivers: readonly Did[]): void {
     const { envelope, text } = message;
     for (const receiver of receivers) {
       // An agent that has moved on is forwarded to where it went; a stranger's mail is not kept.
@@ -114,9 +114,9 @@ export class PacketRouter {
   #judge(origin: NodeId, packet: Packet): GossipVerdict {
     switch (packet.packet) {
       case 'batch':
-        return this.#rooms.delivery.gossip.take(origin, packet);
+        return this.#rooms.delivery.gossip.admitBatch(origin, packet);
       case 'attachments':
-        return this.#rooms.whereabouts.attachments.take(packet.attachments) ? 'accept' : 'reject';
+        return this.#rooms.whereabouts.attachments.admitAll(packet.attachments) ? 'accept' : 'reject';
       case 'bundle':
         return judgeBundle(packet.parts.map((part) => this.#judge(origin, part)));
       case 'machine':

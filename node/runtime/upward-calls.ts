@@ -2,7 +2,7 @@
  * The calls that go up the house: what a lower room tells the rooms above it, and the little that it asks of them.
  * Lower rooms are made first, so they are given this, which is joined to all rooms once they stand.
  */
-import type { Standing } from '../../discovery/search.ts';
+import type { AgentStanding } from '../../discovery/search.ts';
 import type { Did, NodeId, SpaceId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { Draft } from '../../protocol/messages.ts';
@@ -105,7 +105,7 @@ export class UpwardCalls
 
   // Finding, experience, deciding.
 
-  standingFor(asker: Did): Standing {
+  standingFor(asker: Did): AgentStanding {
     return this.#rooms.experience.standingFor(asker);
   }
 

@@ -123,10 +123,10 @@ export interface RelevanceFacts {
 }
 
 /** How near two texts are in meaning, 0 to 1. */
-export type Similarity = (a: string, b: string) => number;
+export type TextSimilarity = (a: string, b: string) => number;
 
 /** Relevance of a text to an agent in a job, 0 to 1. */
-export function scoreRelevance(text: string, facts: RelevanceFacts, similarity: Similarity): number {
+export function scoreRelevance(text: string, facts: RelevanceFacts, similarity: TextSimilarity): number {
   const toGoal = facts.goal === '' ? 0 : cleanShare(similarity(text, facts.goal));
   const toSelf = Math.max(0, ...facts.capabilities.map((one) => cleanShare(similarity(text, one))));
   return relevanceWeights.goal * toGoal + relevanceWeights.capability * toSelf;

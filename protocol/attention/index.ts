@@ -5,6 +5,6 @@
  * const inbox = createAttention({ capacity: 128 });
  * inbox.step({ type: 'noticed', id, relevance: scoreRelevance(text, facts, similarity), atMs });
  */
-export { createAttention, type Similarity, scoreRelevance } from './attention-machine.ts';
+export { createAttention, scoreRelevance, type TextSimilarity } from './attention-machine.ts';
 export { listOpenWork, type OpenWork, volunteerDelayMs } from './open-work.ts';
 export { wordSimilarity } from './word-similarity.ts';

@@ -3,7 +3,7 @@
  * in, list out; who takes one of them is settled by a claim (`protocol/job/claims.ts`).
  */
 import type { Did } from '../brand.ts';
-import type { Concern, JobView, RequirementStatus } from '../job/job-view.ts';
+import type { JobConcern, JobView, RequirementStatus } from '../job/job-view.ts';
 import { holderOf } from '../job/roles.ts';
 
 export type OpenWork =
@@ -13,7 +13,7 @@ export type OpenWork =
       readonly sinceMs: number;
       readonly requirement: RequirementStatus;
     }
-  | { readonly kind: 'concern'; readonly id: string; readonly sinceMs: number; readonly concern: Concern };
+  | { readonly kind: 'concern'; readonly id: string; readonly sinceMs: number; readonly concern: JobConcern };
 
 export interface OpenWorkFacts {
   readonly view: JobView;
@@ -32,7 +32,7 @@ export function listOpenWork({ view, self, nowMs, openSinceMs }: OpenWorkFacts):
   const made = new Set(view.contributions.map((one) => one.id));
   const asked = new Set(view.questions.flatMap((one) => one.about));
   const isPromised = (id: string): boolean => view.providers.has(id) && !asked.has(id);
-  const isAuthors = (one: Concern): boolean => one.about.some((id) => made.has(id)) && !asked.has(one.id);
+  const isAuthors = (one: JobConcern): boolean => one.about.some((id) => made.has(id)) && !asked.has(one.id);
   const gaps = view.requirements
     .filter((one) => one.state === 'open' && !isPromised(one.id))
     .map((requirement): OpenWork => {

@@ -25,7 +25,7 @@ import { rankCoordinators } from './choose-coordinator.ts';
 import { chooseTeam, type TeamCandidate } from './choose-team.ts';
 import { concludeTeam, type TeamItem } from './conclude-team.ts';
 import { readTerm, termMax } from './fencing.ts';
-import { createTeamSeats, lessGranted, type Seat } from './team-seats.ts';
+import { createTeamSeats, lessGranted, type RosterSeat } from './team-seats.ts';
 
 /** Judgement: who has not gathered a team after this many rounds should call again with other terms. */
 export const formingRoundsMax = 4;
@@ -51,7 +51,7 @@ interface AskerState {
   startedAt: number;
   candidates: AskerCandidate[];
   refused: Did[];
-  seats: Seat[];
+  seats: RosterSeat[];
   items: Item[];
   outcome: UnsignedOutcome | null;
 }
@@ -70,23 +70,23 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
       case 'form-team':
         return state.phase === 'new' ? formTeam(input.atMs, input.candidates) : ignore('already-formed');
       case 'accept-received':
-        return takeAccept(input);
+        return seatMember(input);
       case 'decline-received':
-        return takeDecline(input);
+        return replaceDecliner(input);
       case 'invite-received':
-        return ignoreOutsider(input.from) ?? takeClaim(input);
+        return ignoreOutsider(input.from) ?? judgeTakeover(input);
       case 'award-received':
-        return ignoreOutsider(input.from) ?? takeAward(input);
+        return ignoreOutsider(input.from) ?? recordAward(input);
       case 'progress-received':
-        return ignoreOutsider(input.from) ?? takeHeartbeat(input);
+        return ignoreOutsider(input.from) ?? recordHeartbeat(input);
       case 'result-received':
-        return ignoreOutsider(input.from) ?? takeResult(input.from, input.body);
+        return ignoreOutsider(input.from) ?? recordResult(input.from, input.body);
       case 'failure-received':
-        return ignoreOutsider(input.from) ?? takeShortage(input);
+        return ignoreOutsider(input.from) ?? answerShortage(input);
       case 'judge':
         return judge(input);
       case 'candidate-found':
-        return takeCandidate(input);
+        return inviteCandidate(input);
       case 'withdraw':
         return state.phase === 'ended' ? ignore('ended') : dissolve(input.atMs, 'withdrawn');
       case 'recovered':
@@ -133,14 +133,14 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     ];
   }
 
-  function seat(candidate: TeamCandidate): Seat {
+  function seat(candidate: TeamCandidate): RosterSeat {
     const { agent, cost, qualities } = candidate;
     const { context, reputation } = state.candidates.find((known) => known.agent === agent)!;
     const skills = Object.keys(qualities);
     return seats.add({ agent, skills, context, reputation }, cost);
   }
 
-  function takeAccept(input: AskerInput & { type: 'accept-received' }): readonly AskerEffect[] {
+  function seatMember(input: AskerInput & { type: 'accept-received' }): readonly AskerEffect[] {
     if (input.body.coalition !== coalition) return ignore('foreign-coalition');
     const found = seats.of(input.from);
     if (!found || state.phase === 'ended') return ignore(found ? 'ended' : 'not-invited');
@@ -188,7 +188,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return [persist(), ...more, ...seats.members().map((one) => sendInvite(one))];
   }
 
-  function takeDecline(input: AskerInput & { type: 'decline-received' }): readonly AskerEffect[] {
+  function replaceDecliner(input: AskerInput & { type: 'decline-received' }): readonly AskerEffect[] {
     if (input.body.task !== coalition) return ignore('foreign-coalition');
     const found = seats.of(input.from);
     if (!found || found.status === 'gone') return ignore('not-a-member');
@@ -201,7 +201,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return announceRoster([settled]);
   }
 
-  function takeClaim(input: AskerInput & { type: 'invite-received' }): readonly AskerEffect[] {
+  function judgeTakeover(input: AskerInput & { type: 'invite-received' }): readonly AskerEffect[] {
     const { from, body } = input;
     if (body.coalition !== coalition || state.phase !== 'working') return ignore('foreign-coalition');
     if (body.coordinator !== from) return ignore('claim-for-another');
@@ -219,7 +219,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return announceRoster([armTimer('leader', atMs + leaderlessLeases * init.leaseMs)]);
   }
 
-  function takeAward(input: AskerInput & { type: 'award-received' }): readonly AskerEffect[] {
+  function recordAward(input: AskerInput & { type: 'award-received' }): readonly AskerEffect[] {
     const { from, body } = input;
     const item = findItem(body.task);
     if (!item) return ignore('foreign-task');
@@ -233,10 +233,10 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     item.holder = body.winner;
     const parked = item.parked;
     item.parked = null;
-    return [persist(), ...(parked ? takeResult(parked.from, parked.body) : [])];
+    return [persist(), ...(parked ? recordResult(parked.from, parked.body) : [])];
   }
 
-  function takeHeartbeat(input: AskerInput & { type: 'progress-received' }): readonly AskerEffect[] {
+  function recordHeartbeat(input: AskerInput & { type: 'progress-received' }): readonly AskerEffect[] {
     if (input.body.task !== coalition || state.term === 0) return ignore('foreign-coalition');
     // A coordinator that was replaced behind a partition hears who leads now.
     const isNewer = input.body.fencing > state.term && isLeadReport(input.body);
@@ -247,7 +247,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return [armTimer('leader', input.atMs + leaderlessLeases * init.leaseMs)];
   }
 
-  function takeResult(from: Did, body: Result): readonly AskerEffect[] {
+  function recordResult(from: Did, body: Result): readonly AskerEffect[] {
     const item = findItem(body.task);
     if (!item) return ignore('foreign-task');
     if (item.accepted) return [{ ...sendReview(item, [from]), isRepeat: true }];
@@ -268,7 +268,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return [persist()];
   }
 
-  function takeShortage(input: AskerInput & { type: 'failure-received' }): readonly AskerEffect[] {
+  function answerShortage(input: AskerInput & { type: 'failure-received' }): readonly AskerEffect[] {
     const item = findItem(input.body.task);
     if (!item || item.accepted) return ignore('foreign-task');
     if (input.from !== leader()) return ignore('not-the-coordinator');
@@ -289,7 +289,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   }
 
   /** While work runs, an agent that the asker wants sits down at once; others wait for a place to fall vacant. */
-  function takeCandidate(input: AskerInput & { type: 'candidate-found' }): readonly AskerEffect[] {
+  function inviteCandidate(input: AskerInput & { type: 'candidate-found' }): readonly AskerEffect[] {
     const { candidate, isWanted, atMs } = input;
     if (state.phase === 'ended' || state.phase === 'new') return ignore('not-open');
     const seated = seats.of(candidate.agent);
@@ -309,7 +309,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     atMs: number,
     skill: string,
     candidates: readonly AskerCandidate[],
-    instead?: Seat,
+    instead?: RosterSeat,
   ): readonly AskerEffect[] {
     const room = init.sizeMax - seats.taken().length + (instead === undefined ? 0 : 1);
     const budget = lessGranted(init.budget, seats.granted());
@@ -465,7 +465,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     ];
   }
 
-  function settleSeat(seat: Seat): AskerEffect {
+  function settleSeat(seat: RosterSeat): AskerEffect {
     return seats.settle(seat, state.phase === 'forming');
   }
 
@@ -474,7 +474,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return { type: 'dissolve-team', to, body: { coalition, reason: outcome.reason }, outcome };
   }
 
-  function sendInvite(one: Seat | undefined): AskerEffect {
+  function sendInvite(one: RosterSeat | undefined): AskerEffect {
     const { member, grant } = one!;
     const body: Invite = {
       ...{

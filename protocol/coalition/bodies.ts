@@ -77,7 +77,7 @@ export type WorkItem = Readonly<z.infer<typeof itemSchema>>;
 export type CoalitionMember = Readonly<z.infer<typeof memberSchema>>;
 
 /** What became of a coalition, signed by its asker: the evidence that reputation and the playbook learn from. */
-export const outcomeSchema = z.strictObject({
+export const teamOutcomeSchema = z.strictObject({
   record: z.literal('team-outcome'),
   mesh: f.name,
   coalition: taskField,
@@ -105,7 +105,7 @@ export const outcomeSchema = z.strictObject({
   at: f.unixMs,
   sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/),
 });
-export type TeamOutcome = Readonly<z.infer<typeof outcomeSchema>>;
+export type TeamOutcome = Readonly<z.infer<typeof teamOutcomeSchema>>;
 export type UnsignedOutcome = Omit<TeamOutcome, 'sig'>;
 
 export const outcomeDomain: SignatureDomain = 'amp/1/team-outcome';

@@ -11,9 +11,9 @@ export type { AskerCandidate, AskerEffect, AskerInit, AskerInput } from './asker
 export {
   type Invite,
   outcomeDomain,
-  outcomeSchema,
   outcomeSignature,
   type TeamOutcome,
+  teamOutcomeSchema,
   type UnsignedOutcome,
   type WorkItem,
 } from './bodies.ts';

@@ -74,25 +74,25 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
   function step(input: MemberInput): readonly MemberEffect[] {
     switch (input.type) {
       case 'invite-received':
-        return takeInvite(input);
+        return answerInvite(input);
       case 'accept-invite':
         return state.phase === 'considering' ? join(input.atMs) : ignore('not-considering');
       case 'refuse-invite':
         return state.phase === 'considering' ? depart(input.reason) : ignore('not-considering');
       case 'award-received':
-        return ignoreStranger(input.from) ?? takeAward(input);
+        return ignoreStranger(input.from) ?? followAward(input);
       case 'progress-received':
-        return ignoreStranger(input.from) ?? takeHeartbeat(input);
+        return ignoreStranger(input.from) ?? recordHeartbeat(input);
       case 'result-received':
-        return ignoreStranger(input.from) ?? takeReport(input.from, input.body);
+        return ignoreStranger(input.from) ?? recordReport(input.from, input.body);
       case 'failure-received':
-        return ignoreStranger(input.from) ?? takeFailure(input);
+        return ignoreStranger(input.from) ?? recordFailure(input);
       case 'review-received':
         return input.from === asker && state.phase === 'member'
-          ? takeReview(input)
+          ? followReview(input)
           : ignore('foreign-review');
       case 'dissolve-received':
-        return takeDissolve(input.from, input.body);
+        return leaveTeam(input.from, input.body);
       case 'finish-item':
         return finishItem(input);
       case 'fail-item':
@@ -106,17 +106,17 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     }
   }
 
-  function takeInvite(input: MemberInput & { type: 'invite-received' }): readonly MemberEffect[] {
+  function answerInvite(input: MemberInput & { type: 'invite-received' }): readonly MemberEffect[] {
     const { from, body, atMs } = input;
     if (body.coalition !== coalition || body.asker !== asker) return ignore('foreign-coalition');
     if (state.phase === 'ended')
       return from === asker && state.farewell !== null ? [decline(state.farewell)] : ignore('ended');
-    if (from !== asker) return ignoreStranger(from) ?? takeClaim(from, body, atMs);
+    if (from !== asker) return ignoreStranger(from) ?? judgeTakeover(from, body, atMs);
     if (state.phase === 'new') return consider(body);
     if (state.phase === 'considering') return ignore('duplicate');
     const isListed = body.members.some((member) => member.agent === self);
     if (!isListed) return [sendAccept()];
-    return takeRoster(body, atMs);
+    return updateRoster(body, atMs);
   }
 
   function consider(body: Invite): readonly MemberEffect[] {
@@ -131,14 +131,14 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
   }
 
   /** The asker's word: who is in, who leads, what is done. At an equal term it decides between two claims. */
-  function takeRoster(body: Invite, atMs: number): readonly MemberEffect[] {
+  function updateRoster(body: Invite, atMs: number): readonly MemberEffect[] {
     const known = state.roster!;
     const isNewLead =
       body.term > state.term || (body.term === state.term && body.coordinator !== state.coordinator);
     if (body.version <= known.version && !isNewLead) return ignore('stale-roster');
     for (const member of body.members) if (!heardAtMs.has(member.agent)) heardAtMs.set(member.agent, atMs);
     if (body.version >= known.version) state.roster = body;
-    const stopped = body.accepted.flatMap((task) => takeAccepted(task));
+    const stopped = body.accepted.flatMap((task) => markAccepted(task));
     if (isNewLead) follow(body.coordinator ?? null, body.term, atMs);
     return persistThen([...stopped, ...(isNewLead ? awardAnew() : []), ...reassign(atMs)]);
   }
@@ -154,12 +154,12 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     for (const { agent } of state.roster!.members) if (agent !== before) heardAtMs.set(agent, atMs);
   }
 
-  function takeAccepted(task: MessageId): readonly MemberEffect[] {
+  function markAccepted(task: MessageId): readonly MemberEffect[] {
     items.of(task).status = 'accepted';
     return drop(task, 'accepted');
   }
 
-  function takeClaim(from: Did, body: Invite, atMs: number): readonly MemberEffect[] {
+  function judgeTakeover(from: Did, body: Invite, atMs: number): readonly MemberEffect[] {
     if (body.coordinator !== from) return ignore('claim-for-another');
     if (body.term <= state.term) return ignore(from === state.coordinator ? 'duplicate' : 'stale-term');
     if (body.term > state.term + state.roster!.members.length) return [askForRoster()];
@@ -224,7 +224,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     return result ? [sendResult(result)] : [];
   }
 
-  function takeAward(input: MemberInput & { type: 'award-received' }): readonly MemberEffect[] {
+  function followAward(input: MemberInput & { type: 'award-received' }): readonly MemberEffect[] {
     const { from, body, atMs } = input;
     if (!state.roster!.items.some((item) => item.task === body.task)) return ignore('foreign-task');
     if (readTerm(body.fencing) > state.term) return [askForRoster()];
@@ -247,7 +247,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
   }
 
   /** Heartbeats run between the coordinator and the others; a higher term shows that we missed a claim. */
-  function takeHeartbeat(input: MemberInput & { type: 'progress-received' }): readonly MemberEffect[] {
+  function recordHeartbeat(input: MemberInput & { type: 'progress-received' }): readonly MemberEffect[] {
     const { from, body, atMs } = input;
     if (body.task !== coalition) return ignore('foreign-coalition');
     heardAtMs.set(from, atMs);
@@ -264,7 +264,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
       : ignore('heard');
   }
 
-  function takeReport(from: Did, body: Result): readonly MemberEffect[] {
+  function recordReport(from: Did, body: Result): readonly MemberEffect[] {
     const known = items.find(body.task);
     if (!isLeading() || !known || known.holder !== from || known.fencing !== body.fencing)
       return ignore('stale-report');
@@ -273,7 +273,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     return [persist()];
   }
 
-  function takeFailure(input: MemberInput & { type: 'failure-received' }): readonly MemberEffect[] {
+  function recordFailure(input: MemberInput & { type: 'failure-received' }): readonly MemberEffect[] {
     const { from, body, atMs } = input;
     const known = items.find(body.task);
     if (!isLeading() || !known || known.holder !== from || known.fencing !== body.fencing)
@@ -283,12 +283,12 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     return persistThen(reassign(atMs));
   }
 
-  function takeReview(input: MemberInput & { type: 'review-received' }): readonly MemberEffect[] {
+  function followReview(input: MemberInput & { type: 'review-received' }): readonly MemberEffect[] {
     const { body, atMs } = input;
     const known = items.find(body.of);
     if (!known || known.status === 'accepted') return ignore('foreign-task');
     if (body.verdict === 'accept') {
-      return persistThen(takeAccepted(body.of));
+      return persistThen(markAccepted(body.of));
     }
     if (body.fencing !== known.fencing) return ignore('stale-fencing');
     known.status = 'awarded';
@@ -330,7 +330,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     return persistThen(reassign(input.atMs));
   }
 
-  function takeDissolve(from: Did, body: Dissolve): readonly MemberEffect[] {
+  function leaveTeam(from: Did, body: Dissolve): readonly MemberEffect[] {
     if (from !== asker || body.coalition !== coalition) return ignore('foreign-coalition');
     if (state.phase === 'ended') return ignore('ended');
     return end([{ type: 'close-space', coalition }]);

@@ -11,7 +11,7 @@ import {
 import type { AskerEffect } from './asker-types.ts';
 import type { CoalitionMember } from './bodies.ts';
 
-export interface Seat {
+export interface RosterSeat {
   readonly member: CoalitionMember;
   readonly grant: Amount;
   status: 'invited' | 'member' | 'gone';
@@ -23,26 +23,26 @@ export interface Seat {
 
 export interface TeamSeats {
   /** The last place that the agent had. */
-  of(agent: Did): Seat | undefined;
+  of(agent: Did): RosterSeat | undefined;
   /** A new place, for an agent that is asked to take it. */
-  add(member: CoalitionMember, grant: Amount): Seat;
+  add(member: CoalitionMember, grant: Amount): RosterSeat;
   /** The agent accepted. */
-  admit(seat: Seat): void;
-  members(): readonly Seat[];
-  invited(): readonly Seat[];
+  admit(seat: RosterSeat): void;
+  members(): readonly RosterSeat[];
+  invited(): readonly RosterSeat[];
   /** Members and invited. */
-  taken(): readonly Seat[];
+  taken(): readonly RosterSeat[];
   /** The members. */
   team(): readonly Did[];
   /** Noted until the grant is settled; the last report of a task counts. */
-  reportSpent(seat: Seat, task: MessageId, spent: Amount): void;
+  reportSpent(seat: RosterSeat, task: MessageId, spent: Amount): void;
   /**
    * What a member reported counts as spent; of one that vanished at work the whole grant does.
    * @param isUnused nothing can have been spent: the work has not begun
    */
-  settle(seat: Seat, isUnused: boolean): AskerEffect;
+  settle(seat: RosterSeat, isUnused: boolean): AskerEffect;
   /** The place falls vacant. */
-  vacate(seat: Seat): void;
+  vacate(seat: RosterSeat): void;
   /** What all have used, as far as their grants are settled. */
   spent(): Amount;
   /** The grants of those who are here, and what those who are gone have used. */
@@ -50,11 +50,11 @@ export interface TeamSeats {
 }
 
 /** @param seats kept by the caller with its own state */
-export function createTeamSeats(seats: Seat[]): TeamSeats {
-  const withStatus = (status: Seat['status']) => seats.filter((seat) => seat.status === status);
+export function createTeamSeats(seats: RosterSeat[]): TeamSeats {
+  const withStatus = (status: RosterSeat['status']) => seats.filter((seat) => seat.status === status);
   const members = () => withStatus('member');
 
-  function settle(seat: Seat, isUnused: boolean): AskerEffect {
+  function settle(seat: RosterSeat, isUnused: boolean): AskerEffect {
     const reports = Object.values(seat.reports);
     const isIdle = seat.status === 'invited' || isUnused;
     seat.spent = isIdle
@@ -69,7 +69,7 @@ export function createTeamSeats(seats: Seat[]): TeamSeats {
   return {
     of: (agent) => seats.findLast((seat) => seat.member.agent === agent),
     add(member, grant) {
-      const seat: Seat = { member, grant, status: 'invited', spent: nothing, reports: {} };
+      const seat: RosterSeat = { member, grant, status: 'invited', spent: nothing, reports: {} };
       seats.push(seat);
       return seat;
     },

@@ -47,8 +47,8 @@ class Tendermint implements ConsensusMachine {
         this.#outcome.decide(certificate, proposed);
       },
       onRoundLimit: () => this.#stop('round-limit'),
-      takeOwnVote: (vote) => this.#intake.takeVote(vote, true),
-      takeOwnProposal: (proposed) => this.#intake.takeProposal(proposed),
+      admitOwnVote: (vote) => this.#intake.admitVote(vote, true),
+      admitOwnProposal: (proposed) => this.#intake.admitProposal(proposed),
     });
     this.#view = {
       instance: init.instance,
@@ -78,7 +78,7 @@ class Tendermint implements ConsensusMachine {
       case 'message-received':
         return this.#receive(input.from, input.message);
       case 'signed':
-        return this.#takeSigned(input.record);
+        return this.#sendSigned(input.record);
       case 'timer-fired':
         return this.#fire(input.timer);
     }
@@ -129,26 +129,26 @@ class Tendermint implements ConsensusMachine {
         this.#member.mayVote &&= !row.abstains;
         break;
       case 'vote':
-        this.#intake.takeVote(row.vote, true);
+        this.#intake.admitVote(row.vote, true);
         break;
       case 'proposal':
-        this.#intake.takeProposal(row.proposed);
+        this.#intake.admitProposal(row.proposed);
         break;
       case 'polka':
-        this.#intake.takeProposal(row.proposed);
+        this.#intake.admitProposal(row.proposed);
         this.#member.proposals.keepValue(row.proposed);
-        this.#intake.takeVotes(row.polka);
+        this.#intake.admitVotes(row.polka);
         break;
       case 'round':
-        this.#intake.takeVotes(row.certificate);
+        this.#intake.admitVotes(row.certificate);
         break;
       case 'undecided':
-        this.#undecided.take(row.undecided);
+        this.#undecided.admit(row.undecided);
         this.#rounds.end('stopped');
         this.#member.mayVote = false;
         break;
       case 'decision':
-        this.#intake.takeVotes(row.decision.certificate);
+        this.#intake.admitVotes(row.decision.certificate);
         this.#rounds.end('decided');
         break;
       case 'alarm':
@@ -159,7 +159,7 @@ class Tendermint implements ConsensusMachine {
   // ---- inputs
 
   #receive(from: Did, message: ConsensusMessage): string | undefined {
-    const reason = this.#takeMessage(message);
+    const reason = this.#routeMessage(message);
     if (this.#outcome.decision === undefined) {
       this.#rounds.advance();
       return reason;
@@ -169,32 +169,32 @@ class Tendermint implements ConsensusMachine {
     return reason;
   }
 
-  #takeMessage(message: ConsensusMessage): string | undefined {
+  #routeMessage(message: ConsensusMessage): string | undefined {
     switch (message.type) {
       case 'vote':
-        this.#intake.takePolkas(message.polkas);
-        return this.#intake.takeVote(message.vote, false);
+        this.#intake.admitPolkas(message.polkas);
+        return this.#intake.admitVote(message.vote, false);
       case 'proposal':
-        this.#intake.takePolkas(message.polkas);
-        return this.#intake.takeProposal({ proposal: message.proposal, value: message.value });
+        this.#intake.admitPolkas(message.polkas);
+        return this.#intake.admitProposal({ proposal: message.proposal, value: message.value });
       case 'certificate':
-        this.#intake.takePolkas(message.polkas);
-        return this.#intake.takeCertificate(message.certificate, message.proposed);
+        this.#intake.admitPolkas(message.polkas);
+        return this.#intake.admitCertificate(message.certificate, message.proposed);
       case 'evidence':
-        return this.#intake.takeEvidence(message.evidence);
+        return this.#intake.admitEvidence(message.evidence);
       case 'undecided':
-        return this.#takeUndecided(message.undecided);
+        return this.#admitUndecided(message.undecided);
     }
   }
 
-  #takeSigned(record: Vote | Proposal | Undecided): string | undefined {
+  #sendSigned(record: Vote | Proposal | Undecided): string | undefined {
     switch (record.record) {
       case 'vote':
-        return this.#rounds.takeSignedVote(record);
+        return this.#rounds.sendSignedVote(record);
       case 'vote-proposal':
-        return this.#rounds.takeSignedProposal(record);
+        return this.#rounds.sendSignedProposal(record);
       case 'undecided':
-        return this.#takeSignedUndecided(record);
+        return this.#sendSignedUndecided(record);
     }
   }
 
@@ -258,17 +258,17 @@ class Tendermint implements ConsensusMachine {
     this.#member.mayVote = false;
   }
 
-  #takeSignedUndecided(undecided: Undecided): string | undefined {
-    if (!this.#member.takeSigned('undecided', (asked) => asked.record === 'undecided')) return 'not-asked';
+  #sendSignedUndecided(undecided: Undecided): string | undefined {
+    if (!this.#member.settleSigning('undecided', (asked) => asked.record === 'undecided')) return 'not-asked';
     this.#member.write({ type: 'undecided', undecided });
-    this.#undecided.take(undecided);
+    this.#undecided.admit(undecided);
     this.#member.send({ type: 'undecided', undecided });
     this.#reportUndecided();
     return undefined;
   }
 
-  #takeUndecided(undecided: Undecided): string | undefined {
-    const reason = this.#undecided.take(undecided);
+  #admitUndecided(undecided: Undecided): string | undefined {
+    const reason = this.#undecided.admit(undecided);
     if (reason === undefined && this.#rounds.step === 'stopped') this.#reportUndecided();
     return reason;
   }

@@ -34,7 +34,7 @@ export class Intake {
   }
 
   /** S2: one vote per member, round and type counts. L5: old votes are taken, old nils are useless. */
-  takeVote(vote: Vote, inQuorum: boolean): string | undefined {
+  admitVote(vote: Vote, inQuorum: boolean): string | undefined {
     if (!isOfInstance(this.#member.init.instance, vote)) return 'foreign-instance';
     const index = this.#member.init.instance.indexes.get(vote.voter);
     if (index === undefined) return 'not-in-roster';
@@ -57,38 +57,38 @@ export class Intake {
     if (evidence !== undefined) this.#accuse(evidence);
   }
 
-  takePolkas(polkas: readonly Certificate[] | undefined): void {
+  admitPolkas(polkas: readonly Certificate[] | undefined): void {
     for (const polka of polkas ?? []) {
       if (polka.kind === 'polka' && checkCertificate(this.#member.init.instance, polka).ok)
-        this.takeVotes(polka);
+        this.admitVotes(polka);
     }
   }
 
-  takeVotes(certificate: Certificate): void {
-    for (const vote of certificate.votes) this.takeVote(vote, true);
+  admitVotes(certificate: Certificate): void {
+    for (const vote of certificate.votes) this.admitVote(vote, true);
   }
 
-  takeCertificate(certificate: Certificate, proposed: ProposedValue | undefined): string | undefined {
+  admitCertificate(certificate: Certificate, proposed: ProposedValue | undefined): string | undefined {
     if (!checkCertificate(this.#member.init.instance, certificate).ok) return 'bad-certificate';
     if (certificate.round >= this.#member.init.limits.roundLimit) return 'beyond-round-limit';
     if (proposed !== undefined) {
-      this.takeProposal(proposed);
+      this.admitProposal(proposed);
       if (proposed.proposal.value === certificate.value) this.#proposals.keepValue(proposed);
     }
-    this.takeVotes(certificate);
+    this.admitVotes(certificate);
     return undefined;
   }
 
-  takeProposal(proposed: ProposedValue): string | undefined {
+  admitProposal(proposed: ProposedValue): string | undefined {
     if (proposed.proposal.round >= this.#member.init.limits.roundLimit) return 'beyond-round-limit';
-    const result = this.#proposals.take(proposed, this.#currentRound());
+    const result = this.#proposals.admit(proposed, this.#currentRound());
     if (result.type === 'refused') return result.reason;
     if (result.type === 'added') return undefined;
     this.#accuse(result.evidence);
     return 'equivocation';
   }
 
-  takeEvidence(evidence: Evidence): string | undefined {
+  admitEvidence(evidence: Evidence): string | undefined {
     if (!checkEvidence(this.#member.init.instance, evidence).ok) return 'bad-evidence';
     return this.#accuse(evidence) ? undefined : 'duplicate';
   }

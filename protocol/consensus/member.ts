@@ -7,7 +7,7 @@ import { consensusBucket, type LogRow, rowKey } from './memory.ts';
 import { polkaMessage } from './messages.ts';
 import { ProposalLog } from './proposal-log.ts';
 import type { ConsensusMessage, UnsignedProposal, UnsignedUndecided, UnsignedVote } from './records.ts';
-import { Timers } from './timers.ts';
+import { RoundTimers } from './timers.ts';
 import { VoteLog } from './vote-log.ts';
 
 type Unsigned = UnsignedVote | UnsignedProposal | UnsignedUndecided;
@@ -18,7 +18,7 @@ export class Member {
   readonly self: number;
   readonly log: VoteLog;
   readonly proposals: ProposalLog;
-  readonly timers: Timers;
+  readonly timers: RoundTimers;
   /** A member that abstains listens, follows and learns the outcome, but signs nothing. */
   mayVote: boolean;
   /** The moment of the present input. */
@@ -36,7 +36,7 @@ export class Member {
     this.log = new VoteLog(init.instance);
     this.proposals = new ProposalLog(components, init.instance);
     const emit = (effect: SetTimer | CancelTimer) => this.emit(effect);
-    this.timers = new Timers(init.instance.instance, init.limits.timeouts, emit);
+    this.timers = new RoundTimers(init.instance.instance, init.limits.timeouts, emit);
   }
 
   /** Begin the answer to one input: the effects emitted until the next one. */
@@ -73,7 +73,7 @@ export class Member {
   }
 
   /** Whether this came back as it was handed out for the slot, and for the first time. */
-  takeSigned(slot: string, isSame: (asked: Unsigned) => boolean): boolean {
+  settleSigning(slot: string, isSame: (asked: Unsigned) => boolean): boolean {
     const asked = this.#unsigned.get(slot);
     return asked !== undefined && isSame(asked) && this.#unsigned.delete(slot);
   }

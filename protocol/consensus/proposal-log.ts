@@ -14,7 +14,7 @@ export interface KnownValue {
   readonly isValid: boolean;
 }
 
-export type TakeResult =
+export type Admission =
   | { readonly type: 'added' }
   | { readonly type: 'refused'; readonly reason: string }
   | { readonly type: 'conflict'; readonly evidence: Evidence };
@@ -31,7 +31,7 @@ export class ProposalLog {
   }
 
   /** S4: only from the round's proposer. S13: only with the value it names. */
-  take(proposed: ProposedValue, currentRound: number): TakeResult {
+  admit(proposed: ProposedValue, currentRound: number): Admission {
     const { proposal } = proposed;
     if (!isOfInstance(this.#instance, proposal)) return refused('foreign-instance');
     const index = this.#instance.indexes.get(proposal.proposer);
@@ -76,11 +76,11 @@ export class ProposalLog {
   }
 }
 
-function refused(reason: string): TakeResult {
+function refused(reason: string): Admission {
   return { type: 'refused', reason };
 }
 
-function compare(held: ProposedValue, other: ProposedValue): TakeResult {
+function compare(held: ProposedValue, other: ProposedValue): Admission {
   if (!isDoubleProposal(held.proposal, other.proposal)) return refused('duplicate');
   const evidence: Evidence = { kind: 'double-proposal', first: held.proposal, second: other.proposal };
   return { type: 'conflict', evidence };

@@ -20,8 +20,8 @@ type Step = 'propose' | 'prevote' | 'precommit' | 'stopped' | 'decided';
 export interface RoundsHooks {
   readonly onDecision: (certificate: Certificate, proposed: ProposedValue) => void;
   readonly onRoundLimit: () => void;
-  readonly takeOwnVote: (vote: Vote) => void;
-  readonly takeOwnProposal: (proposed: ProposedValue) => void;
+  readonly admitOwnVote: (vote: Vote) => void;
+  readonly admitOwnProposal: (proposed: ProposedValue) => void;
 }
 
 export class Rounds {
@@ -134,9 +134,9 @@ export class Rounds {
     });
   }
 
-  takeSignedVote(vote: Vote): string | undefined {
+  sendSignedVote(vote: Vote): string | undefined {
     const slot = `${vote.type}/${vote.round}`;
-    const isSame = this.#member.takeSigned(
+    const isSame = this.#member.settleSigning(
       slot,
       (asked) => asked.record === 'vote' && isSameVote(asked, vote),
     );
@@ -147,14 +147,14 @@ export class Rounds {
     // A claim travels with its proof, unless the proposal brought it to everybody.
     const isProved = this.#proposals.ofRound(vote.round)?.proposal.validRound === vote.validRound;
     this.#member.send(isProved ? { type: 'vote', vote } : provedVote(this.#log, vote));
-    this.#hooks.takeOwnVote(vote);
+    this.#hooks.admitOwnVote(vote);
     this.advance();
     return undefined;
   }
 
-  takeSignedProposal(proposal: Proposal): string | undefined {
+  sendSignedProposal(proposal: Proposal): string | undefined {
     const slot = `proposal/${proposal.round}`;
-    const isSame = this.#member.takeSigned(
+    const isSame = this.#member.settleSigning(
       slot,
       (asked) => asked.record === 'vote-proposal' && isSameProposal(asked, proposal),
     );
@@ -163,7 +163,7 @@ export class Rounds {
     const proposed = { proposal, value };
     this.#member.write({ type: 'proposal', proposed });
     this.#member.send(provedProposal(this.#log, proposed));
-    this.#hooks.takeOwnProposal(proposed);
+    this.#hooks.admitOwnProposal(proposed);
     this.advance();
     return undefined;
   }

@@ -7,7 +7,7 @@ import { dueAtMs, type TimedStep, type Timeouts } from './timeouts.ts';
 
 export type TimerKind = TimedStep | 'resend' | 'deadline' | 'retention';
 
-export class Timers {
+export class RoundTimers {
   readonly #instance: string;
   readonly #timeouts: Timeouts;
   readonly #emit: (effect: SetTimer | CancelTimer) => void;

@@ -14,7 +14,7 @@ export class UndecidedLog {
   }
 
   /** Answers with why a record was ignored. */
-  take(undecided: Undecided): string | undefined {
+  admit(undecided: Undecided): string | undefined {
     if (!isOfInstance(this.#instance, undecided)) return 'foreign-instance';
     const index = this.#instance.indexes.get(undecided.member);
     if (index === undefined) return 'not-in-roster';

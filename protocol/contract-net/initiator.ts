@@ -156,7 +156,7 @@ export function createInitiator(
       case 'open-call':
         return state.phase === 'new' ? openCall() : ignore('already-open');
       case 'bid-received':
-        return takeBid(input);
+        return recordBid(input);
       case 'refuse-received':
         return ignore(input.body.task === cfp.task ? 'refusal-noted' : 'foreign-task');
       case 'decline-received':
@@ -169,11 +169,11 @@ export function createInitiator(
           ]
         );
       case 'partial-received':
-        return ignoreUnlessWinner(input) ?? takePartial(input);
+        return ignoreUnlessWinner(input) ?? recordPartial(input);
       case 'result-received':
-        return ignoreUnlessWinner(input) ?? takeResult(input.from, input.body);
+        return ignoreUnlessWinner(input) ?? acceptResult(input.from, input.body);
       case 'failure-received':
-        return ignoreUnlessWinner(input) ?? takeFailure(input.atMs, input.from, input.body);
+        return ignoreUnlessWinner(input) ?? recordFailure(input.atMs, input.from, input.body);
       case 'withdraw-call':
         return state.phase === 'ended'
           ? ignore('ended')
@@ -197,13 +197,13 @@ export function createInitiator(
     ];
   }
 
-  function takeBid(input: InitiatorInput & { type: 'bid-received' }): readonly InitiatorEffect[] {
+  function recordBid(input: InitiatorInput & { type: 'bid-received' }): readonly InitiatorEffect[] {
     const { from, body } = input;
     if (body.task !== cfp.task) return ignore('foreign-task');
     if (state.phase === 'ended') return ignore('ended');
     const form = readBidForm(body);
     if (form === 'malformed') return ignore('malformed-bid');
-    if (form === 'opening') return takeOpening(from, body, input);
+    if (form === 'opening') return openSealedBid(from, body, input);
     if (state.phase !== 'calling' || input.atMs >= cfp.deadlineAt) return ignore('late-bid');
     if ((form === 'sealed') !== (cfp.openUntil !== undefined)) return ignore('wrong-form');
     const hash = hashBid(components.keys, from, body);
@@ -212,10 +212,10 @@ export function createInitiator(
     if (state.bids.length >= cfp.bidsMax) return ignore('call-full');
     const bid: SeenBid = { bidder: from, hash, reputation: input.reputation ?? 0.5 };
     state.bids.push(bid);
-    return body.offer ? takeOffer(bid, body.offer, input) : [persist()];
+    return body.offer ? recordOffer(bid, body.offer, input) : [persist()];
   }
 
-  function takeOpening(
+  function openSealedBid(
     from: Did,
     body: Bid,
     facts: { announcedSkills?: readonly string[] },
@@ -224,7 +224,7 @@ export function createInitiator(
     if (!bid) return ignore('never-sealed');
     if (state.phase === 'awarded') return ignore('late-opening');
     if (bid.offer || bid.spoiled) return ignore('duplicate');
-    if (hashBid(components.keys, from, body) === bid.hash) return takeOffer(bid, body.offer!, facts);
+    if (hashBid(components.keys, from, body) === bid.hash) return recordOffer(bid, body.offer!, facts);
     bid.spoiled = true;
     return [
       persist(),
@@ -233,7 +233,7 @@ export function createInitiator(
     ];
   }
 
-  function takeOffer(
+  function recordOffer(
     bid: SeenBid,
     offer: BidOffer,
     facts: { announcedSkills?: readonly string[] },
@@ -298,18 +298,18 @@ export function createInitiator(
     return undefined;
   }
 
-  function takePartial(input: InitiatorInput & { type: 'partial-received' }): readonly InitiatorEffect[] {
+  function recordPartial(input: InitiatorInput & { type: 'partial-received' }): readonly InitiatorEffect[] {
     state.lastPartial = input.body.content;
     return [persist(), armLease(input.atMs), { type: 'show-partial', from: input.from, body: input.body }];
   }
 
-  function takeResult(from: Did, result: Result): readonly InitiatorEffect[] {
+  function acceptResult(from: Did, result: Result): readonly InitiatorEffect[] {
     const settled = settle(result.spent);
     const charged = capAmount(result.spent, state.award!.grant);
     return end({ kind: 'result', winner: from, fencing: state.fencing, result, charged }, 'done', settled);
   }
 
-  function takeFailure(atMs: number, from: Did, failure: Failure): readonly InitiatorEffect[] {
+  function recordFailure(atMs: number, from: Did, failure: Failure): readonly InitiatorEffect[] {
     return awardNext(atMs, [
       ...settle(failure.spent),
       { type: 'report-fault', about: from, fault: 'failed' },

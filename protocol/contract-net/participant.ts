@@ -130,9 +130,9 @@ export function createParticipant(
   function step(input: ParticipantInput): readonly ParticipantEffect[] {
     switch (input.type) {
       case 'cfp-received':
-        return ignoreForeign(input) ?? takeCall(input);
+        return ignoreForeign(input) ?? considerCall(input);
       case 'award-received':
-        return ignoreForeign(input) ?? takeAward(input);
+        return ignoreForeign(input) ?? followAward(input);
       case 'cancel-received':
         return ignoreForeign(input) ?? close(`cancelled-${input.body.reason}`);
       case 'make-bid':
@@ -164,7 +164,7 @@ export function createParticipant(
     return state.phase === 'ended' ? ignore('ended') : undefined;
   }
 
-  function takeCall(input: ParticipantInput & { type: 'cfp-received' }): readonly ParticipantEffect[] {
+  function considerCall(input: ParticipantInput & { type: 'cfp-received' }): readonly ParticipantEffect[] {
     if (state.phase !== 'new') return ignore('duplicate');
     if (input.atMs >= input.body.deadlineAt) return ignore('late-call');
     state.phase = 'considering';
@@ -202,13 +202,13 @@ export function createParticipant(
     return [persist(), { type: 'send-refuse', to: initiator, body: { task, reason } }];
   }
 
-  function takeAward(input: ParticipantInput & { type: 'award-received' }): readonly ParticipantEffect[] {
+  function followAward(input: ParticipantInput & { type: 'award-received' }): readonly ParticipantEffect[] {
     const { body } = input;
     if (state.bidHash === null) return ignore('never-bid');
     const known = state.award;
     if (known && body.fencing < known.fencing) return ignore('stale-fencing');
-    if (known && body.fencing === known.fencing) return takeSameFence(known, body);
-    if (body.winner !== self) return takeOthersAward(body);
+    if (known && body.fencing === known.fencing) return compareSameFence(known, body);
+    if (body.winner !== self) return yieldToWinner(body);
     if (body.bid !== state.bidHash) return ignore('foreign-bid');
     if (!body.bids.some((seen) => seen.bidder === self && seen.bid === body.bid))
       return ignore('unlisted-bid');
@@ -220,13 +220,13 @@ export function createParticipant(
     return [persist(), startWork(false), ...beat(input.atMs)];
   }
 
-  function takeSameFence(known: Award, body: Award): readonly ParticipantEffect[] {
+  function compareSameFence(known: Award, body: Award): readonly ParticipantEffect[] {
     if (known.winner === body.winner && known.bid === body.bid) return ignore('duplicate');
     return [{ type: 'report-double-award', about: initiator, awards: [known, body] }];
   }
 
   /** Another bidder has it now: whatever we did under a lower fencing will not be accepted. */
-  function takeOthersAward(body: Award): readonly ParticipantEffect[] {
+  function yieldToWinner(body: Award): readonly ParticipantEffect[] {
     const ours = state.award;
     const wasWorking = state.phase === 'working';
     if (wasWorking || state.phase === 'reported') state.phase = 'bidding';

@@ -77,7 +77,7 @@ class BallotCount implements BallotMachine {
       case 'start':
         return this.#start(input.atMs);
       case 'ballot-received':
-        return this.#take(input.ballot, input.atMs);
+        return this.#admitBallot(input.ballot, input.atMs);
       case 'tie-break-received':
         return this.#breakTie(input.tieBreak);
       case 'timer-fired':
@@ -97,7 +97,7 @@ class BallotCount implements BallotMachine {
     return undefined;
   }
 
-  #take(ballot: Ballot, atMs: number): string | undefined {
+  #admitBallot(ballot: Ballot, atMs: number): string | undefined {
     if (this.#state !== 'open') return 'closed';
     if (!checkBallot(this.#init.decision, this.#hash, ballot).ok) return 'bad-ballot';
     const own = this.#ballots.filter((other) => other.voter === ballot.voter);

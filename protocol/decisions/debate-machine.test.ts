@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import type { Did } from '../brand.ts';
 import type { Verified } from '../signing.ts';
 import {
-  type Contribution,
   convergenceDefault,
   createDebateMachine,
+  type DebateContribution,
   type DebateEffect,
 } from './debate-machine.ts';
 
@@ -20,7 +20,7 @@ function debate(weights: readonly number[] = [1, 1, 1], roundCount = 2) {
     convergence: convergenceDefault,
   });
   const say = (
-    phase: Contribution['phase'],
+    phase: DebateContribution['phase'],
     round: number,
     author: Did,
     of?: Did,
@@ -29,10 +29,10 @@ function debate(weights: readonly number[] = [1, 1, 1], roundCount = 2) {
     machine.step({
       type: 'contribution-received',
       atMs: 1,
-      contribution: { phase, round, author, text, ...(of && { of }) } as Verified<Contribution>,
+      contribution: { phase, round, author, text, ...(of && { of }) } as Verified<DebateContribution>,
     });
   /** All three speak; `of` names each one's target. */
-  const all = (phase: Contribution['phase'], round: number, of?: readonly Did[]) =>
+  const all = (phase: DebateContribution['phase'], round: number, of?: readonly Did[]) =>
     [ann, bob, eve].map((author, i) => say(phase, round, author, of?.[i])).at(-1)!;
   const fire = (phase: string, round: number) =>
     machine.step({ type: 'timer-fired', atMs: 100, timer: `debate/d/${phase}/${round}` });

@@ -18,10 +18,10 @@ import type { Verified } from '../signing.ts';
 import type { DecisionRule, Voter } from './records.ts';
 
 export const debatePhases = ['propose', 'critique', 'revise'] as const;
-export type DebatePhase = (typeof debatePhases)[number];
+export type DebateMachinePhase = (typeof debatePhases)[number];
 
-export interface Contribution {
-  readonly phase: DebatePhase;
+export interface DebateContribution {
+  readonly phase: DebateMachinePhase;
   /** 1 for the first round; proposals are made once, in round 1. */
   readonly round: number;
   readonly author: Did;
@@ -30,7 +30,7 @@ export interface Contribution {
   readonly of?: Did;
 }
 
-export interface DebateInit {
+export interface DebateMachineInit {
   readonly debate: string;
   readonly participants: readonly Pick<Voter, 'did' | 'weight'>[];
   readonly roundCount: number;
@@ -45,20 +45,27 @@ export const convergenceDefault = { numerator: 2, denominator: 3 } as const;
 
 export type DebateInput =
   | (MachineInput & { readonly type: 'start' })
-  | (MachineInput & { readonly type: 'contribution-received'; readonly contribution: Verified<Contribution> })
+  | (MachineInput & {
+      readonly type: 'contribution-received';
+      readonly contribution: Verified<DebateContribution>;
+    })
   | TimerFired;
 
 export type DebateEffect =
   /** Ask all participants; they see every contribution so far. */
   | {
       readonly type: 'ask-participants';
-      readonly phase: DebatePhase;
+      readonly phase: DebateMachinePhase;
       readonly round: number;
-      readonly contributions: readonly Contribution[];
+      readonly contributions: readonly DebateContribution[];
     }
-  | { readonly type: 'report-converged'; readonly proposal: Contribution; readonly support: number }
+  | { readonly type: 'report-converged'; readonly proposal: DebateContribution; readonly support: number }
   /** The proposals still supported, by author, most supported first; with one left there is nothing to count. */
-  | { readonly type: 'open-ballot'; readonly rule: DecisionRule; readonly proposals: readonly Contribution[] }
+  | {
+      readonly type: 'open-ballot';
+      readonly rule: DecisionRule;
+      readonly proposals: readonly DebateContribution[];
+    }
   /** Nobody proposed anything. */
   | { readonly type: 'report-empty' }
   | SetTimer
@@ -67,18 +74,18 @@ export type DebateEffect =
 
 export interface DebateMachine extends Machine<DebateInput, DebateEffect> {}
 
-export function createDebateMachine(init: DebateInit): DebateMachine {
+export function createDebateMachine(init: DebateMachineInit): DebateMachine {
   return new Debate(init);
 }
 
 class Debate implements DebateMachine {
-  readonly #init: DebateInit;
-  readonly #contributions: Contribution[] = [];
-  #phase: DebatePhase | 'ended' | 'new' = 'new';
+  readonly #init: DebateMachineInit;
+  readonly #contributions: DebateContribution[] = [];
+  #phase: DebateMachinePhase | 'ended' | 'new' = 'new';
   #round = 1;
   #effects: DebateEffect[] = [];
 
-  constructor(init: DebateInit) {
+  constructor(init: DebateMachineInit) {
     this.#init = init;
   }
 
@@ -93,13 +100,13 @@ class Debate implements DebateMachine {
       case 'start':
         return this.#phase === 'new' ? this.#open('propose', input.atMs) : 'already-started';
       case 'contribution-received':
-        return this.#take(input.contribution, input.atMs);
+        return this.#addContribution(input.contribution, input.atMs);
       case 'timer-fired':
         return input.timer === this.#timer() ? this.#close(input.atMs) : 'stale-timer';
     }
   }
 
-  #take(contribution: Contribution, atMs: number): string | undefined {
+  #addContribution(contribution: DebateContribution, atMs: number): string | undefined {
     const { phase, round, author, of } = contribution;
     if (!this.#init.participants.some(({ did }) => did === author)) return 'not-a-participant';
     if (phase !== this.#phase || round !== this.#round) return 'out-of-phase';
@@ -111,7 +118,7 @@ class Debate implements DebateMachine {
     return this.#close(atMs);
   }
 
-  #open(phase: DebatePhase, atMs: number): undefined {
+  #open(phase: DebateMachinePhase, atMs: number): undefined {
     this.#phase = phase;
     const { round, contributions } = { round: this.#round, contributions: [...this.#contributions] };
     this.#effects.push({ type: 'ask-participants', phase, round, contributions });
@@ -150,7 +157,7 @@ class Debate implements DebateMachine {
   }
 
   /** Proposals, as revised last, by the weight that stands behind them; each without a word stands by its own. */
-  #supported(): { proposal: Contribution; support: number }[] {
+  #supported(): { proposal: DebateContribution; support: number }[] {
     const support = new Map<Did, number>();
     for (const { did, weight } of this.#init.participants) {
       const target = this.#lastRevision(did)?.of ?? (this.#proposalOf(did as Did) && (did as Did));
@@ -163,20 +170,20 @@ class Debate implements DebateMachine {
   }
 
   /** An author that still stands by its own proposal may have rewritten it. */
-  #newestText(author: Did): Contribution {
+  #newestText(author: Did): DebateContribution {
     const revised = this.#lastRevision(author);
     return revised?.of === author ? revised : this.#proposalOf(author)!;
   }
 
-  #lastRevision(author: string): Contribution | undefined {
+  #lastRevision(author: string): DebateContribution | undefined {
     return this.#contributions.findLast((entry) => entry.phase === 'revise' && entry.author === author);
   }
 
-  #proposalOf(author: Did | undefined): Contribution | undefined {
+  #proposalOf(author: Did | undefined): DebateContribution | undefined {
     return this.#contributions.find((entry) => entry.phase === 'propose' && entry.author === author);
   }
 
-  #of(phase: DebatePhase, round: number): Contribution[] {
+  #of(phase: DebateMachinePhase, round: number): DebateContribution[] {
     return this.#contributions.filter((entry) => entry.phase === phase && entry.round === round);
   }
 

@@ -21,12 +21,12 @@ import {
 } from './records.ts';
 import { tally } from './tally.ts';
 
-export const outcomeSchema = z.discriminatedUnion('type', [
+export const decisionOutcomeSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('decided'), option: z.string().max(256) }),
   z.strictObject({ type: z.literal('tied'), options: z.array(z.string().max(256)) }),
   z.strictObject({ type: z.literal('undecided'), reason: z.string().max(64) }),
 ]);
-export type Outcome = Readonly<z.infer<typeof outcomeSchema>>;
+export type Outcome = Readonly<z.infer<typeof decisionOutcomeSchema>>;
 
 export const ballotCertificateSchema = z.strictObject({
   certificate: z.literal('ballots'),
@@ -35,11 +35,11 @@ export const ballotCertificateSchema = z.strictObject({
   /** Pairs of different ballots of one voter: evidence, and the reason why neither counts. */
   equivocations: z.array(z.tuple([ballotSchema, ballotSchema])).max(votersMax),
   tieBreak: tieBreakSchema.optional(),
-  outcome: outcomeSchema,
+  outcome: decisionOutcomeSchema,
 });
 export type BallotCertificate = Readonly<z.infer<typeof ballotCertificateSchema>>;
 
-export interface BallotBox {
+export interface CountedBallots {
   readonly decision: DecisionRecord;
   /** Every valid ballot that came, in any order. */
   readonly ballots: readonly Ballot[];
@@ -52,7 +52,7 @@ export function hashDecision(keys: Pick<Keys, 'hash'>, decision: DecisionRecord)
 }
 
 /** Count what came in and write the certificate. Ballots are those that {@link checkBallot} accepted. */
-export function closeDecision(keys: Pick<Keys, 'hash'>, box: BallotBox): BallotCertificate {
+export function closeDecision(keys: Pick<Keys, 'hash'>, box: CountedBallots): BallotCertificate {
   const { counted, equivocations } = sortBallots(box);
   const ballots = counted;
   const outcome = findOutcome(keys, box.decision, ballots, box.tieBreak);
@@ -67,7 +67,7 @@ export function closeDecision(keys: Pick<Keys, 'hash'>, box: BallotBox): BallotC
 }
 
 /** A voter that signed two different ballots has none. */
-function sortBallots({ decision, ballots }: BallotBox): {
+function sortBallots({ decision, ballots }: CountedBallots): {
   counted: Ballot[];
   equivocations: [Ballot, Ballot][];
 } {

@@ -15,9 +15,9 @@ export {
   createBallotMachine,
 } from './ballot-machine.ts';
 export {
-  type Contribution,
   convergenceDefault,
   createDebateMachine,
+  type DebateContribution,
   type DebateEffect,
   type DebateInput,
   type DebateMachine,

@@ -10,7 +10,11 @@ export type Tier = (typeof tiers)[number];
 
 /** What was done so far, oldest first. */
 export type TierEvent =
-  | { readonly type: 'ballot-closed'; readonly rule: DecisionRule['method']; readonly outcome: Outcome }
+  | {
+      readonly type: 'ballot-closed';
+      readonly rule: DecisionRule['method'];
+      readonly outcome: Outcome;
+    }
   | { readonly type: 'debate-ended'; readonly converged: string | undefined };
 
 export type TierStep =

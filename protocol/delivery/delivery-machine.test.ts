@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Did, MessageId, NodeId } from '../brand.ts';
-import { type DeliveryInit, DeliveryMachine } from './delivery-machine.ts';
-import { planRetryMs, retryCapMs } from './retry.ts';
+import { DeliveryMachine, type DeliveryMachineInit } from './delivery-machine.ts';
+import { planResendMs, retryCapMs } from './retry.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
 
 const here = 'did:key:here' as NodeId;
@@ -21,7 +21,7 @@ function mail(id: string, rest: Partial<Mail> = {}): Mail {
   };
 }
 
-function machine(rest: Partial<DeliveryInit> = {}) {
+function machine(rest: Partial<DeliveryMachineInit> = {}) {
   return new DeliveryMachine({ self: here, ...rest });
 }
 
@@ -265,8 +265,8 @@ describe('a restart', () => {
 });
 
 test('retries of different messages spread, and the same message always waits the same', () => {
-  const waits = Array.from({ length: 50 }, (_, at) => planRetryMs(`message-${at}`, 3));
+  const waits = Array.from({ length: 50 }, (_, at) => planResendMs(`message-${at}`, 3));
   expect(new Set(waits).size).toBeGreaterThan(40);
-  expect(planRetryMs('x', 4)).toBe(planRetryMs('x', 4));
+  expect(planResendMs('x', 4)).toBe(planResendMs('x', 4));
   for (const wait of waits) expect(wait).toBeGreaterThanOrEqual(1_000);
 });

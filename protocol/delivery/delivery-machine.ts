@@ -11,13 +11,13 @@ import { DeadLetters } from './dead-letters.ts';
 import { type DeliveryWindow, Mailbox, type WaitingMail } from './mailbox.ts';
 import { OutboxRoom } from './outbox-room.ts';
 import { type Awaited, type MailKey, RecentDeliveries } from './recent-deliveries.ts';
-import { planRetryMs } from './retry.ts';
+import { planResendMs } from './retry.ts';
 import { type DeadLetter, decodeSaved, eraseMail, type SavedMail, saveMail } from './saved-mail.ts';
 import type { DeadReason, DeliveryEffect, DeliveryInput, Mail, MailStatus, NodeReceipt } from './types.ts';
 
 const retryTimer = 'delivery-retry';
 
-export interface DeliveryInit {
+export interface DeliveryMachineInit {
   /** This node. */
   readonly self: NodeId;
   /** Undelivered messages of local senders, all together; see {@link OutboxRoom}. @default 64 MiB */
@@ -63,7 +63,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
   #order = 0;
   #timerAtMs: number | undefined;
 
-  constructor(init: DeliveryInit) {
+  constructor(init: DeliveryMachineInit) {
     this.#self = init.self;
     this.#outbox = new OutboxRoom(init.outboxBytesMax ?? 64 * 1024 * 1024);
     this.#mailboxBytesMax = init.mailboxBytesMax ?? 16 * 1024 * 1024;
@@ -87,11 +87,11 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
       case 'arrived':
         return this.#arrive(input.mail, input.senderNode, input.isKnown, input.atMs);
       case 'receipts-arrived':
-        return input.receipts.flatMap((receipt) => this.#takeReceipt(input.node, receipt, input.atMs));
+        return input.receipts.flatMap((receipt) => this.#applyReceipt(input.node, receipt, input.atMs));
       case 'agent-online':
         return this.#mailboxOf(input.agent).connect(this.#window);
       case 'agent-offline':
-        return this.#takeOffline(input.agent);
+        return this.#markOffline(input.agent);
       case 'agent-paused':
         return this.#mailboxOf(input.agent).pause(true, this.#window);
       case 'agent-resumed':
@@ -162,7 +162,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
       return this.#kill(entry, 'mailbox-full', atMs);
     entry.isIncoming = true;
     entry.isStored = true;
-    return [...this.#report(awaitedOf(entry), 'stored'), ...mailbox.take(entry, this.#window)];
+    return [...this.#report(awaitedOf(entry), 'stored'), ...mailbox.enqueue(entry, this.#window)];
   }
 
   #arrive(mail: Mail, senderNode: NodeId, isKnown: boolean, atMs: number): readonly DeliveryEffect[] {
@@ -197,7 +197,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     );
   }
 
-  #takeOffline(agent: Did): readonly DeliveryEffect[] {
+  #markOffline(agent: Did): readonly DeliveryEffect[] {
     const mailbox = this.#mailboxes.get(agent);
     if (mailbox === undefined) return ignore('unknown-agent');
     mailbox.disconnect();
@@ -238,10 +238,10 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     }
   }
 
-  #takeReceipt(node: NodeId, receipt: NodeReceipt, atMs: number): readonly DeliveryEffect[] {
+  #applyReceipt(node: NodeId, receipt: NodeReceipt, atMs: number): readonly DeliveryEffect[] {
     const key = `${receipt.id}|${receipt.receiver}`;
     const entry = this.#entries.get(key);
-    if (entry === undefined || !entry.isOutgoing) return this.#takeLateReceipt(receipt);
+    if (entry === undefined || !entry.isOutgoing) return this.#applyLateReceipt(receipt);
     if (entry.node !== node) return ignore('receipt-from-elsewhere');
     if (receipt.level === 'stored') {
       if (entry.isStored) return ignore('known-receipt');
@@ -256,7 +256,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     return [eraseMail(key), ...this.#report(awaitedOf(entry), receipt.level)];
   }
 
-  #takeLateReceipt(receipt: NodeReceipt): readonly DeliveryEffect[] {
+  #applyLateReceipt(receipt: NodeReceipt): readonly DeliveryEffect[] {
     const awaited = this.#recent.unprocessed(receipt);
     if (receipt.level !== 'processed' || awaited?.isOutgoing !== true) return ignore('unknown-message');
     this.#recent.forgetUnprocessed(receipt);
@@ -304,7 +304,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
 
   #attempt(entry: Entry, atMs: number): readonly DeliveryEffect[] {
     entry.attempts += 1;
-    entry.retryAtMs = atMs + planRetryMs(entry.mail.id, entry.attempts);
+    entry.retryAtMs = atMs + planResendMs(entry.mail.id, entry.attempts);
     if (entry.node === undefined) return [{ type: 'locate', agent: entry.mail.receiver }];
     return [{ type: 'send-mail', node: entry.node, mail: entry.mail }];
   }
@@ -319,7 +319,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     const effects: DeliveryEffect[] = [];
     for (const entry of this.#outgoing()) {
       if (entry.node !== node) continue;
-      entry.retryAtMs = Math.min(entry.retryAtMs, atMs + planRetryMs(entry.mail.id, entry.attempts));
+      entry.retryAtMs = Math.min(entry.retryAtMs, atMs + planResendMs(entry.mail.id, entry.attempts));
       effects.push({ type: 'locate', agent: entry.mail.receiver });
     }
     return uniqueLocates(effects).concat(this.#armTimer(atMs));

@@ -33,7 +33,7 @@ export class Mailbox<Entry extends WaitingMail> {
   }
 
   /** Put it in, and hand it over where there is room. */
-  take(entry: Entry, window: DeliveryWindow): readonly DeliveryEffect[] {
+  enqueue(entry: Entry, window: DeliveryWindow): readonly DeliveryEffect[] {
     this.put(entry);
     // With all others on their way, the new one is the only one to look at.
     const isOnlyWaiting = this.#inFlight === this.entries.size - 1;

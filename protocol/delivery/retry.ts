@@ -5,7 +5,7 @@ export const retryFirstMs = 500;
 export const retryCapMs = 30_000;
 
 /** Ms until the next attempt after `attempts` attempts (1 or more): between half and the whole of the backoff. */
-export function planRetryMs(id: string, attempts: number): number {
+export function planResendMs(id: string, attempts: number): number {
   const backoffMs = Math.min(retryCapMs, retryFirstMs * 2 ** Math.min(attempts - 1, 10));
   return Math.round(backoffMs * (0.5 + 0.5 * spreadOf(id, attempts)));
 }

@@ -55,7 +55,7 @@ export type HandoffEffect =
   | { readonly type: 'refuse-offer'; readonly fault: PathFault }
   | { readonly type: 'complete-handoff'; readonly task: MessageId; readonly to: Did };
 
-export interface HandoffInit {
+export interface HandoffMachineInit {
   readonly self: Did;
   readonly handoff: MessageId;
   readonly saved?: string;
@@ -72,7 +72,7 @@ interface HandoffState {
 /** A receiver that accepted waits this many times the answering time for its confirmation. Judgement. */
 export const confirmationPatience = 2;
 
-export function createHandoff(init: HandoffInit): Machine<HandoffInput, HandoffEffect> {
+export function createHandoff(init: HandoffMachineInit): Machine<HandoffInput, HandoffEffect> {
   const state: HandoffState = init.saved
     ? (JSON.parse(init.saved) as HandoffState)
     : { phase: 'new', peer: null, body: null, isSender: false };
@@ -83,9 +83,9 @@ export function createHandoff(init: HandoffInit): Machine<HandoffInput, HandoffE
       case 'offer-task':
         return state.phase === 'new' ? offer(input.to, input.body) : ignore('already-offered');
       case 'handoff-received':
-        return takeOffer(input.from, input.body, input.atMs);
+        return considerOffer(input.from, input.body, input.atMs);
       case 'response-received':
-        return takeResponse(input.from, input.body);
+        return routeResponse(input.from, input.body);
       case 'answer-handoff':
         return state.phase === 'considering' ? answer(input) : ignore('not-considering');
       case 'return-task':
@@ -109,7 +109,7 @@ export function createHandoff(init: HandoffInit): Machine<HandoffInput, HandoffE
     ];
   }
 
-  function takeOffer(from: Did, body: Handoff, atMs: number): readonly HandoffEffect[] {
+  function considerOffer(from: Did, body: Handoff, atMs: number): readonly HandoffEffect[] {
     if (body.handoff !== init.handoff) return ignore('foreign-handoff');
     if (state.phase !== 'new') return ignore('duplicate');
     if (atMs >= body.answerBy) return ignore('late-offer');
@@ -133,12 +133,12 @@ export function createHandoff(init: HandoffInit): Machine<HandoffInput, HandoffE
     ];
   }
 
-  function takeResponse(from: Did, body: HandoffResponse): readonly HandoffEffect[] {
+  function routeResponse(from: Did, body: HandoffResponse): readonly HandoffEffect[] {
     if (body.handoff !== init.handoff || from !== state.peer) return ignore('foreign-handoff');
-    return state.isSender ? takeAnswer(body) : takeVerdict(body);
+    return state.isSender ? settleOffer(body) : followVerdict(body);
   }
 
-  function takeAnswer(body: HandoffResponse): readonly HandoffEffect[] {
+  function settleOffer(body: HandoffResponse): readonly HandoffEffect[] {
     switch (body.answer) {
       case 'accept':
         return confirm();
@@ -165,7 +165,7 @@ export function createHandoff(init: HandoffInit): Machine<HandoffInput, HandoffE
     ];
   }
 
-  function takeVerdict(body: HandoffResponse): readonly HandoffEffect[] {
+  function followVerdict(body: HandoffResponse): readonly HandoffEffect[] {
     if (body.answer === 'rollback') return rollBack();
     if (body.answer !== 'confirm') return ignore('not-the-sender');
     if (state.phase === 'working') return ignore('duplicate');

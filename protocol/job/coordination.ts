@@ -7,7 +7,7 @@
  * harmless. What must not be done twice goes through a claim (`claims.ts`).
  */
 import type { Did } from '../brand.ts';
-import type { Concern, Contribution, JobView } from './job-view.ts';
+import type { Contribution, JobConcern, JobView } from './job-view.ts';
 import {
   type ContextScore,
   coordinate,
@@ -159,7 +159,7 @@ export function listHopeless(
       }
   }
   const isAuthorGone = (id: string): boolean => !authors.has(id) || gone.has(authors.get(id)!);
-  const isLeft = (concern: Concern): boolean =>
+  const isLeft = (concern: JobConcern): boolean =>
     concern.about.some((id) => gaveUp.has(`${authors.get(id)} ${concern.id}`));
   const concerns = view.concerns
     .filter((one) => one.isOpen && one.severity !== 'note' && !isAtWork(one.id))

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { Envelope } from '../messages.ts';
-import { findFault } from './form.ts';
+import { findFormFault } from './form.ts';
 import { viewJob } from './job-view.ts';
 
 const faultOf = (content: string | Record<string, unknown>, attachments: readonly unknown[] = []) =>
-  findFault({ content, attachments });
+  findFormFault({ content, attachments });
 
 test('an excuse is no contribution, in whatever words', () => {
   for (const text of [

@@ -31,7 +31,7 @@ export interface ContributedForm {
 }
 
 /** What is wrong with a contribution that anybody can see; `undefined` when nothing is. */
-export function findFault({ content, attachments }: ContributedForm): string | undefined {
+export function findFormFault({ content, attachments }: ContributedForm): string | undefined {
   if (attachments.length > 0) return undefined;
   const isEmpty = typeof content === 'string' ? content.trim() === '' : Object.keys(content).length === 0;
   if (isEmpty) return 'There is nothing in it.';

@@ -5,7 +5,7 @@
 import type { Did } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import type { Envelope, EnvelopeOf, FileReference, Requirement } from '../messages.ts';
-import { findFault } from './form.ts';
+import { findFormFault } from './form.ts';
 import {
   type Blocked,
   type Closing,
@@ -59,7 +59,7 @@ export interface WantedChange {
   readonly why: string | Readonly<Record<string, unknown>>;
 }
 
-export interface Concern {
+export interface JobConcern {
   readonly id: string;
   readonly author: Did;
   readonly at: number;
@@ -80,7 +80,7 @@ export interface RequirementStatus extends Requirement {
   readonly contributions: readonly string[];
 }
 
-export interface Question {
+export interface JobQuestion {
   readonly id: string;
   readonly author: Did;
   /** Requirements and concerns that it asks about, when it says so. */
@@ -96,8 +96,8 @@ export interface JobView extends TeamFacts {
   readonly files: readonly FileReference[];
   readonly requirements: readonly RequirementStatus[];
   readonly contributions: readonly Contribution[];
-  readonly concerns: readonly Concern[];
-  readonly questions: readonly Question[];
+  readonly concerns: readonly JobConcern[];
+  readonly questions: readonly JobQuestion[];
   readonly intentions: readonly Intention[];
   readonly blocked: readonly Blocked[];
   readonly closings: readonly Closing[];
@@ -214,7 +214,7 @@ function listContributions(
         at: one.at,
         why: one.content ?? '',
       })),
-      fault: findFault({ content: entry.content, attachments }),
+      fault: findFormFault({ content: entry.content, attachments }),
     };
   });
 }
@@ -236,7 +236,7 @@ function judgeRequirement(
   return { ...requirement, state, contributions: meeting.map((one) => one.id) };
 }
 
-function listConcerns(ordered: readonly Envelope[]): readonly Concern[] {
+function listConcerns(ordered: readonly Envelope[]): readonly JobConcern[] {
   const closedBy = new Map<string, string>();
   for (const entry of ordered) {
     if (entry.type === 'revise' && entry.concern !== undefined) closedBy.set(entry.concern, entry.id);

@@ -3,13 +3,13 @@
  * forth over one piece of work for a few rounds only: a critic that is never content would cost calls without end.
  */
 import type { Did } from '../brand.ts';
-import type { Concern, Contribution, JobView } from './job-view.ts';
+import type { Contribution, JobConcern, JobView } from './job-view.ts';
 
 /** So often an author revises a piece of work for one critic. Judgement: the second revision rarely helps, the third never. */
 export const roundsMax = 2;
 
 /** Open concerns and wanted changes about what `author` contributed, oldest first. */
-export function listObjections(view: JobView, author: Did): readonly Concern[] {
+export function listObjections(view: JobView, author: Did): readonly JobConcern[] {
   const mine = view.contributions.filter((one) => one.author === author);
   const ids = new Set(mine.map((one) => one.id));
   const concerns = view.concerns.filter(
@@ -21,7 +21,7 @@ export function listObjections(view: JobView, author: Did): readonly Concern[] {
   return [...concerns, ...changes].sort((a, b) => a.at - b.at);
 }
 
-function asConcern(change: Contribution['changes'][number], about: Contribution): Concern {
+function asConcern(change: Contribution['changes'][number], about: Contribution): JobConcern {
   const { id, author, at, why } = change;
   return {
     id,

@@ -102,7 +102,7 @@ export async function packLong(
   return { ...short, ext: { ...(message.ext as JsonObject | undefined), [longKey]: reference } };
 }
 
-export interface Delivery {
+export interface LongDelivery {
   readonly from: string;
   readonly ext?: unknown;
   /** `signed`: what stood in the places of long parts. */
@@ -115,9 +115,9 @@ export interface Delivery {
  * @throws AmpError AMP-1330 when the blob does not hold what the message says; what `fetch` throws.
  */
 export async function unpackLong(
-  message: JsonObject & Delivery,
+  message: JsonObject & LongDelivery,
   { fetch }: Pick<BlobPort, 'fetch'>,
-): Promise<JsonObject & Delivery> {
+): Promise<JsonObject & LongDelivery> {
   const reference = longReferenceOf(message);
   if (reference === undefined || message.delivery?.signed !== undefined) return message;
   const parts = await openBlob(reference, await fetch(reference.sha256, message.from));
@@ -134,7 +134,7 @@ export async function unpackLong(
 
 /** A delivered message in the form that its author signed. */
 export function asSigned(message: object): JsonObject {
-  const { delivery, ...whole } = message as JsonObject & Partial<Delivery>;
+  const { delivery, ...whole } = message as JsonObject & Partial<LongDelivery>;
   const signed = delivery?.signed;
   if (signed === undefined) return whole;
   return mapParts(whole, (part, path) => (Object.hasOwn(signed, path) ? signed[path]! : part));

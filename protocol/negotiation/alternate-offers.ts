@@ -47,11 +47,11 @@ export function createBargainer(init: BargainerInit): Machine<BargainerInput, Ba
       case 'open':
         return [{ type: 'send-offer', offer: choosePackage(aspirationAt(input.atMs), undefined) }];
       case 'offer-received':
-        return isPackage(input.offer) ? takeOffer(input.offer, input.atMs) : ignore('malformed-offer');
+        return isPackage(input.offer) ? answerOffer(input.offer, input.atMs) : ignore('malformed-offer');
     }
   }
 
-  function takeOffer(offer: Package, atMs: number): readonly BargainerEffect[] {
+  function answerOffer(offer: Package, atMs: number): readonly BargainerEffect[] {
     const utility = utilityOf(offer);
     const aspiration = aspirationAt(atMs);
     if (utility >= aspiration) {

@@ -22,5 +22,5 @@ export {
   type QueueInput,
   utilityMax,
 } from './resource-queue.ts';
-export { type Conflict, type Opinion, settleConflict } from './settle-conflict.ts';
+export { type Conflict, type ConflictOpinion, settleConflict } from './settle-conflict.ts';
 export { shareResource } from './share-resource.ts';

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import type { Did } from '../brand.ts';
 import {
   agingPerMs,
+  type ConflictOpinion,
   createBargainer,
   createResourceQueue,
   foreseeClashes,
-  type Opinion,
   type Package,
   type PlannedUse,
   type QueueEffect,
@@ -177,7 +177,7 @@ describe('conflicts', () => {
   function run() {
     const draw = drawFrom(42);
     const pick = <T>(list: readonly T[]) => list[Math.floor(draw() * list.length)]!;
-    const opinions = (truth: string, options: readonly string[]): Opinion[] =>
+    const opinions = (truth: string, options: readonly string[]): ConflictOpinion[] =>
       Array.from({ length: 3 + Math.floor(draw() * 5) }, (_, i) => {
         const [confidence, reputation] = [0.55 + 0.44 * draw(), 0.5 + 0.5 * draw()];
         const guess = 1 / options.length;
@@ -197,7 +197,7 @@ describe('conflicts', () => {
       const options = ['a', 'b', 'c'].slice(0, 2 + Math.floor(draw() * 2));
       const truth = pick(options);
       // Every second conflict has a mediator at hand; of a fact it is right as often as it says.
-      const judged: Opinion = {
+      const judged: ConflictOpinion = {
         agent: did(99),
         option: '',
         confidence: 0.7 + 0.3 * draw(),
@@ -247,7 +247,7 @@ describe('conflicts', () => {
   });
 
   it('below a confidence of 0.8 go to a person, with the options and opinions, unless an arbiter is sure', () => {
-    const one = (option: string, confidence: number): Opinion => ({
+    const one = (option: string, confidence: number): ConflictOpinion => ({
       agent: did(1),
       option,
       confidence,

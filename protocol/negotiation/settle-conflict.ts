@@ -9,7 +9,7 @@ import { shareResource, type UtilityBid } from './share-resource.ts';
 /** The project's rule: less sure than this asks a person. */
 export const confidenceMin = 0.8;
 
-export interface Opinion {
+export interface ConflictOpinion {
   readonly agent: Did;
   readonly option: string;
   /** 0 to 1: how sure its holder is. */
@@ -32,16 +32,24 @@ export interface Claimed {
 export type Conflict =
   | { readonly kind: 'resource'; readonly bids: readonly UtilityBid[]; readonly units: number }
   /** Which of several aims to follow: opinions are votes. */
-  | { readonly kind: 'goal'; readonly opinions: readonly Opinion[]; readonly arbiter?: Opinion }
+  | {
+      readonly kind: 'goal';
+      readonly opinions: readonly ConflictOpinion[];
+      readonly arbiter?: ConflictOpinion;
+    }
   /** Which task goes first. */
   | {
       readonly kind: 'priority';
       readonly tasks: readonly Claimed[];
       readonly atMs: number;
-      readonly arbiter?: Opinion;
+      readonly arbiter?: ConflictOpinion;
     }
   /** What is true: opinions are evidence. */
-  | { readonly kind: 'information'; readonly opinions: readonly Opinion[]; readonly arbiter?: Opinion };
+  | {
+      readonly kind: 'information';
+      readonly opinions: readonly ConflictOpinion[];
+      readonly arbiter?: ConflictOpinion;
+    };
 
 export type Settlement =
   | {
@@ -55,7 +63,7 @@ export type Settlement =
       readonly settled: false;
       /** Best first. */
       readonly options: readonly { readonly option: string; readonly confidence: number }[];
-      readonly opinions: readonly Opinion[];
+      readonly opinions: readonly ConflictOpinion[];
     };
 
 export function settleConflict(conflict: Conflict): Settlement {
@@ -71,7 +79,7 @@ export function settleConflict(conflict: Conflict): Settlement {
     case 'priority':
       return settleBy('urgency', rankUrgency(conflict.tasks, conflict.atMs), [], conflict.arbiter);
     case 'information':
-      return settleBy('evidence', weighEvidence(conflict.opinions), conflict.opinions, conflict.arbiter);
+      return settleBy('evidence', weighOpinions(conflict.opinions), conflict.opinions, conflict.arbiter);
   }
 }
 
@@ -81,8 +89,8 @@ type Ranked = readonly { readonly option: string; readonly confidence: number }[
 function settleBy(
   by: 'decision' | 'urgency' | 'evidence',
   ranked: Ranked,
-  opinions: readonly Opinion[],
-  arbiter: Opinion | undefined,
+  opinions: readonly ConflictOpinion[],
+  arbiter: ConflictOpinion | undefined,
 ): Settlement {
   const best = ranked[0];
   if (best && best.confidence >= confidenceMin) return { settled: true, by, ...best };
@@ -97,7 +105,7 @@ function settleBy(
  * Independent sources of known reliability: the posterior of each option under an even prior.
  * @see Genest and Zidek, Combining probability distributions, 1986 (independent opinion pool)
  */
-export function weighEvidence(opinions: readonly Opinion[]): Ranked {
+export function weighOpinions(opinions: readonly ConflictOpinion[]): Ranked {
   const named = [...new Set(opinions.map((opinion) => opinion.option))];
   // All saying the same may all be wrong: something nobody named is possible too.
   const options = named.length === 1 ? [...named, unnamed] : named;
@@ -114,7 +122,7 @@ export function weighEvidence(opinions: readonly Opinion[]): Ranked {
 const unnamed = '';
 
 /** Between a blind guess and the source's own certainty, as far as it is trusted. */
-function reliabilityOf({ confidence, reputation }: Opinion, wrongCount: number): number {
+function reliabilityOf({ confidence, reputation }: ConflictOpinion, wrongCount: number): number {
   const guess = 1 / (wrongCount + 1);
   return Math.min(0.98, Math.max(guess, guess + (confidence - guess) * reputation));
 }
@@ -123,7 +131,7 @@ function reliabilityOf({ confidence, reputation }: Opinion, wrongCount: number):
  * Votes weighted by confidence and reputation, as draws from what the whole group would say: how likely is it that
  * the leading option also leads there? (Normal approximation of the difference to the runner-up.)
  */
-function countSupport(opinions: readonly Opinion[]): Ranked {
+function countSupport(opinions: readonly ConflictOpinion[]): Ranked {
   const support = new Map<string, number>();
   for (const opinion of opinions)
     support.set(opinion.option, (support.get(opinion.option) ?? 0) + opinion.confidence * opinion.reputation);

@@ -21,7 +21,7 @@ export interface SpaceDigest {
   readonly xor: readonly [number, number];
 }
 
-export interface Space {
+export interface SpaceContent {
   readonly id: SpaceId;
   members: Members | undefined;
   membersHash: string;
@@ -37,7 +37,7 @@ export interface Space {
   nextSyncAtMs: number;
 }
 
-export function openSpace(id: SpaceId): Space {
+export function openSpace(id: SpaceId): SpaceContent {
   return {
     id,
     members: undefined,
@@ -58,25 +58,25 @@ export function openSpace(id: SpaceId): Space {
  * An id is its author's word: two authors may use the same one, and neither takes the other's place. The tail of
  * the author's DID tells them apart.
  */
-export function keyOf(entry: Pick<SpaceEntry, 'id' | 'from'>): string {
+export function entryKeyOf(entry: Pick<SpaceEntry, 'id' | 'from'>): string {
   return `${entry.id}|${entry.from.slice(-10)}`;
 }
 
-export function addEntry(space: Space, entry: SpaceEntry): void {
-  space.entries.set(keyOf(entry), entry);
+export function addEntry(space: SpaceContent, entry: SpaceEntry): void {
+  space.entries.set(entryKeyOf(entry), entry);
   space.entriesById.set(entry.id, [...(space.entriesById.get(entry.id) ?? []), entry]);
   space.bytes += entry.text.length;
   space.xorHigh = (space.xorHigh ^ Number.parseInt(entry.id.slice(-12, -6), 16)) >>> 0;
   space.xorLow = (space.xorLow ^ Number.parseInt(entry.id.slice(-6), 16)) >>> 0;
 }
 
-export function digestOf(space: Space): SpaceDigest {
+export function digestOf(space: SpaceContent): SpaceDigest {
   const version = space.members?.version ?? 0;
   return { space: space.id, version, count: space.entries.size, xor: [space.xorHigh, space.xorLow] };
 }
 
 /** In the order (time written, author, id), the same on every node. */
-export function inOrder(space: Space): readonly SpaceEntry[] {
+export function inOrder(space: SpaceContent): readonly SpaceEntry[] {
   return [...space.entries.values()].sort(
     (a, b) => a.at - b.at || compareText(a.from, b.from) || compareText(a.id, b.id),
   );

@@ -22,11 +22,11 @@ import type { Verified } from '../signing.ts';
 import {
   addEntry,
   digestOf,
+  entryKeyOf,
   inOrder,
-  keyOf,
   openSpace,
   page,
-  type Space,
+  type SpaceContent,
   type SpaceDigest,
   type SpaceEntry,
 } from './space-content.ts';
@@ -100,7 +100,7 @@ export interface SpaceInit {
 export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   readonly #entriesMax: number;
   readonly #bytesMax: number;
-  readonly #spaces = new CompactMap<SpaceId, Space>();
+  readonly #spaces = new CompactMap<SpaceId, SpaceContent>();
   /** When the timer fires; the earliest comparison that is due. */
   #timerDueAtMs = Number.POSITIVE_INFINITY;
 
@@ -126,7 +126,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     }
   }
 
-  #open(id: SpaceId): Space {
+  #open(id: SpaceId): SpaceContent {
     const space = openSpace(id);
     this.#spaces.set(id, space);
     return space;
@@ -158,16 +158,16 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     ];
   }
 
-  #unpark(space: Space, atMs: number): readonly SpaceEffect[] {
+  #unpark(space: SpaceContent, atMs: number): readonly SpaceEffect[] {
     const ready = [...space.parked.values()].filter((entry) => space.authors.has(entry.from));
-    for (const entry of ready) space.parked.delete(keyOf(entry));
+    for (const entry of ready) space.parked.delete(entryKeyOf(entry));
     return ready.flatMap((entry) => this.#seeEntry(entry, atMs));
   }
 
   #seeEntry(entry: SpaceEntry, atMs: number): readonly SpaceEffect[] {
     const space = this.#spaces.get(entry.space);
     if (space?.members === undefined) return ignore('unknown-space');
-    if (space.entries.has(keyOf(entry))) return ignore('known-entry');
+    if (space.entries.has(entryKeyOf(entry))) return ignore('known-entry');
     if (!space.authors.has(entry.from)) return this.#park(space, entry);
     if (space.entries.size >= this.#entriesMax || space.bytes + entry.text.length > this.#bytesMax)
       return ignore('space-full');
@@ -176,7 +176,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       {
         type: 'persist',
         bucket: entryBucket,
-        key: `${entry.space}|${keyOf(entry)}`,
+        key: `${entry.space}|${entryKeyOf(entry)}`,
         value: JSON.stringify(entry),
       },
       { type: 'entry-added', entry },
@@ -184,9 +184,9 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     ];
   }
 
-  #park(space: Space, entry: SpaceEntry): readonly SpaceEffect[] {
+  #park(space: SpaceContent, entry: SpaceEntry): readonly SpaceEffect[] {
     if (space.parked.size >= parkedMax) return ignore('not-a-member');
-    space.parked.set(keyOf(entry), entry);
+    space.parked.set(entryKeyOf(entry), entry);
     return ignore('author-not-known-yet');
   }
 
@@ -216,9 +216,14 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return [{ type: 'send-packet', node, packet: pullOf(space) }];
   }
 
-  #answerPull(node: NodeId, space: Space, version: number, have: readonly string[]): readonly SpaceEffect[] {
+  #answerPull(
+    node: NodeId,
+    space: SpaceContent,
+    version: number,
+    have: readonly string[],
+  ): readonly SpaceEffect[] {
     const known = new Set(have);
-    const missing = inOrder(space).filter((entry) => !known.has(keyOf(entry)));
+    const missing = inOrder(space).filter((entry) => !known.has(entryKeyOf(entry)));
     const effects: SpaceEffect[] = [];
     if (space.members !== undefined && version < space.members.version) {
       effects.push({ type: 'send-packet', node, packet: { kind: 'members', records: [space.members] } });
@@ -253,7 +258,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   }
 
   /** Compare soon, and often at first: something changed. A space in which much is said is compared all the same. */
-  #wake(space: Space, atMs: number): readonly SpaceEffect[] {
+  #wake(space: SpaceContent, atMs: number): readonly SpaceEffect[] {
     space.idleRounds = 0;
     space.nextSyncAtMs = Math.min(space.nextSyncAtMs, atMs + syncFirstMs);
     return this.#arm(space.nextSyncAtMs);
@@ -323,7 +328,7 @@ const syncFirstMs = 500;
 const syncCapMs = 30_000;
 const parkedMax = 256;
 /** Why a member record is not taken, or `undefined`. */
-function judgeMembers(known: Space | undefined, record: Members, hash: string): string | undefined {
+function judgeMembers(known: SpaceContent | undefined, record: Members, hash: string): string | undefined {
   const signerOwns = record.owners.includes(record.signer);
   if (!signerOwns) return 'signer-is-no-owner';
   const before = known?.members;
@@ -335,7 +340,7 @@ function judgeMembers(known: Space | undefined, record: Members, hash: string): 
   return undefined;
 }
 
-function pullOf(space: Space): SpacePacket {
+function pullOf(space: SpaceContent): SpacePacket {
   return {
     kind: 'pull',
     space: space.id,
@@ -344,6 +349,6 @@ function pullOf(space: Space): SpacePacket {
   };
 }
 
-function membersOf(space: Space): readonly Did[] {
+function membersOf(space: SpaceContent): readonly Did[] {
   return (space.members?.members ?? []).map((member) => member.agent as Did);
 }

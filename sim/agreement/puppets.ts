@@ -26,7 +26,7 @@ export const behaviours = [
   'forged-valid-round',
   'false-undecided',
 ] as const;
-export type Behaviour = (typeof behaviours)[number];
+export type Misbehaviour = (typeof behaviours)[number];
 
 interface RoundView {
   readonly prevotes: Map<number, Vote>;
@@ -37,13 +37,13 @@ export class Puppets {
   readonly #world: World;
   readonly #draw: Draw;
   readonly #members: readonly number[];
-  readonly #behaviours: ReadonlySet<Behaviour>;
+  readonly #behaviours: ReadonlySet<Misbehaviour>;
   readonly #views = new Map<number, RoundView>();
   readonly #values = new Map<Sha256, ProposedValue>();
   readonly #seen: ConsensusMessage[] = [];
   #maxRound = 0;
 
-  constructor(world: World, draw: Draw, members: readonly number[], chosen: readonly Behaviour[]) {
+  constructor(world: World, draw: Draw, members: readonly number[], chosen: readonly Misbehaviour[]) {
     this.#world = world;
     this.#draw = draw;
     this.#members = members;
@@ -52,7 +52,7 @@ export class Puppets {
     if (this.#has('malformed')) this.#learnValue('bad');
   }
 
-  #has(behaviour: Behaviour): boolean {
+  #has(behaviour: Misbehaviour): boolean {
     return this.#behaviours.has(behaviour);
   }
 

@@ -3,7 +3,7 @@ import type { ConsensusMessage } from '../../protocol/consensus/index.ts';
 import { createDraw, type Draw } from './draw.ts';
 import type { Engine } from './engine.ts';
 import type { Host } from './host.ts';
-import { type Behaviour, behaviours, Puppets } from './puppets.ts';
+import { behaviours, type Misbehaviour, Puppets } from './puppets.ts';
 import { type Crypto, delayMs, type Network, World } from './world.ts';
 
 export interface SeedOptions {
@@ -108,7 +108,7 @@ function populate(world: World, draw: Draw, liarCount: number, stableAtMs: numbe
 }
 
 function addPuppets(world: World, draw: Draw, members: readonly number[]): void {
-  const chosen: Behaviour[] = draw.some(behaviours, 0.4);
+  const chosen: Misbehaviour[] = draw.some(behaviours, 0.4);
   if (chosen.length === 0) chosen.push(draw.pick(behaviours));
   const puppets = new Puppets(world, draw, members, chosen);
   world.onSent = (host, message) => {

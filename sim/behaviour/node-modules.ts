@@ -1,6 +1,6 @@
 /** Node's own modules as a simulated behaviour has them: those that only reckon, and of the others what is harmless. */
 import { createRequire } from 'node:module';
-import type { Refuse } from '../check/tripwire.ts';
+import type { RefuseCall } from '../check/tripwire.ts';
 import type { OutsideReader } from './outside.ts';
 
 const loadReal = createRequire(import.meta.url);
@@ -16,7 +16,7 @@ const harmless: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** `require` for a behaviour: every other function of a module ends the run when it is called. */
-export function createNodeModules(outside: OutsideReader, refuse: Refuse): (id: string) => object {
+export function createNodeModules(outside: OutsideReader, refuse: RefuseCall): (id: string) => object {
   const own: Readonly<Record<string, object>> = { fs: outside.files, process: { env: outside.env } };
   const made = new Map<string, object>();
   return (id) => {
@@ -34,7 +34,7 @@ function restrict(
   real: object,
   allowed: readonly string[],
   own: object,
-  refuse: Refuse,
+  refuse: RefuseCall,
 ): object {
   const names = Object.getOwnPropertyNames(real);
   const read = (name: string): unknown => {

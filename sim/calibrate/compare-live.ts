@@ -1,7 +1,7 @@
 /** A real run held against the model: the fit, both sides in the same words, and the goals. */
 import { createHash } from 'node:crypto';
 import { countWhole, measureGap } from '../gossip/published-histogram.ts';
-import type { Delivery, LiveGossipRun, LivePlan } from '../live/index.ts';
+import type { GossipDelivery, LiveGossipRun, LivePlan } from '../live/index.ts';
 import { meanOf, quantileOf } from '../scenario/statistics.ts';
 import type { DecisionComparison } from './compare-decisions.ts';
 import { fitProcessorMs, halfOf, sortedDelaysMs } from './processor-fit.ts';
@@ -72,7 +72,7 @@ export function compareWithLive(plan: LivePlan, live: LiveGossipRun, closest: nu
     virtual: describeSide(virtual, lookups),
     specification: describeSide(runVirtualGossip(byBook, processorMs, drawCount), []),
   };
-  const medianOf = (deliveries: readonly Delivery[], half: 'fitted' | 'checked') =>
+  const medianOf = (deliveries: readonly GossipDelivery[], half: 'fitted' | 'checked') =>
     quantileOf(sortedDelaysMs(halfOf(deliveries, half)), 0.5);
   return {
     peerCount: plan.peerCount,

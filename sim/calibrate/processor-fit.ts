@@ -1,6 +1,6 @@
 /** What a message costs each peer on its way, found from half of the messages of a real run. */
 import { ticksPerMs } from '../clock/ticks.ts';
-import type { Delivery, LivePlan } from '../live/index.ts';
+import type { GossipDelivery, LivePlan } from '../live/index.ts';
 import { quantileOf } from '../scenario/statistics.ts';
 import { runVirtualGossip } from './virtual-gossip.ts';
 
@@ -10,12 +10,15 @@ export const processorMsMax = 50;
 const drawCount = 5;
 
 /** Publications 0, 2, 4… are fitted to, the others checked. */
-export function halfOf(deliveries: readonly Delivery[], half: 'fitted' | 'checked'): readonly Delivery[] {
+export function halfOf(
+  deliveries: readonly GossipDelivery[],
+  half: 'fitted' | 'checked',
+): readonly GossipDelivery[] {
   const parity = half === 'fitted' ? 0 : 1;
   return deliveries.filter(({ publication }) => publication % 2 === parity);
 }
 
-export function sortedDelaysMs(deliveries: readonly Delivery[]): readonly number[] {
+export function sortedDelaysMs(deliveries: readonly GossipDelivery[]): readonly number[] {
   return deliveries.map(({ delayMs }) => delayMs).sort((a, b) => a - b);
 }
 
@@ -23,7 +26,7 @@ export function sortedDelaysMs(deliveries: readonly Delivery[]): readonly number
  * The processor time per message and hop with which the virtual median meets the real one, in whole ticks (0.1 ms),
  * by bisection: the median grows with it. 0 when real nodes are as quick as free ones, {@link processorMsMax} at most.
  */
-export function fitProcessorMs(plan: LivePlan, live: readonly Delivery[]): number {
+export function fitProcessorMs(plan: LivePlan, live: readonly GossipDelivery[]): number {
   const wantedMs = quantileOf(sortedDelaysMs(halfOf(live, 'fitted')), 0.5);
   let low = 0;
   let high = processorMsMax * ticksPerMs;

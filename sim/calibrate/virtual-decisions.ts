@@ -8,14 +8,14 @@ import {
   countDecisions,
   crashingMember,
   type DecisionPlan,
+  type DecisionSituation,
   decisionLimitMs,
+  decisionSituations,
   type HeardDecision,
   newsLimitMs,
   questionOf,
   readDecision,
-  type Situation,
   silenceFirstProposer,
-  situations,
   warmUpCount,
 } from '../live/index.ts';
 import { PeerWorld } from '../peers/index.ts';
@@ -26,7 +26,7 @@ const gatherMs = 10_000;
 const lookMs = 20;
 
 interface Asked {
-  readonly situation: Situation;
+  readonly situation: DecisionSituation;
   readonly atMs: number;
 }
 
@@ -65,7 +65,7 @@ export function runVirtualDecisions(plan: DecisionPlan, scale: number): readonly
   const draw = world.random.split('decisions');
   const createId = () => createMessageId(world.nowMs, { bytes: (count) => draw.bytes(count) });
   const space = createId();
-  const ask = (number: number, situation: Situation | undefined) => {
+  const ask = (number: number, situation: DecisionSituation | undefined) => {
     const decision = createId();
     if (situation !== undefined) asked.set(decision, { situation, atMs: world.nowMs });
     world.agents[askerOf(plan, number)]!.send(questionOf(space, decision, world.nowMs));
@@ -90,7 +90,7 @@ export function runVirtualDecisions(plan: DecisionPlan, scale: number): readonly
     ask(i, undefined);
     untilAllHeard();
   }
-  for (const situation of situations) {
+  for (const situation of decisionSituations) {
     isSilent = situation === 'first proposer silent';
     if (situation === 'one crashed') world.crash(crashing);
     for (let i = 0; i < countDecisions(plan, situation) * scale; i++) {

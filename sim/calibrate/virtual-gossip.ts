@@ -1,10 +1,10 @@
 /** The virtual side of a comparison: the plan of the real nodes, its meshes drawn anew several times. */
 import { runGossipPopulation } from '../gossip/population.ts';
-import type { Delivery, LivePlan } from '../live/index.ts';
+import type { GossipDelivery, LivePlan } from '../live/index.ts';
 
 export interface VirtualGossip {
   /** Of all draws. */
-  readonly deliveries: readonly Delivery[];
+  readonly deliveries: readonly GossipDelivery[];
   readonly sends: number;
   /** IHAVE packets per draw. */
   readonly ihave: number;
@@ -18,7 +18,7 @@ export interface VirtualGossip {
  * @param processorMs what a peer takes to check and pass on a message, ms.
  */
 export function runVirtualGossip(plan: LivePlan, processorMs: number, drawCount: number): VirtualGossip {
-  const deliveries: Delivery[] = [];
+  const deliveries: GossipDelivery[] = [];
   let sends = 0;
   let ihave = 0;
   let meshDegrees = 0;

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SimKernel } from '../clock/kernel.ts';
 import { RandomStream } from '../clock/random.ts';
-import { EventLog } from './event-log.ts';
+import { SimEventLog } from './event-log.ts';
 import { type Breach, Coverage, InvariantChecks } from './invariants.ts';
 import { compareRuns, describeDifference, findDifference, type ReplayableRun } from './replay.ts';
 import { shrinkList, shrinkNumber } from './shrink.ts';
@@ -79,7 +79,7 @@ describe('replay', () => {
   });
 
   it('names the end of the shorter run', () => {
-    const recorded = new EventLog();
+    const recorded = new SimEventLog();
     for (let i = 0; i < 10; i++) recorded.add(i, `event ${i}`);
     const shorter = findDifference((log) => {
       for (let i = 0; i < 7; i++) log.add(i, `event ${i}`);
@@ -95,7 +95,7 @@ describe('replay', () => {
 describe('the event log', () => {
   it('keeps the last words, all hashes, and a digest that any change changes', () => {
     const fill = (change: number) => {
-      const log = new EventLog({ textsMax: 10 });
+      const log = new SimEventLog({ textsMax: 10 });
       for (let i = 0; i < 5000; i++) log.add(i, i === change ? 'other' : `event ${i}`);
       return log;
     };

@@ -12,7 +12,7 @@ export interface LoggedEvent {
   readonly text: string;
 }
 
-export interface EventLogInit {
+export interface SimEventLogInit {
   /** Words kept: the last so many events. Default 10,000. */
   readonly textsMax?: number;
   /** Hashes kept, from the first event on. Default 20,000,000, that is 160 MB when full. */
@@ -23,15 +23,15 @@ export interface EventLogInit {
 
 const firstCapacity = 1024;
 
-export class EventLog {
+export class SimEventLog {
   count = 0;
-  readonly #init: EventLogInit;
+  readonly #init: SimEventLogInit;
   readonly #digest = new RunDigest();
   /** 53 bits of each event's running digest. */
   #hashes = new Float64Array(firstCapacity);
   readonly #texts: LoggedEvent[] = [];
 
-  constructor(init: EventLogInit = {}) {
+  constructor(init: SimEventLogInit = {}) {
     this.#init = init;
   }
 

@@ -2,10 +2,10 @@
  * Run a seed again and again and compare: equal, or the first event that differs, with what came before it.
  * Every run is compared while it runs and ends at its first difference, so a long run costs no log of words.
  */
-import { EventLog, type LoggedEvent } from './event-log.ts';
+import { type LoggedEvent, SimEventLog } from './event-log.ts';
 
 /** One run of a world; it notes its events in the log. Called several times in one process. */
-export type ReplayableRun = (log: EventLog) => void;
+export type ReplayableRun = (log: SimEventLog) => void;
 
 export interface ReplayEqual {
   readonly isEqual: true;
@@ -30,7 +30,7 @@ const contextCount = 5;
 
 /** Run twice or `repeats` times in all and compare each with the first. */
 export function compareRuns(run: ReplayableRun, repeats = 2): ReplayEqual | ReplayDifferent {
-  const first = new EventLog();
+  const first = new SimEventLog();
   run(first);
   for (let i = 1; i < repeats; i++) {
     const difference = findDifference(run, first);
@@ -40,8 +40,8 @@ export function compareRuns(run: ReplayableRun, repeats = 2): ReplayEqual | Repl
 }
 
 /** Compare one more run with a recorded one, as `sim replay` does with a log of another day or machine. */
-export function findDifference(run: ReplayableRun, recorded: EventLog): ReplayDifferent | undefined {
-  const log: EventLog = new EventLog({
+export function findDifference(run: ReplayableRun, recorded: SimEventLog): ReplayDifferent | undefined {
+  const log: SimEventLog = new SimEventLog({
     textsMax: contextCount + 1,
     follow: (event, hash) => {
       const expected = recorded.hashAt(event.index);
@@ -61,9 +61,9 @@ export function findDifference(run: ReplayableRun, recorded: EventLog): ReplayDi
 }
 
 /** The event that the recorded run has at `index`: of a run that agrees with the record there, if one does. */
-function findOther(run: ReplayableRun, recorded: EventLog, index: number): LoggedEvent | undefined {
+function findOther(run: ReplayableRun, recorded: SimEventLog, index: number): LoggedEvent | undefined {
   let found: LoggedEvent | undefined;
-  const log = new EventLog({
+  const log = new SimEventLog({
     follow: (event, hash) => {
       if (event.index < index) return;
       if (hash === recorded.hashAt(index)) found = event;

@@ -15,7 +15,7 @@ const wired = {
 } as const;
 
 /** Ends the run with the name of what was called. */
-export type Refuse = (call: string) => never;
+export type RefuseCall = (call: string) => never;
 
 /**
  * Run synchronous code with all tripwires set; they are gone afterwards, whatever happened.
@@ -36,7 +36,7 @@ export function refuseCall(call: string): never {
 }
 
 /** Set them on a global object, this one or that of another realm; the answer takes them away. */
-export function setTripwires(global: object, refuse: Refuse): () => void {
+export function setTripwires(global: object, refuse: RefuseCall): () => void {
   const undo = [replace(global, 'Date', fenceDate(Reflect.get(global, 'Date'), refuse))];
   for (const [name, keys] of Object.entries(wired)) {
     const owner: object = Reflect.get(global, name);
@@ -52,7 +52,7 @@ export function setTripwires(global: object, refuse: Refuse): () => void {
 }
 
 /** A date that is given its time is as good as any other value; one without is the wall clock. */
-function fenceDate(date: DateConstructor, refuse: Refuse): DateConstructor {
+function fenceDate(date: DateConstructor, refuse: RefuseCall): DateConstructor {
   return new Proxy(date, {
     apply: () => refuse('Date()'),
     construct: (target, given, made) =>

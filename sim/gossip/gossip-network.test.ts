@@ -8,13 +8,13 @@ import { connectRandomly, PeerGraph } from '../network/peer-graph.ts';
 import { GossipNetwork } from './gossip-network.ts';
 import { defaultScoreSettings, PeerScores } from './peer-scores.ts';
 import { runGossipPopulation } from './population.ts';
-import { defaultGossipSettings, type GossipSettings } from './settings.ts';
+import { defaultGossipSettings, type SimGossipSettings } from './settings.ts';
 
 interface NetInit {
   readonly peerCount?: number;
   readonly dialCount?: number;
   readonly topicCount?: number;
-  readonly settings?: Partial<GossipSettings>;
+  readonly settings?: Partial<SimGossipSettings>;
   readonly link?: LinkSettings;
   readonly verdict?: (peer: number, message: number) => GossipVerdict;
   readonly withScores?: boolean;
@@ -92,7 +92,7 @@ describe('a gossip mesh', () => {
   it('repairs loss by IHAVE and IWANT, and without them does not', () => {
     const settings = { degree: 3, degreeLow: 2, degreeHigh: 4, degreeOut: 1 };
     const link: LinkSettings = { latency: { kind: 'constant', ms: 20 }, lossShare: 0.3 };
-    const reach = (more: Partial<GossipSettings>) => {
+    const reach = (more: Partial<SimGossipSettings>) => {
       const { network, runMs, topic } = createNet({ settings: { ...settings, ...more }, link });
       topic.subscribeAll();
       runMs(3000);

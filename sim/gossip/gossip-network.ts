@@ -17,7 +17,7 @@ import { hasBit, lowestBit, type PeerGraph } from '../network/peer-graph.ts';
 import { GossipCounters } from './counters.ts';
 import { MessageCache, type MessageGroup, messagesPerGroup, wordsPerPeer } from './message-cache.ts';
 import type { PeerScores } from './peer-scores.ts';
-import { checkGossipSettings, type GossipSettings } from './settings.ts';
+import { checkGossipSettings, type SimGossipSettings } from './settings.ts';
 import { TopicMesh } from './topic-mesh.ts';
 
 /** Event kinds 1 to 10 are gossip's. The upper four bits of an event's second integer. */
@@ -42,7 +42,7 @@ const messageIdBytes = 40;
 const releaseAfterMs = 30_000;
 
 export interface GossipInit {
-  readonly settings: GossipSettings;
+  readonly settings: SimGossipSettings;
   readonly topicCount: number;
   /**
    * A message came to a peer for the first time. The receiver answers with {@link GossipNetwork.resolve}, at
@@ -77,7 +77,7 @@ export class GossipNetwork {
   readonly #random: RandomStream;
   readonly #faults: FaultRules | undefined;
   readonly #scores: PeerScores | undefined;
-  readonly #settings: GossipSettings;
+  readonly #settings: SimGossipSettings;
   readonly #init: GossipInit;
   readonly #isJsLibp2p: boolean;
   readonly #heartbeatTicks: number;

@@ -15,7 +15,7 @@ import { type LinkModel, lost } from '../network/link-model.ts';
 import { PeerGraph } from '../network/peer-graph.ts';
 import { GossipNetwork } from './gossip-network.ts';
 import { PeerScores } from './peer-scores.ts';
-import { defaultGossipSettings, type GossipSettings } from './settings.ts';
+import { defaultGossipSettings, type SimGossipSettings } from './settings.ts';
 
 export interface GossipWorldComponents {
   readonly kernel: SimKernel;
@@ -31,7 +31,7 @@ export interface GossipWorldInit {
   readonly dialCount?: number;
   /** Most connections of a node. Default 128. */
   readonly slotsPerPeer?: number;
-  readonly settings?: Partial<GossipSettings>;
+  readonly settings?: Partial<SimGossipSettings>;
   /** Score neighbours and graylist those whose publications are rejected. Default true. */
   readonly withScores?: boolean;
   /**

@@ -6,9 +6,9 @@ import { ticksPerMs } from '../clock/ticks.ts';
 import { PeerGraph } from '../network/peer-graph.ts';
 import { GossipNetwork } from './gossip-network.ts';
 import { runGossipPopulation } from './population.ts';
-import { defaultGossipSettings, type GossipSettings } from './settings.ts';
+import { defaultGossipSettings, type SimGossipSettings } from './settings.ts';
 
-function run(settings: Partial<GossipSettings>) {
+function run(settings: Partial<SimGossipSettings>) {
   const delays: number[] = [];
   const { counters, meanMeshDegree, digest } = runGossipPopulation({
     seed: 3,
@@ -43,7 +43,7 @@ test('it still reaches everyone, at a smaller cost', () => {
 
 test('a message goes back to its publisher when another brought it, which the specification forbids', () => {
   // 0 reaches 2 sooner by way of 1 than directly, so 2 has heard from 1 and has 0 in its mesh.
-  const countSends = (implementation: GossipSettings['implementation']) => {
+  const countSends = (implementation: SimGossipSettings['implementation']) => {
     const scheduler = new EventScheduler();
     const graph = new PeerGraph({ peerCount: 3 });
     const network = new GossipNetwork(

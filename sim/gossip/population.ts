@@ -13,7 +13,7 @@ import { connectRandomly, PeerGraph } from '../network/peer-graph.ts';
 import { fourRegions, placePeers } from '../network/places.ts';
 import type { GossipCounters } from './counters.ts';
 import { GossipNetwork } from './gossip-network.ts';
-import { defaultGossipSettings, type GossipSettings } from './settings.ts';
+import { defaultGossipSettings, type SimGossipSettings } from './settings.ts';
 
 export interface GossipPopulationInit {
   readonly seed: number;
@@ -23,7 +23,7 @@ export interface GossipPopulationInit {
   /** Default: enough for the dials of both sides, a power of two. */
   readonly slotsPerPeer?: number;
   readonly link: LinkSettings;
-  readonly settings?: Partial<GossipSettings>;
+  readonly settings?: Partial<SimGossipSettings>;
   /** Peers, drawn at random, that publish. */
   readonly sourceCount: number;
   readonly messageCount: number;

@@ -9,10 +9,10 @@
  * @see Vyzovitis, gerbil-simsub, "simple-gossipsub/v1.0-simulation" (the abstract simulator of the protocol's author)
  */
 import { runGossipPopulation } from './population.ts';
-import type { GossipSettings } from './settings.ts';
+import type { SimGossipSettings } from './settings.ts';
 
 /** What a v1.0 router does not do. */
-export const gossipV10: Partial<GossipSettings> = {
+export const gossipV10: Partial<SimGossipSettings> = {
   floodPublish: false,
   degreeOut: 0,
   gossipShare: 0,
@@ -41,7 +41,7 @@ export interface GossipHistogram {
 /** Run the published set-up once for each seed and pool the deliveries. */
 export function runGossipHistogram(
   seeds: readonly number[],
-  settings: Partial<GossipSettings> = gossipV10,
+  settings: Partial<SimGossipSettings> = gossipV10,
 ): GossipHistogram {
   let sends = 0;
   let deliveries = 0;

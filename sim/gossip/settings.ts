@@ -12,7 +12,7 @@ import { ticksPerMs } from '../clock/ticks.ts';
  */
 export type GossipImplementation = 'specification' | 'js-libp2p';
 
-export interface GossipSettings {
+export interface SimGossipSettings {
   /** Default `specification`. */
   readonly implementation: GossipImplementation;
   /** Desired, lowest and highest mesh degree. */
@@ -44,7 +44,7 @@ export interface GossipSettings {
   readonly opportunisticGraftPeers: number;
 }
 
-export const defaultGossipSettings: GossipSettings = {
+export const defaultGossipSettings: SimGossipSettings = {
   implementation: 'specification',
   degree: 6,
   degreeLow: 4,
@@ -71,7 +71,7 @@ export const defaultGossipSettings: GossipSettings = {
 const historyHeartbeatsMax = 7;
 
 /** @throws RangeError when the numbers contradict each other. */
-export function checkGossipSettings(settings: GossipSettings): void {
+export function checkGossipSettings(settings: SimGossipSettings): void {
   const s = settings;
   if (!(s.degreeLow <= s.degree && s.degree <= s.degreeHigh))
     throw new RangeError('degreeLow <= degree <= degreeHigh must hold');

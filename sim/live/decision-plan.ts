@@ -28,12 +28,12 @@ export interface DecisionPlan {
 }
 
 /** In this order, on one mesh. Who crashes stays away. */
-export const situations = ['all well', 'first proposer silent', 'one crashed'] as const;
-export type Situation = (typeof situations)[number];
+export const decisionSituations = ['all well', 'first proposer silent', 'one crashed'] as const;
+export type DecisionSituation = (typeof decisionSituations)[number];
 
 /** One member heard the outcome of one decision. */
 export interface HeardDecision {
-  readonly situation: Situation;
+  readonly situation: DecisionSituation;
   readonly decision: string;
   readonly member: number;
   /** From the question to the outcome at this member, ms. */
@@ -65,7 +65,7 @@ export function checkDecisionPlan({ memberCount, link }: DecisionPlan): void {
   if (kind === 'regions' || kind === 'geographic') refuse(`a latency of kind ${kind}`);
 }
 
-export function countDecisions(plan: DecisionPlan, situation: Situation): number {
+export function countDecisions(plan: DecisionPlan, situation: DecisionSituation): number {
   return plan.decisionCount * (situation === 'one crashed' ? 3 : 1);
 }
 

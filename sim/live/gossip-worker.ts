@@ -9,7 +9,7 @@ import type { LookupTrace } from './lookup-trace.ts';
 import { serveCalls } from './worker-calls.ts';
 
 /** Where a peer is. */
-export interface Seat {
+export interface PeerSeat {
   readonly index: number;
   readonly node: NodeId;
   readonly address: string;
@@ -35,11 +35,14 @@ export interface WorkerReport {
 
 /** What a worker of kind `gossip` can be asked. */
 export type GossipWorker = {
-  start(argument: { readonly plan: LivePlan; readonly indices: readonly number[] }): Promise<readonly Seat[]>;
+  start(argument: {
+    readonly plan: LivePlan;
+    readonly indices: readonly number[];
+  }): Promise<readonly PeerSeat[]>;
   /** Dial what the graph gives and is not connected yet; answers who cannot send gossip to which neighbour. */
-  connect(argument: { readonly seats: readonly Seat[] }): Promise<readonly Missing[]>;
+  connect(argument: { readonly seats: readonly PeerSeat[] }): Promise<readonly Missing[]>;
   /** Drop these connections, at whichever ends live here. */
-  drop(argument: { readonly seats: readonly Seat[]; readonly missing: readonly Missing[] }): void;
+  drop(argument: { readonly seats: readonly PeerSeat[]; readonly missing: readonly Missing[] }): void;
   subscribe(argument: undefined): void;
   /** Counting begins: what came before is forgotten. */
   clear(argument: undefined): void;
@@ -73,10 +76,13 @@ export function serveGossipPeers(): void {
   let isOpen = false;
   let cpuAtStart = process.cpuUsage();
 
-  async function start({ plan, indices }: Parameters<GossipWorker['start']>[0]): Promise<readonly Seat[]> {
+  async function start({
+    plan,
+    indices,
+  }: Parameters<GossipWorker['start']>[0]): Promise<readonly PeerSeat[]> {
     graph = connectPopulation(plan);
     const link = linkPopulation(plan);
-    const seats: Seat[] = [];
+    const seats: PeerSeat[] = [];
     for (const index of indices) {
       neighbours.set(index, new Set());
       const peer = await createLivePeer({
@@ -114,7 +120,7 @@ export function serveGossipPeers(): void {
     return missing();
   }
 
-  function missingOf(from: number, peer: LivePeer, seats: readonly Seat[]): readonly Missing[] {
+  function missingOf(from: number, peer: LivePeer, seats: readonly PeerSeat[]): readonly Missing[] {
     const others = [...graph.edgesOf(from)].map((edge) => graph.neighbourAt(edge));
     return others.filter((to) => !peer.canGossipWith(seats[to]!.node)).map((to) => ({ from, to }));
   }
@@ -175,7 +181,7 @@ async function inParallel(works: readonly (() => Promise<void>)[], count: number
 }
 
 /** Done when gossip is spoken, so that a busy machine gets no more handshakes than it can do. */
-async function dialAndGreet(peer: LivePeer, other: Seat): Promise<void> {
+async function dialAndGreet(peer: LivePeer, other: PeerSeat): Promise<void> {
   const isConnected = await peer.dial(other.address).then(
     () => true,
     // Who was not reached is missing in the answer, and is dialled again.

@@ -13,20 +13,25 @@ export {
   countDecisions,
   crashingMember,
   type DecisionPlan,
+  type DecisionSituation,
   decisionLimitMs,
+  decisionSituations,
   type HeardDecision,
   meanLinkMs,
   newsLimitMs,
   questionOf,
   readDecision,
-  type Situation,
   silenceFirstProposer,
-  situations,
   warmUpCount,
 } from './decision-plan.ts';
 export { type LinkedMesh, startLinkedMesh } from './linked-mesh.ts';
 export { type LiveDecisions, type LiveDecisionsInit, runLiveDecisions } from './live-decisions.ts';
-export { type Delivery, type LiveGossipInit, type LiveGossipRun, runLiveGossip } from './live-gossip.ts';
+export {
+  type GossipDelivery,
+  type LiveGossipInit,
+  type LiveGossipRun,
+  runLiveGossip,
+} from './live-gossip.ts';
 export type { LiveLateness } from './live-lateness.ts';
 export { type LiveMetric, measureLiveRun } from './live-metrics.ts';
 export type { LivePlan } from './live-plan.ts';

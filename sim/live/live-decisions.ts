@@ -14,11 +14,11 @@ import {
   countDecisions,
   crashingMember,
   type DecisionPlan,
+  type DecisionSituation,
   decisionLimitMs,
+  decisionSituations,
   type HeardDecision,
   newsLimitMs,
-  type Situation,
-  situations,
   warmUpCount,
 } from './decision-plan.ts';
 import type { DecisionReport, DecisionWorker, MemberSeat } from './decision-worker.ts';
@@ -44,7 +44,7 @@ type Fleet = readonly Worker<DecisionWorker>[];
 
 interface Asked {
   readonly decision: string;
-  readonly situation: Situation;
+  readonly situation: DecisionSituation;
   readonly atMs: number;
 }
 
@@ -123,7 +123,7 @@ class Run {
   }
 
   async askAll(): Promise<void> {
-    for (const situation of situations) {
+    for (const situation of decisionSituations) {
       await this.#enter(situation);
       const count = countDecisions(this.#plan, situation);
       for (let i = 0; i < count; i++) {
@@ -155,7 +155,7 @@ class Run {
     };
   }
 
-  async #enter(situation: Situation): Promise<void> {
+  async #enter(situation: DecisionSituation): Promise<void> {
     const isOn = situation === 'first proposer silent';
     await Promise.all(this.#fleet.map((worker) => worker.call('silence', { isOn })));
     if (situation === 'one crashed') {
@@ -167,7 +167,7 @@ class Run {
   }
 
   /** Without a situation it is not counted. */
-  async #ask(number: number, situation: Situation | undefined): Promise<void> {
+  async #ask(number: number, situation: DecisionSituation | undefined): Promise<void> {
     const decision = this.#createId();
     const index = askerOf(this.#plan, number);
     const question = { index, space: this.#space, decision };

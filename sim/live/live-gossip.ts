@@ -5,7 +5,7 @@
 import { AmpError } from '../../protocol/errors.ts';
 import { RandomStream } from '../clock/random.ts';
 import { drawPublishers } from '../gossip/population.ts';
-import type { GossipWorker, Seat, WorkerReport } from './gossip-worker.ts';
+import type { GossipWorker, PeerSeat, WorkerReport } from './gossip-worker.ts';
 import { monotonicMs } from './link-delay.ts';
 import { type LiveLateness, readLateness } from './live-lateness.ts';
 import { checkLivePlan, type LivePlan } from './live-plan.ts';
@@ -22,7 +22,7 @@ export interface LiveGossipInit {
 }
 
 /** One delivery: which message, to whom, how long after its publication. */
-export interface Delivery {
+export interface GossipDelivery {
   readonly publication: number;
   readonly receiver: number;
   readonly delayMs: number;
@@ -34,7 +34,7 @@ export interface LiveLookup extends LookupTrace {
 }
 
 export interface LiveGossipRun {
-  readonly deliveries: readonly Delivery[];
+  readonly deliveries: readonly GossipDelivery[];
   /** Whole messages that left a peer, and those that arrived somewhere. */
   readonly sends: number;
   readonly arrivals: number;
@@ -90,7 +90,7 @@ function homeOf(fleet: Fleet, index: number): Worker<GossipWorker> {
 }
 
 /** Start all, connect all, then let all listen at once: the state in which the simulated run begins. */
-async function assemble(fleet: Fleet, plan: LivePlan, init: LiveGossipInit): Promise<readonly Seat[]> {
+async function assemble(fleet: Fleet, plan: LivePlan, init: LiveGossipInit): Promise<readonly PeerSeat[]> {
   init.progress?.(`starting ${plan.peerCount} nodes in ${fleet.length} processes`);
   const all = Array.from({ length: plan.peerCount }, (_, index) => index);
   const seats = await Promise.all(
@@ -113,7 +113,7 @@ async function assemble(fleet: Fleet, plan: LivePlan, init: LiveGossipInit): Pro
  *
  * @throws AmpError AMP-1906 naming the pairs that never came to gossip.
  */
-async function connectAll(fleet: Fleet, seats: readonly Seat[], init: LiveGossipInit): Promise<void> {
+async function connectAll(fleet: Fleet, seats: readonly PeerSeat[], init: LiveGossipInit): Promise<void> {
   for (let round = 1; ; round++) {
     const missing = (await Promise.all(fleet.map((worker) => worker.call('connect', { seats })))).flat();
     if (missing.length === 0) return;
@@ -191,7 +191,7 @@ async function lookUpAll(
 interface Gathered {
   readonly reports: readonly WorkerReport[];
   readonly published: Published;
-  readonly seats: readonly Seat[];
+  readonly seats: readonly PeerSeat[];
   readonly wallMs: number;
   readonly lookups: readonly LiveLookup[];
 }
@@ -214,7 +214,7 @@ function summarise({ reports, published, seats, wallMs, lookups }: Gathered): Li
   };
 }
 
-function readArrivals(rows: Float64Array, publishedAtMs: readonly number[]): readonly Delivery[] {
+function readArrivals(rows: Float64Array, publishedAtMs: readonly number[]): readonly GossipDelivery[] {
   return Array.from({ length: rows.length / 3 }, (_, row) => {
     const [publication, receiver, atMs] = rows.subarray(row * 3, row * 3 + 3) as unknown as [
       number,

@@ -11,7 +11,7 @@ import { createSecureRng } from '../../node/adapters/secure-rng.ts';
 import { createSystemClock } from '../../node/adapters/system-clock.ts';
 import type { NodeId } from '../../protocol/brand.ts';
 import type { DirectoryEvent } from '../../protocol/ports.ts';
-import type { GossipSettings } from '../gossip/settings.ts';
+import type { SimGossipSettings } from '../gossip/settings.ts';
 import { createSimDisk } from '../shell/index.ts';
 import { delayLinks, type LinkDelays, monotonicMs } from './link-delay.ts';
 import { gossipOptionNames } from './live-plan.ts';
@@ -21,7 +21,7 @@ export interface LivePeerInit extends LinkDelays {
   /** 32 bytes. */
   readonly keySeed: Uint8Array;
   readonly meshId: string;
-  readonly settings: Partial<GossipSettings>;
+  readonly settings: Partial<SimGossipSettings>;
   readonly mayConnect: (node: NodeId) => boolean;
   readonly arrived: (publication: number, atMs: number) => void;
 }
@@ -151,7 +151,7 @@ export async function createLivePeer(init: LivePeerInit): Promise<LivePeer> {
 }
 
 /** Gossipsub reads its options at each use; nothing has used them yet. */
-function applySettings(pubsub: GossipInside, settings: Partial<GossipSettings>): void {
+function applySettings(pubsub: GossipInside, settings: Partial<SimGossipSettings>): void {
   for (const [name, value] of Object.entries(settings))
     if (name in gossipOptionNames)
       pubsub.opts[gossipOptionNames[name as keyof typeof gossipOptionNames]] = value;

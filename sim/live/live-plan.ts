@@ -2,7 +2,7 @@
 import { AmpError } from '../../protocol/errors.ts';
 import { RandomStream } from '../clock/random.ts';
 import type { GossipPopulationInit } from '../gossip/population.ts';
-import type { GossipSettings } from '../gossip/settings.ts';
+import type { SimGossipSettings } from '../gossip/settings.ts';
 import type { LinkSettings } from '../network/link-model.ts';
 
 /** A run on real nodes: the same words as a run on virtual time. Goes to worker processes as it is. */
@@ -36,7 +36,7 @@ export const gossipOptionNames = {
   heartbeatMs: 'heartbeatInterval',
   floodPublish: 'floodPublish',
   pruneBackoffMs: 'pruneBackoff',
-} as const satisfies Partial<Record<keyof GossipSettings, string>>;
+} as const satisfies Partial<Record<keyof SimGossipSettings, string>>;
 
 /** @throws AmpError AMP-1903 for what only a virtual network can do. */
 export function checkLivePlan(

@@ -3,7 +3,7 @@ import { type BargainerInput, createBargainer } from '../../protocol/negotiation
 import type { RandomStream } from '../clock/random.ts';
 import type { SmallWorld } from '../small-world/index.ts';
 
-export interface BargainInit {
+export interface SimBargainInit {
   readonly world: SmallWorld;
   readonly random: RandomStream;
   readonly number: number;
@@ -14,12 +14,12 @@ export interface BargainInit {
 
 /** Two bargaining machines that answer each other over the network, as fast as it is. */
 export class Bargain {
-  readonly #init: BargainInit;
+  readonly #init: SimBargainInit;
   readonly #worths: readonly (readonly (readonly number[])[])[];
   readonly #machines: readonly ReturnType<typeof createBargainer>[];
   #isOver = false;
 
-  constructor(init: BargainInit) {
+  constructor(init: SimBargainInit) {
     this.#init = init;
     const { random, world, waitMs } = init;
     // Each side has its own taste in three issues of three options.

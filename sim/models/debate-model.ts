@@ -8,8 +8,8 @@
 
 import {
   type Ballot,
-  type Contribution,
   createDebateMachine,
+  type DebateContribution,
   type DebateEffect,
   type DebateInput,
   type DebateMachine,
@@ -200,7 +200,10 @@ class DebateRun {
 
   #moderate({ from, type, body }: Letter): void {
     if (type !== 'contribution') return;
-    const contribution = { ...(body as object), author: this.#world.dids[from]! } as Verified<Contribution>;
+    const contribution = {
+      ...(body as object),
+      author: this.#world.dids[from]!,
+    } as Verified<DebateContribution>;
     if (contribution.text.startsWith(`${this.#question} `))
       this.#desk!.give({ type: 'contribution-received', contribution });
   }
@@ -231,7 +234,7 @@ class DebateRun {
     });
   }
 
-  #revise(agent: number, contributions: readonly Contribution[]): void {
+  #revise(agent: number, contributions: readonly DebateContribution[]): void {
     if (this.#liars.has(agent)) return;
     const { opensToRight, opensToWrong } = this.#scenario;
     const support = answers.map(() => 0);
@@ -262,11 +265,11 @@ class DebateRun {
 }
 
 interface Asked {
-  readonly phase: Contribution['phase'];
+  readonly phase: DebateContribution['phase'];
   readonly round: number;
-  readonly contributions: readonly Contribution[];
+  readonly contributions: readonly DebateContribution[];
 }
 
-function answerOf({ text }: Contribution): number {
+function answerOf({ text }: DebateContribution): number {
   return Number(text.split(' ')[1]);
 }

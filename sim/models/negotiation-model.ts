@@ -6,8 +6,8 @@
 
 import {
   type Conflict,
+  type ConflictOpinion,
   createResourceQueue,
-  type Opinion,
   type QueueEffect,
   type QueueInput,
   settleConflict,
@@ -75,8 +75,8 @@ interface Open {
   readonly kind: Kind;
   readonly startMs: number;
   readonly truth: string;
-  readonly opinions: Opinion[];
-  readonly bids: { readonly agent: Opinion['agent']; readonly utility: number }[];
+  readonly opinions: ConflictOpinion[];
+  readonly bids: { readonly agent: ConflictOpinion['agent']; readonly utility: number }[];
 }
 
 /** Agent 0 is the mediator. */
@@ -175,7 +175,7 @@ class NegotiationRun {
     }
     if (open === undefined) return;
     if (type === 'ask') return this.#reply(number, to, open);
-    if (type === 'opinion') open.opinions.push((body as { opinion: Opinion }).opinion);
+    if (type === 'opinion') open.opinions.push((body as { opinion: ConflictOpinion }).opinion);
     if (type === 'bid')
       open.bids.push({ agent: world.dids[from]!, utility: (body as { utility: number }).utility });
   }
@@ -195,7 +195,7 @@ class NegotiationRun {
   }
 
   /** An honest agent is about as sure as it is good; its reputation says so too. */
-  #opinionOf(agent: number, truth: string, isLiar: boolean): Opinion {
+  #opinionOf(agent: number, truth: string, isLiar: boolean): ConflictOpinion {
     const { competence } = this.#scenario;
     const wrong = options.filter((option) => option !== truth);
     const isRight = !isLiar && this.#random.unit() < competence;

@@ -16,7 +16,7 @@ export {
   type Heard,
 } from '../../protocol/behaviour.ts';
 export { helpfulAgent } from './helpful-agent.ts';
-export { Ledger } from './ledger.ts';
+export { MailLedger } from './ledger.ts';
 export { loadBehaviour, type ReadBehaviour, readBehaviour } from './load-behaviour.ts';
 export { linkPeers, PeerWorld, type PeerWorldInit } from './peer-world.ts';
 export { type PeersRun, type PeersRunInit, peersModel, runPeers } from './peers-model.ts';

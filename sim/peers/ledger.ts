@@ -21,7 +21,7 @@ interface Sent {
 
 const mailBucket = 'mail';
 
-export class Ledger implements Witness {
+export class MailLedger implements Witness {
   readonly coverage = new Coverage();
   /** Called with each thing that happens, in words that are equal in equal runs. */
   follow: ((text: string) => void) | undefined;
@@ -59,8 +59,8 @@ export class Ledger implements Witness {
     this.follow?.(
       `${agent.name} hears ${message.type} ${String(message.id ?? message.level ?? message.code ?? '')}`,
     );
-    if (message.type === 'receipt') this.#takeReceipt(agent, message);
-    else if (mailId !== undefined) this.#takeMail(agent, message);
+    if (message.type === 'receipt') this.#recordReceipt(agent, message);
+    else if (mailId !== undefined) this.#recordMail(agent, message);
   }
 
   acknowledged(agent: SimAgent, mailId: string): void {
@@ -88,7 +88,7 @@ export class Ledger implements Witness {
     }
   }
 
-  #takeReceipt(agent: SimAgent, message: Heard): void {
+  #recordReceipt(agent: SimAgent, message: Heard): void {
     const receiver = message.receiver as string | undefined;
     for (const id of message.ids as string[]) {
       const sent = this.#sent.get(id);
@@ -132,7 +132,7 @@ export class Ledger implements Witness {
     return this.#handed.get(id)?.has(receiver) === true;
   }
 
-  #takeMail(agent: SimAgent, message: Heard): void {
+  #recordMail(agent: SimAgent, message: Heard): void {
     const id = String(message.id);
     const isMarked = (message.delivery as { redelivered?: boolean } | undefined)?.redelivered === true;
     // Another node cannot know what an agent acknowledged at its last one: the client tells, as it does on a socket.

@@ -15,7 +15,7 @@ import type { Store, Transport } from '../../protocol/ports.ts';
 import { SimKernel } from '../clock/kernel.ts';
 import { RandomStream } from '../clock/random.ts';
 import { type GossipTransport, GossipWorld } from '../gossip/gossip-transport.ts';
-import type { GossipSettings } from '../gossip/settings.ts';
+import type { SimGossipSettings } from '../gossip/settings.ts';
 import { type KademliaDirectory, KademliaWorld } from '../kademlia/kademlia-directory.ts';
 import { type FaultRule, FaultRules } from '../network/faults.ts';
 import { createLinkModel, type LinkModel, type LinkSettings } from '../network/link-model.ts';
@@ -43,7 +43,7 @@ export interface PeerWorldInit {
   readonly peerCount: number;
   readonly link: LinkSettings;
   readonly faults?: readonly FaultRule[];
-  readonly gossip?: Partial<GossipSettings>;
+  readonly gossip?: Partial<SimGossipSettings>;
   /** Connections that each node dials. Default 10. */
   readonly dialCount?: number;
   /** Clock error of each node, ms. Default none. */

@@ -2,7 +2,7 @@
 import type { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type BehaviourProgram, OutsideReader, Realm, readProgram } from '../behaviour/index.ts';
-import type { EventLog } from '../check/event-log.ts';
+import type { SimEventLog } from '../check/event-log.ts';
 import { InvariantChecks } from '../check/invariants.ts';
 import { forbidAmbient } from '../check/tripwire.ts';
 import { RandomStream } from '../clock/random.ts';
@@ -12,7 +12,7 @@ import { type ChurnSettings, toFaultRules } from '../scenario/network-keys.ts';
 import { Thinker } from '../thinking/index.ts';
 import { AgentFigures } from './agent-figures.ts';
 import { helpfulAgent } from './helpful-agent.ts';
-import { Ledger } from './ledger.ts';
+import { MailLedger } from './ledger.ts';
 import { PeerLog } from './peer-log.ts';
 import { PeerWorld, type PeerWorldInit } from './peer-world.ts';
 import { answersOf, checkPeers, type PeersScenario, peersKeys, settingsOfAgents } from './peers-scenario.ts';
@@ -57,7 +57,7 @@ export interface PeersRunInit {
   /** The peer under test, when it is not the real one. */
   readonly createPeer?: typeof createMeshPeer;
   /** Hears every event in words, for a comparison of runs. */
-  readonly log?: EventLog;
+  readonly log?: SimEventLog;
   /** Keep what was said, the slowest conversations and the picture for a report. Default true. */
   readonly withLog?: boolean;
   /** The scenario's behaviour. Default as its files are now. */
@@ -69,7 +69,7 @@ export interface PeersRunInit {
 export interface PeersRun {
   readonly result: RunResult;
   readonly world: PeerWorld;
-  readonly ledger: Ledger;
+  readonly ledger: MailLedger;
 }
 
 /**
@@ -130,7 +130,7 @@ function runInside(
   agents: Pick<PeerWorldInit, 'behaviour' | 'settings' | 'neighbours' | 'agentFigures' | 'thinker'>,
 ): PeersRun {
   const random = RandomStream.fromSeed(seed).split('scenario');
-  const ledger = new Ledger();
+  const ledger = new MailLedger();
   const { peers, phases } = scenario;
   const world = new PeerWorld({
     seed,
@@ -272,7 +272,7 @@ function repeat(world: PeerWorld, perSecond: number, endMs: number, action: () =
   next(world.nowMs + 1_000 / perSecond);
 }
 
-function summarise(world: PeerWorld, ledger: Ledger, scenario: PeersScenario): RunResult {
+function summarise(world: PeerWorld, ledger: MailLedger, scenario: PeersScenario): RunResult {
   const { coverage } = ledger;
   const figure = (name: string) => world.figures.get(name) ?? 0;
   const per = (part: number, whole: number) => (whole === 0 ? 0 : part / whole);

@@ -1,5 +1,5 @@
 import { RandomStream } from '../clock/random.ts';
-import type { Figure, Replication } from './replication.ts';
+import type { ReplicatedFigure, Replication } from './replication.ts';
 
 const size = 2000;
 const fanouts = [7, 8, 9, 10] as const;
@@ -21,7 +21,7 @@ export const gossipFanout: Replication = {
   confirmed: 'The paper’s subject read in its abstract; the limit law as it is commonly cited from it.',
   seedCount: 20,
   figures: fanouts.map(
-    (fanout): Figure => ({
+    (fanout): ReplicatedFigure => ({
       name: `reachedAll${fanout}`,
       about: `share of broadcasts with fanout ${fanout} that reached all of ${size}`,
       // The law is a limit: at this size the source's own simulations lie within a percent or two of it.

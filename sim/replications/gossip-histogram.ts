@@ -5,7 +5,7 @@ import {
   publishedHistogram,
   runGossipHistogram,
 } from '../gossip/published-histogram.ts';
-import { atMost, type Replication, type Sample } from './replication.ts';
+import { expectAtMost, type Replication, type Sample } from './replication.ts';
 
 const buckets = (samples: readonly Sample[]) =>
   publishedHistogram.buckets.map((_, i) => samples.reduce((sum, sample) => sum + sample[`bucket${i}`]!, 0));
@@ -40,7 +40,7 @@ export const gossipHistogram: Replication = {
     {
       name: 'distributionGap',
       about: 'largest gap between the cumulative delay distributions, pooled over the seeds',
-      band: atMost(histogramBand.distributionGapMax),
+      band: expectAtMost(histogramBand.distributionGapMax),
       why: 'the published histogram; 0.08 is the spread between topologies',
       estimate: (samples) => measureGap(buckets(samples), publishedHistogram.buckets),
     },

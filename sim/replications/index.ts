@@ -10,9 +10,9 @@
 export { replications } from './all.ts';
 export {
   caveat,
-  type Figure,
   type FigureResult,
   judgeSamples,
+  type ReplicatedFigure,
   type Replication,
   type ReplicationResult,
   runReplication,

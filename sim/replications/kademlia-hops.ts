@@ -1,7 +1,7 @@
 import { RandomStream } from '../clock/random.ts';
 import { KademliaNetwork } from '../kademlia/kademlia-network.ts';
 import { createLinkModel } from '../network/link-model.ts';
-import { atMost, type Replication } from './replication.ts';
+import { expectAtMost, type Replication } from './replication.ts';
 
 const sizes = [250, 1000, 4000, 16_000, 64_000] as const;
 const bucketSize = 20;
@@ -41,7 +41,7 @@ export const kademliaHops: Replication = {
     {
       name: 'overBound',
       about: 'largest mean hops ÷ (log2 n − log2 k), over the sizes',
-      band: atMost(1),
+      band: expectAtMost(1),
       why: 'section 3: h − log k steps',
     },
   ],

@@ -12,7 +12,7 @@ export interface SampleAnswer {
   readonly sample: Sample;
 }
 
-export function answer(task: SampleTask): SampleAnswer {
+export function answerSample(task: SampleTask): SampleAnswer {
   const replication = replications.find(({ id }) => id === task.id)!;
   return { task, sample: replication.measure(task.seed) };
 }

@@ -8,7 +8,7 @@ import { bootstrapMean, describe, type Interval } from '../scenario/statistics.t
 /** What one seed yields: figures by name. Virtual quantities only. */
 export type Sample = Readonly<Record<string, number>>;
 
-export interface Figure {
+export interface ReplicatedFigure {
   /** Name of the figure in the samples, unless `estimate` computes it from several. */
   readonly name: string;
   readonly about: string;
@@ -34,7 +34,7 @@ export interface Replication {
   readonly confirmed: string;
   /** Seeds of a full run. */
   readonly seedCount: number;
-  readonly figures: readonly Figure[];
+  readonly figures: readonly ReplicatedFigure[];
   /** One run. Deterministic in the seed. */
   measure(seed: number): Sample;
 }
@@ -99,7 +99,7 @@ export function judgeSamples(replication: Replication, samples: readonly Sample[
   };
 }
 
-function judgeFigure(figure: Figure, samples: readonly Sample[]): FigureResult {
+function judgeFigure(figure: ReplicatedFigure, samples: readonly Sample[]): FigureResult {
   const { name, about, band, why } = figure;
   const { value, interval } = estimateFigure(figure, samples);
   const half = (interval.high - interval.low) / 2;
@@ -110,7 +110,7 @@ function judgeFigure(figure: Figure, samples: readonly Sample[]): FigureResult {
 }
 
 function estimateFigure(
-  { name, estimate }: Figure,
+  { name, estimate }: ReplicatedFigure,
   samples: readonly Sample[],
 ): { value: number; interval: Interval } {
   if (estimate === undefined) {
@@ -140,4 +140,4 @@ export function rounded(value: number, decimals: number): Interval {
 }
 
 export const exactly = (value: number): Interval => ({ low: value, high: value });
-export const atMost = (high: number, low = 0): Interval => ({ low, high });
+export const expectAtMost = (high: number, low = 0): Interval => ({ low, high });

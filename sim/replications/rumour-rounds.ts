@@ -1,5 +1,5 @@
 import { RandomStream } from '../clock/random.ts';
-import type { Figure, Replication } from './replication.ts';
+import type { ReplicatedFigure, Replication } from './replication.ts';
 
 const sizes = [1024, 16_384] as const;
 const rumoursPerSeed = 10;
@@ -20,7 +20,7 @@ export const rumourRounds: Replication = {
   confirmed: 'Process and both bounds read in the abstract of Doerr and Künnemann 2014.',
   seedCount: 30,
   figures: sizes.map(
-    (size): Figure => ({
+    (size): ReplicatedFigure => ({
       name: `rounds${size}`,
       about: `rounds until all of ${size} know`,
       band: {

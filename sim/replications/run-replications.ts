@@ -3,7 +3,7 @@ import { Worker } from 'node:worker_threads';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../scenario/located.ts';
 import { replications } from './all.ts';
-import { answer, type SampleAnswer, type SampleTask } from './measure-sample.ts';
+import { answerSample, type SampleAnswer, type SampleTask } from './measure-sample.ts';
 import { judgeSamples, type Replication, type ReplicationResult, type Sample } from './replication.ts';
 
 export interface ReplicationsInit {
@@ -79,7 +79,7 @@ async function answerAll(
       onProgress?.(++done, tasks.length);
     }
   };
-  if (workers === 0) await work((task) => answer(task).sample);
+  if (workers === 0) await work((task) => answerSample(task).sample);
   else await Promise.all(Array.from({ length: Math.min(workers, tasks.length) }, () => onWorker(work)));
   return tasks.map((task, i) => ({ task, sample: samples[i]! }));
 }

@@ -1,5 +1,5 @@
 import { RandomStream } from '../clock/random.ts';
-import type { Figure, Replication } from './replication.ts';
+import type { ReplicatedFigure, Replication } from './replication.ts';
 
 const bins = 100_000;
 /** Share of bins that hold at least so many, by the fluid limit of the source. */
@@ -19,7 +19,7 @@ export const twoChoices: Replication = {
   seedCount: 20,
   figures: [
     ...([1, 2, 3] as const).map(
-      (load): Figure => ({
+      (load): ReplicatedFigure => ({
         name: `atLeast${load}`,
         about: `share of workers with at least ${load} tasks, d = 2`,
         band: { low: published[load] - 0.00005, high: published[load] + 0.00005 },

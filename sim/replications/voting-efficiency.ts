@@ -5,7 +5,7 @@ import {
   tally,
 } from '../../protocol/decisions/index.ts';
 import { RandomStream } from '../clock/random.ts';
-import type { Figure, Replication, Sample } from './replication.ts';
+import type { ReplicatedFigure, Replication, Sample } from './replication.ts';
 
 const voters = 25;
 const electionsPerSeed = 500;
@@ -38,7 +38,7 @@ export const votingEfficiency: Replication = {
   figures: [
     ...(['plurality', 'approval'] as const).flatMap((rule) =>
       counts.map(
-        (count): Figure => ({
+        (count): ReplicatedFigure => ({
           name: `${rule}${count}`,
           about: `% of Condorcet winners that ${rule} elected, ${count} candidates`,
           band: { low: published[rule][count] - 2, high: published[rule][count] + 2 },

@@ -2,7 +2,7 @@
 import { RandomStream } from '../clock/random.ts';
 import type { GossipCounters } from '../gossip/counters.ts';
 import { type GossipPopulationInit, runGossipPopulation } from '../gossip/population.ts';
-import type { GossipSettings } from '../gossip/settings.ts';
+import type { SimGossipSettings } from '../gossip/settings.ts';
 import { GossipLog } from './gossip-log.ts';
 import type { RunResult, ScenarioModel, SeriesPoint } from './model.ts';
 import {
@@ -21,7 +21,7 @@ export type GossipScenario = {
   readonly peers: number;
   readonly dials: number;
   readonly network: LinkSettings;
-  readonly gossip?: Partial<GossipSettings>;
+  readonly gossip?: Partial<SimGossipSettings>;
   readonly workload: {
     readonly sources: number;
     readonly messages: number;
@@ -89,7 +89,11 @@ export const gossipModel: ScenarioModel = {
   },
   check(settings, fail) {
     checkFaults(settings, fail);
-    const { degree = 6, degreeLow = 4, degreeHigh = 12 } = (settings.gossip ?? {}) as Partial<GossipSettings>;
+    const {
+      degree = 6,
+      degreeLow = 4,
+      degreeHigh = 12,
+    } = (settings.gossip ?? {}) as Partial<SimGossipSettings>;
     if (!(degreeLow <= degree && degree <= degreeHigh))
       fail(
         'gossip',
@@ -148,7 +152,7 @@ function runScenario(scenario: GossipScenario, seed: number): RunResult {
 }
 
 /** A small mesh cannot keep two outbound links: v1.1 wants the quota below the low degree and at most half. */
-function outboundFitting(gossip: Partial<GossipSettings>): Partial<GossipSettings> {
+function outboundFitting(gossip: Partial<SimGossipSettings>): Partial<SimGossipSettings> {
   const most = Math.min((gossip.degreeLow ?? 4) - 1, Math.floor((gossip.degree ?? 6) / 2));
   return { ...gossip, degreeOut: Math.min(gossip.degreeOut ?? 2, Math.max(0, most)) };
 }

@@ -97,7 +97,7 @@ export function cliffsDelta(left: readonly number[], right: readonly number[]): 
   return balance / (left.length * right.length);
 }
 
-export interface Comparison {
+export interface SampleComparison {
   /** Of the left sample. */
   readonly mean: number;
   /** Right less left, with its 95 % interval. */
@@ -108,7 +108,7 @@ export interface Comparison {
 }
 
 /** Two samples that are not paired and may spread differently (Welch 1947); one value alone tells nothing. */
-export function compareSamples(left: readonly number[], right: readonly number[]): Comparison {
+export function compareSamples(left: readonly number[], right: readonly number[]): SampleComparison {
   const errors = [left, right].map((values) => deviationOf(values) ** 2 / values.length);
   const error = errors[0]! + errors[1]!;
   const parts = [left, right].map(({ length }, i) => errors[i]! ** 2 / Math.max(1, length - 1));

@@ -14,4 +14,4 @@ export { sha256 } from './sha256.ts';
 export { type MemoryAgent, SharedMemory, type SharedMemoryInit } from './shared-memory.ts';
 export { type Letter, type Resident, SmallWorld, type SmallWorldInit } from './small-world.ts';
 export { taskId } from './task-id.ts';
-export { Team, type TeamBehaviour, type TeamInit, type Work } from './team.ts';
+export { Team, type TeamBehaviour, type TeamInit, type TeamWork } from './team.ts';

@@ -101,7 +101,7 @@ export class MemoryAgent {
   }
 
   /** Take in what another replica said. */
-  take(from: NodeId, packet: Packet): void {
+  applyPacket(from: NodeId, packet: Packet): void {
     switch (packet.type) {
       case 'publish-frame':
         return this.give({ type: 'frame-received', from, frame: packet.frame as Verified<Frame> });
@@ -206,7 +206,7 @@ export class SharedMemory {
     const bytes = bytesOf(packet);
     for (const to of this.#receivers(from, packet)) {
       world.log.passed(from, to);
-      world.transmit(from, to, bytes, () => this.agents[to]!.take(node, packet));
+      world.transmit(from, to, bytes, () => this.agents[to]!.applyPacket(node, packet));
     }
   }
 

@@ -5,7 +5,7 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
-import { planRetryMs } from '../../protocol/delivery/retry.ts';
+import { planResendMs } from '../../protocol/delivery/retry.ts';
 import { encodeDid } from '../../protocol/did.ts';
 import { SimKernel } from '../clock/kernel.ts';
 import { RandomStream } from '../clock/random.ts';
@@ -206,7 +206,7 @@ export class SmallWorld {
     if (parcel.isAcknowledged || parcel.attempts >= attemptsMax) return;
     parcel.attempts++;
     if (this.isUp(letter.from)) this.transmit(letter.from, letter.to, bytes, () => this.#arrive(parcel));
-    const waitMs = planRetryMs(String(parcel.id), parcel.attempts);
+    const waitMs = planResendMs(String(parcel.id), parcel.attempts);
     this.kernel.scheduleTick(this.kernel.nowTick + waitMs * ticksPerMs, () => this.#attempt(parcel));
   }
 

@@ -49,7 +49,7 @@ export interface TeamBehaviour {
    * What an agent makes of an item; `undefined` falls silent at it, `later` will {@link Team.finish} it. `attempt` is
    * 1 the first time.
    */
-  works(agent: number, item: WorkItem, attempt: number): Work | 'later' | undefined;
+  works(agent: number, item: WorkItem, attempt: number): TeamWork | 'later' | undefined;
   /** The asker's judgement of what was handed in. */
   judges(
     item: WorkItem,
@@ -58,7 +58,7 @@ export interface TeamBehaviour {
   readonly judgingMs: number;
 }
 
-export interface Work {
+export interface TeamWork {
   readonly durationMs: number;
   readonly content: string;
   readonly spent: Amount;
@@ -190,7 +190,7 @@ export class Team {
   }
 
   /** Hand in what took its time: another team's work, for example. */
-  finish(agent: number, task: MessageId, { content, spent, isFailure }: Omit<Work, 'durationMs'>): void {
+  finish(agent: number, task: MessageId, { content, spent, isFailure }: Omit<TeamWork, 'durationMs'>): void {
     this.#members
       .get(agent)!
       .give(

@@ -4,26 +4,26 @@
  */
 import { appendFileSync, type BigIntStats, existsSync, readFileSync, statSync } from 'node:fs';
 import { AmpError } from '../../protocol/errors.ts';
-import { type Answer, idOf, type Question } from './question.ts';
+import { idOf, type ThinkingAnswer, type ThinkingQuestion } from './question.ts';
 
-interface Line extends Answer {
-  readonly question: Question;
+interface Line extends ThinkingAnswer {
+  readonly question: ThinkingQuestion;
 }
 
 interface Read {
   readonly version: string;
-  readonly answers: ReadonlyMap<string, Answer>;
+  readonly answers: ReadonlyMap<string, ThinkingAnswer>;
 }
 
 /** By path: each run looks, and the file is long. */
 const known = new Map<string, Read>();
 
 /** By {@link idOf} the question. @throws AmpError AMP-1903 naming the line that is none */
-export function readAnswers(path: string): ReadonlyMap<string, Answer> {
+export function readAnswers(path: string): ReadonlyMap<string, ThinkingAnswer> {
   const version = describeWriting(path);
   const before = known.get(path);
   if (before?.version === version) return before.answers;
-  const answers = new Map<string, Answer>();
+  const answers = new Map<string, ThinkingAnswer>();
   const lines = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
   // What follows the last line end is being written.
   lines.slice(0, -1).forEach((line, at) => {
@@ -35,7 +35,11 @@ export function readAnswers(path: string): ReadonlyMap<string, Answer> {
   return answers;
 }
 
-export function keepAnswer(path: string, question: Question, { text, tokenCount }: Answer): void {
+export function keepAnswer(
+  path: string,
+  question: ThinkingQuestion,
+  { text, tokenCount }: ThinkingAnswer,
+): void {
   const line: Line = { question, text, tokenCount };
   appendFileSync(path, `${JSON.stringify(line)}\n`);
 }

@@ -8,5 +8,11 @@
  */
 export { readAnswers } from './answer-book.ts';
 export { type CallModel, ModelDesk } from './model-desk.ts';
-export { type Answer, idOf, type ModelSettings, modelsShape, type Question } from './question.ts';
+export {
+  idOf,
+  type ModelSettings,
+  modelsShape,
+  type ThinkingAnswer,
+  type ThinkingQuestion,
+} from './question.ts';
 export { prepareQuestion, Thinker, type Thought } from './thinker.ts';

@@ -3,7 +3,7 @@
  * until the answer is there; calls that it began before go on side by side meanwhile.
  */
 import { type MessagePort, receiveMessageOnPort, workerData } from 'node:worker_threads';
-import type { Answer, ModelSettings, Question } from './question.ts';
+import type { ModelSettings, ThinkingAnswer, ThinkingQuestion } from './question.ts';
 
 /** What a thread is given when it is started. */
 export interface LineEnd {
@@ -17,24 +17,24 @@ export interface Asked {
   /** Of the file that keeps the answer. */
   readonly path: string;
   readonly settings: ModelSettings;
-  readonly question: Question;
+  readonly question: ThinkingQuestion;
 }
 
-export type Answered = { readonly id: string } & (Answer | { readonly failure: string });
+export type Answered = { readonly id: string } & (ThinkingAnswer | { readonly failure: string });
 
-export interface Line {
+export interface ThinkingLine {
   ask(asked: Asked): void;
   /** Sleeps until the question with this id is answered. */
   await(id: string): Answered;
 }
 
 /** Of this thread; `undefined` where nobody can be asked. */
-export const ownLine: Line | undefined =
+export const ownLine: ThinkingLine | undefined =
   workerData !== null && typeof workerData === 'object' && 'line' in workerData
     ? openLine((workerData as { readonly line: LineEnd }).line)
     : undefined;
 
-function openLine({ port, bell }: LineEnd): Line {
+function openLine({ port, bell }: LineEnd): ThinkingLine {
   const answered = new Map<string, Answered>();
   return {
     ask: (asked) => port.postMessage(asked),

@@ -7,13 +7,13 @@ import { bulkhead, DelegateBackoff, handleWhen, type IPolicy, IterableBackoff, r
 import { AmpError } from '../../protocol/errors.ts';
 import { keepAnswer, readAnswers } from './answer-book.ts';
 import type { Answered, Asked, LineEnd } from './line.ts';
-import type { Answer, ModelSettings, Question } from './question.ts';
+import type { ModelSettings, ThinkingAnswer, ThinkingQuestion } from './question.ts';
 
 /**
  * @throws AmpError AMP-1507 when there is no answer; its facts say when to try again (`retryAfterMs`), or that it is in
  * vain (`isFinal`)
  */
-export type CallModel = (settings: ModelSettings, question: Question) => Promise<Answer>;
+export type CallModel = (settings: ModelSettings, question: ThinkingQuestion) => Promise<ThinkingAnswer>;
 
 /** Before the next attempts at a server that fails, as agents with a file of their own wait. */
 const pausesMs = [1_000, 2_000, 4_000];
@@ -21,7 +21,7 @@ const pausesMs = [1_000, 2_000, 4_000];
 export class ModelDesk {
   readonly #call: CallModel;
   /** By file and id; an answer that failed is forgotten, so that the next run asks again. */
-  readonly #open = new Map<string, Promise<Answer>>();
+  readonly #open = new Map<string, Promise<ThinkingAnswer>>();
   /** By server and name. */
   readonly #policies = new Map<string, IPolicy>();
   readonly #callCounts = new Map<string, number>();
@@ -52,7 +52,7 @@ export class ModelDesk {
   }
 
   /** The kept answer, that of an equal question under way, or a new one. @throws AmpError AMP-1507 */
-  ask(asked: Asked): Promise<Answer> {
+  ask(asked: Asked): Promise<ThinkingAnswer> {
     const key = `${asked.path} ${asked.id}`;
     const kept = readAnswers(asked.path).get(asked.id);
     if (kept !== undefined) return Promise.resolve(kept);
@@ -66,7 +66,7 @@ export class ModelDesk {
     await Promise.allSettled(this.#open.values());
   }
 
-  async #askModel({ path, settings, question }: Asked): Promise<Answer> {
+  async #askModel({ path, settings, question }: Asked): Promise<ThinkingAnswer> {
     const answer = await this.#policyOf(settings).execute(() => {
       this.#spend(settings);
       return this.#call(settings, question);

@@ -36,7 +36,7 @@ export const modelsShape: Shape = {
   },
 };
 
-export interface Question {
+export interface ThinkingQuestion {
   readonly model: string;
   readonly temperature: number;
   /** Of the run, where chance has a part in the answer. */
@@ -46,12 +46,12 @@ export interface Question {
   readonly prompt: string;
 }
 
-export interface Answer {
+export interface ThinkingAnswer {
   readonly text: string;
   /** Read and written. */
   readonly tokenCount: number;
 }
 
-export function idOf(question: Question): string {
+export function idOf(question: ThinkingQuestion): string {
   return createHash('sha256').update(toCanonicalJson(question)).digest('hex').slice(0, 32);
 }

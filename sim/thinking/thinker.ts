@@ -1,8 +1,8 @@
 /** The language models of one run: what its agents ask, and answers that are the same whenever the run is made again. */
 import { AmpError } from '../../protocol/errors.ts';
 import { readAnswers } from './answer-book.ts';
-import { type Asked, type Line, ownLine } from './line.ts';
-import { type Answer, idOf, type ModelSettings, type Question } from './question.ts';
+import { type Asked, ownLine, type ThinkingLine } from './line.ts';
+import { idOf, type ModelSettings, type ThinkingAnswer, type ThinkingQuestion } from './question.ts';
 
 export interface ThinkerInit {
   readonly models: Readonly<Record<string, ModelSettings>>;
@@ -10,7 +10,7 @@ export interface ThinkerInit {
   readonly path: string;
   readonly seed: number;
   /** Default that of this thread. */
-  readonly line?: Line | undefined;
+  readonly line?: ThinkingLine | undefined;
 }
 
 /** A question under way. */
@@ -27,7 +27,7 @@ const answerMsDefault = 2_000;
 
 export class Thinker {
   readonly #init: ThinkerInit;
-  readonly #line: Line | undefined;
+  readonly #line: ThinkingLine | undefined;
   readonly #asked = new Set<string>();
   readonly #used = new Set<string>();
   #count = 0;
@@ -62,7 +62,7 @@ export class Thinker {
     };
   }
 
-  #await(id: string, name: string): Answer {
+  #await(id: string, name: string): ThinkingAnswer {
     if (this.#line === undefined) {
       const what = `${this.#init.path} has no answer of the model ${name} to this question; \`ampmesh sim run\` asks for it.`;
       throw new AmpError('AMP-1507', what, { id });
@@ -84,7 +84,7 @@ export function prepareQuestion(
   const settings = Object.hasOwn(models, model) ? models[model] : undefined;
   if (settings === undefined) throw unknownModel(model, models);
   const { name, temperature = 0 } = settings;
-  const question: Question = {
+  const question: ThinkingQuestion = {
     model: name,
     temperature,
     ...(temperature > 0 ? { seed } : {}),

@@ -173,7 +173,7 @@ test("a job's timeline and the node's log have a line of their own for each name
     ...{ kind: 'agent-joined' as const, seq: at, atMs: at, node: 'n', agent: did, name },
   }));
   const timeline = createTimeline({ startAtMs: 0, isColoured: true, columns, write: (line) => note(line) });
-  expectHonest(await capture(() => events.forEach(timeline.take)));
+  expectHonest(await capture(() => events.forEach(timeline.showEvent)));
   expectHonest(
     await capture(() => {
       const log = createNodeLog('info', 'n');

@@ -207,9 +207,9 @@ export const plantedBugs: readonly PlantedBug[] = [
       },
       {
         file: rounds,
-        find: 'this.#hooks.takeOwnVote(vote);\n    this.advance();',
+        find: 'this.#hooks.admitOwnVote(vote);\n    this.advance();',
         replace:
-          "this.#member.write({ type: 'vote', vote });\n    this.#hooks.takeOwnVote(vote);\n    this.advance();",
+          "this.#member.write({ type: 'vote', vote });\n    this.#hooks.admitOwnVote(vote);\n    this.advance();",
       },
     ],
   },

@@ -7,16 +7,16 @@ import {
 } from '../../discovery/capability-record.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import type { Verified } from '../../protocol/signing.ts';
-import { createFakeKeys, draftOf, sha256 } from '../../sim/models/discovery/stand-ins.ts';
+import { createStandInKeys, draftOf, sha256 } from '../../sim/models/discovery/stand-ins.ts';
 
 export {
-  createFakeKeys,
-  didOf,
+  createStandInKeys,
   draftOf,
   fakeMesh,
   fakeNowMs,
   hourMs,
   sha256,
+  standInDid,
 } from '../../sim/models/discovery/stand-ins.ts';
 
 /** Each word is a direction drawn from its hash: texts that share words are similar. */
@@ -55,7 +55,7 @@ export function sealedOf(
   text: string,
   fields: Partial<CapabilityDraft> & { nowMs?: number } = {},
 ): Verified<SealedCapability> {
-  return sealCapability(draftOf(agent, text, fields), createFakeKeys());
+  return sealCapability(draftOf(agent, text, fields), createStandInKeys());
 }
 
 export type { CapabilityRecord };

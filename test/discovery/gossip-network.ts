@@ -11,9 +11,9 @@ import {
 } from '../../discovery/index-messages.ts';
 import type { HeldRecord } from '../../discovery/known-nodes.ts';
 import { sealBeacon } from '../../discovery/presence.ts';
-import type { Answer } from '../../discovery/query.ts';
+import type { SearchAnswer } from '../../discovery/query.ts';
 import type { NodeId } from '../../protocol/brand.ts';
-import { createFakeKeys, createWordVectors, didOf, fakeMesh, fakeNowMs } from './fakes.ts';
+import { createStandInKeys, createWordVectors, fakeMesh, fakeNowMs, standInDid } from './fakes.ts';
 
 export interface NetworkNode {
   readonly id: NodeId;
@@ -32,7 +32,7 @@ export interface GossipNetworkInit {
 }
 
 export class GossipNetwork {
-  readonly keys = createFakeKeys();
+  readonly keys = createStandInKeys();
   readonly vectors = createWordVectors();
   readonly nodes = new Map<NodeId, NetworkNode>();
   nowMs = fakeNowMs;
@@ -46,7 +46,7 @@ export class GossipNetwork {
   }
 
   add(number: number, peers: readonly NetworkNode[], fields: { antiEntropyMs?: number } = {}): NetworkNode {
-    const id = didOf(number, 'node') as NodeId;
+    const id = standInDid(number, 'node') as NodeId;
     const { mayNodeSee } = this.#init;
     const index = new GossipIndex(
       { hash: this.keys.hash, vectors: this.vectors, ...(mayNodeSee === undefined ? {} : { mayNodeSee }) },
@@ -80,7 +80,7 @@ export class GossipNetwork {
     return effects;
   }
 
-  search(node: NetworkNode, text: string, viewer = {}): Answer {
+  search(node: NetworkNode, text: string, viewer = {}): SearchAnswer {
     return node.index.search({ query: { text, limit: 1_000 }, nowMs: this.nowMs, viewer });
   }
 

@@ -48,7 +48,8 @@ test('of fifteen agents three form the team by meaning, and the guide coordinate
     write: (line) => lines.push(String(line)),
     isColoured: false,
   });
-  for (const event of await readView<MeshEvent[]>(node, '/events?since=-1&limit=20000')) timeline.take(event);
+  for (const event of await readView<MeshEvent[]>(node, '/events?since=-1&limit=20000'))
+    timeline.showEvent(event);
   expect(lines.findLast((line) => line.includes('has most context'))).toMatch(/guide +coordinates/);
 }, 30_000);
 

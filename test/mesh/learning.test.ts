@@ -119,7 +119,7 @@ describe('plays', () => {
     const [row] = mesh.disks[0]!.open().scan('discovery/playbook', '', '', 10);
     const text = new TextDecoder().decode(row!.value as Uint8Array);
     const forge = (from: string, to: string) =>
-      mesh.peers[1]!.learning.takeRecord(new TextEncoder().encode(text.replace(from, to)));
+      mesh.peers[1]!.learning.admitRecord(new TextEncoder().encode(text.replace(from, to)));
     expect(text).toContain('"score":1');
     expect(forge('"score":1', '"score":0')).toMatchObject({ ok: false, refusal: { code: 'AMP-1101' } });
     expect(forge(good.did, asker.did)).toMatchObject({ ok: false, refusal: { code: 'AMP-1603' } });

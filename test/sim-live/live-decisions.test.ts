@@ -6,10 +6,10 @@ import { compareDecisions, runVirtualDecisions } from '../../sim/calibrate/index
 import {
   countDecisions,
   type DecisionPlan,
+  type DecisionSituation,
+  decisionSituations,
   type LiveDecisions,
   runLiveDecisions,
-  type Situation,
-  situations,
 } from '../../sim/live/index.ts';
 
 const linkMs = 40;
@@ -29,12 +29,12 @@ beforeAll(async () => {
   run = await runLiveDecisions(plan);
 }, 120_000);
 
-function heardIn(situation: Situation) {
+function heardIn(situation: DecisionSituation) {
   return run.heard.filter((one) => one.situation === situation);
 }
 
 test('every running member hears of every decision once', () => {
-  for (const situation of situations) {
+  for (const situation of decisionSituations) {
     const heard = heardIn(situation).map(({ decision, member }) => `${decision} ${member}`);
     const running = situation === 'one crashed' ? 3 : 4;
     expect(new Set(heard).size).toBe(countDecisions(plan, situation) * running);

@@ -11,7 +11,7 @@ import {
   serveCoalitions,
 } from '../../client/index.ts';
 import { nothing } from '../../protocol/budget/index.ts';
-import { outcomeSchema, outcomeSignature } from '../../protocol/coalition/index.ts';
+import { outcomeSignature, teamOutcomeSchema } from '../../protocol/coalition/index.ts';
 import { checkSignature } from '../../protocol/signing.ts';
 import { createCountedKeys as realKeys } from '../consensus/harness/real-keys.ts';
 import { startTeamProcesses, type TeamProcesses } from './team-processes.ts';
@@ -127,7 +127,7 @@ describe('a coalition on five nodes', () => {
     expect(outcome.spent.tokens).toBeLessThanOrEqual(400);
 
     // Signed by the asker, and verifiable alone.
-    const record = outcomeSchema.parse(outcome);
+    const record = teamOutcomeSchema.parse(outcome);
     expect(checkSignature(realKeys(), outcomeSignature(record))).toBe(true);
     expect(checkSignature(realKeys(), outcomeSignature({ ...record, kind: 'failure' }))).toBe(false);
     expect(await eve.until('ended')).toMatchObject({ coalition: coalition.id, kind: 'result' });

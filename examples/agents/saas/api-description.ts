@@ -1,7 +1,7 @@
 /** A seventh specialist, unknown to the others: describes the API as OpenAPI 3.1, from the plan alone. */
 import { textFile } from '../work/work.ts';
 import { createExpert, findPlan, withoutPlan } from './expert.ts';
-import type { AppPlan, Entity, Field } from './plan.ts';
+import type { AppEntity, AppField, AppPlan } from './plan.ts';
 
 export const apiDescription = createExpert({
   name: 'api-description',
@@ -84,7 +84,7 @@ function describe(plan: AppPlan): object {
   };
 }
 
-function schemaOf(entity: Entity): object {
+function schemaOf(entity: AppEntity): object {
   return {
     type: 'object',
     additionalProperties: false,
@@ -93,7 +93,7 @@ function schemaOf(entity: Entity): object {
   };
 }
 
-function typeOf(field: Field): object {
+function typeOf(field: AppField): object {
   if (field.type === 'choice') return { enum: field.options };
   if (field.type === 'integer' || field.type === 'reference') return { type: 'integer' };
   if (field.type === 'number' || field.type === 'money') return { type: 'number' };

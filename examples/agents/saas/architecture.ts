@@ -3,7 +3,7 @@ import { plain, tableOf } from '../work/markdown.ts';
 import { textFile } from '../work/work.ts';
 import { derivePlan } from './derive-plan.ts';
 import { createExpert, script } from './expert.ts';
-import { type AppPlan, contracts, type Field } from './plan.ts';
+import { type AppField, type AppPlan, contracts } from './plan.ts';
 
 export const architecture = createExpert({
   name: 'architect',
@@ -22,7 +22,7 @@ export const architecture = createExpert({
     return {
       title: `Plan of “${plan.name}”`,
       markdown: describePlan(plan),
-      data: { plan, meets: requirementIds(plan, 'architecture') },
+      data: { plan, meets: appRequirementIds(plan, 'architecture') },
       files: [
         script('model.js', modelJs(plan)),
         textFile('ARCHITECTURE.md', 'text/markdown', `# ${plain(plan.name)}\n\n${describePlan(plan)}`),
@@ -32,7 +32,7 @@ export const architecture = createExpert({
 });
 
 /** Ids of the requirements that a kind of contribution meets. */
-export function requirementIds(plan: AppPlan, kind: string): string[] {
+export function appRequirementIds(plan: AppPlan, kind: string): string[] {
   return plan.requirements
     .filter((requirement) => requirement.kind === kind)
     .map((requirement) => requirement.id);
@@ -64,7 +64,7 @@ function describePlan(plan: AppPlan): string {
   ].join('\n\n');
 }
 
-function kindOf(field: Field): string {
+function kindOf(field: AppField): string {
   if (field.type === 'choice') return `one of ${(field.options ?? []).join(', ')}`;
   return field.type === 'reference' ? `a ${field.to?.replaceAll('_', ' ')}` : field.type;
 }

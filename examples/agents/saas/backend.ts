@@ -1,5 +1,5 @@
 /** The API: accounts, validation, one set of addresses per entity. Revises itself when a review asks for it. */
-import { requirementIds } from './architecture.ts';
+import { appRequirementIds } from './architecture.ts';
 import { createExpert, findPlan, script, withoutPlan } from './expert.ts';
 import { authJs, rateLimitJs, serverJs, validateJs } from './templates/backend.ts';
 
@@ -26,7 +26,7 @@ export const backend = createExpert({
     return {
       title: rateLimit ? 'The API, now with a rate limit' : 'The API',
       markdown: `\`server.js\`, \`auth.js\`, \`validate.js\`${rateLimit ? ', `rate-limit.js`' : ''}: sign-up and login (scrypt, hashed session tokens), and\n\n${routes.map((route) => `- \`${route}\``).join('\n')}\n${rateLimit ? `\nRevised for: ${asked.map((concern) => concern.text).join(' ')}\n` : ''}`,
-      data: { meets: requirementIds(plan, 'backend'), routes, rateLimit },
+      data: { meets: appRequirementIds(plan, 'backend'), routes, rateLimit },
       files: [
         script('auth.js', authJs),
         ...(rateLimit ? [script('rate-limit.js', rateLimitJs)] : []),

@@ -1,5 +1,5 @@
 /** Storage: one SQLite file, one table per entity, every row owned by an account. */
-import { requirementIds } from './architecture.ts';
+import { appRequirementIds } from './architecture.ts';
 import { createExpert, findPlan, script, withoutPlan } from './expert.ts';
 import { storeJs } from './templates/store.ts';
 
@@ -25,7 +25,7 @@ export const database = createExpert({
       title: 'Storage on SQLite',
       markdown: `\`store.js\`: ${plan.entities.length} tables (${plan.entities.map((entity) => `\`data_${entity.name}\``).join(', ')}), accounts and sessions.\n\nWAL with full sync, foreign keys on${references.length === 0 ? '' : ` (${references.join(', ')})`}, every query filtered by owner.\n`,
       data: {
-        meets: requirementIds(plan, 'database'),
+        meets: appRequirementIds(plan, 'database'),
         tables: plan.entities.map((entity) => `data_${entity.name}`),
       },
       files: [script('store.js', storeJs)],

@@ -1,7 +1,7 @@
 /** Puts the parts together: one command that starts the app, a container file, and a README that says what is missing. */
 import { plain, tableOf } from '../work/markdown.ts';
 import { textFile, type WorkInput } from '../work/work.ts';
-import { requirementIds } from './architecture.ts';
+import { appRequirementIds } from './architecture.ts';
 import { collectFiles, createExpert, findPlan, newestOf, script, withoutPlan } from './expert.ts';
 import type { AppPlan } from './plan.ts';
 
@@ -51,7 +51,7 @@ function integrate(input: WorkInput): ReturnType<Parameters<typeof createExpert>
     title: starts ? `“${plan.name}”, ready to start` : `“${plan.name}”, not startable yet`,
     markdown: `A web app of ${files.size} files. \`npm start\` in their folder starts it (Node 24, no dependencies).${missing.length === 0 ? '' : `\n\nMissing: ${missing.join(', ')}.`}\n`,
     data: {
-      meets: starts ? requirementIds(plan, 'deployment') : [],
+      meets: starts ? appRequirementIds(plan, 'deployment') : [],
       missing,
       starts,
       files: [...files.keys()],

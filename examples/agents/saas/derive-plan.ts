@@ -4,12 +4,12 @@
  */
 import { domains, nouns } from './lexicon.ts';
 import {
+  type AppEntity,
+  type AppField,
   type AppPlan,
-  type Entity,
-  type Field,
+  type AppRequirement,
   type FieldType,
   isIdentifier,
-  type Requirement,
 } from './plan.ts';
 
 /** Things one app keeps at most; more is another app (judgement). */
@@ -17,7 +17,7 @@ const entitiesMax = 8;
 
 interface KnownNoun {
   readonly name: string;
-  readonly fields: readonly Field[];
+  readonly fields: readonly AppField[];
 }
 
 const knownNouns = readNouns();
@@ -149,7 +149,7 @@ function splitOnce(line: string, mark: string): [string, string] {
   return [line.slice(0, at), line.slice(at + 1)];
 }
 
-function readField(written: string): Field {
+function readField(written: string): AppField {
   const [, name = '', required, kind, rest = ''] =
     /^([a-z0-9_]+?)(!?)(?:([:>])(.*?)(!?))?$/.exec(written) ?? [];
   const isRequired = required === '!' || /!$/.test(written);
@@ -167,7 +167,7 @@ const actors = new Set(
 );
 
 /** Fields for each name; references to things the app does not keep are dropped, missing ones between unknowns added. */
-function relate(names: readonly string[]): Entity[] {
+function relate(names: readonly string[]): AppEntity[] {
   const main = names[0]!;
   return names.map((name) => {
     const known = [...knownNouns.values()].find((noun) => noun.name === name);
@@ -187,7 +187,7 @@ function relate(names: readonly string[]): Entity[] {
           )
         : [];
     const added = (isLoose ? [main] : served).map(
-      (to): Field => ({ name: `${to}_id`, type: 'reference', required: false, to }),
+      (to): AppField => ({ name: `${to}_id`, type: 'reference', required: false, to }),
     );
     return {
       name,
@@ -199,8 +199,8 @@ function relate(names: readonly string[]): Entity[] {
 }
 
 /** A thing nobody described: it has a name, a state and remarks, and what its own name suggests. */
-function fieldsOfUnknown(name: string): Field[] {
-  const text = (field: string, type: FieldType = 'text', required = false): Field => ({
+function fieldsOfUnknown(name: string): AppField[] {
+  const text = (field: string, type: FieldType = 'text', required = false): AppField => ({
     name: field,
     type,
     required,
@@ -242,7 +242,7 @@ function nameOf(intent: string, domain: string | undefined): string {
   return cut === '' ? 'App' : cut.charAt(0).toUpperCase() + cut.slice(1);
 }
 
-function requirementsOf(entities: readonly Entity[]): Requirement[] {
+function requirementsOf(entities: readonly AppEntity[]): AppRequirement[] {
   const things = entities.map((entity) => entity.label.toLowerCase()).join(', ');
   const told: readonly (readonly [string, string])[] = [
     ['architecture', `a plan of what the app keeps: ${things}`],

@@ -1,6 +1,6 @@
 /** The page: sign in, list, add, change, delete. */
 import { textFile } from '../work/work.ts';
-import { requirementIds } from './architecture.ts';
+import { appRequirementIds } from './architecture.ts';
 import { createExpert, findPlan, script, withoutPlan } from './expert.ts';
 import { appJs, iconSvg, indexHtml, styleCss } from './templates/frontend.ts';
 
@@ -21,7 +21,7 @@ export const frontend = createExpert({
     return {
       title: 'The page',
       markdown: `\`public/index.html\` with a form and a list for ${plan.entities.map((entity) => entity.label.toLowerCase()).join(', ')}; labels on every input, works from the keyboard, no outside resources.\n`,
-      data: { meets: requirementIds(plan, 'frontend') },
+      data: { meets: appRequirementIds(plan, 'frontend') },
       files: [
         textFile('public/index.html', 'text/html', indexHtml(plan)),
         script('public/app.js', appJs),

@@ -20,5 +20,5 @@ export const experts = [architecture, database, backend, frontend, security, dep
 export { missingKinds } from './deployment.ts';
 export { derivePlan } from './derive-plan.ts';
 export { collectFiles, isAppPath, newestOf } from './expert.ts';
-export type { AppPlan, Entity, Field, Requirement } from './plan.ts';
+export type { AppEntity, AppField, AppPlan, AppRequirement } from './plan.ts';
 export { apiDescription, architecture, backend, database, deployment, frontend, security };

@@ -13,7 +13,7 @@ export type FieldType =
   | 'choice'
   | 'reference';
 
-export interface Field {
+export interface AppField {
   /** snake_case, a safe identifier in SQL, JSON and HTML. */
   readonly name: string;
   readonly type: FieldType;
@@ -24,17 +24,17 @@ export interface Field {
   readonly to?: string;
 }
 
-export interface Entity {
+export interface AppEntity {
   /** snake_case, singular. */
   readonly name: string;
   /** kebab-case, the path under `/api/`. */
   readonly plural: string;
   /** For people: "Stock item". */
   readonly label: string;
-  readonly fields: readonly Field[];
+  readonly fields: readonly AppField[];
 }
 
-export interface Requirement {
+export interface AppRequirement {
   readonly id: string;
   readonly text: string;
   /** The kind of contribution that meets it. */
@@ -44,8 +44,8 @@ export interface Requirement {
 export interface AppPlan {
   readonly name: string;
   readonly intent: string;
-  readonly entities: readonly Entity[];
-  readonly requirements: readonly Requirement[];
+  readonly entities: readonly AppEntity[];
+  readonly requirements: readonly AppRequirement[];
 }
 
 /** How the parts meet, so that several experts can write theirs at the same time. Part of the architecture document. */
@@ -68,10 +68,10 @@ export function readPlan(data: Readonly<Record<string, unknown>>): AppPlan | nul
   )
     return null;
   const isSafe = plan.entities.every(
-    (entity: Entity) =>
+    (entity: AppEntity) =>
       isIdentifier(entity.name) &&
       /^[a-z][a-z0-9-]{0,60}$/.test(entity.plural) &&
-      entity.fields.every((field: Field) => isIdentifier(field.name)),
+      entity.fields.every((field: AppField) => isIdentifier(field.name)),
   );
   return isSafe ? plan : null;
 }

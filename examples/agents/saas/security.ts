@@ -1,7 +1,7 @@
 /** Reads the code that others contributed against a list of what goes wrong in web apps, and says what it misses. */
 import { plain, tableOf } from '../work/markdown.ts';
 import { type Concern, type HeardContribution, textFile } from '../work/work.ts';
-import { requirementIds } from './architecture.ts';
+import { appRequirementIds } from './architecture.ts';
 import { createExpert, findPlan, newestOf, readText } from './expert.ts';
 
 interface Check {
@@ -134,7 +134,7 @@ export const security = createExpert({
       data: {
         meets:
           plan !== null && open.length === 0 && unreviewed.length === 0
-            ? requirementIds(plan, 'security')
+            ? appRequirementIds(plan, 'security')
             : [],
         open: open.map((result) => result.check.topic),
         accepted: reviewed

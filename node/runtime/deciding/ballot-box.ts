@@ -35,9 +35,9 @@ export interface BallotBox {
   /** An agent of this node votes; the node signs. */
   cast(known: KnownDecision, agent: LocalAgent, vote: EdgeMessageOf<'vote'>): Checked<string>;
   /** A ballot from another node. */
-  take(known: KnownDecision, body: JsonObject): void;
+  admitBallot(known: KnownDecision, body: JsonObject): void;
   /** On a slow way the question comes after the ballots of those who were quicker. */
-  takeEarly(body: JsonObject): void;
+  holdEarly(body: JsonObject): void;
   /** The question came: what came before it is counted now. */
   opened(known: KnownDecision): void;
   /** Send the ballots of this node's agents again. */
@@ -92,7 +92,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
 
   /** A ballot with a good signature. */
   function keep(known: KnownDecision, ballot: Ballot): void {
-    if (tally.takeBallot(known, ballot as Verified<Ballot>)) {
+    if (tally.countBallot(known, ballot as Verified<Ballot>)) {
       store.keepBallot(known, ballot);
       return;
     }
@@ -117,7 +117,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
     return nodes.filter((node): node is NodeId => node !== undefined && node !== core.self);
   }
 
-  function take(known: KnownDecision, { ballot }: JsonObject): void {
+  function admitBallot(known: KnownDecision, { ballot }: JsonObject): void {
     const read = matchReceived(ballotSchema, ballot as JsonObject);
     if (read.ok) keepIfGood(known, read.value);
     else core.countIgnored('decision', 'bad-ballot');
@@ -132,7 +132,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
     else core.countIgnored('decision', 'bad-ballot');
   }
 
-  function takeEarly({ kind, decision, ballot }: JsonObject): void {
+  function holdEarly({ kind, decision, ballot }: JsonObject): void {
     const read = kind === 'ballot' ? matchReceived(ballotSchema, ballot as JsonObject) : undefined;
     if (read?.ok !== true) return core.countIgnored('decision', 'unknown');
     const id = String(decision);
@@ -144,8 +144,8 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
 
   return {
     cast,
-    take,
-    takeEarly,
+    admitBallot,
+    holdEarly,
     opened(known) {
       const { id } = known.opened.decision;
       const ballots = early.get(id) ?? [];

@@ -55,7 +55,7 @@ export class DecidingRoom {
         locate: (agent) => registry.locate(agent),
         attached: () => registry.list(),
         openEnvelope(object, signers): Envelope | undefined {
-          const opened = attachments.take(signers) ? envelopes.open(object) : undefined;
+          const opened = attachments.admitAll(signers) ? envelopes.open(object) : undefined;
           return opened?.ok === true ? opened.value.envelope : undefined;
         },
       },

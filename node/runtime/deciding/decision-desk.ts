@@ -127,12 +127,12 @@ export function createDecisionDesk(
   }
 
   function onEntry(envelope: Envelope): void {
-    if (envelope.type === 'ballot' && envelope.record !== undefined) takeOpening(envelope);
+    if (envelope.type === 'ballot' && envelope.record !== undefined) openDecision(envelope);
     const known = envelope.type === 'decided' ? store.get(envelope.decision) : undefined;
-    if (envelope.type === 'decided' && known !== undefined) tally.takeDecided(known, envelope);
+    if (envelope.type === 'decided' && known !== undefined) tally.adoptDecided(known, envelope);
   }
 
-  function takeOpening(envelope: Extract<Envelope, { type: 'ballot' }>, isWitness = false): void {
+  function openDecision(envelope: Extract<Envelope, { type: 'ballot' }>, isWitness = false): void {
     if (store.get(envelope.decision) !== undefined) return;
     const space = envelope.space as SpaceId;
     const isMember = (did: Did) => isWitness || spaces.machine.isMember(space, did);
@@ -205,29 +205,29 @@ export function createDecisionDesk(
   }
 
   function onPacket(from: NodeId, body: JsonObject): void {
-    if (body.kind === 'opening') return takeWitnessOpening(body);
+    if (body.kind === 'opening') return openAsWitness(body);
     const known = store.get(String(body.decision));
-    if (known === undefined) return ballots.takeEarly(body);
+    if (known === undefined) return ballots.holdEarly(body);
     if (known.outcome !== undefined) return core.countIgnored('decision', 'over');
     switch (body.kind) {
       case 'ballot':
-        return ballots.take(known, body);
+        return ballots.admitBallot(known, body);
       case 'tie':
-        return tally.takeTie(known, from, body);
+        return tally.answerTie(known, from, body);
       case 'tie-break':
-        return tally.takeTieBreak(known, body);
+        return tally.applyTieBreak(known, body);
       default:
         return core.countIgnored('decision', 'unknown-kind');
     }
   }
 
-  function takeWitnessOpening(body: JsonObject): void {
+  function openAsWitness(body: JsonObject): void {
     const envelope = components.openEnvelope(
       body.envelope as JsonObject,
       (body.attachments ?? []) as unknown as readonly Attachment[],
     );
     if (envelope?.type !== 'ballot') return core.countIgnored('decision', 'bad-opening');
-    takeOpening(envelope, true);
+    openDecision(envelope, true);
   }
 
   // Outcome.

@@ -40,16 +40,16 @@ export interface SimpleTally {
   /** Count the ballots of this decision here, from now on. */
   begin(known: KnownDecision): void;
   /** False for a decision that this node does not count. */
-  takeBallot(known: KnownDecision, ballot: Verified<Ballot>): boolean;
+  countBallot(known: KnownDecision, ballot: Verified<Ballot>): boolean;
   /** The leader, an agent of this node, was asked: what it says next breaks the tie. */
   isTied(known: KnownDecision): boolean;
   breakTie(known: KnownDecision, agent: LocalAgent, vote: EdgeMessageOf<'vote'>): Checked<string>;
   /** The asker's node asks the leader. */
-  takeTie(known: KnownDecision, from: NodeId, body: JsonObject): void;
+  answerTie(known: KnownDecision, from: NodeId, body: JsonObject): void;
   /** The leader's node answers. */
-  takeTieBreak(known: KnownDecision, body: JsonObject): void;
+  applyTieBreak(known: KnownDecision, body: JsonObject): void;
   /** The asker's word on the count, to be counted again here. */
-  takeDecided(known: KnownDecision, envelope: Extract<Envelope, { type: 'decided' }>): void;
+  adoptDecided(known: KnownDecision, envelope: Extract<Envelope, { type: 'decided' }>): void;
 }
 
 const tieBreakMs = 10_000;
@@ -91,12 +91,12 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
   function askLeader(known: KnownDecision, leader: Did, options: readonly string[]): void {
     const tie = { kind: 'tie', decision: known.opened.decision.id, leader, options };
     const body = tie as unknown as JsonObject;
-    if (local.get(leader) !== undefined) return takeTie(known, core.self, body);
+    if (local.get(leader) !== undefined) return answerTie(known, core.self, body);
     const node = nodeOf(leader);
     if (node !== undefined) core.turn.afterCommit(() => send(node, body));
   }
 
-  function takeTie(known: KnownDecision, from: NodeId, body: JsonObject): void {
+  function answerTie(known: KnownDecision, from: NodeId, body: JsonObject): void {
     const { id, question, asker, options: all } = known.opened.decision;
     const leader = local.get(body.leader as Did);
     if (leader === undefined || nodeOf(asker as Did) !== from)
@@ -131,7 +131,7 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
     return accept(decision.id);
   }
 
-  function takeTieBreak(known: KnownDecision, body: JsonObject): void {
+  function applyTieBreak(known: KnownDecision, body: JsonObject): void {
     const word = matchReceived(tieBreakSchema, body.tieBreak as JsonObject);
     if (!word.ok || !checkSignature(core.keys, decisionSignature(word.value, keysOf(known.opened.decision))))
       return core.countIgnored('decision', 'bad-tie-break');
@@ -142,7 +142,7 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
     step(known, { type: 'tie-break-received', tieBreak, atMs: core.clock.nowMs() });
   }
 
-  function takeDecided(known: KnownDecision, envelope: Extract<Envelope, { type: 'decided' }>): void {
+  function adoptDecided(known: KnownDecision, envelope: Extract<Envelope, { type: 'decided' }>): void {
     if (known.outcome !== undefined || known.opened.roster !== undefined) return;
     if (envelope.from !== known.opened.decision.asker) return core.countIgnored('decision', 'not-the-asker');
     const verified = verifyBallotCertificate(core.keys, envelope.certificate);
@@ -153,15 +153,15 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
 
   return {
     begin,
-    takeBallot(known, ballot) {
+    countBallot(known, ballot) {
       if (!machines.has(known)) return false;
       step(known, { type: 'ballot-received', ballot, atMs: core.clock.nowMs() });
       return true;
     },
     isTied: (known) => tiedOptions.has(known),
     breakTie,
-    takeTie,
-    takeTieBreak,
-    takeDecided,
+    answerTie,
+    applyTieBreak,
+    adoptDecided,
   };
 }

@@ -93,8 +93,8 @@ export class DeadLetterDesk {
     this.#core.turn.afterCommit(() => this.#core.transport.send(node, packet));
   }
 
-  #takeLetter(from: NodeId, letter: Extract<z.infer<typeof bodySchema>, { kind: 'letter' }>): void {
-    if (!this.#parts.whereabouts.attachments.take(letter.attachments))
+  #storeLetter(from: NodeId, letter: Extract<z.infer<typeof bodySchema>, { kind: 'letter' }>): void {
+    if (!this.#parts.whereabouts.attachments.admitAll(letter.attachments))
       return this.#core.countIgnored('dead-letters', 'bad-attachment');
     const opened = this.#parts.whereabouts.envelopes.open(letter.envelope as JsonObject, true);
     if (!opened.ok) return this.#core.countIgnored('dead-letters', opened.refusal.code);
@@ -118,7 +118,7 @@ export class DeadLetterDesk {
   onPacket(from: NodeId, body: JsonObject): void {
     const read = matchReceived(bodySchema, body);
     if (!read.ok) return this.#core.countIgnored('dead-letters', read.refusal.code);
-    if (read.value.kind === 'letter') return this.#takeLetter(from, read.value);
+    if (read.value.kind === 'letter') return this.#storeLetter(from, read.value);
     const { id, receiver, from: sender } = read.value;
     // Only the sender's own node may take its letters over.
     if (this.#nodeOf(sender as Did) !== from) return this.#core.countIgnored('dead-letters', 'not-its-node');

@@ -276,7 +276,7 @@ export class DeliveryDesk implements TimerOwner {
         this.#queueTold(agent, { id: mail.id, receiver: mail.receiver, level: 'dead', reason });
   }
 
-  takeReceipts(node: NodeId, record: Receipts): void {
+  applyReceipts(node: NodeId, record: Receipts): void {
     this.step({
       type: 'receipts-arrived',
       node,

@@ -17,7 +17,7 @@ import type { AttachmentDesk } from '../whereabouts/index.ts';
 export interface GossipDeskComponents {
   readonly core: PeerCore;
   readonly whereabouts: {
-    readonly attachments: Pick<AttachmentDesk, 'textsOf' | 'take'>;
+    readonly attachments: Pick<AttachmentDesk, 'textsOf' | 'admitAll'>;
     readonly envelopes: Pick<EnvelopeDesk, 'open'>;
     readonly registry: Pick<AttachmentRegistry, 'locate'>;
   };
@@ -67,9 +67,9 @@ export class GossipDesk {
    * A batch holds only its own node's agents' envelopes, so one provably bad envelope condemns the batch;
    * anything that depends on what this node happens to know is only ignored.
    */
-  take(origin: NodeId, batch: PacketOf<'batch'>): GossipVerdict {
+  admitBatch(origin: NodeId, batch: PacketOf<'batch'>): GossipVerdict {
     if (batch.node !== origin) return 'reject';
-    if (!this.#parts.whereabouts.attachments.take(batch.attachments)) return 'reject';
+    if (!this.#parts.whereabouts.attachments.admitAll(batch.attachments)) return 'reject';
     const opened: SealedEnvelope[] = [];
     for (const object of batch.envelopes) {
       const message = this.#parts.whereabouts.envelopes.open(object as JsonObject);

@@ -1,7 +1,7 @@
 /** The desks of this room. Outcomes and plays have desks only at nodes that have some, or are asked for them. */
 import { playbookBucket } from '../../../discovery/learning/index.ts';
 import { outcomeBucket } from '../../../discovery/reputation/index.ts';
-import type { Standing } from '../../../discovery/search.ts';
+import type { AgentStanding } from '../../../discovery/search.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import type { Checked } from '../../../protocol/errors.ts';
@@ -68,7 +68,7 @@ export class ExperienceRoom implements EvidenceKeeper {
   }
 
   /** What an asker knows of agents: how they did, how steady they are, what they were given to do. */
-  standingFor(asker: Did): Standing {
+  standingFor(asker: Did): AgentStanding {
     const standing = this.outcomes.standingFor(asker);
     return {
       ...standing,
@@ -79,12 +79,12 @@ export class ExperienceRoom implements EvidenceKeeper {
   }
 
   /** What a neighbour says of evidence. */
-  takeEvidence(from: NodeId, body: JsonObject): void {
+  admitEvidence(from: NodeId, body: JsonObject): void {
     this.evidence.onPacket(from, body, this);
   }
 
   keepEvidence(source: EvidenceSource, bytes: Uint8Array): Checked<unknown> {
-    return source === 'play' ? this.learning.takeRecord(bytes) : this.outcomes.takeRecord(bytes);
+    return source === 'play' ? this.learning.admitRecord(bytes) : this.outcomes.admitRecord(bytes);
   }
 
   start(): void {

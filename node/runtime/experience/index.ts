@@ -2,5 +2,5 @@
 export { ExperienceRoom } from './experience-room.ts';
 export type { LearningDesk } from './learning-desk.ts';
 export { OpenAsks } from './open-asks.ts';
-export type { Evidence, OutcomeDesk } from './outcome-desk.ts';
+export type { OutcomeDesk, OutcomeEvidence } from './outcome-desk.ts';
 export { withOutcomeSigned } from './team-outcome.ts';

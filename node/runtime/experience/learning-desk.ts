@@ -5,13 +5,13 @@
  * known: what to expect of each candidate, which pairs did better together, what form of work paid, who plays what role.
  */
 import {
-  type Behaviour,
   createDriftWatch,
   createPlaybook,
   type DriftEffect,
   decodePlay,
   detectRoles,
   type Expectation,
+  type ObservedConduct,
   type Playbook,
   type PlaybookInput,
   type PlayContext,
@@ -25,7 +25,7 @@ import { cosine } from '../../../discovery/vector-index.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../../protocol/bytes.ts';
-import { outcomeSchema, type UnsignedOutcome } from '../../../protocol/coalition/index.ts';
+import { teamOutcomeSchema, type UnsignedOutcome } from '../../../protocol/coalition/index.ts';
 import type { Checked } from '../../../protocol/errors.ts';
 import { type JobView, viewJob } from '../../../protocol/job/job-view.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -35,7 +35,7 @@ import type { GossipVerdict } from '../../../protocol/ports.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, LocalAgents, Speaker } from '../whereabouts/index.ts';
-import { playOfJob, playOfTeam, rescuersOf, type SeenPlay, textOf } from './seen-play.ts';
+import { playOfJob, playOfTeam, playTextOf, rescuersOf, type SeenPlay } from './seen-play.ts';
 
 export interface LearningDeskComponents {
   readonly core: PeerCore;
@@ -59,7 +59,7 @@ export interface LearningDesk {
   /** What is known of these agents for a task: what a team is chosen by. */
   experience(task: string, agents: readonly Did[]): Experience;
   judgePublished(body: JsonObject): GossipVerdict;
-  takeRecord(bytes: Uint8Array): Checked<unknown>;
+  admitRecord(bytes: Uint8Array): Checked<unknown>;
   start(): void;
 }
 
@@ -90,7 +90,7 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
   const book = createPlaybook({ isOwn: (asker) => agents.get(asker) !== undefined });
   const drift = createDriftWatch();
   const rankFactors = new Map<Did, number>();
-  const behaviours = new Map<Did, Mutable<Behaviour>>();
+  const behaviours = new Map<Did, Mutable<ObservedConduct>>();
   const kindVectors = new Map<string, Int8Array>();
 
   function context(): PlayContext {
@@ -124,7 +124,7 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
     const asker = from as Did;
     const by = agents.get(asker);
     if (by === undefined || space === undefined) return;
-    const team = outcomeSchema.safeParse(outcome);
+    const team = teamOutcomeSchema.safeParse(outcome);
     if (team.success) return notePlay(by, space, playOfTeam(team.data as UnsignedOutcome));
     const entries = components.entriesOf(space as SpaceId);
     const view = viewJob(entries);
@@ -132,7 +132,7 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
     noteBehaviours(view);
     for (const contribution of view.contributions)
       if (contribution.author !== asker)
-        answered(asker, contribution.author, { id: contribution.id, text: textOf(contribution.content) });
+        answered(asker, contribution.author, { id: contribution.id, text: playTextOf(contribution.content) });
     notePlay(by, space, playOfJob(view, entries, components.claims.claimCountOf(space as SpaceId)));
   }
 
@@ -167,13 +167,13 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
     if (!Array.isArray(plays) || plays.length !== 1 || typeof plays[0] !== 'string') return 'reject';
     const bytes = fromBase64Url(plays[0]);
     if (bytes === undefined) return 'reject';
-    const taken = takeRecord(bytes);
+    const taken = admitRecord(bytes);
     if (taken.ok) return 'accept';
     core.countIgnored('playbook', taken.refusal.code);
     return provablyBad.has(taken.refusal.code) ? 'reject' : 'accept';
   }
 
-  function takeRecord(bytes: Uint8Array): Checked<unknown> {
+  function admitRecord(bytes: Uint8Array): Checked<unknown> {
     const play = decodePlay(bytes, context());
     if (play.ok) step({ type: 'play-received', atMs: core.clock.nowMs(), play: play.value });
     return play;
@@ -264,7 +264,7 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
     }
   }
 
-  function behaviourOf(agent: Did): Mutable<Behaviour> {
+  function behaviourOf(agent: Did): Mutable<ObservedConduct> {
     const known = behaviours.get(agent) ?? {
       ...{ agent, ledCount: 0, doneBySkill: {}, rescuedCount: 0, settledCount: 0 },
     };
@@ -318,7 +318,7 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
     prune();
   }
 
-  return { book, dissolved, answered, rankFactorOf, experience, judgePublished, takeRecord, start };
+  return { book, dissolved, answered, rankFactorOf, experience, judgePublished, admitRecord, start };
 }
 
 type Mutable<T> = {

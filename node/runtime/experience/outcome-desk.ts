@@ -4,7 +4,7 @@
  * schema. Outcomes are kept, gossiped, and feed reputation, calibrated confidence and affinity.
  */
 import { type CapabilityRecord, capabilityText } from '../../../discovery/capability-record.ts';
-import type { Answer } from '../../../discovery/query.ts';
+import type { SearchAnswer } from '../../../discovery/query.ts';
 import { findSigner } from '../../../discovery/record-authority.ts';
 import {
   decodeOutcome,
@@ -16,7 +16,7 @@ import {
   type StandingInput,
   sealOutcome,
 } from '../../../discovery/reputation/index.ts';
-import type { Standing } from '../../../discovery/search.ts';
+import type { AgentStanding } from '../../../discovery/search.ts';
 import { cosine } from '../../../discovery/vector-index.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
@@ -64,20 +64,20 @@ export interface OutcomeDesk {
   /** An asker closed a job's space. */
   dissolved(envelope: EnvelopeOf<'dissolve'>): void;
   /** An asker says how well a task was done. */
-  judge(agent: LocalAgent, judgement: Judgement): Checked<string>;
+  judge(agent: LocalAgent, judgement: TaskJudgement): Checked<string>;
   judgePublished(body: JsonObject): GossipVerdict;
   /** An outcome that a neighbour had before this node came. */
-  takeRecord(bytes: Uint8Array): Checked<unknown>;
-  standingFor(asker: Did): Standing;
+  admitRecord(bytes: Uint8Array): Checked<unknown>;
+  standingFor(asker: Did): AgentStanding;
   /** The evidence behind the agents of an answer. */
-  evidenceFor(answer: Answer): readonly Evidence[];
+  evidenceFor(answer: SearchAnswer): readonly OutcomeEvidence[];
   start(): void;
   stop(): void;
 }
 
-export type Judgement = Omit<EdgeMessageOf<'judge'>, 'type' | 'amp'>;
+export type TaskJudgement = Omit<EdgeMessageOf<'judge'>, 'type' | 'amp'>;
 
-export interface Evidence {
+export interface OutcomeEvidence {
   readonly agent: Did;
   readonly capability: string;
   /** 0 to 1. */
@@ -166,7 +166,10 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
 
   // What is judged.
 
-  function judge(agent: LocalAgent, { task, agent: judged, score, capability }: Judgement): Checked<string> {
+  function judge(
+    agent: LocalAgent,
+    { task, agent: judged, score, capability }: TaskJudgement,
+  ): Checked<string> {
     if (judged === agent.did) return refuse('AMP-1603', 'Nobody judges its own work.', 'agent');
     const { text = '', confidence } = tasks.take(agent.did, judged, task) ?? {};
     sign(agent.did, judged as Did, { task, score, text, capability, confidence });
@@ -287,15 +290,15 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
     const read = outcomes.map((text) => decode(text));
     if (read.some((one) => !one.ok && provablyBad.has(one.refusal.code))) return 'reject';
     for (const one of read) {
-      if (one.ok) take(one.value);
+      if (one.ok) bookOutcome(one.value);
       else core.countIgnored('standing', one.refusal.code);
     }
     return 'accept';
   }
 
-  function takeRecord(bytes: Uint8Array): Checked<unknown> {
+  function admitRecord(bytes: Uint8Array): Checked<unknown> {
     const outcome = decodeOutcome(bytes, context());
-    if (outcome.ok) take(outcome.value);
+    if (outcome.ok) bookOutcome(outcome.value);
     return outcome;
   }
 
@@ -306,7 +309,7 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
       : decodeOutcome(bytes, context());
   }
 
-  function take(outcome: Verified<SealedOutcome>): void {
+  function bookOutcome(outcome: Verified<SealedOutcome>): void {
     const { agent, confidence } = outcome.body;
     if (confidence !== undefined && !claims.has(agent)) claim(agent as Did, confidence);
     step({ type: 'outcome-received', outcome, atMs: core.clock.nowMs() });
@@ -326,7 +329,7 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
       if (body.confidence !== undefined) claim(body.agent as Did, body.confidence);
   }
 
-  function evidenceFor(answer: Answer): readonly Evidence[] {
+  function evidenceFor(answer: SearchAnswer): readonly OutcomeEvidence[] {
     const nowMs = core.clock.nowMs();
     const seen = new Map(
       answer.skills
@@ -350,7 +353,7 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
     dissolved,
     judge,
     judgePublished,
-    takeRecord,
+    admitRecord,
     standingFor: (asker) => book.standingFor(asker, core.clock.nowMs(), claims),
     evidenceFor,
     start,

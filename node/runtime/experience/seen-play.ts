@@ -89,6 +89,6 @@ function talkOf(entries: readonly Envelope[]): 'direct' | 'broadcast' {
   return direct * 2 > entries.length ? 'direct' : 'broadcast';
 }
 
-export function textOf(content: string | Readonly<Record<string, unknown>>): string {
+export function playTextOf(content: string | Readonly<Record<string, unknown>>): string {
   return typeof content === 'string' ? content : JSON.stringify(content);
 }

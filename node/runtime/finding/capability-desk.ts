@@ -27,7 +27,7 @@ import {
 } from '../../../discovery/index-messages.ts';
 import type { HeldRecord } from '../../../discovery/known-nodes.ts';
 import { sealBeacon } from '../../../discovery/presence.ts';
-import type { Answer, Query } from '../../../discovery/query.ts';
+import type { SearchAnswer, SearchQuery } from '../../../discovery/query.ts';
 import { findSigner } from '../../../discovery/record-authority.ts';
 import { readRecordText } from '../../../discovery/signed-record.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
@@ -242,7 +242,7 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
   }
 
   /** A node's beacon, sent to its neighbours. */
-  takeBeacon(body: JsonObject): GossipVerdict {
+  admitBeacon(body: JsonObject): GossipVerdict {
     if (typeof body.bytes !== 'string') return 'reject';
     const beacon = openBeacon(body.bytes, this.context());
     if (!beacon.ok) return provable.has(beacon.refusal.code) ? 'reject' : 'ignore';
@@ -254,7 +254,7 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
 
   judgePublished(machine: string, body: JsonObject): GossipVerdict {
     const atMs = this.#core.clock.nowMs();
-    if (machine === 'beacon') return this.takeBeacon(body);
+    if (machine === 'beacon') return this.admitBeacon(body);
     const { opened, refusals } = openEntries(
       [body as unknown as ReturnType<typeof packEntry>],
       this.context(),
@@ -341,15 +341,15 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
     return this.#own.offers.capacityOf(agent);
   }
 
-  search(query: Query, viewer: Did): Answer {
+  search(query: SearchQuery, viewer: Did): SearchAnswer {
     return this.#searching.search(query, viewer);
   }
 
   find(
-    query: Query,
+    query: SearchQuery,
     viewer: Did,
     via: 'gossip' | 'dht' | undefined,
-    done: (answer: Answer) => void,
+    done: (answer: SearchAnswer) => void,
   ): Checked<void> {
     return this.#searching.find(query, viewer, via, done);
   }
@@ -370,8 +370,8 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
   }
 
   /** False for an answer to somebody else's request. */
-  takeDirectory(event: DirectoryEvent): boolean {
-    return this.dht?.takeDirectory(event) ?? false;
+  applyDirectoryEvent(event: DirectoryEvent): boolean {
+    return this.dht?.applyDirectoryEvent(event) ?? false;
   }
 
   sendFailed(node: NodeId): void {

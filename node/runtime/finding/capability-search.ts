@@ -4,15 +4,15 @@ import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import { composeFound } from '../../../discovery/dht/index.ts';
 import type { GossipIndex } from '../../../discovery/gossip-index.ts';
 import {
-  type Answer,
-  composeAnswer,
-  type Query,
+  composeSearchAnswer,
   queryDefaults,
+  type SearchAnswer,
+  type SearchQuery,
+  type Seeker,
   skillsOf,
-  type Viewer,
 } from '../../../discovery/query.ts';
 import { bucketOf } from '../../../discovery/record-table.ts';
-import type { Standing } from '../../../discovery/search.ts';
+import type { AgentStanding } from '../../../discovery/search.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
@@ -31,7 +31,7 @@ export interface CapabilitySearchComponents {
   readonly spaces: Pick<SpaceDesk, 'spacesOf'>;
   readonly standings: {
     /** What an asker knows of agents from experience. */
-    readonly standingFor: (asker: Did) => Standing;
+    readonly standingFor: (asker: Did) => AgentStanding;
   };
 }
 
@@ -59,7 +59,7 @@ export class CapabilitySearch {
   }
 
   /** Search what is held here. */
-  search(query: Query, viewer: Did, vectors?: QueryVectors): Answer {
+  search(query: SearchQuery, viewer: Did, vectors?: QueryVectors): SearchAnswer {
     const nowMs = this.#parts.core.clock.nowMs();
     const standing = this.#parts.standings.standingFor(viewer);
     const draw = this.#trafficDraw(viewer);
@@ -69,14 +69,14 @@ export class CapabilitySearch {
 
   /** Search here or in the DHT; `done` is called once, at once or within the DHT's deadline. */
   find(
-    query: Query,
+    query: SearchQuery,
     viewer: Did,
     via: 'gossip' | 'dht' | undefined,
-    done: (answer: Answer) => void,
+    done: (answer: SearchAnswer) => void,
   ): Checked<void> {
     const chosen = via ?? (this.#indexes.choice === 'dht' ? 'dht' : 'gossip');
     if (chosen === 'gossip') {
-      const say = (answer: Answer) =>
+      const say = (answer: SearchAnswer) =>
         done(this.#indexes.choice === 'dht' ? withReason(answer, 'only-own-records-here') : answer);
       const skills = skillsOf(query);
       if (this.#indexes.dense === undefined || !skills.ok) say(this.search(query, viewer));
@@ -107,7 +107,11 @@ export class CapabilitySearch {
    * In the chosen space first; records without a vector there come behind, found in the built-in space: two
    * similarities of different spaces say nothing about each other.
    */
-  #searchDense(query: Query, viewer: Did, vectors: QueryVectors | { readonly reason: string }): Answer {
+  #searchDense(
+    query: SearchQuery,
+    viewer: Did,
+    vectors: QueryVectors | { readonly reason: string },
+  ): SearchAnswer {
     const builtin = this.search(query, viewer);
     if ('reason' in vectors) return withReason(builtin, vectors.reason);
     const near = this.search(query, viewer, vectors);
@@ -120,11 +124,11 @@ export class CapabilitySearch {
       const hits = [...part.hits, ...others].slice(0, query.limit ?? queryDefaults.limit);
       return { ...part, hits, isCovered: hits.length > 0 };
     });
-    const answer = composeAnswer(parts, near.provenance);
+    const answer = composeSearchAnswer(parts, near.provenance);
     return hasOthers ? withReason(answer, 'some-without-vector-of-that-space') : answer;
   }
 
-  #rememberFound(answer: Answer): void {
+  #rememberFound(answer: SearchAnswer): void {
     for (const { agent, record } of answer.skills.flatMap((skill) => skill.hits)) {
       const known = this.#foundRecords.get(agent) ?? new Map<string, CapabilityRecord>();
       this.#foundRecords.delete(agent);
@@ -136,7 +140,7 @@ export class CapabilitySearch {
     }
   }
 
-  #viewerOf(agent: Did): Viewer {
+  #viewerOf(agent: Did): Seeker {
     return { agent, spaces: new Set(this.#parts.spaces.spacesOf(agent)) };
   }
 
@@ -151,13 +155,17 @@ export class CapabilitySearch {
   }
 }
 
-function withReason(answer: Answer, reason: string): Answer {
+function withReason(answer: SearchAnswer, reason: string): SearchAnswer {
   const reasons = [...answer.provenance.reasons, reason];
   return { ...answer, provenance: { ...answer.provenance, isMaybeIncomplete: true, reasons } };
 }
 
 /** What the DHT found, and what is held here besides: own records, and those for an audience. */
-function joinAnswers(found: Answer, here: Answer, limit: number = queryDefaults.limit): Answer {
+function joinAnswers(
+  found: SearchAnswer,
+  here: SearchAnswer,
+  limit: number = queryDefaults.limit,
+): SearchAnswer {
   const parts = found.skills.map((part, at) => {
     const known = new Set(part.hits.map((hit) => `${hit.agent} ${hit.capability}`));
     const more = (here.skills[at]?.hits ?? []).filter(
@@ -168,5 +176,5 @@ function joinAnswers(found: Answer, here: Answer, limit: number = queryDefaults.
       .slice(0, limit);
     return { ...part, hits, isCovered: hits.length > 0 };
   });
-  return composeAnswer(parts, found.provenance);
+  return composeSearchAnswer(parts, found.provenance);
 }

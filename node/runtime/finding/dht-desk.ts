@@ -4,15 +4,15 @@ import type { CapabilityContext } from '../../../discovery/capability-record.ts'
 import {
   createCodebookKeys,
   createConceptCodebook,
+  type DhtFound,
   DhtIndex,
   type DhtIndexEffect,
   type DhtIndexInput,
   dhtDefaults,
-  type Found,
   MeshSize,
 } from '../../../discovery/dht/index.ts';
 import { type IndexMessage, type OpenedEntry, openEntries } from '../../../discovery/index-messages.ts';
-import type { Query } from '../../../discovery/query.ts';
+import type { SearchQuery } from '../../../discovery/query.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
@@ -48,7 +48,7 @@ export class DhtDesk implements TimerOwner {
   readonly #directory: Directory;
   readonly #host: DhtHost;
   readonly index: DhtIndex;
-  readonly #waiting = new CompactMap<string, (found: Found) => void>();
+  readonly #waiting = new CompactMap<string, (found: DhtFound) => void>();
   #requestCount = 0;
   readonly #size = new MeshSize();
   #isSizeWatched = false;
@@ -164,7 +164,7 @@ export class DhtDesk implements TimerOwner {
     this.#core.timers.apply('dht-size', { type: 'set-timer', timer: 'look', dueAtMs }, this);
   }
 
-  #takeSize(event: DirectoryEvent): void {
+  #updateMeshSize(event: DirectoryEvent): void {
     if (event.type !== 'closest-found' || event.nodes.length === 0) return;
     const before = this.#size.nodeCount;
     this.#size.see(sizeLookupCount, event.distances);
@@ -190,9 +190,9 @@ export class DhtDesk implements TimerOwner {
   }
 
   /** False for an answer to somebody else's request. */
-  takeDirectory(event: DirectoryEvent): boolean {
+  applyDirectoryEvent(event: DirectoryEvent): boolean {
     if (event.request.startsWith('size/')) {
-      this.#takeSize(event);
+      this.#updateMeshSize(event);
       return true;
     }
     if (!event.request.startsWith('dht/')) return false;
@@ -211,7 +211,7 @@ export class DhtDesk implements TimerOwner {
   }
 
   /** `done` is called once, at the query's deadline at the latest. */
-  ask(query: Query, done: (found: Found) => void): void {
+  ask(query: SearchQuery, done: (found: DhtFound) => void): void {
     const request = `ask/${++this.#requestCount}`;
     this.#waiting.set(request, done);
     this.#step({ type: 'ask', request, query, atMs: this.#core.clock.nowMs() });

@@ -1,7 +1,7 @@
 /** What this node's agents offer: whom a broadcast wakes, and how many tasks each takes on at once. */
 
 import { type CapabilityRecord, capabilityText } from '../../../discovery/capability-record.ts';
-import { isInAudience, type Viewer } from '../../../discovery/query.ts';
+import { isInAudience, type Seeker } from '../../../discovery/query.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
@@ -48,7 +48,7 @@ export class LocalOffers {
   }
 
   /** How well each of these agents' own capabilities fit the text; 0 for agents without any that the viewer may see. */
-  match(text: string, agents: readonly Did[], viewer: Viewer): readonly Match[] {
+  match(text: string, agents: readonly Did[], viewer: Seeker): readonly Match[] {
     const query = this.#vectors.embed(text);
     return agents.map((agent) => {
       const seen = this.#offersOf(agent).filter(({ record }) => isInAudience(record, viewer));

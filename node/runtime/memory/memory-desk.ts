@@ -63,7 +63,7 @@ export interface MemoryDeskInit {
 /** Messages of agents that this desk answers; `query` only for `memoryKinds`. */
 export interface MemoryDesk extends MemoryLook {
   /** Take a message of a local agent; false when it is not about memory. */
-  take(agent: LocalAgent, message: EdgeMessage): boolean;
+  serve(agent: LocalAgent, message: EdgeMessage): boolean;
   /** The agent is gone: its subscriptions end. */
   forget(agent: Did): void;
   onPacket(from: NodeId, body: JsonObject): void;
@@ -172,13 +172,13 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     if (!spaces.has(id) && spaces.size >= spacesMax) return core.countIgnored('memory', 'too-many-spaces');
     const space = open(id);
     space.isHeard = true;
-    const done = exchange.take(space, from, body);
+    const done = exchange.applyBody(space, from, body);
     if (!done.ok) core.countIgnored('memory', done.refusal.code);
   }
 
   // Local agents.
 
-  function take(agent: LocalAgent, message: EdgeMessage): boolean {
+  function serve(agent: LocalAgent, message: EdgeMessage): boolean {
     switch (message.type) {
       case 'claim':
       case 'attest':
@@ -187,18 +187,18 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
       case 'deposit':
       case 'amend':
       case 'document':
-        return takeEdit(agent, message);
+        return writeEdit(agent, message);
       case 'scope':
-        return takeScope(agent, message);
+        return writeScope(agent, message);
       case 'sync':
-        return takeSync(agent, message);
+        return syncCopy(agent, message);
       case 'sense':
-        return takeSense(agent, message);
+        return senseTraces(agent, message);
       case 'query':
-        return isMemoryKind(message.what) && takeQuery(agent, message, message.what);
+        return isMemoryKind(message.what) && runQuery(agent, message, message.what);
       case 'subscribe':
-        if (message.filter.topic === 'document') return takeDocumentSubscription(agent, message);
-        return message.filter.topic === 'graph' && takeSubscription(agent, message);
+        if (message.filter.topic === 'document') return subscribeToDocument(agent, message);
+        return message.filter.topic === 'graph' && subscribeToChanges(agent, message);
       case 'unsubscribe':
         watch.unsubscribe(agent.did, message.subscription, spaces.values());
         return false;
@@ -207,7 +207,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     }
   }
 
-  function takeEdit(agent: LocalAgent, message: EditMessage): true {
+  function writeEdit(agent: LocalAgent, message: EditMessage): true {
     const { request } = message;
     const allowed = enter(agent, (message.space ?? 'commons') as SpaceId);
     if (!allowed.ok) return fail(agent, allowed.refusal, request);
@@ -226,7 +226,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
       return fail(agent, { code: 'AMP-1721', message: text, path: '' }, request);
     }
     const key = agent.isHosted ? undefined : (agent.attachment.sessionKey as Did);
-    vouchers.take([agent.attachment]);
+    vouchers.admitAttachments([agent.attachment]);
     const version = String(membersOf(space.id)?.version ?? 0);
     space.edit(agent.did, key, version, prepared.value.edits, (outcome) =>
       answerEdit(agent, space, message, prepared.value.entity, outcome),
@@ -234,7 +234,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     return true;
   }
 
-  function takeScope(agent: LocalAgent, message: EdgeMessageOf<'scope'>): true {
+  function writeScope(agent: LocalAgent, message: EdgeMessageOf<'scope'>): true {
     const allowed = enter(agent, message.space as SpaceId);
     if (!allowed.ok) return fail(agent, allowed.refusal, message.request);
     const members = membersOf(allowed.value.id);
@@ -249,7 +249,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
   }
 
   /** An agent keeps a copy of its own: it is one more replica, that hears everything. */
-  function takeSync(agent: LocalAgent, { body: object }: EdgeMessageOf<'sync'>): true {
+  function syncCopy(agent: LocalAgent, { body: object }: EdgeMessageOf<'sync'>): true {
     const read = readMemoryBody(object as JsonObject);
     if (!read.ok) return fail(agent, { ...read.refusal, path: `body.${read.refusal.path}` }, undefined);
     const allowed = enter(agent, read.value.space as SpaceId);
@@ -260,7 +260,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
       return fail(agent, { code: 'AMP-1722', message, path: 'body.space' }, undefined);
     }
     exchange.follow(space.id, agent.did);
-    const done = exchange.take(space, agent.did, read.value);
+    const done = exchange.applyBody(space, agent.did, read.value);
     return done.ok || fail(agent, done.refusal, undefined);
   }
 
@@ -301,7 +301,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     return accept(open(id));
   }
 
-  function takeSense(agent: LocalAgent, message: EdgeMessageOf<'sense'>): true {
+  function senseTraces(agent: LocalAgent, message: EdgeMessageOf<'sense'>): true {
     const { request, location, prefix = false } = message;
     const allowed = enter(agent, (message.space ?? 'commons') as SpaceId);
     if (!allowed.ok) return fail(agent, allowed.refusal, request);
@@ -314,7 +314,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     return true;
   }
 
-  function takeQuery(agent: LocalAgent, message: EdgeMessageOf<'query'>, what: MemoryKind): true {
+  function runQuery(agent: LocalAgent, message: EdgeMessageOf<'query'>, what: MemoryKind): true {
     const { request, filter, text } = message;
     const id = spaceOfFilter(what, filter);
     if (!id.ok) return fail(agent, id.refusal, request);
@@ -346,7 +346,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     return space.isReady() && (space.isHeard || holders(space.id).length === 0);
   }
 
-  function takeSubscription(agent: LocalAgent, message: EdgeMessageOf<'subscribe'>): true {
+  function subscribeToChanges(agent: LocalAgent, message: EdgeMessageOf<'subscribe'>): true {
     const { subscription } = message;
     const read = matchSchema(graphSubscriptionSchema, message.filter);
     if (!read.ok) return fail(agent, { ...read.refusal, path: `filter.${read.refusal.path}` }, subscription);
@@ -357,7 +357,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     return true;
   }
 
-  function takeDocumentSubscription(agent: LocalAgent, message: EdgeMessageOf<'subscribe'>): true {
+  function subscribeToDocument(agent: LocalAgent, message: EdgeMessageOf<'subscribe'>): true {
     const { subscription } = message;
     const read = matchSchema(documentSubscriptionSchema, message.filter);
     if (!read.ok) return fail(agent, { ...read.refusal, path: `filter.${read.refusal.path}` }, subscription);
@@ -394,7 +394,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
   }
 
   return {
-    take,
+    serve,
     forget(did) {
       watch.forget(did, spaces.values());
       exchange.unfollow(did);

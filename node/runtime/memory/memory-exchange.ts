@@ -25,7 +25,7 @@ export interface MemoryExchange {
   /** Perform what a replica wants sent. Called after the commit that it rests on. */
   send(id: SpaceId, effect: Outgoing): void;
   /** Check and hand on what another replica said: a node, or an agent with a copy. */
-  take(space: MemorySpace, from: NodeId | Did, body: MemoryBody): Checked<void>;
+  applyBody(space: MemorySpace, from: NodeId | Did, body: MemoryBody): Checked<void>;
   /** The agent keeps a copy: it hears what changes. */
   follow(id: SpaceId, agent: Did): void;
   /** The agent is gone, or may follow no longer. */
@@ -96,8 +96,8 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
     });
   }
 
-  function take(space: MemorySpace, from: NodeId | Did, body: MemoryBody): Checked<void> {
-    if ('attachments' in body && !vouchers.take(body.attachments))
+  function applyBody(space: MemorySpace, from: NodeId | Did, body: MemoryBody): Checked<void> {
+    if ('attachments' in body && !vouchers.admitAttachments(body.attachments))
       return refuse('AMP-1104', 'An attachment that vouches for shared memory is not signed.', 'attachments');
     const heard = readBody(body, placeOf(space.id));
     if (!heard.ok) return heard;
@@ -140,7 +140,7 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
 
   return {
     send,
-    take,
+    applyBody,
     follow(id, agent) {
       copies.set(id, (copies.get(id) ?? new Set<Did>()).add(agent));
     },

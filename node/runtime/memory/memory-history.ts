@@ -41,7 +41,7 @@ export interface WrittenChange extends EntryChange {
   readonly at: number;
 }
 
-export interface Replayed {
+export interface ReplayedMemory {
   readonly replica: Replica;
   readonly graph: GraphView;
   /** All that was written, in the order given; what a checkpoint repeated or a proof cut off included. */
@@ -64,7 +64,7 @@ export interface ReplayPlace {
 export function replayChanges(
   { mesh, space, hash, members, owners, certified, digest }: ReplayPlace,
   log: Omit<StoredLog, 'damaged'>,
-): Replayed {
+): ReplayedMemory {
   const membership: Membership = {
     mayWrite: () => 'yes',
     isKnown: () => true,

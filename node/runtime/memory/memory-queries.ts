@@ -1,13 +1,13 @@
 /** Questions to a shared space: the graph by filter or by meaning, traces, conflicts, what is open or known, paths. */
 import * as z from 'zod';
 import {
-  type Answer,
   askBelief,
-  type Conflict,
+  type ClaimConflict,
   findPath,
+  type GraphAnswer,
   type GraphFilter,
   type GraphView,
-  isKnown,
+  isEntityKnown,
   listOpen,
   queryGraph,
 } from '../../../crdt/index.ts';
@@ -147,7 +147,7 @@ export function askMemory(space: MemorySpace, vectors: VectorSource, question: M
       return answer(listOpen(view));
     case 'known': {
       const { min } = question.filter as z.infer<typeof filters.known>;
-      return answer(isKnown(view, space.graph.vectors!, vectors.embed(text ?? ''), min));
+      return answer(isEntityKnown(view, space.graph.vectors!, vectors.embed(text ?? ''), min));
     }
     case 'path': {
       const { from, to, kinds, hops } = question.filter as z.infer<typeof filters.path>;
@@ -188,7 +188,7 @@ function findEntities(
   vectors: VectorSource,
   filter: GraphFilter,
   near: { readonly text: string | undefined; readonly min: number | undefined; readonly limit: number },
-): readonly Answer[] {
+): readonly GraphAnswer[] {
   const { view, vectors: index } = space.graph;
   if (near.text === undefined || near.text === '') return queryGraph(view, { ...filter, limit: near.limit });
   const min = near.min === undefined ? {} : { min: near.min };
@@ -218,7 +218,10 @@ interface WrittenRelation {
 }
 
 /** Conflicts that touch what was found: both sides are named, whether they were found or not. */
-function conflictsOf(conflicts: readonly Conflict[], found: readonly Answer[]): readonly Conflict[] {
+function conflictsOf(
+  conflicts: readonly ClaimConflict[],
+  found: readonly GraphAnswer[],
+): readonly ClaimConflict[] {
   const named = new Set(found.flatMap((one) => one.conflicts));
   return conflicts.filter((conflict) => named.has(conflict.id)).slice(0, 100);
 }

@@ -58,8 +58,8 @@ export class MemoryRoom {
   }
 
   /** Take a message of a local agent; false when it is not about memory. */
-  take(agent: LocalAgent, message: EdgeMessage): boolean {
-    return !ofOthers.has(message.type) && this.desk.take(agent, message);
+  serve(agent: LocalAgent, message: EdgeMessage): boolean {
+    return !ofOthers.has(message.type) && this.desk.serve(agent, message);
   }
 
   /** For those whose news concerns only a node that has a memory. */

@@ -173,7 +173,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
         return give({ type: 'checkpoint-signed', request: effect.request, checkpoint });
       }
       case 'view-changed':
-        return takeChanges(effect.changes);
+        return applyChanges(effect.changes);
       case 'frozen':
         tellGraph({ type: 'author-forked', author: effect.author });
         return components.onFrozen(effect.author, effect.epoch, effect.seq, effect.proof);
@@ -192,7 +192,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
   }
 
   /** What an author wrote outside its scope is in no view. */
-  function takeChanges(written: readonly EntryChange[]): void {
+  function applyChanges(written: readonly EntryChange[]): void {
     components.onChanged(written);
     showChanges(scopes.isOpen ? written : written.map(scoped));
   }

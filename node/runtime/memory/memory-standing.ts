@@ -30,7 +30,7 @@ export function readVouchers(store: Pick<Store, 'scan'>): readonly Attachment[] 
 
 export interface Vouchers extends KnownAttachments {
   /** Keep attachments that came with frames; false when one is provably bad. */
-  take(attachments: readonly Attachment[]): boolean;
+  admitAttachments(attachments: readonly Attachment[]): boolean;
   /** All of one author, or of everyone. */
   list(author?: Did): readonly Attachment[];
 }
@@ -54,7 +54,7 @@ export function createVouchers(
     core.turn.persist(voucherBucket, `${author}/${oldest.sessionKey}`, null);
   }
 
-  function take(attachments: readonly Attachment[]): boolean {
+  function admitAttachments(attachments: readonly Attachment[]): boolean {
     for (const attachment of attachments) {
       const { agent, sessionKey } = attachment;
       const known = byAuthor.get(agent as Did)?.get(sessionKey);
@@ -70,7 +70,7 @@ export function createVouchers(
   }
 
   return {
-    take,
+    admitAttachments,
     list: (author) =>
       (author === undefined
         ? [...byAuthor.values()]

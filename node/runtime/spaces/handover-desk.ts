@@ -148,7 +148,7 @@ export class HandoverDesk {
       one === undefined ||
       one.seq !== answer.seq ||
       !one.nodes.has(from) ||
-      !this.#parts.whereabouts.attachments.take(answer.earlier)
+      !this.#parts.whereabouts.attachments.admitAll(answer.earlier)
     )
       return this.#core.countIgnored('handover', 'not-asked');
     one.nodes.set(from, true);
@@ -216,7 +216,7 @@ export class HandoverDesk {
   // The old node.
 
   #takeAsk(from: NodeId, attachment: Attachment): void {
-    if (!this.#parts.whereabouts.attachments.take([attachment]))
+    if (!this.#parts.whereabouts.attachments.admitAll([attachment]))
       return this.#core.countIgnored('handover', 'bad-attachment');
     const did = attachment.agent as Did;
     // By now this node has let the agent go, and writes nothing in its name.

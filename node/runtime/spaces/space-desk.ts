@@ -273,7 +273,7 @@ export class SpaceDesk implements TimerOwner {
   }
 
   onPacket(node: NodeId, { body, attachments }: PacketOf<'space'>): void {
-    if (!this.#parts.whereabouts.attachments.take(attachments))
+    if (!this.#parts.whereabouts.attachments.admitAll(attachments))
       return this.#core.countIgnored('space', 'bad-attachment');
     if (body.kind === 'members') {
       for (const record of body.records)

@@ -42,7 +42,7 @@ interface ConnectFacts {
 
 /** Direct channels go past delivery: nothing of them is kept. */
 interface ChannelService {
-  take(message: SealedEnvelope): void;
+  followMessage(message: SealedEnvelope): void;
   gone(agent: Did, hasLeft: boolean): void;
 }
 
@@ -125,33 +125,33 @@ export class AgentDesk {
     const read = readAgentMessage(text);
     if (!read.ok) return this.#refuseMessage(agent, read.refusal, aboutOf(text));
     const said = read.value;
-    const take = (): boolean => {
+    const proceed = (): boolean => {
       const allowed = this.#beside.permissions.judge(agent, message);
       if (!allowed.ok) {
         sendError(agent, allowed.refusal, aboutOf(text));
         return true;
       }
       if (said.kind === 'draft') return this.#receiveDraft(agent, said.draft);
-      this.#beside.edge.take(agent, said.message);
+      this.#beside.edge.serve(agent, said.message);
       return true;
     };
     const message = said.kind === 'edge' ? said.message : said.draft;
     const needed = spaceNeeded(message);
-    if (needed === undefined) return take();
+    if (needed === undefined) return proceed();
     const isHeld = this.#parts.handover.hold(agent, needed, {
       about: 'request' in message ? message.request : 'id' in message ? message.id : undefined,
       text,
       isChange: message.type === 'scope' || (said.kind === 'draft' && isInvitation(agent, said.draft)),
-      take,
+      take: proceed,
     });
-    return isHeld || take();
+    return isHeld || proceed();
   }
 
   #receiveDraft(agent: LocalAgent, draft: Draft): boolean {
     const sealed = this.#beside.drafts.seal(agent, draft);
     if (!sealed.ok) return this.#refuseMessage(agent, sealed.refusal, draft.id);
     if (isChannelType(draft.type)) {
-      this.#takeChannelWord(agent, sealed.value);
+      this.#passToChannel(agent, sealed.value);
       return true;
     }
     const { envelope, text } = sealed.value;
@@ -179,8 +179,8 @@ export class AgentDesk {
   }
 
   /** Their order and their ids are checked by the channel itself. */
-  #takeChannelWord(agent: LocalAgent, message: SealedEnvelope): void {
-    if (this.#channelService !== undefined) return this.#channelService.take(message);
+  #passToChannel(agent: LocalAgent, message: SealedEnvelope): void {
+    if (this.#channelService !== undefined) return this.#channelService.followMessage(message);
     const refusal = { code: 'AMP-1411', message: 'This node carries no channels.', path: 'type' } as const;
     sendError(agent, refusal, message.envelope.id);
   }
@@ -195,7 +195,7 @@ export class AgentDesk {
   onPublished(message: SealedEnvelope): void {
     const { space } = message.envelope;
     if (space !== undefined && space !== 'commons') this.#parts.spaces.add(message);
-    else this.#beside.commons.take(message);
+    else this.#beside.commons.distribute(message);
   }
 
   onMembers(record: Members, added: readonly Did[], removed: readonly Did[]): void {

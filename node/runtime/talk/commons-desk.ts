@@ -82,7 +82,7 @@ export class CommonsDesk {
   }
 
   /** Another node's agent said it. */
-  take(message: SealedEnvelope): void {
+  distribute(message: SealedEnvelope): void {
     this.#beside.threads.memory.remember(message);
     this.openAsks.see(message.envelope, this.#core.clock.nowMs());
     this.#fanOut(message);

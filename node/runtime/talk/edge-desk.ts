@@ -33,8 +33,8 @@ export class EdgeDesk {
     this.#core = parts.core;
   }
 
-  take(agent: LocalAgent, message: EdgeMessage): void {
-    if (this.#parts.memory.take(agent, message)) return;
+  serve(agent: LocalAgent, message: EdgeMessage): void {
+    if (this.#parts.memory.serve(agent, message)) return;
     switch (message.type) {
       case 'ping':
         return void agent.link?.send(JSON.stringify({ type: 'pong', nonce: message.nonce }));
@@ -83,7 +83,7 @@ export class EdgeDesk {
           'voted',
         );
       case 'records':
-        return this.#takeRecords(agent, message.records as JsonObject[]);
+        return this.#admitRecords(agent, message.records as JsonObject[]);
       default: {
         const what = `A node does not take "${message.type}" from an agent here.`;
         return sendError(agent, { code: 'AMP-1005', message: what, path: 'type' }, undefined);
@@ -120,7 +120,7 @@ export class EdgeDesk {
   }
 
   /** Member records that an agent brings along when it re-attaches here. */
-  #takeRecords(agent: LocalAgent, records: readonly JsonObject[]): void {
+  #admitRecords(agent: LocalAgent, records: readonly JsonObject[]): void {
     for (const record of records) {
       const members = matchReceived(membersSchema, record);
       if (members.ok && this.#parts.spaces.takeMembers(members.value)) continue;

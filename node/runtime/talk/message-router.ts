@@ -1,5 +1,5 @@
 /** Where a message of this node's agents goes: to agents named, to the capable, to a space, to the whole mesh. */
-import type { Query } from '../../../discovery/query.ts';
+import type { SearchQuery } from '../../../discovery/query.ts';
 import type { Did, MessageId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
@@ -104,7 +104,7 @@ export class MessageRouter {
   #reportNoMatch(
     agent: LocalAgent,
     message: SealedEnvelope,
-    { capability, min, query }: { capability: string; min: number; query: Query },
+    { capability, min, query }: { capability: string; min: number; query: SearchQuery },
   ): void {
     const nearest = this.#parts.capabilities
       .search({ ...query, limit: 3, similarityMin: 0 }, agent.did)

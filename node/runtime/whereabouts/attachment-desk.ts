@@ -47,7 +47,7 @@ export class AttachmentDesk {
   }
 
   /** False when one of them is provably bad. */
-  take(attachments: readonly Attachment[]): boolean {
+  admitAll(attachments: readonly Attachment[]): boolean {
     for (const attachment of attachments) {
       if (!this.#core.decoding.isAttachmentSigned(attachment, this.#core.keys)) return false;
       if (!checkAttachment(attachment, this.#core.mesh, this.#core.clock.nowMs()).ok) continue;
@@ -98,10 +98,10 @@ export class AttachmentDesk {
   }
 
   /** The directory's answer to a request of this desk. */
-  takeDirectory(event: DirectoryEvent): void {
+  applyDirectoryEvent(event: DirectoryEvent): void {
     const records = event.type === 'records-found' ? event.records : [];
     const found = records.map(decodeAttachmentBytes).filter((one) => one !== undefined);
-    if (!this.take(found)) this.#core.countIgnored('directory', 'bad-attachment');
+    if (!this.admitAll(found)) this.#core.countIgnored('directory', 'bad-attachment');
     this.lookup?.answered(event.request, found);
   }
 

@@ -6,7 +6,7 @@ export interface AskManyInit {
   makeQuestion(): string;
 }
 
-export interface Asked {
+export interface AskedQueries {
   readonly results: readonly QueryResult[];
   /** The fullest holder over the mean, the worst that was seen. */
   readonly worstHolderRatio: number;
@@ -17,7 +17,7 @@ const pauseMs = 200;
 /** Counting the load looks at every node: once in so many questions. */
 const questionsPerLook = 10;
 
-export function askMany(simulation: DhtSimulation, { queryCount, makeQuestion }: AskManyInit): Asked {
+export function askMany(simulation: DhtSimulation, { queryCount, makeQuestion }: AskManyInit): AskedQueries {
   const results: QueryResult[] = [];
   let worstHolderRatio = 0;
   for (let i = 0; i < queryCount; i++) {

@@ -3,7 +3,7 @@
  * judge. Every message is encoded, its bytes are counted, and records are opened as a runtime would.
  */
 import { type CapabilityDraft, ownKeyOnly, sealCapability } from '../../../discovery/capability-record.ts';
-import type { Found } from '../../../discovery/dht/ask-state.ts';
+import type { DhtFound } from '../../../discovery/dht/ask-state.ts';
 import type { BucketKeys } from '../../../discovery/dht/bucket-keys.ts';
 import { DhtIndex, type DhtIndexEffect, type DhtIndexInput } from '../../../discovery/dht/dht-index.ts';
 import type { DhtSettings } from '../../../discovery/dht/dht-settings.ts';
@@ -21,7 +21,7 @@ import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { RunDigest } from '../../clock/digest.ts';
 import { SimKernel } from '../../clock/kernel.ts';
 import { KademliaModel } from './kademlia-model.ts';
-import { createFakeKeys, didOf, draftOf, fakeMesh, fakeNowMs } from './stand-ins.ts';
+import { createStandInKeys, draftOf, fakeMesh, fakeNowMs, standInDid } from './stand-ins.ts';
 
 /** `silent`: answers nothing but probes. `forging`: answers with records it made up. `withholding`: with none. */
 export type Honesty = 'honest' | 'silent' | 'forging' | 'withholding';
@@ -74,13 +74,13 @@ export class DhtSimulation {
   readonly background = { messageCount: 0, byteCount: 0 };
   readonly #init: DhtSimulationInit;
   readonly #kademlia: KademliaModel;
-  readonly #keys = createFakeKeys();
+  readonly #keys = createStandInKeys();
   readonly #nodes: SimNode[] = [];
   readonly #byId = new Map<NodeId, SimNode>();
   readonly #agents = new Map<Did, SimAgent>();
   readonly #kernel = new SimKernel({ startMs: fakeNowMs });
   readonly #opened = new Map<string, OpenedEntry | 'refused'>();
-  readonly #waiting = new Map<string, (found: Found) => void>();
+  readonly #waiting = new Map<string, (found: DhtFound) => void>();
   #created = 0;
   #queryCount = 0;
 
@@ -125,7 +125,7 @@ export class DhtSimulation {
     const truth = this.#exhaustive(vector);
     const startMs = this.nowMs;
     const request = `q${this.#queryCount++}`;
-    let found: Found | undefined;
+    let found: DhtFound | undefined;
     this.#waiting.set(request, (answer) => {
       found = answer;
     });
@@ -174,7 +174,7 @@ export class DhtSimulation {
   #addNode(): void {
     const { random, liarShare, agentsPerNode, vectors, buckets, settings } = this.#init;
     const number = this.#created++;
-    const id = didOf(number, 'node') as NodeId;
+    const id = standInDid(number, 'node') as NodeId;
     const liars = ['silent', 'forging', 'withholding'] as const;
     const honesty = random() < liarShare ? liars[number % 3]! : 'honest';
     const init = { self: id, mesh: fakeMesh, ...(settings === undefined ? {} : { settings }) };
@@ -184,7 +184,7 @@ export class DhtSimulation {
     this.#kademlia.join(id, bootstrap?.id);
     this.#nodes.push(node);
     this.#byId.set(id, node);
-    const dids = Array.from({ length: agentsPerNode }, (_, at) => didOf(number * agentsPerNode + at));
+    const dids = Array.from({ length: agentsPerNode }, (_, at) => standInDid(number * agentsPerNode + at));
     const attached = new Map(dids.map((did) => [did, 0]));
     this.#feed(node, { type: 'load-changed', atMs: this.nowMs, attached });
     const meshSize = { nodeCount: this.#init.nodeCount, recordCount: this.#init.nodeCount * agentsPerNode };
@@ -200,7 +200,7 @@ export class DhtSimulation {
     const draft: CapabilityDraft = draftOf(agent, text, { node: node.id, nowMs: this.nowMs });
     const capability = sealCapability(draft, this.#keys);
     const vector = vectors.quantize(vectors.embed(text));
-    this.#agents.set(didOf(agent), { did: didOf(agent), node, vector, announcedAtMs: this.nowMs });
+    this.#agents.set(standInDid(agent), { did: standInDid(agent), node, vector, announcedAtMs: this.nowMs });
     this.#feed(node, { type: 'announce', atMs: this.nowMs, entry: { capability } });
   }
 

@@ -21,7 +21,7 @@ interface Contact {
   isAlive: boolean;
 }
 
-export interface Lookup {
+export interface ModelledLookup {
   readonly nodes: readonly NodeId[];
   readonly messageCount: number;
   readonly byteCount: number;
@@ -64,11 +64,11 @@ export class KademliaModel {
   }
 
   /** The nodes closest to a key that answered, closest first; the asker itself when it is one of them. */
-  closest(from: NodeId, key: Uint8Array, count: number): Lookup {
+  closest(from: NodeId, key: Uint8Array, count: number): ModelledLookup {
     return this.#lookup(this.#contacts.get(from)!, placeOf(key), count);
   }
 
-  #lookup(from: Contact, place: number, count: number): Lookup {
+  #lookup(from: Contact, place: number, count: number): ModelledLookup {
     const byDistance = (a: Contact, b: Contact) => ((a.place ^ place) >>> 0) - ((b.place ^ place) >>> 0);
     let list = nearestIn(from, place);
     const asked = new Set<Contact>([from]);

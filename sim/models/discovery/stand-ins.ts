@@ -16,7 +16,7 @@ export function sha256(...parts: (string | Uint8Array)[]): Uint8Array {
 }
 
 /** A DID that a number names. */
-export function didOf(number: number, kind = 'agent'): Did {
+export function standInDid(number: number, kind = 'agent'): Did {
   return encodeDid(sha256(`${kind} ${number}`));
 }
 
@@ -24,14 +24,14 @@ export function didOf(number: number, kind = 'agent'): Did {
  * Keys whose signature is a hash over the key's name and the bytes: as strict as real ones against anything
  * that does not know this function, and 20 times as fast. `own` restricts which keys can sign.
  */
-export function createFakeKeys(own?: ReadonlySet<Did>): Keys {
+export function createStandInKeys(own?: ReadonlySet<Did>): Keys {
   const signatureOf = (did: Did, bytes: Uint8Array) => {
     const first = sha256('fake', did, bytes);
     return Uint8Array.from([...first, ...sha256('again', first)]);
   };
   let created = 0;
   return {
-    create: () => didOf(created++, 'created'),
+    create: () => standInDid(created++, 'created'),
     has: (did) => own?.has(did) ?? true,
     sign(did, bytes) {
       if (own?.has(did) === false) throw new AmpError('AMP-1102', `No key of ${did} is here.`);
@@ -56,7 +56,7 @@ export function draftOf(
 ): CapabilityDraft {
   const { nowMs = fakeNowMs, ...rest } = fields;
   return {
-    ...{ record: 'capability', mesh: fakeMesh, agent: didOf(agent), node: didOf(0, 'node') },
+    ...{ record: 'capability', mesh: fakeMesh, agent: standInDid(agent), node: standInDid(0, 'node') },
     ...{ capability: 'main', seq: 1, text, audience: 'mesh' },
     ...{ createdAt: nowMs, expiresAt: nowMs + hourMs },
     ...rest,

@@ -1,6 +1,6 @@
 /** The page of the generated app: plain HTML, one script, one style sheet; works from the keyboard. */
 import { labelOf } from '../derive-plan.ts';
-import type { AppPlan, Entity, Field } from '../plan.ts';
+import type { AppEntity, AppField, AppPlan } from '../plan.ts';
 
 /** `index.html`, with a form for each entity. */
 export function indexHtml(plan: AppPlan): string {
@@ -45,7 +45,7 @@ ${sections}
 `;
 }
 
-function entitySection(entity: Entity): string {
+function entitySection(entity: AppEntity): string {
   const heads = entity.fields
     .map((field) => `<th scope="col">${escapeHtml(fieldLabel(field))}</th>`)
     .join('');
@@ -59,14 +59,14 @@ ${entity.fields.map((field) => `          ${input(field)}`).join('\n')}
       </section>`;
 }
 
-function fieldLabel(field: Field): string {
+function fieldLabel(field: AppField): string {
   return labelOf(field.type === 'reference' ? field.name.replace(/_id$/, '') : field.name);
 }
 
-function input(field: Field): string {
+function input(field: AppField): string {
   const label = escapeHtml(fieldLabel(field));
   const common = `name="${field.name}" data-type="${field.type}"${field.required ? ' required' : ''}`;
-  const kinds: Partial<Record<Field['type'], string>> = {
+  const kinds: Partial<Record<AppField['type'], string>> = {
     integer: 'type="number" step="1"',
     number: 'type="number" step="any"',
     money: 'type="number" step="0.01"',
