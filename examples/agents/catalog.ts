@@ -1,10 +1,10 @@
-/** Every example agent by the name of its program, and the teams that the demonstrations start. */
+/** Every example agent by its name, and the teams that the demonstrations start. */
 import { apiDescription, experts } from './saas/index.ts';
 import { otherTrades, travellers } from './trades/index.ts';
 import { workModules } from './work/index.ts';
 import type { WorkModule } from './work/work.ts';
 
-/** By name, which is also the name of its file here. */
+/** What `many.ts` can start. */
 export const catalog: ReadonlyMap<string, WorkModule> = new Map(
   [...workModules, ...experts, apiDescription, ...travellers, ...otherTrades].map(
     (module) => [module.name, module] as const,

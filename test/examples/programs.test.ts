@@ -41,11 +41,15 @@ function end(child: ChildProcess): Promise<number | null> {
   });
 }
 
-test('every agent of the catalogue is a small program of its own, named after it', () => {
+test('the programs that the README names exist, and the teams are made of the catalogue', () => {
   const programs = readdirSync(folder).filter(
     (name) => name.endsWith('.ts') && /runAgents\(\w+\);\n$/.test(readFileSync(join(folder, name), 'utf8')),
   );
-  expect(programs.map((name) => name.replace(/\.ts$/, '')).sort()).toEqual([...catalog.keys()].sort());
+  expect(programs.map((name) => name.replace(/\.ts$/, '')).sort()).toEqual([
+    'charts',
+    'outliers',
+    'statistics',
+  ]);
   for (const name of Object.values(teams).flat()) expect(catalog.has(name), name).toBe(true);
   expect(teams.saas.length).toBe(15);
   expect(teams.data.length).toBe(16);

@@ -1,5 +1,0 @@
-/** Says when a cron line runs. */
-import { runAgents } from './start-agent.ts';
-import { cronExplainer } from './trades/index.ts';
-
-await runAgents(cronExplainer);

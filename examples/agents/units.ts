@@ -1,5 +1,0 @@
-/** Converts units of measure. */
-import { runAgents } from './start-agent.ts';
-import { unitConverter } from './trades/index.ts';
-
-await runAgents(unitConverter);
