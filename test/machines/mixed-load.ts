@@ -10,7 +10,7 @@ import {
   requestTask,
   serveTasks,
 } from '../../client/index.ts';
-import { until, untilKnown } from '../collaboration/nodes.ts';
+import { until, untilKnown } from '../harness/nodes.ts';
 
 export interface MixedLoad {
   readonly agents: readonly Agent[];

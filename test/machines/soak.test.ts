@@ -19,7 +19,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
 import { buildCommand } from '../../cli/build-command.ts';
-import { until } from '../collaboration/nodes.ts';
+import { until } from '../harness/nodes.ts';
 import { startMixedLoad } from './mixed-load.ts';
 
 const minutes = Number(process.env.AMPMESH_TEST_SOAK_MINUTES ?? 0);
