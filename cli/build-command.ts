@@ -10,13 +10,23 @@ import { fileURLToPath } from 'node:url';
 const programs = [
   'cli/main.ts',
   'cli/demo/lying-node.ts',
+  'cli/agent-tools/sandbox-worker.ts',
   'cli/bench/ws-*.ts',
   'sim/{scenario,replications}/*-worker.ts',
   'examples/{agents,teams}/*.ts',
 ];
 
 /** Loaded only when chosen, from the user's own installation. */
-const external = ['@duckdb/node-api', '@huggingface/transformers', 'esbuild', 'onnxruntime-node', 'sharp'];
+const external = [
+  '@ai-sdk/anthropic',
+  '@ai-sdk/google',
+  'quickjs-emscripten',
+  '@duckdb/node-api',
+  '@huggingface/transformers',
+  'esbuild',
+  'onnxruntime-node',
+  'sharp',
+];
 
 /**
  * Some dependencies are CommonJS and ask for Node's modules by `require`. Our own modules find files and programs

@@ -19,6 +19,7 @@ const quietKinds = new Set([
   'agents-not-woken',
   'capability',
   'members',
+  'model-call',
 ]);
 
 export function createNodeLog(level: string, node: string): NodeLog {

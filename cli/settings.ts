@@ -89,6 +89,22 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: [],
     about: 'message types, and actions named in `context.action`, that wait for a person (ampmesh approvals)',
   },
+  modelSlots: {
+    kind: 'list',
+    fallback: ['4'],
+    about: 'calls at once at a model server: N for each, URL=N for one',
+  },
+  modelOrder: {
+    kind: 'choice',
+    fallback: 'priority',
+    choices: ['priority', 'round-robin', 'fifo'],
+    about: 'whose call to a model is next',
+  },
+  has: {
+    kind: 'list',
+    fallback: [],
+    about: 'what this machine has for agents: gpu-memory=24GB, model=NAME, tool=NAME',
+  },
   index: {
     kind: 'choice',
     fallback: 'gossip',
@@ -189,6 +205,7 @@ const otherVariables = new Set([
   'AMPMESH_TOKEN_FILE',
   'AMPMESH_CONFIG',
   'AMPMESH_HOME',
+  'AMPMESH_MODEL_URLS',
   'AMPMESH_SEEDS',
   'AMPMESH_MUTANTS',
 ]);
@@ -275,7 +292,7 @@ function convert(name: SettingName, given: unknown, place: string): unknown {
     case 'choice':
       return choices.includes(given as string) ? given : fail(`one of ${choices.join(', ')}`);
     case 'list': {
-      const items = typeof given === 'string' ? given.split(',') : given;
+      const items = typeof given === 'string' || typeof given === 'number' ? String(given).split(',') : given;
       return Array.isArray(items) && items.every((item) => typeof item === 'string')
         ? items.map((item) => item.trim()).filter((item) => item !== '')
         : fail('a list of texts');

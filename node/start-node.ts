@@ -24,6 +24,7 @@ import { agentPath, createGateway, type Gateway } from './gateway/gateway.ts';
 import { createGuard } from './gateway/guards.ts';
 import { createNodeMetrics } from './http/metrics.ts';
 import { createHttpApp, listen } from './http/server.ts';
+import { createModelDesk, type ModelSettings, readModelSettings } from './models/index.ts';
 import { ownDid } from './node-identity.ts';
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
 import { type MeshEvent, meshIdOf, topicsOf } from './runtime/core/index.ts';
@@ -40,7 +41,7 @@ const trailMessagesMax = 20_000;
 /** Texts whose vectors are at hand. Judgement: what is asked again is asked soon; each holds 1.3 KB. */
 const embeddedTextsMax = 1_000;
 
-export interface NodeInit {
+export interface NodeInit extends ModelSettings {
   readonly name: string;
   /** Folder of everything that the node keeps. */
   readonly data: string;
@@ -158,6 +159,7 @@ async function startOn(
   init: NodeInit,
   onAhead: BeginAnew,
 ): Promise<RunningNode> {
+  const modelRules = readModelSettings(init);
   const clock = createSystemClock({ time: init.time, onAhead });
   const rng = createSecureRng();
   const keys = createEd25519Keys({ store, rng });
@@ -243,6 +245,8 @@ async function startOn(
   });
   peer.agents.serveChannels(channels);
   await channels.start();
+  const models = createModelDesk({ ...metrics, note: (event) => peer.events.note(event) }, modelRules);
+  peer.agents.serveSlots(models);
   const parts: NodeParts = { store, clock, transport, directory, peer, blobs, exchange, channels, embedder };
   const views = createNodeViews(peer, { ...init, meshId, did, startedAtMs: clock.nowMs() }, () => ({
     addresses: transport.addresses(),
@@ -255,7 +259,7 @@ async function startOn(
       guard,
       blobs,
       exchange,
-      views,
+      views: { ...views, resources: models.view },
       events: peer.events,
       trail: peer.trail,
       findMessage: (id) => peer.findMessage(id),

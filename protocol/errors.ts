@@ -324,7 +324,18 @@ export const errorTable = {
     name: 'behaviour-failed',
     todo: 'Correct the behaviour at the named place: an agent whose behaviour throws has stopped.',
   },
-} as const satisfies Record<`AMP-1${string}`, { name: string; todo: string }>;
+  'AMP-2101': {
+    name: 'prompt-too-long',
+    todo: 'Raise `model.window`, or give the agent fewer tools or shorter instructions.',
+  },
+  'AMP-2102': { name: 'agent-budget-used-up', todo: 'Raise `budget` in the agent’s file, or ask for less.' },
+  'AMP-2103': { name: 'tool-server-failed', todo: 'Check its entry under `tools` in the agent’s file.' },
+  'AMP-2104': {
+    name: 'no-fitting-node',
+    todo: 'Name a node that has it (`ampmesh node --has …`), or change `needs`.',
+  },
+  'AMP-2105': { name: 'bad-agent-data', todo: 'See `ampmesh agent --help`.' },
+} as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;
 
 export type ErrorCode = keyof typeof errorTable;
 

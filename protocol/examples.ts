@@ -216,6 +216,20 @@ export const edgeExamples: EdgeExamples = {
     example: { type: 'judge', task, agent: did, score: 0.9 },
     effect: 'How well an agent did a task that you awarded: it weighs in later searches.',
   },
+  slot: {
+    example: { type: 'slot', request: 'call-1', endpoint: 'http://127.0.0.1:11434/v1', priority: 'normal' },
+    effect:
+      'Wait for your turn at a model server: the `event` `granted` comes under `slot:<request>`. Then call it.',
+  },
+  slot_end: {
+    example: {
+      type: 'slot_end',
+      request: 'call-1',
+      usage: { model: 'qwen3', tokens: 812, cost: 0, isFailed: false },
+    },
+    effect:
+      'The slot goes to the next agent, as it does when your connection ends. `usage` enters metrics and events.',
+  },
   receipt: {
     example: { type: 'receipt', level: 'delivered', ids: [heard], receiver: did },
     effect:
@@ -368,6 +382,7 @@ export const exampleGroups: readonly {
       ...(['cancel', 'handoff', 'handoff_response', 'judge'] as const),
     ],
   },
+  { title: 'Share a model server', types: ['slot', 'slot_end'] },
   { title: 'Meet in a space', types: ['invite', 'accept', 'leave', 'dissolve'] },
   {
     title: 'Think together',

@@ -8,6 +8,7 @@ import { coalitionBodies } from './coalition/bodies.ts';
 import { contractBodies } from './contract-net/bodies.ts';
 import { handoffBodies } from './handoff/bodies.ts';
 import * as f from './message-fields.ts';
+import { slotBodies } from './model-slots.ts';
 
 /** What every contribution to shared work can say of itself. */
 const contribution = {
@@ -211,6 +212,8 @@ export const edgeBodies = {
   withdraw: { capability: f.name },
   /** An asker says how well another agent did a task: its node signs that as an outcome. */
   judge: { task: f.messageId, agent: f.did, score: f.share, capability: f.name.optional() },
+  // models
+  ...slotBodies,
   // deciding
   /** Ask the node to open a decision in a space: it writes the electorate down and sends the `ballot`. */
   decide: {

@@ -70,6 +70,10 @@ function describeEntry(entry: Envelope, space: Space): string | undefined {
       return `asks: ${briefly(entry.content)}`;
     case 'review':
       return entry.verdict === 'change' ? `wants a change: ${briefly(entry.content ?? '')}` : undefined;
+    case 'progress': {
+      const doing = typeof entry.content === 'object' ? entry.content.doing : undefined;
+      return typeof doing === 'string' ? printableLine(doing, saidCharsMax) : undefined;
+    }
     case 'leave':
       return 'leaves';
     default:

@@ -215,6 +215,7 @@ export function workOnJob(run: JobRun): () => void {
     const live = standing(view);
     return {
       view,
+      space,
       standing: live,
       mine: live.filter((one) => one.author === agent.did),
       self: agent.did,

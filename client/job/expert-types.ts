@@ -3,8 +3,8 @@
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution, JobConcern, JobView } from '../../protocol/job/job-view.ts';
 import type { FileReference, Requirement } from '../../protocol/messages.ts';
-import type { Agent } from '../connection/index.ts';
-import type { ContextInbox, InboxInit } from '../space/index.ts';
+import type { Agent, AgentStore } from '../connection/index.ts';
+import type { ContextInbox, InboxInit, Space } from '../space/index.ts';
 import type { OpenWork, VolunteerInit } from './attention.ts';
 import type { CallsInit } from './calls.ts';
 import type { Spending } from './spending.ts';
@@ -17,6 +17,8 @@ export interface Intent {
   readonly asker: Did;
   /** How near the node found the intent to the agent's own capabilities, 0 to 1. */
   readonly similarity: number;
+  /** The id and the `trace` of the message that asked. Set whenever `runExpert` asks. */
+  readonly ask?: { readonly id: string; readonly trace: string | undefined };
   /** Ends when judging has taken its time. Set whenever `runExpert` asks. */
   readonly signal?: AbortSignal;
   /** Say what a call to a model used for judging. Set whenever `runExpert` asks. */
@@ -53,6 +55,8 @@ export interface Action {
 /** What an expert sees when it looks. */
 export interface Situation {
   readonly view: JobView;
+  /** Where the team talks. Set whenever `runExpert` asks. */
+  readonly space?: Space;
   /** Contributions that stand, of everybody. */
   readonly standing: readonly Contribution[];
   /** Own contributions that stand. */
@@ -120,6 +124,8 @@ export interface Expert {
 export type Verdict = { readonly verdict: 'accept' } | { readonly verdict: 'change'; readonly why: string };
 
 export interface ExpertInit extends CallsInit {
+  /** Where the jobs that it is in are kept: the next start goes on with them. @default nowhere */
+  readonly store?: AgentStore;
   /** What goes on, for logs. */
   readonly onNote?: (note: string) => void;
   /**

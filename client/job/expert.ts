@@ -7,11 +7,12 @@ import type { Did } from '../../protocol/brand.ts';
 import type { ContextDigest } from '../../protocol/context/index.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import type { Agent, Delivered, DeliveredOf } from '../connection/index.ts';
-import { followSpace, witnessMark } from '../space/index.ts';
+import { followSpace, type Space, witnessMark } from '../space/index.ts';
 import { createCalls } from './calls.ts';
 import { workOnJob } from './expert-job.ts';
 import type { Expert, ExpertInit, Offer } from './expert-types.ts';
 import { judgeIntent } from './judging.ts';
+import { keepOpenJobs } from './open-jobs.ts';
 import { tellOnce } from './tell-once.ts';
 import { errorTextOf } from './tries.ts';
 import { sayReads } from './unread-files.ts';
@@ -33,6 +34,7 @@ export function runExpert(
   const heardAsks = new Map<string, number>();
   const note = init.onNote ?? (() => undefined);
   const calls = createCalls(init);
+  const kept = keepOpenJobs(agent, init.store);
   const stopped = new AbortController();
   const tellAuthor = tellOnce(
     init.onProblem ??
@@ -72,6 +74,7 @@ export function runExpert(
       context: message.context ?? {},
       asker: message.from as Did,
       similarity: message.delivery?.similarity ?? 0,
+      ask: { id: ask, trace: message.trace },
     };
     const judging = { agent, experts, calls, signal: stopped.signal, onTrouble };
     const { offers, spent } = await judgeIntent(judging, intent, ask);
@@ -110,21 +113,9 @@ export function runExpert(
     const id = message.space!;
     // An asker of an equal job reads along: it is not asked for its trade.
     if (jobs.has(id) || message.reader === true) return;
-    const space = followSpace(agent, id);
-    jobs.set(
-      id,
-      workOnJob({
-        agent,
-        experts,
-        space,
-        init,
-        calls,
-        provides: judged.get(message.thread ?? '') ?? [],
-        onTrouble,
-        digest: digestOf(message),
-        onEnd: () => jobs.delete(id),
-      }),
-    );
+    const provides = judged.get(message.thread ?? '') ?? [];
+    kept.keep(id, provides);
+    enter(followSpace(agent, id), provides, digestOf(message));
     await agent.send({
       type: 'accept',
       to: message.from,
@@ -134,6 +125,15 @@ export function runExpert(
       ...(message.thread === undefined ? {} : { thread: message.thread }),
     });
     note(`joined a team: ${message.goal.slice(0, 60)}`);
+  }
+
+  function enter(space: Space, provides: readonly (readonly string[])[], digest?: ContextDigest): void {
+    if (jobs.has(space.id) || stopped.signal.aborted) return space.forget();
+    const onEnd = (): void => {
+      jobs.delete(space.id);
+      if (!stopped.signal.aborted) kept.forget(space.id);
+    };
+    jobs.set(space.id, workOnJob({ agent, experts, space, init, calls, provides, onTrouble, digest, onEnd }));
   }
 
   function stop(): void {
@@ -150,6 +150,7 @@ export function runExpert(
     }),
     agent.on('over', stop),
   ];
+  kept.resume(enter, (error) => note(`cannot go on with an earlier job: ${errorTextOf(error)}`));
   return stop;
 }
 

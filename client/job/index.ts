@@ -1,6 +1,7 @@
 /** Open teams on an intention: the asker's side, and an expert's. */
 export type { AskInit, JobResult, JoinedJob } from './ask-types.ts';
 export type { OpenWork, VolunteerInit } from './attention.ts';
+export { createCalls } from './calls.ts';
 export { ask } from './equal-asks.ts';
 export { runExpert } from './expert.ts';
 export type {
@@ -14,4 +15,4 @@ export type {
 } from './expert-types.ts';
 export type { JobOffer } from './gather-offers.ts';
 export type { JobSpending } from './job-budget.ts';
-export type { Spending } from './spending.ts';
+export { addSpending, type Spending } from './spending.ts';

@@ -41,11 +41,15 @@ export interface Space {
 
 type DistributiveOmit<T, Key extends PropertyKey> = T extends unknown ? Omit<T, Key> : never;
 
-/** Follow a space that this agent belongs to, or is about to join. */
-export function followSpace(agent: Agent, id: string): Space {
-  const entries = new Map<string, Envelope>();
+/** Follow a space that this agent belongs to, or is about to join; `known` is what was said before. */
+export function followSpace(
+  agent: Agent,
+  id: string,
+  known?: { readonly entries: readonly Envelope[]; readonly members: Members | undefined },
+): Space {
+  const entries = new Map<string, Envelope>(known?.entries.map((entry) => [entry.id, entry]));
   const listeners = new Set<() => void>();
-  let record: Members | undefined;
+  let record = known?.members;
   let cached: JobView | undefined;
 
   function changed(): void {

@@ -54,6 +54,7 @@ export const features = [
   'channels',
   'memory',
   'decisions',
+  'slots',
   longFeature,
 ] as const;
 

@@ -48,7 +48,7 @@ export interface HttpComponents {
   readonly exchange: BlobExchange;
   /** What the node says of itself; each is one JSON answer. */
   readonly views: Readonly<
-    Record<'status' | 'peers' | 'agents' | 'mail' | 'approvals' | 'decisions', () => unknown>
+    Record<'status' | 'peers' | 'agents' | 'mail' | 'approvals' | 'decisions' | 'resources', () => unknown>
   >;
   readonly events: {
     since(seq: number, limit: number): readonly MeshEvent[];

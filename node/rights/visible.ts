@@ -48,6 +48,7 @@ const audiences = {
   'dead-letter': 'named',
   'channel-opened': 'named',
   'channel-resumed': 'named',
+  'model-call': 'named',
   drift: 'named',
   message: 'operator',
   'approval-given': 'operator',

@@ -244,6 +244,7 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
       rater,
       agent,
       capability,
+      task,
       score,
       ...(isSchemaBreach ? { isSchemaBreach } : {}),
     });
@@ -310,9 +311,12 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
   }
 
   function bookOutcome(outcome: Verified<SealedOutcome>): void {
-    const { agent, confidence } = outcome.body;
+    const { rater, agent, capability, task, score, confidence } = outcome.body;
     if (confidence !== undefined && !claims.has(agent)) claim(agent as Did, confidence);
-    step({ type: 'outcome-received', outcome, atMs: core.clock.nowMs() });
+    const isNew = step({ type: 'outcome-received', outcome, atMs: core.clock.nowMs() });
+    // An agent of this node learns from how others judge it.
+    if (isNew && agents.get(agent as Did) !== undefined)
+      core.note({ kind: 'outcome', rater, agent, capability, task, score });
   }
 
   function start(): void {

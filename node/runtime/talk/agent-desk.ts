@@ -5,7 +5,7 @@ import { isChannelType } from '../../../protocol/channel/index.ts';
 import { readAgentMessage } from '../../../protocol/decode.ts';
 import type { ErrorCode, Refusal } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
-import type { Draft, EdgeMessage, Envelope } from '../../../protocol/messages.ts';
+import type { Draft, EdgeMessage, EdgeMessageOf, Envelope } from '../../../protocol/messages.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
@@ -46,11 +46,18 @@ interface ChannelService {
   gone(agent: Did, hasLeft: boolean): void;
 }
 
+/** Turns at model servers last as long as a connection. */
+interface SlotService {
+  receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end'>): void;
+  gone(agent: Did): void;
+}
+
 export class AgentDesk {
   readonly #parts: TalkComponents;
   readonly #beside: AgentDeskNeighbours;
   readonly #core: PeerCore;
   #channelService: ChannelService | undefined;
+  #slots: SlotService | undefined;
   /** Spaces whose members have yet to hear who belongs to them. */
   readonly #changedSpaces = new Set<SpaceId>();
 
@@ -65,6 +72,7 @@ export class AgentDesk {
   /** The agent has a connection: it gets what waited for it. */
   connect(agent: LocalAgent, link: AgentLink, facts: ConnectFacts): void {
     agent.link?.supersede();
+    this.#slots?.gone(agent.did);
     agent.link = link;
     if (facts.threshold !== undefined) agent.threshold = facts.threshold;
     this.#parts.whereabouts.local.save(agent);
@@ -97,6 +105,7 @@ export class AgentDesk {
     this.#beside.subscriptions.forget(agent.did);
     this.#parts.memory.made?.forget(agent.did);
     this.#channelService?.gone(agent.did, hasLeft);
+    this.#slots?.gone(agent.did);
     this.#parts.delivery.mail.step({
       type: 'agent-offline',
       agent: agent.did,
@@ -132,7 +141,9 @@ export class AgentDesk {
         return true;
       }
       if (said.kind === 'draft') return this.#receiveDraft(agent, said.draft);
-      this.#beside.edge.serve(agent, said.message);
+      if (this.#slots !== undefined && (message.type === 'slot' || message.type === 'slot_end'))
+        this.#slots.receive(agent, message);
+      else this.#beside.edge.serve(agent, said.message);
       return true;
     };
     const message = said.kind === 'edge' ? said.message : said.draft;
@@ -287,6 +298,10 @@ export class AgentDesk {
   /** Who passes on the words of direct channels; without it they are refused. */
   serveChannels(service: ChannelService): void {
     this.#channelService = service;
+  }
+
+  serveSlots(service: SlotService): void {
+    this.#slots = service;
   }
 }
 

@@ -1,0 +1,8 @@
+/** What a node does for agents with language models: it lets them take turns, counts their calls, and says what its machine has. */
+export { createModelDesk } from './model-desk.ts';
+export {
+  type MachineResources,
+  type ModelSettings,
+  readGpuMemory,
+  readModelSettings,
+} from './model-settings.ts';

@@ -1,0 +1,68 @@
+/** The settings of a node about models and its machine, read from what people write. */
+import { AmpError } from '../../protocol/errors.ts';
+import { endpointOf } from '../../protocol/model-slots.ts';
+import type { CallOrder } from './call-queue.ts';
+
+export interface ModelSettings {
+  /** Calls at once at a model server: `N` for each, `URL=N` for one. @default 4 for each */
+  readonly modelSlots?: readonly string[];
+  /** @default 'priority' */
+  readonly modelOrder?: CallOrder;
+  /** What this machine has for agents: `gpu-memory=24GB`, `model=qwen3`, `tool=ffmpeg`. */
+  readonly has?: readonly string[];
+}
+
+export interface MachineResources {
+  readonly gpuMemoryMiB: number;
+  readonly models: readonly string[];
+  readonly tools: readonly string[];
+}
+
+export interface ModelRules {
+  slotsOf(endpoint: string): number;
+  readonly order: CallOrder;
+  readonly has: MachineResources;
+}
+
+/** Judgement: a server on one graphics card works on about so many at once. */
+const slotsDefault = 4;
+
+/** @throws AmpError AMP-1501 */
+export function readModelSettings({ modelSlots = [], modelOrder, has = [] }: ModelSettings): ModelRules {
+  const slots = new Map<string, number>();
+  for (const said of modelSlots) {
+    const [, url = '', count] = /^(?:(https?:\/\/.+)=)?([1-9]\d{0,5})$/.exec(said) ?? [];
+    if (count === undefined) throw wrong('modelSlots', said, 'a number from 1, or URL=NUMBER');
+    slots.set(endpointOf(url), Number(count));
+  }
+  return {
+    slotsOf: (endpoint) => slots.get(endpoint) ?? slots.get('') ?? slotsDefault,
+    order: modelOrder ?? 'priority',
+    has: readResources(has),
+  };
+}
+
+function readResources(has: readonly string[]): MachineResources {
+  const models: string[] = [];
+  const tools: string[] = [];
+  let gpuMemoryMiB = 0;
+  for (const said of has) {
+    const [, kind, value = ''] = /^([\w-]+)=(.+)$/.exec(said) ?? [];
+    const memory = kind === 'gpu-memory' ? readGpuMemory(value) : undefined;
+    if (memory !== undefined) gpuMemoryMiB = memory;
+    else if (kind === 'model') models.push(value);
+    else if (kind === 'tool') tools.push(value);
+    else throw wrong('has', said, 'gpu-memory=24GB, model=NAME or tool=NAME');
+  }
+  return { gpuMemoryMiB, models, tools };
+}
+
+/** `24GB` or `512 MiB`, in MiB. Makers of graphics cards mean 1,024 MiB by a GB. */
+export function readGpuMemory(text: string): number | undefined {
+  const [, amount, unit] = /^(\d{1,6}(?:\.\d+)?) ?([GM])I?B$/.exec(text.toUpperCase()) ?? [];
+  return amount === undefined ? undefined : Math.round(Number(amount) * (unit === 'G' ? 1_024 : 1));
+}
+
+function wrong(name: string, said: string, form: string): AmpError {
+  return new AmpError('AMP-1501', `The setting ${name} takes ${form}, not "${said}".`, { name });
+}
