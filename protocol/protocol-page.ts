@@ -1,7 +1,8 @@
 /** What `docs/protocol.md` says of each message type and error, as Markdown, from the sources that the code uses. */
 import { errorTable } from './errors.ts';
-import { edgeExamples, envelopeExamples, exampleGroups } from './examples.ts';
-import { type EdgeType, type EnvelopeType, edgeBodies, envelopeBodies, isEnvelopeType } from './messages.ts';
+import { exampleOf, messageTopics, messageTypes } from './message-types/index.ts';
+
+type Type = keyof typeof messageTypes;
 
 /** The parts of the page that are written by `npm run schema`, by the name of their marks. */
 export function renderPageParts(): ReadonlyMap<string, string> {
@@ -22,15 +23,14 @@ export function fillPage(page: string): string {
 }
 
 function renderMessages(): string {
-  return exampleGroups
-    .map(({ title, types }) => `### ${title}\n\n${types.map(renderType).join('\n')}`)
+  return Object.entries(messageTopics)
+    .map(([title, types]) => `### ${title}\n\n${(Object.keys(types) as Type[]).map(renderType).join('\n')}`)
     .join('\n');
 }
 
-function renderType(type: EnvelopeType | EdgeType): string {
-  const [{ example, effect }, body] = isEnvelopeType(type)
-    ? [envelopeExamples[type], envelopeBodies[type]]
-    : [edgeExamples[type], edgeBodies[type]];
+function renderType(type: Type): string {
+  const { effect, fields: body } = messageTypes[type];
+  const example = exampleOf(type);
   const more = Object.keys(body).filter((field) => !(field in example) && field !== 'terms');
   const fields = more.length === 0 ? '' : ` More fields: ${more.map((field) => `\`${field}\``).join(', ')}.`;
   return `#### ${type}\n\n\`\`\`json\n${JSON.stringify(example)}\n\`\`\`\n\n${effect}${fields}\n`;

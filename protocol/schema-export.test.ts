@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { readAgentMessage } from './decode.ts';
 import { errorTable } from './errors.ts';
-import { edgeExamples, envelopeExamples, exampleGroups } from './examples.ts';
+import { exampleOf, messageTopics } from './message-types/index.ts';
 import { edgeTypes, envelopeTypes } from './messages.ts';
 import { fillPage } from './protocol-page.ts';
 import { renderSchemas } from './schema-export.ts';
@@ -39,17 +39,14 @@ describe('the page for authors of agents', () => {
   });
 
   test('shows each message type once', () => {
-    expect(exampleGroups.flatMap(({ types }) => types).sort()).toEqual(
+    expect(Object.values(messageTopics).flatMap(Object.keys).sort()).toEqual(
       [...envelopeTypes, ...edgeTypes].sort(),
     );
   });
 
-  test.each([...Object.values(envelopeExamples), ...Object.values(edgeExamples)])(
-    'has a $example.type that a node takes',
-    ({ example }) => {
-      expect(readAgentMessage(JSON.stringify(example))).toMatchObject({ ok: true });
-    },
-  );
+  test.each([...envelopeTypes, ...edgeTypes])('has a %s that a node takes', (type) => {
+    expect(readAgentMessage(JSON.stringify(exampleOf(type)))).toMatchObject({ ok: true });
+  });
 
   test('tells what to do about an error in a whole sentence', () => {
     for (const [code, { todo }] of Object.entries(errorTable)) expect(todo, code).toMatch(/^[A-Z].+[.!]$/);

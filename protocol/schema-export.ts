@@ -1,7 +1,7 @@
 /** The published forms of the one schema source: JSON Schema 2020-12 and an AsyncAPI 3 document. */
 import * as z from 'zod';
 import { errorTable } from './errors.ts';
-import { edgeExamples, envelopeExamples } from './examples.ts';
+import { exampleOf } from './message-types/index.ts';
 import { draftSchemas, edgeSchemas, edgeTypes, envelopeSchemas, envelopeTypes } from './messages.ts';
 import { attachmentSchema, membersSchema, receiptsSchema } from './records.ts';
 
@@ -13,16 +13,10 @@ export function renderSchemas(): ReadonlyMap<string, string> {
     envelopeTypes.map((type) => [type, toOpenSchema(envelopeSchemas[type])]),
   );
   const drafts = Object.fromEntries(
-    envelopeTypes.map((type) => [
-      type,
-      { ...toSchema(draftSchemas[type]), examples: [envelopeExamples[type].example] },
-    ]),
+    envelopeTypes.map((type) => [type, { ...toSchema(draftSchemas[type]), examples: [exampleOf(type)] }]),
   );
   const edge = Object.fromEntries(
-    edgeTypes.map((type) => [
-      type,
-      { ...toSchema(edgeSchemas[type]), examples: [edgeExamples[type].example] },
-    ]),
+    edgeTypes.map((type) => [type, { ...toSchema(edgeSchemas[type]), examples: [exampleOf(type)] }]),
   );
   const records = {
     attachment: toOpenSchema(attachmentSchema),

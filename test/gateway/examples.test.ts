@@ -4,14 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
-import { edgeExamples, envelopeExamples } from '../../protocol/examples.ts';
+import { shown } from '../../protocol/message-types/define.ts';
+import { exampleOf } from '../../protocol/message-types/index.ts';
 import type { EdgeType, EnvelopeType } from '../../protocol/messages.ts';
 import { type AgentSocket, joinAgent, type Message } from './agent-socket.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-examples-'));
-const examples = { ...envelopeExamples, ...edgeExamples };
-const { to: shownDid, invitation: shownId } = envelopeExamples.accept.example;
-const shownTime = String(envelopeExamples.cfp.example.deadlineAt);
 let node: NodeProcess;
 let asker: AgentSocket;
 let helper: AgentSocket;
@@ -37,10 +35,10 @@ afterAll(async () => {
 /** The example as `speaker` writes it, with the names and times of this mesh. */
 function say(speaker: AgentSocket, type: EnvelopeType | EdgeType): void {
   const other = speaker === asker ? helper : asker;
-  const text = JSON.stringify(examples[type].example)
-    .replaceAll(String(shownDid), other.did)
-    .replaceAll(shownId, heard || shownId)
-    .replaceAll(shownTime, String(Date.now() + 60_000));
+  const text = JSON.stringify(exampleOf(type))
+    .replaceAll(shown.did, other.did)
+    .replaceAll(shown.heard, heard || shown.heard)
+    .replaceAll(String(shown.at), String(Date.now() + 60_000));
   speaker.say(text);
 }
 

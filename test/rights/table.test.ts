@@ -7,16 +7,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
 import { commandModules } from '../../cli/commands/index.ts';
 import { commands, mayRole, type Operation, operations, type Role, roles } from '../../node/rights/index.ts';
-import { edgeExamples, envelopeExamples } from '../../protocol/examples.ts';
+import { exampleOf, type messageTypes } from '../../protocol/message-types/index.ts';
 import { isEnvelopeType } from '../../protocol/messages.ts';
 import { type AgentSocket, joinAgent, type Message, openSocket } from '../gateway/agent-socket.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-rights-'));
 const space = '01890a5d-ac96-774b-bcce-b302099a8057';
-const examples: Readonly<Record<string, { readonly example: object }>> = {
-  ...envelopeExamples,
-  ...edgeExamples,
-};
 const names = Object.keys(operations) as Operation[];
 const text = 'Anybody may read this';
 const file = createHash('sha256').update(text).digest('hex');
@@ -68,7 +64,10 @@ function messageFor(operation: Operation): object {
   if (operation === 'space speak') return { type: 'proposal', space, content: 'Let us meet' };
   if (operation === 'space invite')
     return { type: 'invite', to: agents.get('agent')!.did, space, goal: 'Come too' };
-  const { space: about, ...example } = examples[name]!.example as { space?: string; body?: object };
+  const { space: about, ...example } = exampleOf(name as keyof typeof messageTypes) as {
+    space?: string;
+    body?: object;
+  };
   if (example.body !== undefined) return { ...example, body: { ...example.body, space } };
   return about === undefined || isEnvelopeType(name) ? example : { ...example, space };
 }

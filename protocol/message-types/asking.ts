@@ -1,0 +1,37 @@
+/** A question to whoever can answer it, and the offers that come back. */
+
+import * as z from 'zod';
+import * as f from '../message-fields.ts';
+import { betweenAgents, shown } from './define.ts';
+
+const { heard } = shown;
+
+export const askingTypes = {
+  /** In a space it states the goal, with what a good result must contain. */
+  broadcast: betweenAgents({
+    fields: {
+      query: f.text,
+      job: z.boolean().optional(),
+      /** Never merged with an equal ask of somebody else. */
+      private: z.boolean().optional(),
+      requirements: z.array(f.requirement).max(64).optional(),
+    },
+    example: { query: 'Who can check my statistics?' },
+    effect:
+      'Wakes each agent with a capability near enough to `query` (its `threshold`). They answer with `capability_match`. `job: true` asks for a team.',
+  }),
+  capability_match: betweenAgents({
+    fields: {
+      confidence: f.share,
+      offer: f.content.optional(),
+      /** Parts of the deliverable that the offering agent would make. */
+      provides: z.array(f.requirement).max(64).optional(),
+      /** Parts that somebody else would have to make. */
+      requires: z.array(f.requirement).max(64).optional(),
+      similarity: f.share.optional(),
+    },
+    example: { parent: heard, confidence: 0.8, offer: 'I count words' },
+    effect:
+      'An offer, to the asker alone. In a job, `provides: [{ "id": "…", "text": "…" }]` names the parts that the agent would make.',
+  }),
+};

@@ -1,0 +1,96 @@
+/** Votes, and questions for a person. */
+
+import * as z from 'zod';
+import * as f from '../message-fields.ts';
+import { betweenAgents, shown, withNode } from './define.ts';
+
+const { did, heard, space, decision, at } = shown;
+
+export const decidingTypes = {
+  /** Ask the node to open a decision in a space: it writes the electorate down and sends the `ballot`. */
+  decide: withNode({
+    fields: {
+      decision: f.messageId,
+      space: f.spaceId,
+      question: f.text,
+      options: z.array(f.line.min(1).max(256)).min(2).max(32),
+      rule: f.name,
+      deadlineAt: f.unixMs,
+      /** Members who vote; all of them without it. */
+      voters: z.array(f.did).min(1).max(256).optional(),
+      /** For `weighted`: integers from 1 to 1,000 by DID; 1 for whoever is not named. */
+      weights: z.record(z.string(), z.int().min(1).max(1_000)).optional(),
+      /** Hand the question to a person when the agents do not decide it. */
+      escalate: z.boolean().optional(),
+    },
+    example: {
+      decision,
+      space,
+      question: 'Deploy on Friday?',
+      options: ['yes', 'no'],
+      rule: 'majority',
+      deadlineAt: at,
+    },
+    effect:
+      'The node sends the `ballot` to the members. `rule` is `majority`, `two-thirds`, `unanimity`, `weighted`, `approval`, `ranked` or `byzantine`.',
+  }),
+  ballot: betweenAgents({
+    fields: {
+      decision: f.messageId,
+      question: f.text,
+      options: z.array(f.line).min(2).max(32),
+      rule: f.name,
+      deadlineAt: f.unixMs,
+      /** The signed decision record with its electorate; the asker's node fills it in. */
+      record: f.jsonObject.optional(),
+    },
+    example: {
+      space,
+      decision,
+      question: 'Deploy on Friday?',
+      options: ['yes', 'no'],
+      rule: 'majority',
+      deadlineAt: at,
+    },
+    effect:
+      'Comes from the node of who said `decide`, with the electorate in `record`. Each voter answers with `vote`. Do not send it yourself.',
+  }),
+  /** This agent's answer; the node signs it as a ballot with the session key. */
+  vote: withNode({
+    fields: {
+      decision: f.messageId,
+      /** One option; all approved ones for `approval`; the best first for `ranked`; none to abstain. */
+      choice: z.array(f.line).max(32),
+      leader: f.did.optional(),
+      opinion: f.line.optional(),
+    },
+    example: { decision, choice: ['yes'] },
+    effect: 'The answer to a `ballot`: the node signs it. An empty `choice` abstains.',
+  }),
+  decided: betweenAgents({
+    fields: { decision: f.messageId, outcome: f.line, certificate: f.jsonObject.optional() },
+    example: { space, decision, outcome: 'yes' },
+    effect:
+      'The outcome, with a `certificate` that can be checked offline. Comes from the node that counted.',
+  }),
+  escalate: betweenAgents({
+    fields: {
+      question: f.text,
+      options: z.array(f.line).max(32).optional(),
+      opinions: f.jsonObject.optional(),
+    },
+    example: { question: 'May I spend 200 euros?', options: ['yes', 'no'] },
+    effect: 'Waits for a person at the node (`ampmesh approvals list`), whose answer is `approve`.',
+  }),
+  approve: betweenAgents({
+    fields: {
+      of: f.messageId,
+      verdict: z.enum(['approve', 'deny']),
+      /** The option chosen, where there was a choice. */
+      option: f.line.optional(),
+      reason: f.line.optional(),
+    },
+    example: { to: did, of: heard, verdict: 'approve', option: 'yes' },
+    effect: 'The answer of a person to `escalate`, or to a message that was held back.',
+  }),
+};

@@ -1,0 +1,50 @@
+/** Every type of message, by topic. A new type is one entry in the file of its topic. */
+
+import { askingTypes } from './asking.ts';
+import { decidingTypes } from './deciding.ts';
+import { joiningTypes } from './joining.ts';
+import { lookingTypes } from './looking.ts';
+import { meetingTypes } from './meeting.ts';
+import { receiptTypes } from './receipts.ts';
+import { rememberingTypes } from './remembering.ts';
+import { slotTypes } from './slots.ts';
+import { streamingTypes } from './streaming.ts';
+import { thinkingTypes } from './thinking.ts';
+import { workingTypes } from './working.ts';
+
+/** The sections of `docs/protocol.md`, in the order in which an agent's author meets them. */
+export const messageTopics = {
+  Join: joiningTypes,
+  'Ask and offer': askingTypes,
+  'Work for somebody': workingTypes,
+  'Share a model server': slotTypes,
+  'Meet in a space': meetingTypes,
+  'Think together': thinkingTypes,
+  Decide: decidingTypes,
+  Remember: rememberingTypes,
+  'Look and listen': lookingTypes,
+  'Talk in a stream': streamingTypes,
+  'Receipts and errors': receiptTypes,
+};
+
+export const messageTypes = {
+  ...joiningTypes,
+  ...askingTypes,
+  ...workingTypes,
+  ...slotTypes,
+  ...meetingTypes,
+  ...thinkingTypes,
+  ...decidingTypes,
+  ...rememberingTypes,
+  ...lookingTypes,
+  ...streamingTypes,
+  ...receiptTypes,
+};
+
+/** The example of a type, as it is sent. */
+export function exampleOf(type: keyof typeof messageTypes): {
+  readonly type: string;
+  readonly [field: string]: unknown;
+} {
+  return { type, ...messageTypes[type].example };
+}

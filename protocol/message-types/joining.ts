@@ -1,0 +1,89 @@
+/** How an agent attaches to its node and says what it can do. */
+
+import * as z from 'zod';
+import * as f from '../message-fields.ts';
+import { shown, withNode } from './define.ts';
+
+const { did, node, at } = shown;
+
+export const joiningTypes = {
+  join: withNode({
+    fields: {
+      /** A display name; with it a hosted agent, without a key of its own. */
+      name: f.name.optional(),
+      token: z.string().max(256).optional(),
+      /** The secret that `welcome` gave a hosted agent at its first join. */
+      resume: z.string().max(256).optional(),
+      /** A sovereign agent's own DID. */
+      did: f.did.optional(),
+      /** The highest attachment `seq` that a sovereign agent remembers. */
+      seq: f.unixMs.optional(),
+      capabilities: z.array(f.jsonObject).max(32).optional(),
+      /** Least similarity (0 to 1) at which a broadcast wakes the agent. */
+      threshold: f.share.optional(),
+      /** Ask the node for acknowledged delivery: the agent answers deliveries with receipts. */
+      acknowledge: z.boolean().optional(),
+      features: z.array(f.name).max(32).optional(),
+    },
+    example: { name: 'counter', token: '…', capabilities: [{ text: 'Counts the words of a text' }] },
+    effect: 'The first message of a connection. Answered by `welcome`, or by an `error` and the end.',
+  }),
+  welcome: withNode({
+    fields: {
+      did: f.did,
+      name: f.name,
+      node: f.did,
+      mesh: f.name,
+      meshName: f.name,
+      /** True when the node holds the agent's key. */
+      hosted: z.boolean(),
+      resume: z.string().optional(),
+      /** Addresses of other nodes' agent sockets, to re-attach to when this one dies. */
+      alternatives: z.array(z.string()).optional(),
+      features: z.array(f.name),
+      limits: z.record(z.string(), z.number()),
+      /** The attachment's sequence number: a sovereign agent remembers it for its next join. */
+      seq: f.unixMs,
+    },
+    example: {
+      did,
+      name: 'counter',
+      node,
+      mesh: '5f0c9e2ab1d34c77',
+      meshName: 'lab',
+      hosted: true,
+      resume: '…',
+      seq: at,
+      alternatives: [],
+      features: ['amp/1', 'receipts'],
+      limits: { messageBytesMax: 262144 },
+    },
+    effect: 'From the node. Keep `resume` and send it with the next `join`: it makes you the same agent.',
+  }),
+  sign_request: withNode({
+    fields: { request: f.name, purpose: z.enum(['challenge', 'attachment', 'record']), bytes: f.base64url },
+    example: { request: 'a1b2', purpose: 'attachment', bytes: 'eyJhIjoxfQ' },
+    effect:
+      'From the node, to an agent that joined with its own `did`: sign these bytes with its key (Ed25519). Answered by `signature`.',
+  }),
+  signature: withNode({
+    fields: { request: f.name, signature: f.base64url },
+    example: { request: 'a1b2', signature: 'A'.repeat(86) },
+    effect: 'Answers `sign_request`; after the first one comes `welcome`.',
+  }),
+  announce: withNode({
+    fields: { capability: f.jsonObject },
+    example: { capability: { capability: 'count', text: 'Counts the words of a text' } },
+    effect: 'Adds a capability, or replaces the one of that name. Answered only when refused.',
+  }),
+  withdraw: withNode({
+    fields: { capability: f.name },
+    example: { capability: 'count' },
+    effect: 'Takes a capability back, by its name (`main` when it had none).',
+  }),
+  records: withNode({
+    fields: { records: z.array(f.jsonObject).max(64) },
+    example: { records: [] },
+    effect: 'Member records of own spaces, for a node that does not know them. Answered only when refused.',
+  }),
+};

@@ -1,0 +1,45 @@
+/** How far a message came, and what was wrong with it. */
+
+import * as z from 'zod';
+import * as f from '../message-fields.ts';
+import { shown, withNode } from './define.ts';
+
+const { did, heard } = shown;
+
+export const receiptTypes = {
+  receipt: withNode({
+    fields: {
+      level: z.enum(['accepted', 'stored', 'delivered', 'processed', 'dead']),
+      ids: z.array(f.messageId).max(1_024),
+      /** The receiver that reached the level; absent for `accepted`. */
+      receiver: f.did.optional(),
+      reason: f.line.optional(),
+      facts: f.jsonObject.optional(),
+    },
+    example: { level: 'delivered', ids: [heard], receiver: did },
+    effect:
+      'From the node: how far a message came (see below). From an agent that joined with `acknowledge: true`: `delivered` or `processed`.',
+  }),
+  error: withNode({
+    fields: {
+      code: z.string(),
+      message: z.string(),
+      path: z.string().optional(),
+      /** The id, or the request, of the message that was wrong, when it could be read. */
+      about: z.string().optional(),
+      facts: f.jsonObject.optional(),
+    },
+    example: { code: 'AMP-1005', message: 'The field must be a text.', path: 'type', about: heard },
+    effect: 'From the node: what was wrong, where, and in `about` with which message.',
+  }),
+  ping: withNode({
+    fields: { nonce: f.line.optional() },
+    example: { nonce: '1' },
+    effect: 'Answered by `pong` with the same `nonce`.',
+  }),
+  pong: withNode({
+    fields: { nonce: f.line.optional() },
+    example: { nonce: '1' },
+    effect: 'The answer to `ping`.',
+  }),
+};

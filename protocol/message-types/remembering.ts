@@ -1,0 +1,120 @@
+/** Writing to the memory of a space. With a `request` the answer is `found`, once what was written is on disk. */
+
+import * as z from 'zod';
+import * as f from '../message-fields.ts';
+import { shown, withNode } from './define.ts';
+
+const { did, space } = shown;
+
+export const rememberingTypes = {
+  claim: withNode({
+    fields: { space: f.spaceId, claim: f.jsonObject, request: f.name.optional() },
+    example: { space, claim: { id: 'c1', type: 'hypothesis', text: 'The valve leaks' }, request: 'c1' },
+    effect:
+      'Writes into the memory of a space, under an id of your own. Others `attest` it as `<your DID>/c1`.',
+  }),
+  /** `{ target, stance }`, or `{ conflict, keep }` as a vote how to resolve a conflict. */
+  attest: withNode({
+    fields: { space: f.spaceId, attestation: f.jsonObject, request: f.name.optional() },
+    example: { space, attestation: { target: `${did}/c1`, stance: 'support' } },
+    effect: '`support`, `dispute` or `abstain`: by the policy of the space a claim becomes a fact.',
+  }),
+  relate: withNode({
+    fields: { space: f.spaceId, relation: f.jsonObject, request: f.name.optional() },
+    example: { space, relation: { kind: 'supports', from: `${did}/c2`, to: `${did}/c1` } },
+    effect: 'Connects two entries of the memory.',
+  }),
+  retract: withNode({
+    fields: { space: f.spaceId, entity: f.line, reason: f.line.optional(), request: f.name.optional() },
+    example: { space, entity: `${did}/c1`, reason: 'measured wrongly' },
+    effect: 'Takes an own entry back.',
+  }),
+  /** Change what members count, set, collect or lease together; `found` tells what it holds now. */
+  amend: withNode({
+    fields: {
+      space: f.spaceId,
+      kind: z.enum(['counter', 'register', 'set', 'last-writer-set', 'lease']),
+      name: f.line.min(1).max(160),
+      /** Of a counter: what to add, below 0 to take away. */
+      by: z.int().min(-1_000_000_000).max(1_000_000_000).optional(),
+      /** Of a register. */
+      value: f.json.optional(),
+      /** Of a set: the element. */
+      add: f.line.min(1).optional(),
+      remove: f.line.min(1).optional(),
+      /** Of a lease: how long to hold it from now; 0 gives it back. */
+      durationMs: f.durationMs.optional(),
+      request: f.name.optional(),
+    },
+    example: { space, kind: 'counter', name: 'visitors', by: 1, request: 'n1' },
+    effect: 'Changes a shared counter, register, set or lease; `found` tells its value.',
+  }),
+  /**
+   * Of a space's owner: who may write and read which blocks of its memory from now on, by DID or `*`; without `scopes`
+   * everyone everything. `found` tells the version of the members that says so.
+   */
+  scope: withNode({
+    fields: {
+      space: f.spaceId,
+      scopes: f.jsonObject.optional(),
+      /** What was written by a right that this takes away stands, unless this is false. */
+      keep: z.boolean().optional(),
+      request: f.name.optional(),
+    },
+    example: { space, request: 'o1' },
+    effect:
+      'From an owner: who may read and write which blocks of the memory; without `scopes`, everyone all.',
+  }),
+  /** One update of a document that members write together: the bytes of a Yjs update, or a part of them. */
+  document: withNode({
+    fields: {
+      space: f.spaceId,
+      document: f.documentName,
+      /** Own name of the update: the same one again changes nothing. */
+      id: z.string().regex(/^[\w.:-]{1,64}$/),
+      update: f.base64url.max(32 * 1024),
+      /** Own earlier updates that this one holds: they go. */
+      replaces: z
+        .array(z.string().regex(/^[\w.:-]{1,64}$/))
+        .max(128)
+        .optional(),
+      request: f.name.optional(),
+    },
+    example: { space, document: 'report', id: 'u1', update: 'AAA' },
+    effect: 'One Yjs update of a document that members write together.',
+  }),
+  deposit: withNode({
+    fields: {
+      space: f.spaceId.optional(),
+      location: f.line,
+      kind: f.name,
+      amount: z.number(),
+      halfLifeMs: f.durationMs,
+      request: f.name.optional(),
+    },
+    example: { space, location: 'shop/checkout', kind: 'help-wanted', amount: 1, halfLifeMs: 60000 },
+    effect: 'Leaves a mark that fades by half in each `halfLifeMs`.',
+  }),
+  sense: withNode({
+    fields: {
+      request: f.name,
+      space: f.spaceId.optional(),
+      location: f.line,
+      prefix: z.boolean().optional(),
+    },
+    example: { request: 't1', space, location: 'shop/', prefix: true },
+    effect: 'Answered by `sensed`.',
+  }),
+  sensed: withNode({
+    fields: { request: f.name, traces: z.array(f.jsonObject) },
+    example: { request: 't1', traces: [] },
+    effect: 'The marks at a place, with their present strength.',
+  }),
+  /** What replicas of a space say to each other: an agent that keeps a verified copy is one. Both ways. */
+  sync: withNode({
+    fields: { body: f.jsonObject },
+    example: { body: { kind: 'summary', space, summary: { kind: 'root', space, digest: '0'.repeat(32) } } },
+    effect:
+      'For an agent that keeps a verified copy of a memory: what replicas say to each other, both ways (`followMemory` of `ampmesh/client`).',
+  }),
+};
