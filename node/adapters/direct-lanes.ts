@@ -19,8 +19,9 @@ const queueBytesMax = 64 * 1024 * 1024;
 const writeBytesWanted = 64 * 1024;
 /** A stream without traffic is closed; the next message opens one again (one round trip). */
 const idleMs = 120_000;
-/** A frame must be complete this long after its first byte. 1 MiB takes 30 s at 280 kbit/s. */
-const frameMs = 30_000;
+/** A frame must be complete this long after its first byte. 1 MiB takes as long at 28 kbit/s: a slow link with losses. */
+const frameMs = 300_000;
+const standingFailures = 3;
 const sweepMs = 10_000;
 /** Incomplete frames of all peers together; over it the stream that asks for more is closed. */
 const incompleteBytesMax = 32 * 1024 * 1024;
@@ -58,6 +59,8 @@ export interface DirectLanes {
   accept(from: NodeId, stream: Stream): void;
   /** A connection to the node is there: what was waiting for one need not wait longer. */
   wake(node: NodeId): void;
+  /** Whether several streams in a row could not be opened since the node connected. */
+  isFailing(node: NodeId): boolean;
   stop(): void;
   readonly counts: Readonly<DirectLanesCounts>;
 }
@@ -317,6 +320,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
     send,
     accept,
     counts,
+    isFailing: (node) => (lanes.get(node)?.failureCount ?? 0) >= standingFailures,
     wake(node) {
       const lane = lanes.get(node);
       if (lane === undefined) return;

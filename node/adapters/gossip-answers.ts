@@ -1,10 +1,18 @@
 /**
  * Gossipsub answers a request for several messages (IWANT) with one packet, and a receiver that bounds packets
- * closes the stream of a peer that sends a longer one. So honest nodes must cut their answers.
+ * closes the stream of a peer that sends a longer one. So honest nodes must cut their answers. A packet with
+ * too long a list is dropped whole, grafts included, so lists of ids and of messages are cut too.
  */
 
 /** Below the receiver's limit by the headers and signatures of the messages. */
 const answerBytesMax = 192 * 1024;
+
+/** Ids in one list, and messages in one packet, that nodes of the first release take. */
+const listLengthMax = 200;
+
+interface IdList {
+  readonly messageIDs: readonly Uint8Array[];
+}
 
 /** A message as gossipsub keeps it. */
 interface KeptMessage {
@@ -14,6 +22,8 @@ interface KeptMessage {
 /** The parts of gossipsub's class that its interface leaves out. */
 interface GossipAnswering<Message extends KeptMessage> {
   handleIWant(peer: string, wanted: unknown): readonly Message[];
+  handleIHave(peer: string, offered: unknown): readonly IdList[];
+  pushGossip(peer: string, offer: IdList): void;
   sendRpc(peer: string, packet: { subscriptions: never[]; messages: readonly Message[] }): boolean;
 }
 
@@ -26,6 +36,19 @@ export function limitGossipAnswers(pubsub: unknown): void {
     for (const messages of rest) inside.sendRpc(peer, { subscriptions: [], messages });
     return first;
   };
+  const wantAll = inside.handleIHave.bind(inside);
+  inside.handleIHave = (peer, offered) => wantAll(peer, offered).flatMap(cutList);
+  const offer = inside.pushGossip.bind(inside);
+  inside.pushGossip = (peer, list) => {
+    for (const part of cutList(list)) offer(peer, part);
+  };
+}
+
+function cutList(list: IdList): readonly IdList[] {
+  return Array.from({ length: Math.ceil(list.messageIDs.length / listLengthMax) }, (_, at) => ({
+    ...list,
+    messageIDs: list.messageIDs.slice(at * listLengthMax, (at + 1) * listLengthMax),
+  }));
 }
 
 /** Runs of messages of at most `bytesMax` together; a longer message is a run of its own. */
@@ -38,7 +61,7 @@ export function cutByBytes<Message extends KeptMessage>(
   for (const message of messages) {
     const bytes = message.data?.length ?? 0;
     const run = runs.at(-1);
-    if (run === undefined || runBytes + bytes > bytesMax) {
+    if (run === undefined || runBytes + bytes > bytesMax || run.length >= listLengthMax) {
       runs.push([message]);
       runBytes = bytes;
     } else {

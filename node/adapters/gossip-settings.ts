@@ -12,6 +12,8 @@ export const publishBytesMax = 128 * 1024;
 const wireBytesMax = 256 * 1024;
 /** What we send in one piece, so that answers with several messages stay under the receiver's limit. */
 const outboundBufferBytesMax = 16 * 1024 * 1024;
+/** Gossipsub announces, asks for and answers up to so many messages at once. */
+const listLengthMax = 5_000;
 /** IDONTWANT costs as much as a small message; Lodestar's measure of where it pays. */
 const idontwantBytesMin = 16 * 1024;
 
@@ -21,6 +23,11 @@ const idontwantBytesMin = 16 * 1024;
  */
 const rejectWeight = -6;
 const scoreCap = 10;
+/**
+ * Below zero a neighbour gets this node's own publications and hears what else there is, but nothing is passed on to it
+ * unasked. Right for one behind a relay: the relay passes everything on anyway, over the same wire.
+ */
+export const relayedScore = -scoreCap;
 const graylistThreshold = -80;
 /** Rejected messages are forgotten to a hundredth in ten minutes of one-second decay steps. */
 const rejectDecay = 0.01 ** (1 / 600);
@@ -54,9 +61,9 @@ export function gossipOptions({ topics, scoreOf }: GossipSettings): Partial<Goss
     idontwantMaxMessages: 200,
     decodeRpcLimits: {
       maxSubscriptions: 100,
-      maxMessages: 200,
-      maxIhaveMessageIDs: 200,
-      maxIwantMessageIDs: 200,
+      maxMessages: listLengthMax,
+      maxIhaveMessageIDs: listLengthMax,
+      maxIwantMessageIDs: listLengthMax,
       maxIdontwantMessageIDs: 200,
       maxControlMessages: 100,
       maxPeerInfos: 0,
@@ -64,7 +71,7 @@ export function gossipOptions({ topics, scoreOf }: GossipSettings): Partial<Goss
     // A message already seen costs no second signature check. The id is put in the cache only after the first.
     fastMsgIdFn: (message) => fastMessageId(message.from, message.seqno),
     scoreThresholds: {
-      gossipThreshold: -10,
+      gossipThreshold: relayedScore,
       publishThreshold: -50,
       graylistThreshold,
       acceptPXThreshold: 1_000,

@@ -25,21 +25,14 @@ import { toNodeId } from './node-id.ts';
 
 /** A peer may not make us hold more than this for one stream that we do not read. */
 const streamWindowBytes = 1024 * 1024;
-const connectionsMax = 300;
+/** libp2p refuses newcomers at its limit, so that lies above ours, where `peers/connection-watch.ts` makes room. */
+const connectionsSpare = 64;
 /** New connections a second from one host. The default of 5 is less than one machine's demo nodes at a start. */
 const hostConnectionsPerSecond = 32;
-/**
- * What a neighbour has not answered by then, ms, costs it the connection. Judgement: a very busy machine answers within
- * this, and connections made anew would be work on top. The socket of a process that ended tells at once; this is for a
- * machine that vanished without a word.
- */
+/** How long a neighbour may take to answer on a stream, ms. Judgement: a very busy machine answers within this. */
 const answerTimeoutMs = 60_000;
 /** A connection is pinged every 10 s, also while earlier pings wait. */
 const pingsMax = 8;
-/** A relay of ours carries whole meshes; the public default is 128 KiB in two minutes. */
-const relayBytesMax = 1024n * 1024n * 1024n;
-const relayDurationMs = 12 * 3_600_000;
-const relayReservationsMax = 64;
 
 export interface Libp2pSettings {
   /** 32 bytes: the Ed25519 seed whose DID is the node's name. */
@@ -56,6 +49,7 @@ export interface Libp2pSettings {
   readonly isRelay: boolean;
   readonly isDhtServer: boolean;
   readonly dialTimeoutMs: number;
+  readonly connectionsMax: number;
   readonly mayConnect: (node: NodeId) => boolean;
   readonly scoreOf: (node: NodeId) => number;
   readonly metrics: Registry | undefined;
@@ -73,7 +67,7 @@ export type MeshLibp2p = Libp2p<NodeServices>;
 
 /** Build the node; it neither listens nor dials before its `start`. */
 export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> {
-  const { listen, announce } = settings;
+  const { listen, announce, connectionsMax, dialTimeoutMs } = settings;
   const optional = await loadOptionalModules(settings);
   return createLibp2p<NodeServices>({
     start: false,
@@ -81,23 +75,31 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
     nodeInfo: { name: 'ampmesh', version: '1', userAgent: 'ampmesh/1' },
     addresses: { listen: [...listen], announce: [...announce] },
     datastore: createBoundedDatastore(),
-    transports: [tcp(), webSockets(), circuitRelayTransport(), ...optional.transports],
+    transports: [
+      tcp(),
+      webSockets(),
+      circuitRelayTransport({ reservationConcurrency: 8, reservationCompletionTimeout: dialTimeoutMs }),
+      ...optional.transports,
+    ],
     connectionEncrypters: [noise()],
     streamMuxers: [yamux({ streamOptions: { maxStreamWindowSize: streamWindowBytes } })],
     ...optional.settings,
     connectionGater: gateConnections(settings.mayConnect),
     connectionManager: {
-      maxConnections: connectionsMax,
+      maxConnections: connectionsMax + connectionsSpare,
       inboundConnectionThreshold: hostConnectionsPerSecond,
       maxIncomingPendingConnections: 64,
       maxParallelDials: 32,
-      dialTimeout: settings.dialTimeoutMs,
+      dialTimeout: dialTimeoutMs,
+      addressDialTimeout: dialTimeoutMs,
+      inboundUpgradeTimeout: Math.max(dialTimeoutMs, 10_000),
       // The transport plans its own dials.
       reconnectRetries: 0,
       inboundStreamProtocolNegotiationTimeout: answerTimeoutMs,
       outboundStreamProtocolNegotiationTimeout: answerTimeoutMs,
     },
-    connectionMonitor: { pingTimeout: { minTimeout: answerTimeoutMs } },
+    // Pings are signs of life only: one that waits behind large messages must not end the connection.
+    connectionMonitor: { abortConnectionOnPingFailure: false, pingTimeout: { minTimeout: answerTimeoutMs } },
     peerDiscovery: optional.peerDiscovery,
     services: {
       identify: identify({ runOnConnectionOpen: true, maxMessageSize: 16 * 1024, timeout: answerTimeoutMs }),
@@ -117,7 +119,7 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
         alpha: 3,
         allowQueryWithZeroPeers: true,
       }),
-      ...(settings.isRelay ? { relay: relayService() } : {}),
+      ...(settings.isRelay ? { relay: relayService(connectionsMax) } : {}),
     },
   });
 }
@@ -151,13 +153,12 @@ async function prometheusFactory(registry: Registry) {
   return prometheusMetrics({ registry, collectDefaultMetrics: false, preserveExistingMetrics: true });
 }
 
-function relayService(): ReturnType<typeof circuitRelayServer> {
+/** A relay of ours carries whole meshes; the public default ends a connection after 128 KiB or two minutes. */
+function relayService(connectionsMax: number): ReturnType<typeof circuitRelayServer> {
   return circuitRelayServer({
-    reservations: {
-      maxReservations: relayReservationsMax,
-      defaultDurationLimit: relayDurationMs,
-      defaultDataLimit: relayBytesMax,
-    },
+    maxInboundHopStreams: connectionsMax,
+    // A place outlasts its connection by up to two hours.
+    reservations: { maxReservations: 4 * connectionsMax, applyDefaultLimit: false },
   });
 }
 

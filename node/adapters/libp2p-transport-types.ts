@@ -6,6 +6,7 @@ import type { Clock, Rng, Store, Transport } from '../../protocol/ports.ts';
 import type { DirectLanesCounts } from './direct-lanes.ts';
 import type { GossipGateCounts } from './gossip-gate.ts';
 import type { MeshLibp2p } from './libp2p-node.ts';
+import type { Links, NodeCard } from './peers/index.ts';
 
 export interface Libp2pTransportComponents {
   readonly store: Store;
@@ -24,7 +25,7 @@ export interface Libp2pTransportInit {
   readonly listen?: readonly string[];
   /** Multiaddrs to tell others, for example behind a port forward. Default: what is listened on. */
   readonly announce?: readonly string[];
-  /** Multiaddrs with a `/p2p/` part that are dialed and dialed again until they answer. */
+  /** Multiaddrs that are dialed and dialed again until they answer. */
   readonly bootstrap?: readonly string[];
   /** A closed mesh needs `swarmKey`. Default false. */
   readonly isClosed?: boolean;
@@ -36,12 +37,16 @@ export interface Libp2pTransportInit {
   readonly isRelay?: boolean;
   /** Answer routing questions. Default true; false for a node that serves agents only. */
   readonly isDhtServer?: boolean;
-  /** Default 5,000. */
+  /** Default 15,000: a handshake through a relay, over two slow links with losses. */
   readonly dialTimeoutMs?: number;
   /** How long a publication may wait for somebody who listens. Default 15,000. */
   readonly publishWaitMs?: number;
   /** Default 24. */
   readonly connectionsWanted?: number;
+  /** Beyond it the connection that is needed least makes room. Default 300. */
+  readonly connectionsMax?: number;
+  /** What neighbours are told of this node. */
+  readonly card?: NodeCard;
   /** Whether a node may be connected to, in either direction: the allow-list. Default all. */
   readonly mayConnect?: (node: NodeId) => boolean;
   /** Local evidence about a neighbour for its gossip score, from -100 (never listen) to 10. Default 0. */
@@ -78,6 +83,7 @@ export interface Libp2pTransport extends Transport {
   openStream(to: NodeId, protocol: string, signal?: AbortSignal): Promise<Stream>;
   /** Gossip scores of the connected nodes, for people. */
   scores(): ReadonlyMap<NodeId, number>;
+  readonly links: Links;
   counts(): TransportCounts;
   /** The node itself, for the directory beside this file. */
   readonly libp2p: MeshLibp2p;

@@ -15,9 +15,8 @@ import { createDirectLanes, directBytesMax } from './direct-lanes.ts';
 import { limitGossipAnswers } from './gossip-answers.ts';
 import { limitGossipArrivals } from './gossip-arrivals.ts';
 import { createGossipGate } from './gossip-gate.ts';
-import { publishBytesMax } from './gossip-settings.ts';
-import { createStreamReopener, type GossipStreams } from './gossip-streams.ts';
-import { createKnownPeers } from './known-peers.ts';
+import { publishBytesMax, relayedScore } from './gossip-settings.ts';
+import { type GossipStreams, keepGossipStreams } from './gossip-streams.ts';
 import { createNode } from './libp2p-node.ts';
 import type {
   ConnectionFacts,
@@ -26,10 +25,10 @@ import type {
   Libp2pTransportInit,
 } from './libp2p-transport-types.ts';
 import { toNodeId, toPeerId } from './node-id.ts';
-import { createPeerDialer, type PeerDialer } from './peer-dialer.ts';
+import { keepLinks } from './peers/index.ts';
 import { createPublishQueue } from './publish-queue.ts';
 
-const dialTimeoutMsDefault = 5_000;
+const dialTimeoutMsDefault = 15_000;
 /** How long a publication waits for its first listener. Judgement: two dials to a slow peer. */
 const publishWaitMsDefault = 15_000;
 /** How long a publication waits for new neighbours to say what they listen to; they do so in one round trip. */
@@ -51,9 +50,16 @@ export async function createLibp2pTransport(
   init: Libp2pTransportInit,
 ): Promise<Libp2pTransport> {
   checkSwarmKey(init);
-  const { clock, rng, store } = components;
+  const { clock, rng } = components;
   const directProtocol = `/amp/${init.meshId}/direct/1`;
   const dialTimeoutMs = init.dialTimeoutMs ?? dialTimeoutMsDefault;
+  const {
+    mayConnect = () => true,
+    connectionsMax = 300,
+    card = { name: '', release: '', features: [] },
+  } = init;
+  /** Neighbours without a direct connection. */
+  let relayed = new Set<NodeId>();
   const libp2p = await createNode({
     seed: init.seed,
     meshId: init.meshId,
@@ -65,8 +71,9 @@ export async function createLibp2pTransport(
     isRelay: init.isRelay ?? false,
     isDhtServer: init.isDhtServer ?? true,
     dialTimeoutMs,
-    mayConnect: init.mayConnect ?? (() => true),
-    scoreOf: init.scoreOf ?? (() => 0),
+    connectionsMax,
+    mayConnect,
+    scoreOf: (node) => (init.scoreOf?.(node) ?? 0) + (relayed.has(node) ? relayedScore : 0),
     metrics: init.metrics,
   });
   const pubsub = libp2p.services.pubsub;
@@ -74,7 +81,7 @@ export async function createLibp2pTransport(
   /** Methods of the class that its interface leaves out. */
   const pubsubInside = pubsub as unknown as GossipInside;
   const self = toNodeId(libp2p.peerId)!;
-  const peers = new Set<NodeId>();
+  const peers = new Map<NodeId, PeerId>();
   /** When nodes came that have not told their subscriptions yet; some have none to tell. */
   const newcomers = new Map<NodeId, number>();
   const topics = new Set(init.topics);
@@ -103,16 +110,11 @@ export async function createLibp2pTransport(
     },
     { dialTimeoutMs },
   );
-  const reopenStreams = createStreamReopener({
-    clock,
-    pubsub: pubsubInside,
-    connectionsOf: (peer) => libp2p.getConnections(peer),
-  });
+  const gossipStreams = keepGossipStreams(pubsubInside, (peer) => libp2p.getConnections(peer));
   const queue = createPublishQueue(
     {
       clock,
       isReady(topic, waitedMs) {
-        reopenStreams();
         const isOpen = (peer: PeerId) => pubsubInside.streamsOutbound.has(peer.toString());
         return pubsub.getSubscribers(topic).some(isOpen) && (waitedMs >= settleMs || !hasNewcomer());
       },
@@ -128,9 +130,30 @@ export async function createLibp2pTransport(
     },
     { waitMs: init.publishWaitMs ?? publishWaitMsDefault },
   );
-  const dialer: PeerDialer = createPeerDialer(
-    { clock, rng, knownPeers: createKnownPeers({ store, clock }), libp2p },
+  const links = keepLinks(
     {
+      ...components,
+      libp2p,
+      mayConnect,
+      brokenWith: (node) => [
+        ...(gossipStreams.isBroken(peerIdOf(node)) ? ['broadcasts'] : []),
+        ...(lanes.isFailing(node) ? ['direct messages'] : []),
+      ],
+      onClockMended(node) {
+        if (peers.has(node)) for (const type of ['peer-down', 'peer-up'] as const) emit({ type, node });
+      },
+      onLook() {
+        gossipStreams.look([...peers.values()]);
+        const far = [...peers].filter(
+          ([, peer]) => !libp2p.getConnections(peer).some(({ direct }) => direct),
+        );
+        relayed = new Set(far.map(([node]) => node));
+      },
+    },
+    {
+      meshId: init.meshId,
+      card: { ...card, features: [...card.features, ...(init.isRelay === true ? ['relay'] : [])] },
+      connectionsMax,
       bootstrap: init.bootstrap ?? [],
       connectionsWanted: init.connectionsWanted ?? connectionsWantedDefault,
       dialTimeoutMs,
@@ -156,6 +179,7 @@ export async function createLibp2pTransport(
       maxOutboundStreams: directStreamsMax,
       runOnLimitedConnection: true,
     });
+    await links.serve();
     for (const topic of topics) pubsub.topicValidators.set(topic, admitMessage);
     pubsubInside.addEventListener('gossipsub:message', takeMessage);
     pubsub.addEventListener('subscription-change', ({ detail }) => {
@@ -165,6 +189,8 @@ export async function createLibp2pTransport(
     });
     libp2p.addEventListener('peer:identify', ({ detail }) => {
       if (detail.protocols.includes(directProtocol)) raisePeer(detail.peerId);
+      const node = toNodeId(detail.peerId);
+      if (node !== undefined && peers.has(node)) links.onIdentified(node, detail);
     });
     libp2p.addEventListener('peer:disconnect', ({ detail }) => lowerPeer(detail));
     try {
@@ -174,7 +200,7 @@ export async function createLibp2pTransport(
       throw new AmpError('AMP-1311', `The node could not start: ${reason}.`, { reason }, cause);
     }
     for (const topic of subscribed) pubsub.subscribe(topic);
-    dialer.start();
+    links.start();
   }
 
   function acceptDirect(stream: Stream, connection: Connection): void {
@@ -191,11 +217,10 @@ export async function createLibp2pTransport(
   function raisePeer(peer: PeerId): void {
     const node = toNodeId(peer);
     if (node === undefined || peers.has(node) || libp2p.getConnections(peer).length === 0) return;
-    peers.add(node);
+    peers.set(node, peer);
     if (![...topics].some((topic) => pubsub.getSubscribers(topic).some((known) => known.equals(peer))))
       newcomers.set(node, clock.nowMs());
     lanes.wake(node);
-    dialer.onPeerUp(node);
     emit({ type: 'peer-up', node });
     queue.flush();
   }
@@ -204,7 +229,7 @@ export async function createLibp2pTransport(
     const node = toNodeId(peer);
     if (node === undefined || !peers.delete(node)) return;
     newcomers.delete(node);
-    dialer.onPeerDown(node);
+    links.onPeerDown(node);
     emit({ type: 'peer-down', node });
   }
 
@@ -238,7 +263,7 @@ export async function createLibp2pTransport(
 
   function stop(): Promise<void> {
     stopping ??= (async () => {
-      dialer.stop();
+      links.stop();
       queue.stop();
       gate.stop();
       lanes.stop();
@@ -253,6 +278,7 @@ export async function createLibp2pTransport(
   return {
     self,
     libp2p,
+    links,
     bytesMax: directBytesMax,
     publishBytesMax,
     start(newListener) {
@@ -281,7 +307,7 @@ export async function createLibp2pTransport(
       checkLength(bytes, directBytesMax);
       lanes.send(to, bytes);
     },
-    peers: () => [...peers].sort(compareText),
+    peers: () => [...peers.keys()].sort(compareText),
     addresses: () => libp2p.getMultiaddrs().map(String),
     async dial(address, signal = AbortSignal.timeout(dialTimeoutMs)) {
       await starting;
@@ -308,7 +334,7 @@ export async function createLibp2pTransport(
       return dialing(to, opening());
     },
     scores() {
-      const nodes = [...peers].sort(compareText);
+      const nodes = [...peers.keys()].sort(compareText);
       return new Map(nodes.map((node) => [node, pubsubInside.getScore(peerIdOf(node).toString())]));
     },
     counts: () => ({ ...lanes.counts, ...gate.counts, ...published }),
@@ -365,7 +391,6 @@ async function dialing<T>(target: string, attempt: Promise<T>): Promise<T> {
 function describeConnection(connection: Connection): ConnectionFacts[] {
   const node = toNodeId(connection.remotePeer);
   const address = connection.remoteAddr.toString();
-  const { direction, limits } = connection;
-  const isRelayed = limits !== undefined || address.includes('/p2p-circuit');
-  return node === undefined ? [] : [{ node, address, direction, isRelayed }];
+  const { direction, direct } = connection;
+  return node === undefined ? [] : [{ node, address, direction, isRelayed: !direct }];
 }

@@ -56,8 +56,8 @@ export async function answerAsker(
 }
 
 /** Whatever goes wrong, and when the time is over, the stream is reset and not left half open. */
-async function whileOpen<T>(stream: Stream, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-  const abort = () => stream.abort(new Error('record request timed out'));
+export async function whileOpen<T>(stream: Stream, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  const abort = () => stream.abort(new Error('the request timed out'));
   signal.addEventListener('abort', abort);
   try {
     return await work();
@@ -73,7 +73,11 @@ async function whileOpen<T>(stream: Stream, signal: AbortSignal, work: () => Pro
  * All frames until the other side closes its end. By events and not by iterating: an end that came before the
  * iterator did is never told to it, and quick peers close before we look.
  */
-function readFrames(stream: Stream, bytesMax: number, countMax: number): Promise<readonly Uint8Array[]> {
+export function readFrames(
+  stream: Stream,
+  bytesMax: number,
+  countMax: number,
+): Promise<readonly Uint8Array[]> {
   const { promise, resolve, reject } = Promise.withResolvers<readonly Uint8Array[]>();
   const reader = new FrameReader(bytesMax);
   const frames: Uint8Array[] = [];

@@ -1,7 +1,7 @@
 /** Nodes this one was connected to, with their addresses, kept in the store so that a restart finds them again. */
-import type { NodeId } from '../../protocol/brand.ts';
-import { isDid } from '../../protocol/did.ts';
-import type { Clock, Store } from '../../protocol/ports.ts';
+import type { NodeId } from '../../../protocol/brand.ts';
+import { isDid } from '../../../protocol/did.ts';
+import type { Clock, Store } from '../../../protocol/ports.ts';
 
 const knownPeersBucket = 'known-peers';
 /** The oldest are forgotten first. Judgement: more than a node ever dials, 256 KiB on disk. */

@@ -1,0 +1,83 @@
+/**
+ * Ends the connections that are of no use: silent ones, relayed ones beside a direct one, those of nodes that are no
+ * longer let in, and at a full node the one that is needed least. Any byte is a sign of life, so a slow link whose pings
+ * wait behind large messages stays.
+ */
+import type { Connection } from '@libp2p/interface';
+import type { NodeId } from '../../../protocol/brand.ts';
+import type { MeshLibp2p } from '../libp2p-node.ts';
+import { toNodeId } from '../node-id.ts';
+import { gossipPartnersOf, insideOf } from './libp2p-inside.ts';
+
+/**
+ * Both ends ping every 10 s. Silence is counted in looks, one a second, so the time in which this process stood still
+ * does not count. After a longer cut TCP itself would take more than half a minute to try again.
+ */
+const silentLooksMax = 22;
+/** A node that connects a second time may have lost the first connection: that one must answer a ping this soon. */
+const doubtedLooksMax = 6;
+/** What is under way on a relayed connection has this long once there is a direct one. */
+const replacedLooksMax = 5;
+
+export interface ConnectionWatchComponents {
+  readonly libp2p: MeshLibp2p;
+  readonly mayConnect: (node: NodeId) => boolean;
+  readonly onSilent: (node: NodeId) => void;
+}
+
+/** Call the answer every second. */
+export function watchConnections(
+  { libp2p, mayConnect, onSilent }: ConnectionWatchComponents,
+  { connectionsMax }: { readonly connectionsMax: number },
+): () => void {
+  /** The oldest first. */
+  const watched = new Map<Connection, { readonly node: NodeId; looksLeft: number; replacedLooks: number }>();
+
+  libp2p.addEventListener('connection:open', ({ detail: connection }) => {
+    const node = toNodeId(connection.remotePeer);
+    if (node === undefined) return;
+    for (const [older, watch] of watched) {
+      if (watch.node !== node) continue;
+      watch.looksLeft = Math.min(watch.looksLeft, doubtedLooksMax);
+      // Whether it answers shows in the bytes that arrive.
+      insideOf(older)
+        .muxer?.ping?.()
+        .catch(() => undefined);
+    }
+    if (watched.size >= connectionsMax) makeRoom();
+    const watch = { node, looksLeft: silentLooksMax, replacedLooks: 0 };
+    watched.set(connection, watch);
+    insideOf(connection).maConn.addEventListener('message', () => {
+      watch.looksLeft = silentLooksMax;
+    });
+  });
+  libp2p.addEventListener('connection:close', ({ detail }) => watched.delete(detail));
+
+  /** Who called first has long learned of other nodes. Those that pass on this node's gossip stay, if others can go. */
+  function makeRoom(): void {
+    const needed = gossipPartnersOf(libp2p);
+    const callers = [...watched.keys()].filter(({ direction }) => direction === 'inbound');
+    const least = callers.find(({ remotePeer }) => !needed.has(remotePeer.toString())) ?? callers[0];
+    if (least !== undefined) end(least, 'room for a newcomer');
+  }
+
+  function end(connection: Connection, why: string): void {
+    watched.delete(connection);
+    connection.abort(new Error(why));
+  }
+
+  return () => {
+    for (const [connection, watch] of watched) {
+      const isReplaced =
+        !connection.direct && libp2p.getConnections(connection.remotePeer).some(({ direct }) => direct);
+      watch.replacedLooks = isReplaced ? watch.replacedLooks + 1 : 0;
+      if (!mayConnect(watch.node)) end(connection, 'not let in');
+      else if (watch.replacedLooks > doubtedLooksMax + replacedLooksMax)
+        end(connection, 'replaced by a direct connection');
+      else if (--watch.looksLeft < 0) {
+        onSilent(watch.node);
+        end(connection, 'silent');
+      }
+    }
+  };
+}

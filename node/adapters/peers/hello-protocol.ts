@@ -1,0 +1,87 @@
+/**
+ * `/amp/<mesh>/hello/1`: a node asks a neighbour who it is, what it can, what its clock says and whom it is connected
+ * to. One frame of JSON each way; fields that a reader does not know are passed over.
+ */
+import { connect } from 'node:net';
+import type { Connection, Stream } from '@libp2p/interface';
+import * as z from 'zod';
+import { readUtf8, utf8 } from '../../../protocol/bytes.ts';
+import { encodeFrames } from '../frame-reader.ts';
+import { readFrames, whileOpen } from '../record-protocol.ts';
+import { addressesMax, ipOf, isRelayed } from './addresses.ts';
+
+export const neighboursToldMax = 32;
+const helloBytesMax = 256 * 1024;
+const callBackMs = 4_000;
+
+const addresses = z.array(z.string().max(400)).max(addressesMax);
+
+const question = z.object({
+  nowMs: z.number(),
+  addresses,
+  /** Try whether the asker can be dialled. */
+  wantsCall: z.boolean().optional(),
+});
+export type Question = z.infer<typeof question>;
+
+const answer = z.object({
+  name: z.string().max(128),
+  release: z.string().max(64),
+  features: z.array(z.string().max(64)).max(64),
+  /** When the question came, and when this answer left. */
+  heardAtMs: z.number(),
+  nowMs: z.number(),
+  addresses,
+  /** Nodes with a direct connection. */
+  neighbours: z.array(z.object({ node: z.string().max(64), addresses })).max(neighboursToldMax),
+  call: z.object({ seenAs: z.string().max(64), result: z.string().max(32) }).optional(),
+});
+export type Answer = z.infer<typeof answer>;
+
+export function askHello(stream: Stream, asked: Question, signal: AbortSignal): Promise<Answer> {
+  return whileOpen(stream, signal, async () => {
+    const [heard] = await Promise.all([readJson(stream), writeJson(stream, asked, signal)]);
+    return answer.parse(heard);
+  });
+}
+
+export function answerHello(
+  stream: Stream,
+  reply: (asked: Question) => Promise<Answer>,
+  signal: AbortSignal,
+): Promise<void> {
+  return whileOpen(stream, signal, async () =>
+    writeJson(stream, await reply(question.parse(await readJson(stream))), signal),
+  );
+}
+
+/**
+ * Whether the asker's port takes a connection: `reached`, `blocked`, or `translated` when it comes from an address that
+ * it does not listen on. Only the address that it comes from is called, so nobody can aim this node at a third party.
+ */
+export async function callBack({ remoteAddr, direct }: Connection, asked: Question): Promise<Answer['call']> {
+  const seenAs = ipOf(remoteAddr.toString());
+  if (!direct || seenAs === undefined || isRelayed(remoteAddr.toString())) return undefined;
+  const own = asked.addresses.find(
+    (one) => !isRelayed(one) && (ipOf(one) === seenAs || one.startsWith('/dns')),
+  );
+  const port = Number(/\/tcp\/(\d+)/.exec(own ?? '')?.[1] ?? 0);
+  if (port === 0) return { seenAs, result: 'translated' };
+  const socket = connect({ host: seenAs, port, timeout: callBackMs });
+  const result = await new Promise<string>((resolve) => {
+    socket.on('connect', () => resolve('reached'));
+    for (const event of ['error', 'timeout']) socket.on(event, () => resolve('blocked'));
+  });
+  socket.destroy();
+  return { seenAs, result };
+}
+
+async function readJson(stream: Stream): Promise<unknown> {
+  const [frame = new Uint8Array()] = await readFrames(stream, helloBytesMax, 1);
+  return JSON.parse(readUtf8(frame) ?? '');
+}
+
+async function writeJson(stream: Stream, said: object, signal: AbortSignal): Promise<void> {
+  stream.send(encodeFrames([utf8(JSON.stringify(said))]));
+  await stream.close({ signal });
+}

@@ -1,0 +1,116 @@
+/** Puts the parts of this folder together and looks after them once a second. */
+import type { IdentifyResult } from '@libp2p/interface';
+import type { NodeId } from '../../../protocol/brand.ts';
+import type { Clock, Rng, Store } from '../../../protocol/ports.ts';
+import type { MeshLibp2p } from '../libp2p-node.ts';
+import { watchConnections } from './connection-watch.ts';
+import { createKnownPeers } from './known-peers.ts';
+import { findLinkProblems, type Problem } from './link-problems.ts';
+import { type NeighbourFacts, Neighbours, type NodeCard } from './neighbours.ts';
+import { createPeerDialer, type PeerDialerInit } from './peer-dialer.ts';
+
+const lookEveryMs = 1_000;
+/** Looks before a node that is not there counts as missing: time for a handshake over a slow link. */
+const missingLooks = 6;
+/** Names of nodes that left, to say who is missing. */
+const namesMax = 256;
+
+export interface LinksComponents {
+  readonly clock: Clock;
+  readonly rng: Rng;
+  readonly store: Store;
+  readonly libp2p: MeshLibp2p;
+  readonly mayConnect: (node: NodeId) => boolean;
+  readonly brokenWith: (node: NodeId) => readonly string[];
+  readonly onClockMended: (node: NodeId) => void;
+  readonly onLook: () => void;
+}
+
+export interface LinksInit extends PeerDialerInit {
+  readonly meshId: string;
+  readonly card: NodeCard;
+  readonly connectionsMax: number;
+}
+
+/** How a node stands with others, for whoever operates it. */
+export interface Links {
+  neighbours(): readonly NeighbourFacts[];
+  /** Send each neighbour a question and wait for the answers, 15 s at most. */
+  askAll(): Promise<void>;
+  problems(): readonly Problem[];
+  setBootstrap(addresses: readonly string[]): void;
+}
+
+export interface KeptLinks extends Links {
+  /** Before libp2p starts. */
+  serve(): Promise<void>;
+  start(): void;
+  onIdentified(node: NodeId, identity: IdentifyResult): void;
+  onPeerDown(node: NodeId): void;
+  stop(): void;
+}
+
+export function keepLinks(components: LinksComponents, init: LinksInit): KeptLinks {
+  const { clock, libp2p, brokenWith } = components;
+  const knownPeers = createKnownPeers(components);
+  const dialer = createPeerDialer(
+    { ...components, knownPeers, detoursTo: (node) => neighbours.detoursTo(node) },
+    init,
+  );
+  const neighbours: Neighbours = new Neighbours({ ...components, dialer }, init);
+  const lookAtConnections = watchConnections({ ...components, onSilent: dialer.onSilent }, init);
+  const left = new Map<NodeId | undefined, { readonly name: string; readonly atLook: number }>();
+  let lookCount = 0;
+  let isStopped = false;
+  let cancelTimer: (() => void) | undefined;
+
+  function look(): void {
+    cancelTimer = clock.setTimer(clock.nowMs() + lookEveryMs, look);
+    lookCount++;
+    lookAtConnections();
+    dialer.plan();
+    neighbours.look();
+    components.onLook();
+  }
+
+  function nameOf(node: NodeId | undefined): string {
+    const name = neighbours.list().find((one) => one.node === node)?.name;
+    const short = node === undefined ? 'A configured node' : `…${node.slice(-8)}`;
+    return name === undefined ? (left.get(node)?.name ?? short) : `"${name}" (${short})`;
+  }
+
+  return {
+    neighbours: () => neighbours.list(),
+    askAll: () => neighbours.askAll(),
+    problems: () =>
+      findLinkProblems({
+        neighbours: neighbours.list(),
+        wanted: dialer
+          .wanted()
+          .filter(({ node }) => lookCount - (left.get(node)?.atLook ?? 0) > missingLooks),
+        hasEnough: neighbours.list().length >= Math.max(1, init.connectionsWanted),
+        addresses: libp2p.getMultiaddrs().map(String),
+        brokenWith,
+        nameOf,
+      }),
+    setBootstrap: dialer.setBootstrap,
+    serve: () => neighbours.serve(),
+    start() {
+      if (isStopped) return;
+      dialer.start();
+      look();
+    },
+    onIdentified: (node, identity) => neighbours.add(node, identity),
+    onPeerDown(node) {
+      left.set(node, { name: nameOf(node), atLook: lookCount });
+      if (left.size > namesMax) left.delete(left.keys().next().value);
+      neighbours.remove(node);
+      dialer.onPeerDown(node);
+    },
+    stop() {
+      isStopped = true;
+      cancelTimer?.();
+      dialer.stop();
+    },
+  };
+}

@@ -1,0 +1,143 @@
+/** What is wrong between this node and others, in words, with what to do: facts in, problems out. */
+import type { NodeId } from '../../../protocol/brand.ts';
+import { isRelayed } from './addresses.ts';
+import { isClockOff, type NeighbourFacts } from './neighbours.ts';
+import type { Wanted } from './peer-dialer.ts';
+import type { DialState } from './race-addresses.ts';
+
+export const problemKinds = ['alone', 'clock', 'link', 'hidden', 'absent', 'disk'] as const;
+
+export interface Problem {
+  readonly kind: (typeof problemKinds)[number];
+  /** A `fault` keeps messages from flowing; with a `note` the mesh works. */
+  readonly level: 'fault' | 'note';
+  readonly peer?: NodeId | undefined;
+  readonly what: string;
+  readonly todo: string;
+}
+
+export interface LinkFacts {
+  readonly neighbours: readonly NeighbourFacts[];
+  /** Empty while the first dials are young. */
+  readonly wanted: readonly Wanted[];
+  readonly hasEnough: boolean;
+  readonly addresses: readonly string[];
+  /** What has failed for a while between this node and a connected one. */
+  readonly brokenWith: (node: NodeId) => readonly string[];
+  readonly nameOf: (node: NodeId | undefined) => string;
+}
+
+const dialWords: Readonly<Record<DialState | 'another-mesh', readonly [what: string, todo: string]>> = {
+  'another-mesh': [
+    'belongs to a mesh of another name',
+    'Join with the link of that mesh ("ampmesh link" there).',
+  ],
+  'no-handshake': [
+    'answers, but not with this swarm key',
+    'The swarm keys differ, or that is no node, or it does not let this one in: join with a fresh link ("ampmesh link" there).',
+  ],
+  'another-node': ['is another node than expected', 'Join with a fresh link ("ampmesh link" there).'],
+  refused: ['refuses: nobody listens there', 'Start the node there, or correct the address.'],
+  silent: ['does not answer', 'See that the machine is on and that its firewall lets this port in.'],
+  'no-route': [
+    'cannot be reached from this network',
+    'See that the machine is on, and use an address that this one can reach.',
+  ],
+  'unknown-name': ['has a name that does not resolve', 'Correct the name, or use the IP address.'],
+  unusable: ['is no address that can be dialled', 'Write it like /ip4/192.0.2.1/tcp/4001.'],
+};
+
+export function findLinkProblems(facts: LinkFacts): readonly Problem[] {
+  return [...findMissing(facts), ...findClocks(facts), ...findBroken(facts), ...findHidden(facts)];
+}
+
+function findMissing({ neighbours, wanted, hasEnough, nameOf }: LinkFacts): readonly Problem[] {
+  const isAlone = neighbours.length === 0;
+  const missing = wanted.filter(({ node }) => !hasEnough && !neighbours.some((one) => one.node === node));
+  return missing.flatMap(({ node, states, isConnected, isConfigured }): Problem[] => {
+    const [tried] = [...states].filter(([address]) => !isRelayed(address));
+    if (tried === undefined || (isConnected && !isConfigured)) return [];
+    const [what, todo] = dialWords[isConnected ? 'another-mesh' : tried[1]];
+    return [
+      isAlone
+        ? {
+            kind: 'alone',
+            level: 'fault',
+            peer: node,
+            what: `This node reaches no other: ${tried[0]} ${what}.`,
+            todo,
+          }
+        : {
+            kind: 'absent',
+            level: 'note',
+            peer: node,
+            what: `${nameOf(node)} is not connected: ${tried[0]} ${what}.`,
+            todo: `${todo} If it is gone for good, nothing: the mesh works without it.`,
+          },
+    ];
+  });
+}
+
+function findClocks({ neighbours, nameOf }: LinkFacts): readonly Problem[] {
+  const off = neighbours.filter(isClockOff);
+  const told = neighbours.filter(({ clockAheadMs }) => clockAheadMs !== undefined);
+  const todo =
+    'Set the wrong clock ("timedatectl set-ntp true"); no restart is needed. Nodes more than a minute apart refuse each other\'s messages.';
+  if (off.length > 1 && off.length === told.length) {
+    const what = `The clock of this machine is ${describeOffset(-off[0]!.clockAheadMs!)} its ${off.length} neighbours.`;
+    return [{ kind: 'clock', level: 'fault', what, todo }];
+  }
+  return off.map(({ node, clockAheadMs = 0 }) => {
+    const what = `The clock of ${nameOf(node)} is ${describeOffset(clockAheadMs)} this machine's.`;
+    return { kind: 'clock', level: 'fault', peer: node, what, todo };
+  });
+}
+
+function describeOffset(aheadMs: number): string {
+  const units = [
+    ['days', 86_400_000],
+    ['hours', 3_600_000],
+    ['minutes', 60_000],
+  ] as const;
+  const [unit, unitMs] = units.find(([, ms]) => Math.abs(aheadMs) >= 1.9 * ms) ?? ['seconds', 1_000];
+  return `${Math.round(Math.abs(aheadMs) / unitMs)} ${unit} ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
+}
+
+function findBroken({ neighbours, brokenWith, nameOf }: LinkFacts): readonly Problem[] {
+  return neighbours.flatMap(({ node, unansweredCount }): Problem[] => {
+    const broken = [...brokenWith(node), ...(unansweredCount > 1 ? ['questions'] : [])];
+    const what = `${nameOf(node)} is connected, but ${broken.join(' and ')} do not get through.`;
+    const todo =
+      'It is tried again and again. Run "ampmesh doctor" there: the machine or its link may be overloaded.';
+    return broken.length === 0 ? [] : [{ kind: 'link', level: 'fault', peer: node, what, todo }];
+  });
+}
+
+function findHidden({ neighbours, addresses, nameOf }: LinkFacts): readonly Problem[] {
+  const caller = neighbours.find(({ call }) => call !== undefined && call.result !== 'reached');
+  if (caller?.call === undefined) return [];
+  const { seenAs, result } = caller.call;
+  const port = /\/tcp\/(\d+)/.exec(addresses.join())?.[1] ?? '4001';
+  const [why, todo] =
+    result === 'blocked'
+      ? [
+          `port ${port} of ${seenAs} does not let it in`,
+          `For direct connections open TCP port ${port} in the firewall.`,
+        ]
+      : [
+          `it sees it as ${seenAs}, where it does not listen (a NAT, or the setting "listen")`,
+          `For direct connections forward TCP port ${port} to this machine and name the outer address under "announce".`,
+        ];
+  const hasRelay = neighbours.some(({ features }) => features?.includes('relay'));
+  const way = hasRelay
+    ? 'Others reach it through its neighbours.'
+    : 'No neighbour relays for it: set "relay: true" at one.';
+  return [
+    {
+      kind: 'hidden',
+      level: 'note',
+      what: `${nameOf(caller.node)} cannot dial this node: ${why}. ${way}`,
+      todo,
+    },
+  ];
+}

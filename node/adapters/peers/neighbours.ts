@@ -1,0 +1,264 @@
+/** What a node knows of each neighbour: name, release, features, clock, and whom it can relay to. Asked at the first meeting, then in turn. */
+import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2';
+import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface';
+import type { NodeId } from '../../../protocol/brand.ts';
+import { isDid } from '../../../protocol/did.ts';
+import type { Clock, Rng } from '../../../protocol/ports.ts';
+import type { MeshLibp2p } from '../libp2p-node.ts';
+import { toNodeId } from '../node-id.ts';
+import { addressesMax, isLoopback, isRelayed, withoutName } from './addresses.ts';
+import {
+  type Answer,
+  answerHello,
+  askHello,
+  callBack,
+  neighboursToldMax,
+  type Question,
+} from './hello-protocol.ts';
+import { componentsOf } from './libp2p-inside.ts';
+import type { PeerDialer } from './peer-dialer.ts';
+
+/** One neighbour is asked this often, and each one that has a wrong clock or did not answer. */
+const turnMs = 5_000;
+const answerMs = 15_000;
+/** Clocks that differ by more are named. Judgement: half of what makes nodes refuse each other's messages. */
+export const clockOffMs = 30_000;
+const detoursMax = 3;
+
+/** What a node tells of itself. */
+export type NodeCard = Pick<Answer, 'name' | 'release' | 'features'>;
+
+/** Nodes of the first release tell no card and no time. */
+export interface NeighbourFacts extends Partial<NodeCard> {
+  readonly node: NodeId;
+  /** By how much its clock is ahead of this node's at least; negative when it is behind. */
+  clockAheadMs?: number;
+  roundTripMs?: number;
+  /** Whether it could dial this node. */
+  call?: Answer['call'];
+  /** Questions in a row that it did not answer. */
+  unansweredCount: number;
+}
+
+interface Neighbour {
+  readonly peer: PeerId;
+  readonly facts: NeighbourFacts;
+  protocols: readonly string[];
+  connectedTo: ReadonlySet<string>;
+  askedAtMs: number;
+  isAsking: boolean;
+  reserveAtMs: number;
+}
+
+export interface NeighboursComponents {
+  readonly clock: Clock;
+  readonly rng: Rng;
+  readonly libp2p: MeshLibp2p;
+  readonly dialer: PeerDialer;
+  /** The two clocks agree again: what either refused meanwhile must be told anew. */
+  readonly onClockMended: (node: NodeId) => void;
+}
+
+export class Neighbours {
+  readonly #parts: NeighboursComponents;
+  readonly #protocol: string;
+  readonly #card: NodeCard;
+  readonly #all = new Map<NodeId, Neighbour>();
+  #turnAtMs = 0;
+  #lookedAtMs = 0;
+  #toldAddresses = '';
+
+  constructor(parts: NeighboursComponents, init: { readonly meshId: string; readonly card: NodeCard }) {
+    this.#parts = parts;
+    this.#protocol = `/amp/${init.meshId}/hello/1`;
+    this.#card = { ...init.card, name: init.card.name.slice(0, 128) };
+  }
+
+  serve(): Promise<void> {
+    // libp2p resets the stream of a handler that rejects.
+    const handler = (stream: Stream, connection: Connection) =>
+      answerHello(stream, (asked) => this.#answer(connection, asked), AbortSignal.timeout(answerMs));
+    return this.#parts.libp2p.handle(this.#protocol, handler, {
+      maxInboundStreams: 4,
+      runOnLimitedConnection: true,
+    });
+  }
+
+  /** A node of this mesh has said which protocols it speaks. */
+  add(node: NodeId, { peerId: peer, protocols, listenAddrs, connection }: IdentifyResult): void {
+    const neighbour = this.#all.get(node) ?? {
+      peer,
+      protocols,
+      facts: { node, unansweredCount: 0 },
+      connectedTo: new Set<string>(),
+      askedAtMs: 0,
+      isAsking: false,
+      reserveAtMs: 0,
+    };
+    neighbour.protocols = protocols;
+    this.#all.set(node, neighbour);
+    this.#parts.dialer.met(node, usableHere(connection, listenAddrs.map(String)));
+    this.#reserve(neighbour);
+    const isFirstAfar = this.#all.size === 1 && !isLoopback(connection.remoteAddr.toString());
+    // The call comes second: it may take seconds, and the list of others is wanted at once.
+    void this.#ask(neighbour, false).then(() => (isFirstAfar ? this.#ask(neighbour, true) : undefined));
+  }
+
+  remove(node: NodeId): void {
+    this.#all.delete(node);
+  }
+
+  list(): readonly NeighbourFacts[] {
+    return [...this.#all.values()].map(({ facts }) => facts);
+  }
+
+  /** Ask all of them now, and have each try to dial this node. */
+  async askAll(): Promise<void> {
+    await Promise.all([...this.#all.values()].map((neighbour) => this.#ask(neighbour, true)));
+  }
+
+  /** Ways to a node through neighbours that relay: those known to be connected to it, or that cannot tell all of theirs. */
+  detoursTo(node: NodeId): readonly string[] {
+    const relays = this.#shuffled().filter((one) => one.facts.node !== node && this.#isRelay(one));
+    const knowing = relays.filter(({ connectedTo }) => connectedTo.has(node));
+    const unsure = relays.filter(
+      (one) => !one.protocols.includes(this.#protocol) || one.connectedTo.size >= neighboursToldMax,
+    );
+    return [...new Set([...knowing, ...unsure])]
+      .slice(0, detoursMax)
+      .map(({ peer }) => `/p2p/${peer}/p2p-circuit`);
+  }
+
+  /** Call it every second. */
+  look(): void {
+    const nowMs = this.#parts.clock.nowMs();
+    const addresses = this.#addresses().join();
+    // A question tells the asker's time and addresses: when either changed, all are asked.
+    const hasChanged = nowMs - this.#lookedAtMs > clockOffMs || addresses !== this.#toldAddresses;
+    this.#lookedAtMs = nowMs;
+    this.#toldAddresses = addresses;
+    for (const neighbour of [...this.#all.values()].sort((a, b) => a.askedAtMs - b.askedAtMs)) {
+      this.#reserve(neighbour);
+      const { facts, askedAtMs, isAsking } = neighbour;
+      if (isAsking || (!hasChanged && nowMs - askedAtMs < turnMs)) continue;
+      const isDue = hasChanged || askedAtMs === 0 || isClockOff(facts) || facts.unansweredCount > 0;
+      if (!isDue && nowMs < this.#turnAtMs) continue;
+      if (!isDue) this.#turnAtMs = nowMs + turnMs;
+      void this.#ask(neighbour, facts.call?.result === 'blocked');
+    }
+  }
+
+  async #ask(neighbour: Neighbour, wantsCall: boolean): Promise<void> {
+    const { clock, libp2p } = this.#parts;
+    const { facts, peer } = neighbour;
+    if (this.#all.get(facts.node) !== neighbour) return;
+    const options = { signal: AbortSignal.timeout(answerMs), runOnLimitedConnection: true };
+    neighbour.askedAtMs = clock.nowMs();
+    neighbour.isAsking = true;
+    try {
+      if (neighbour.protocols.includes(this.#protocol)) {
+        const connection = await libp2p.dial(peer, options);
+        const stream = await connection.newStream(this.#protocol, options);
+        const nowMs = clock.nowMs();
+        const answer = await askHello(
+          stream,
+          { nowMs, addresses: this.#addresses(), wantsCall },
+          options.signal,
+        );
+        this.#learn(neighbour, connection, answer, nowMs);
+      } else facts.roundTripMs = await libp2p.services.ping.ping(peer, options);
+      facts.unansweredCount = 0;
+    } catch {
+      facts.unansweredCount++;
+    } finally {
+      neighbour.isAsking = false;
+    }
+  }
+
+  #learn(neighbour: Neighbour, connection: Connection, answer: Answer, sentAtMs: number): void {
+    const { clock, dialer, onClockMended } = this.#parts;
+    const { facts } = neighbour;
+    const { name, release, features, call = facts.call } = answer;
+    const wasOff = isClockOff(facts);
+    // The true difference lies between these two, however long either way took.
+    const [leastMs, mostMs] = [answer.nowMs - clock.nowMs(), answer.heardAtMs - sentAtMs];
+    const clockAheadMs = Math.max(leastMs, Math.min(0, mostMs));
+    Object.assign(facts, {
+      name,
+      release,
+      features,
+      call,
+      clockAheadMs,
+      roundTripMs: Math.max(0, mostMs - leastMs),
+    });
+    if (wasOff && !isClockOff(facts)) onClockMended(facts.node);
+    neighbour.connectedTo = new Set(answer.neighbours.map(({ node }) => node));
+    dialer.met(facts.node, usableHere(connection, answer.addresses));
+    for (const { node, addresses } of answer.neighbours)
+      if (isDid(node)) dialer.heardOf(node, usableHere(connection, addresses));
+    dialer.plan();
+  }
+
+  async #answer(connection: Connection, asked: Question): Promise<Answer> {
+    const { clock, dialer } = this.#parts;
+    const heardAtMs = clock.nowMs();
+    const asker = this.#all.get(toNodeId(connection.remotePeer)!);
+    if (asker !== undefined) {
+      const hasJumped = Math.abs(asked.nowMs - heardAtMs - (asker.facts.clockAheadMs ?? 0)) > clockOffMs;
+      const known = dialer.addressesOf(asker.facts.node);
+      if (hasJumped || asked.addresses.some((one) => !isLoopback(one) && !known.includes(one)))
+        asker.askedAtMs = 0;
+    }
+    const call = asked.wantsCall === true ? await callBack(connection, asked) : undefined;
+    const neighbours = this.#shuffled()
+      .filter((one) => one !== asker && this.#isDirect(one))
+      .slice(0, neighboursToldMax)
+      .map(({ facts: { node } }) => ({ node, addresses: toTell(dialer.addressesOf(node)) }));
+    return { ...this.#card, heardAtMs, nowMs: clock.nowMs(), addresses: this.#addresses(), neighbours, call };
+  }
+
+  /** A relay connects others only to nodes that hold a place there. libp2p asks for none again when a relay returns. */
+  #reserve(neighbour: Neighbour): void {
+    const { clock, libp2p } = this.#parts;
+    if (!this.#isRelay(neighbour) || clock.nowMs() < neighbour.reserveAtMs) return;
+    neighbour.reserveAtMs = clock.nowMs() + turnMs;
+    for (const { reservationStore } of componentsOf(libp2p).transportManager.getTransports())
+      if (reservationStore?.hasReservation(neighbour.peer) === false)
+        // Asked for again at a later look.
+        reservationStore.addRelay(neighbour.peer, 'configured').catch(() => undefined);
+  }
+
+  #isRelay(neighbour: Neighbour): boolean {
+    return neighbour.protocols.includes(RELAY_V2_HOP_CODEC) && this.#isDirect(neighbour);
+  }
+
+  #isDirect({ peer }: Neighbour): boolean {
+    return this.#parts.libp2p.getConnections(peer).some(({ direct }) => direct);
+  }
+
+  #shuffled(): readonly Neighbour[] {
+    const drawn = [...this.#all.values()].map((one) => ({ one, lot: this.#parts.rng.uint32() }));
+    return drawn.sort((a, b) => a.lot - b.lot).map(({ one }) => one);
+  }
+
+  #addresses(): string[] {
+    return toTell(this.#parts.libp2p.getMultiaddrs().map((address) => withoutName(address.toString())));
+  }
+}
+
+export function isClockOff({ clockAheadMs = 0 }: NeighbourFacts): boolean {
+  return Math.abs(clockAheadMs) > clockOffMs;
+}
+
+/** As much as the reader's schema takes. */
+function toTell(addresses: readonly string[]): string[] {
+  return addresses.filter(({ length }) => length <= 400).slice(0, addressesMax);
+}
+
+/** Another machine's loopback is not this one's. */
+function usableHere({ remoteAddr }: Connection, addresses: readonly string[]): readonly string[] {
+  const from = remoteAddr.toString();
+  return isLoopback(from) && !isRelayed(from)
+    ? addresses
+    : addresses.filter((address) => !isLoopback(address));
+}
