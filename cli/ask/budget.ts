@@ -29,6 +29,18 @@ export function describeSpending({ spent, names }: Pick<JobResult, 'spent' | 'na
   return [`Spent: ${describe(spent)}${by.length === 1 ? '' : ` (${by.join('; ')})`}.`];
 }
 
+/** Where a budget could not hold, a line each. */
+export function listBudgetGaps(spent: Spending = {}, budget: Spending = {}): readonly string[] {
+  const over = kinds
+    .filter((kind) => (spent[kind] ?? 0) > (budget[kind] ?? Number.POSITIVE_INFINITY))
+    .map((kind) => `${describe({ [kind]: spent[kind] })} instead of ${describe({ [kind]: budget[kind] })}`)
+    .map((one) => `Over the budget: ${one}. Each agent judges a request before anything is granted to it.`);
+  const isUnpriced = budget.cost !== undefined && spent.calls !== undefined && spent.cost === undefined;
+  const unpriced =
+    "The cost was not limited: no agent states a price. Give the model's price in the agent's file, or limit tokens.";
+  return isUnpriced ? [...over, unpriced] : over;
+}
+
 function describe({ calls, tokens, cost }: Spending): string {
   return [
     ...(calls === undefined ? [] : [`${calls} ${calls === 1 ? 'call' : 'calls'}`]),

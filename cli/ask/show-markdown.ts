@@ -28,6 +28,7 @@ export function renderMarkdown(text: string, columns = columnsDefault): string {
 export function firstWords(text: string): string {
   const first = lexer(printable(text)).find((one) => 'tokens' in one || 'items' in one);
   return (first === undefined ? text : renderBlock(first, Number.POSITIVE_INFINITY))
+    .replace(/\n[─═]+$/, '')
     .replaceAll(/\s+/g, ' ')
     .trim();
 }

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { text as readText } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { AmpError } from '../../protocol/errors.ts';
-import { describeSpending, parseBudget } from '../ask/budget.ts';
+import { describeSpending, listBudgetGaps, parseBudget } from '../ask/budget.ts';
 import { summariseJob } from '../ask/job-summary.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { exitCodes, reportError } from '../exit.ts';
@@ -37,7 +37,7 @@ export function addAskCommand(program: Command): void {
   ampmesh ask "profile this table" --attach t.csv --json | jq -r .answer
 
 The answer goes to stdout; with its files, and who said what, it lies in the folder as answer.md.
-Exit codes: 0 complete; 1 something is missing or could not be read; 4 the time was up; 130 stopped with Ctrl-C. What there is comes all the same.
+Exit codes: 0 complete; 1 something is missing or could not be read, or an agent that might have helped failed; 4 the time was up; 130 stopped with Ctrl-C. What there is comes all the same.
 `,
     )
     .option('--attach <file...>', 'files that the intent is about')
@@ -90,6 +90,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       print(block(showMarkdown(answer.text, process.stdout)));
       note('', ...describeEnd(outcome));
     }
+    for (const gap of listBudgetGaps(result.spent, budget.budget)) note(gap);
     process.exitCode = stop.signal.aborted ? exitCodes.interrupted : exitCodeOfJob(outcome);
   } catch (error) {
     if (!stop.signal.aborted) throw attach.length === 0 ? adviseFile(error) : error;
@@ -126,8 +127,13 @@ async function readIntent(
 export function exitCodeOfJob({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>): number {
   if (result.end === 'deadline') return exitCodes.timeout;
   if (result.end === 'asker') return exitCodes.interrupted;
-  const isWhole = lost.length === 0 && (result.unread ?? []).length === 0;
+  const isWhole = lost.length === 0 && (result.unread ?? []).length === 0 && !isShortHanded(result);
   return result.end === 'complete' && isWhole ? exitCodes.ok : exitCodes.failure;
+}
+
+/** An agent that might have had a part failed before it could say so. */
+function isShortHanded({ troubles = [], offers }: AskOutcome['result']): boolean {
+  return troubles.length > 0 && offers.every((one) => one.suffices !== true);
 }
 
 const endings: Readonly<Record<AskOutcome['result']['end'], string>> = {
@@ -145,8 +151,17 @@ const filesShown = 6;
 export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome): readonly string[] {
   const authors = [...new Set(answer.parts.map((part) => part.by))];
   const rest = files.length - filesShown;
+  const ending =
+    result.end === 'complete' && isShortHanded(result) ? 'Perhaps incomplete' : endings[result.end];
+  const used = new Set(answer.parts.flatMap((part) => (part.isInAnswer ? part.contribution.references : [])));
+  const aside = answer.parts.filter(
+    (part) => !used.has(part.contribution.id) && !answer.text.includes(part.text),
+  );
   return [
-    `${endings[result.end]} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
+    `${ending} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
+    ...(aside.length === 0
+      ? []
+      : [`What ${aside.map((part) => part.by).join(', ')} said besides is in answer.md.`]),
     ...answer.open,
     ...lost,
     ...describeSpending(result),

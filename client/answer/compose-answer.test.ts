@@ -66,6 +66,17 @@ describe('the answer of a job', () => {
     expect(parts.find(({ text }) => text === '19 days.')?.isInAnswer).toBe(isAskedFor);
   });
 
+  test('what models were asked for stands in the answer, however far it is and whoever builds on it', () => {
+    const result = recorded('travel');
+    const offers = result.offers.map((one, at) => ({
+      ...one,
+      isAskedFor: true,
+      confidence: at === 0 ? 1 : 0.2,
+    }));
+    const { text, parts } = composeAnswer({ ...result, offers });
+    for (const part of parts) expect(text).toContain(part.text);
+  });
+
   test('what several say alike is said once', () => {
     const { text } = composeAnswer(scattered(() => ({ content: 'Fly on Monday.' })));
     expect(text).toBe('Fly on Monday.');

@@ -63,10 +63,13 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
   const lead = findIntegrator(ranked);
   const fitting = listFitting(ranked);
   const broughtTogether = new Set(lead?.references);
-  const chosen = [
-    ...(lead === undefined ? [] : [lead]),
-    ...fitting.filter((one) => one !== lead && !broughtTogether.has(one.id)),
-  ];
+  // A model builds on others without repeating them: its reader needs them all, in the order of writing.
+  const askedFor = result.contributions.filter((one) =>
+    ranked.some(({ part, isAskedFor }) => part === one && isAskedFor),
+  );
+  const speaker = lead === undefined || askedFor.includes(lead) ? [] : [lead];
+  const rest = fitting.filter((one) => speaker.length === 0 || !broughtTogether.has(one.id));
+  const chosen = [...new Set([...speaker, ...askedFor, ...rest])];
   const texts = new Map(
     ranked.map(({ part }) => {
       const text = readableText(part.content);
@@ -134,9 +137,7 @@ function flat(text: string): string {
 function join(parts: readonly AnswerPart[]): string {
   if (parts.length <= 1) return parts[0]?.text ?? '';
   return parts
-    .map((part, at) =>
-      at === 0 && part.text.startsWith('# ') ? part.text : `## ${part.title}\n\n${part.text}`,
-    )
+    .map((part) => (part.text.startsWith('# ') ? part.text : `## ${part.title}\n\n${part.text}`))
     .join('\n\n');
 }
 

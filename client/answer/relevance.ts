@@ -1,5 +1,5 @@
 /** Which contribution answers the question: by its words, and by how well its author's offer fitted the question. */
-import { wordSimilarity } from '../../protocol/attention/index.ts';
+import { listWishes, wordSimilarity } from '../../protocol/attention/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import { readableText } from './readable.ts';
@@ -11,18 +11,24 @@ export interface OfferFacts {
   /** How near the question its author is by meaning; agents that compare none say nothing of it. */
   readonly similarity: number | undefined;
   readonly offer: string;
+  /** A model read the question and found that it asks for this part. */
+  readonly isAskedFor?: boolean;
 }
 
 export interface RankedPart {
   readonly part: Contribution;
   /** Comparable within one job. */
   readonly score: number;
+  /** The question asks for it, however it compares with the others. */
+  readonly isAskedFor: boolean;
 }
 
 /** What an agent that offered nothing (it came later, or fills a gap) counts for. Judgement. */
 const unofferedConfidence = 0.5;
 /** So that an agent whose words are all others' is still told from one that is not sure at all. Judgement. */
 const base = 0.25;
+/** From here on an offer names one of the things that a question lists. Judgement. */
+const wishedMin = 0.3;
 /** Of a long text the beginning tells what it is about. */
 const charsRead = 20_000;
 
@@ -40,6 +46,7 @@ export function rankParts(
   });
   const weights = weighWords(wordsOf(goal.toLowerCase()), texts);
   const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
+  const wishes = listWishes(goal);
   const ranked = parts.map((part, at) => {
     const offer = offerOf.get(part.author);
     const matched = [...weights].reduce(
@@ -49,9 +56,18 @@ export function rankParts(
     const words = total === 0 ? 0 : matched / total;
     const confidence = offer?.confidence ?? part.confidence ?? unofferedConfidence;
     // An excuse is no answer, however well it repeats what was wanted.
-    if (part.fault !== undefined) return { part, score: 0 };
+    if (part.fault !== undefined) return { part, score: 0, isAskedFor: false };
     const similarity = offer?.similarity ?? wordSimilarity(goal, offer?.offer ?? '');
-    return { part, score: confidence * (base + words + similarity) };
+    // An agent that compares no meanings has only the words of its offer to show.
+    const isWished =
+      offer !== undefined &&
+      offer.similarity === undefined &&
+      wishes.some((wish) => wordSimilarity(wish, offer.offer) >= wishedMin);
+    return {
+      part,
+      score: confidence * (base + words + similarity),
+      isAskedFor: offer?.isAskedFor ?? isWished,
+    };
   });
   return ranked.sort((a, b) => b.score - a.score);
 }

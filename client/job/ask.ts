@@ -190,7 +190,10 @@ async function nobodyOffered(
     .catch(() => ({ items: [] }));
   const hits = found.items.flatMap((part) => (part as { hits?: { record: { text: string } }[] }).hits ?? []);
   const nearest = hits.map((hit) => hit.record.text.slice(0, 80));
-  const unread = files.length === 0 ? '' : `, or none can read ${files.map((file) => file.name).join(', ')}`;
+  const unread =
+    files.length === 0 || troubles.length > 0
+      ? ''
+      : `, or none can read ${files.map((file) => file.name).join(', ')}`;
   return new AmpError(
     'AMP-1406',
     `No agent offers to help with that${unread}. ${troubles.map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.`,

@@ -22,6 +22,8 @@ export interface JobOffer {
   readonly reads?: readonly string[] | undefined;
   /** It named no parts, as agents do that know no spaces: it gets its part as a task. */
   readonly isPlain?: boolean;
+  /** A model read the request and found that it asks for this part. */
+  readonly isAskedFor?: boolean;
   /** Its part alone would be the whole answer. */
   readonly suffices?: boolean;
 }
@@ -194,6 +196,7 @@ function readOffer(message: DeliveredOf<'capability_match'>): JobOffer {
     requires: message.requires ?? [],
     reads: readReads(message.ext),
     ...(message.provides === undefined ? { isPlain: true } : {}),
+    ...(message.ext?.spent === undefined ? {} : { isAskedFor: true }),
     ...(message.ext?.suffices === true ? { suffices: true } : {}),
   };
 }

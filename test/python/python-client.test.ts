@@ -1,6 +1,6 @@
 /** An agent in another language: the README's script, as it stands there, takes part in a job of a real node. */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -78,15 +78,22 @@ describe.skipIf(missing !== undefined)('a plain Python client', () => {
     expect(await joined(asker, 'python-counter')).toBe(before);
   }, 60_000);
 
+  it('counts an attached file, also when that is one of many things that are asked for', async () => {
+    writeFileSync(join(folder, 'notes.txt'), 'Brakes first,\nthen tyres.\n');
+    const query =
+      'Write requirements, privacy risks and a test plan for our bike repair booking site, and count the words of my notes';
+    expect(await askCommand(query, '--attach', 'notes.txt')).toBe('- words: 4');
+  }, 60_000);
+
   /** What the command prints. */
-  async function askCommand(query: string): Promise<string> {
+  async function askCommand(...args: readonly string[]): Promise<string> {
     const env = {
       ...process.env,
       AMPMESH_NODE: node.httpUrl,
       AMPMESH_TOKEN: node.token,
       AMPMESH_HOME: folder,
     };
-    const { stdout } = await run(process.execPath, [command, 'ask', query], { env, cwd: folder });
+    const { stdout } = await run(process.execPath, [command, 'ask', ...args], { env, cwd: folder });
     return stdout.trim();
   }
 });

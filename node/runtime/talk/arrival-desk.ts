@@ -51,7 +51,11 @@ export class ArrivalDesk {
     if ('task' in envelope || 'confidence' in envelope)
       this.#parts.experience.outcomes.received(envelope, receiver);
     this.#parts.experience.load.see(envelope, receiver);
-    if (envelope.space !== undefined && envelope.space !== 'commons') return;
+    if (envelope.space !== undefined && envelope.space !== 'commons') {
+      // A message to one member is no entry of the space, and its answer will name it.
+      if (envelope.to === receiver) this.#beside.threads.memory.remember(message);
+      return;
+    }
     for (const earlier of this.#beside.threads.hear(message, receiver)) {
       if (this.#isNewTo(earlier, receiver))
         this.#parts.delivery.mail.arrive(earlier, [receiver], this.#core.self, {

@@ -1,4 +1,5 @@
 /** What is said to the whole mesh: published, remembered, and brought to those of this node whom it concerns. */
+import { listWishes } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
@@ -16,6 +17,9 @@ export interface CommonsDeskNeighbours {
   readonly arrivals: ArrivalDesk;
   readonly subscriptions: Subscriptions;
 }
+
+/** A part of a request must be so much nearer than the whole: each part is another chance to fit by accident. Judgement. */
+const wishFactor = 1.5;
 
 export class CommonsDesk {
   readonly #parts: TalkComponents;
@@ -50,16 +54,16 @@ export class CommonsDesk {
     const others = this.#parts.whereabouts.local
       .list()
       .filter((agent) => agent.did !== envelope.from && agent.link !== undefined);
-    const matches = this.#parts.capabilities.match(
-      envelope.query,
-      others.map((agent) => agent.did),
-      envelope.from as Did,
-    );
+    const dids = others.map((agent) => agent.did);
+    const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);
+    // One word alone is near too much.
+    const wishes = envelope.job === true ? listWishes(envelope.query).filter((one) => one.includes(' ')) : [];
+    const byWish = wishes.map(match);
     const silent: { agent: Did; name: string; similarity: number }[] = [];
-    for (const { agent: did, similarity: exact } of matches) {
+    for (const [at, { agent: did, similarity: exact }] of match(envelope.query).entries()) {
       const { name, threshold = this.#wakeThreshold } = this.#parts.whereabouts.local.get(did)!;
       const similarity = Math.round(exact * 1_000) / 1_000;
-      if (exact < threshold) {
+      if (exact < threshold && byWish.every((one) => one[at]!.similarity < threshold * wishFactor)) {
         silent.push({ agent: did, name, similarity });
         continue;
       }

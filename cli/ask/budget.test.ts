@@ -1,0 +1,11 @@
+import { expect, test } from 'vitest';
+import { listBudgetGaps } from './budget.ts';
+
+test('a limit that was passed, or that nobody measures, is said', () => {
+  expect(listBudgetGaps({ calls: 3, tokens: 90 }, { calls: 2, tokens: 100, cost: 1 })).toEqual([
+    expect.stringContaining('Over the budget: 3 calls instead of 2 calls'),
+    expect.stringContaining('no agent states a price'),
+  ]);
+  expect(listBudgetGaps({ calls: 2, cost: 0.5 }, { calls: 2, cost: 1 })).toEqual([]);
+  expect(listBudgetGaps({}, { cost: 1 })).toEqual([]);
+});
