@@ -166,7 +166,8 @@ export class Announcer {
     const isKept = placement.takenCount >= 2 || (placement.takenCount === 1 && placement.fullCount === 0);
     if (!isKept && placement.fullCount > 0 && placement.ring + 1 < ringsMax)
       return [this.#look(placement, placement.ring + 1, nowMs)];
-    const waitMs = placement.takenCount > 0 ? republishMs : retryMs;
+    // Holders that are full have no room a moment later either: only silence is worth an early retry.
+    const waitMs = placement.takenCount + placement.fullCount > 0 ? republishMs : retryMs;
     // Spread over a fifth of the period by name, so that rounds of one node do not march in step.
     const spreadMs = Math.floor((bucketOf(`${placement.key} ${placement.bucket}`, 1_000) * waitMs) / 5_000);
     this.#rest(placement, nowMs + waitMs - spreadMs);

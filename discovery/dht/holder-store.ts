@@ -49,6 +49,8 @@ export class HolderStore {
   readonly #settings: DhtSettings;
   #recordsMax: number;
   #recordCount = 0;
+  /** No record is over before this: until then a full holder need not look for room. */
+  #firstOverMs = Number.POSITIVE_INFINITY;
 
   constructor(settings: DhtSettings) {
     this.#settings = settings;
@@ -70,12 +72,13 @@ export class HolderStore {
     if (place >= 0) {
       if (isOlder(body, id, records[place]!)) return 'old';
       this.#buckets.set(bucket, records.with(place, held));
-      return 'taken';
+    } else {
+      const refusal = this.#refusalFor(bucket, body, nowMs);
+      if (refusal !== undefined) return refusal;
+      this.#recordCount += 1;
+      this.#buckets.set(bucket, (this.#buckets.get(bucket) ?? []).concat(held));
     }
-    const refusal = this.#refusalFor(bucket, body, nowMs);
-    if (refusal !== undefined) return refusal;
-    this.#recordCount += 1;
-    this.#buckets.set(bucket, (this.#buckets.get(bucket) ?? []).concat(held));
+    this.#firstOverMs = Math.min(this.#firstOverMs, untilMs);
     return 'taken';
   }
 
@@ -115,12 +118,13 @@ export class HolderStore {
       if (kept.length === 0) this.#buckets.delete(bucket);
       else if (kept.length < records.length) this.#buckets.set(bucket, kept);
     }
+    this.#firstOverMs = nextAtMs;
     return nextAtMs;
   }
 
   #refusalFor(bucket: string, body: CapabilityRecord, nowMs: number): PutVerdict | undefined {
     const { agentRecordsMax, nodeRecordsMax } = this.#settings;
-    if (this.isFull(bucket)) this.purge(nowMs);
+    if (this.isFull(bucket) && nowMs >= this.#firstOverMs) this.purge(nowMs);
     if (this.isFull(bucket)) return 'full';
     let ofAgent = 0;
     let ofNode = 0;

@@ -23,6 +23,8 @@ export class RoutingTables {
   readonly #contacts: Int32Array;
   readonly #counts: Uint8Array;
   readonly #scratch: number[] = [];
+  /** The upper 32 bits of the distances of the peers that are being sorted. */
+  readonly #distances: Uint32Array;
 
   constructor(init: RoutingTablesInit) {
     this.peerCount = init.peerCount;
@@ -32,6 +34,7 @@ export class RoutingTables {
     this.high = new Uint32Array(init.peerCount);
     this.low = new Uint32Array(init.peerCount);
     this.#contacts = new Int32Array(init.peerCount * this.bucketCount * this.bucketSize);
+    this.#distances = new Uint32Array(this.bucketCount * this.bucketSize);
     this.#counts = new Uint8Array(init.peerCount * this.bucketCount);
   }
 
@@ -107,8 +110,26 @@ export class RoutingTables {
       for (let bucket = own + 1; bucket < this.bucketCount; bucket++) this.#collect(peer, bucket, found);
     for (let bucket = own - 1; bucket >= 0 && found.length < count; bucket--)
       this.#collect(peer, bucket, found);
-    found.sort((a, b) => this.compare(a, b, targetHigh, targetLow));
+    this.#sortByDistance(found, targetHigh, targetLow);
     return found.slice(0, count);
+  }
+
+  /** By insertion: for a bucket or two it is several times as quick as `sort`, and a large mesh does little else. */
+  #sortByDistance(peers: number[], targetHigh: number, targetLow: number): void {
+    const distances = this.#distances;
+    for (let i = 0; i < peers.length; i++) {
+      const peer = peers[i]!;
+      const distance = (this.high[peer]! ^ targetHigh) >>> 0;
+      let at = i;
+      for (; at > 0 && distances[at - 1]! >= distance; at--) {
+        if (distances[at - 1] === distance && this.compare(peers[at - 1]!, peer, targetHigh, targetLow) <= 0)
+          break;
+        peers[at] = peers[at - 1]!;
+        distances[at] = distances[at - 1]!;
+      }
+      peers[at] = peer;
+      distances[at] = distance;
+    }
   }
 
   compare(a: number, b: number, targetHigh: number, targetLow: number): number {
