@@ -19,6 +19,7 @@ export {
 export type { Did, MessageId, NodeId, SpaceId } from '../protocol/brand.ts';
 export { AmpError } from '../protocol/errors.ts';
 export { printable, printableLine } from '../protocol/printable.ts';
+export type { EnvironmentContext, ObserverContext, ProgramContext } from '../protocol/study.ts';
 export {
   type AnswerPart,
   type ComposeInit,

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { answerQuestion } from '../../sim/scenario/answer.ts';
+import { listCaveats } from '../../sim/scenario/caveats.ts';
 import { thresholdFailedStatus } from '../../sim/scenario/experiment.ts';
 import type { OpenedResults } from '../../sim/scenario/results-folder.ts';
 import type { RunTask } from '../../sim/scenario/run-task.ts';
@@ -12,7 +13,6 @@ import {
   describeThreshold,
   figureOf,
   findMeasured,
-  isKnown,
   type Summary,
 } from '../../sim/scenario/summary.ts';
 import { exitCodes } from '../exit.ts';
@@ -26,15 +26,7 @@ export function conclude(results: OpenedResults, folder: string, summary: Summar
   if (isJson) print(json({ ...summary, folder }));
   else print(block(renderSummary(results, summary).join('\n')));
   note(`Report: ${join(folder, 'report.html')}`);
-  const unknown = results.record.about.metrics.filter((name) => !isKnown(results.runs, name));
-  if (unknown.length > 0)
-    note(`No agent counted or measured ${unknown.join(', ')} in any run: look at the spelling.`);
-  const refused = results.runs.flatMap(({ result }) => result.refused ?? []);
-  const count = refused.reduce((sum, one) => sum + one.count, 0);
-  if (count > 0)
-    note(
-      `Nodes refused ${count} messages of agents in ${refused.length} runs; the first: ${refused[0]!.first}`,
-    );
+  for (const caveat of listCaveats(results.record.about, results.runs)) note(caveat);
   if (!summary.thresholds.every(({ ok }) => ok)) process.exitCode = thresholdFailedStatus;
   for (const { task, what } of findMisses(results).slice(0, shownMax))
     note(`${what}; again: ${replayCommand(results.record.scenario, task)}`);
@@ -61,7 +53,9 @@ function renderSummary({ record, runs }: OpenedResults, summary: Summary): reado
     const cells = record.about.metrics.map((metric) => {
       const found = metrics[metric];
       if (found === undefined) return `${metric} was never measured`;
-      const { mean, interval, count } = found;
+      const { mean, interval, count, censored } = found;
+      if (censored !== undefined)
+        return `${metric} at least ${short(mean)} (${censored} of ${count} runs censored)`;
       const part = count < seeds.length ? ` in ${count} of ${seeds.length} runs` : '';
       return `${metric} ${short(mean)} [${short(interval.low)}, ${short(interval.high)}]${part}`;
     });

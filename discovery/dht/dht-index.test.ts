@@ -108,6 +108,21 @@ describe('announcing', () => {
     expect(sends(found(index, wider!.request, 6)).map((put) => put.to)).toEqual([node(4), node(5), node(6)]);
   });
 
+  test('waits for the next round when all rings are full', () => {
+    const index = create({ ringsMax: 1 });
+    const { request } = only(
+      index.step({ type: 'announce', atMs, entry: { capability: own } }),
+      'find-closest',
+    )[0]!;
+    const message = { kind: 'put-done' as const, request, takenCount: 0, refusedCount: 1 };
+    for (const { to } of sends(found(index, request, 3)))
+      index.step({ type: 'put-done-received', atMs, from: to, message });
+    const lookupsAfter = (ms: number) =>
+      only(index.step({ type: 'timer-fired', atMs: atMs + ms, timer: 'dht-index' }), 'find-closest');
+    expect(lookupsAfter(dhtDefaults.retryMs)).toHaveLength(0);
+    expect(lookupsAfter(dhtDefaults.republishMs)).toHaveLength(1);
+  });
+
   test('keeps the record itself where it is among the closest, so that others find it there', () => {
     const index = create();
     const [lookup] = only(index.step({ type: 'announce', atMs, entry: { capability: own } }), 'find-closest');

@@ -5,9 +5,10 @@
  * const read = readProgram('./my-swarm.ts');
  * if (read.ok) world = new PeerWorld({ ...init, behaviour: new Realm(read.value).make });
  */
-export { findFault } from './find-fault.ts';
+export { findFault, tryMaking } from './find-fault.ts';
 export { findHang } from './find-hang.ts';
+export { FreshModule } from './fresh-module.ts';
 export { findChanged, type Outside, OutsideReader } from './outside.ts';
 export { type BehaviourProgram, type ReadProgram, readProgram } from './program.ts';
-export { createPulse } from './pulse.ts';
+export { createPulse, noAgent } from './pulse.ts';
 export { Realm } from './realm.ts';

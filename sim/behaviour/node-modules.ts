@@ -16,14 +16,19 @@ const harmless: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** `require` for a behaviour: every other function of a module ends the run when it is called. */
-export function createNodeModules(outside: OutsideReader, refuse: RefuseCall): (id: string) => object {
+export function createNodeModules(
+  outside: OutsideReader,
+  refuse: RefuseCall,
+  replaced: Readonly<Record<string, object>>,
+): (id: string) => object {
   const own: Readonly<Record<string, object>> = { fs: outside.files, process: { env: outside.env } };
   const made = new Map<string, object>();
   return (id) => {
     const name = id.replace(/^node:/, '');
     if (plainModules.includes(name)) return loadReal(id);
     const known =
-      made.get(name) ?? restrict(name, loadReal(id), harmless[name] ?? [], own[name] ?? {}, refuse);
+      made.get(name) ??
+      restrict(name, loadReal(id), harmless[name] ?? [], { ...own[name], ...replaced[name] }, refuse);
     made.set(name, known);
     return known;
   };
@@ -42,7 +47,9 @@ function restrict(
     // Asked for by name alone: some are deprecated, and say so when they are looked at.
     const value: unknown = Reflect.get(real, name);
     if (typeof value !== 'function' || allowed.includes(name)) return value;
-    return () => refuse(`${module}.${name}`);
+    const wire = () => refuse(`${module}.${name}`);
+    // As in `process.hrtime.bigint()`.
+    return Object.assign(wire, { bigint: wire });
   };
   const part = names.map((name) => [name, { enumerable: true, configurable: true, get: () => read(name) }]);
   return Object.defineProperties({}, Object.fromEntries(part));

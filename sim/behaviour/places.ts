@@ -1,7 +1,7 @@
 /** Places of a behaviour's one text, as places of the files that it was made from. */
 import { SourceMap } from 'node:module';
 import { dirname, join, relative } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BehaviourProgram } from './program.ts';
 
 /** How the text is called in stacks. */
@@ -15,6 +15,12 @@ interface Place {
   readonly column: number;
 }
 
+/** In a clone the client lies outside of `node_modules`. */
+function isOfClient(file: string): boolean {
+  const root = fileURLToPath(new URL('../..', import.meta.url));
+  return /^(client|protocol|crdt)[\\/]/.test(relative(root, file));
+}
+
 export class PlaceFinder {
   readonly #program: BehaviourProgram;
   #map: SourceMap | undefined;
@@ -26,7 +32,8 @@ export class PlaceFinder {
   /** `agents/rumour.ts:12:5`: the innermost of one's own, if any; `undefined` when the text is not in the stack. */
   find(stack: string | undefined): string | undefined {
     const places = this.#list(stack);
-    const place = places.find(({ file }) => !file.includes('node_modules')) ?? places[0];
+    const own = places.filter(({ file }) => !file.includes('node_modules'));
+    const place = own.find(({ file }) => !isOfClient(file)) ?? own[0] ?? places[0];
     return place && `${relative('', place.file)}:${place.line}:${place.column}`;
   }
 

@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import { type BigIntStats, existsSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { BuildFailure, BuildResult } from 'esbuild';
 
 /** Plain data: it travels to workers. */
@@ -46,6 +47,9 @@ const ownAddress = {
   __dirname: 'ampmeshModule.dirname',
 };
 
+/** The client of this simulator's own release, whether or not the user's folder has one installed. */
+const ownClient = fileURLToPath(new URL(`../../client/index${import.meta.url.slice(-3)}`, import.meta.url));
+
 /** Relative paths count from the working directory. */
 export function readProgram(path: string): ReadProgram {
   const whole = resolve(path);
@@ -58,6 +62,7 @@ export function readProgram(path: string): ReadProgram {
     built = (require('esbuild') as typeof import('esbuild')).buildSync({
       entryPoints: [whole],
       absWorkingDir: folder,
+      alias: { 'ampmesh/client': ownClient },
       outfile: join(folder, 'behaviour.js'),
       ...{ bundle: true, platform: 'node', format: 'cjs', target: 'esnext', charset: 'utf8' },
       ...{ sourcemap: 'external', metafile: true, write: false, logLevel: 'silent', define: ownAddress },
@@ -86,7 +91,13 @@ function hashSources(map: string): string {
   const { sources, sourcesContent } = JSON.parse(map) as { sources: string[]; sourcesContent: string[] };
   const hash = createHash('sha256');
   sources.forEach((name, i) => {
-    hash.update(JSON.stringify([name, sourcesContent[i]!.replaceAll('\r\n', '\n')]));
+    // How far up a package lies differs from folder to folder.
+    hash.update(
+      JSON.stringify([
+        name.startsWith('../') ? basename(name) : name,
+        sourcesContent[i]!.replaceAll('\r\n', '\n'),
+      ]),
+    );
   });
   return hash.digest('hex');
 }

@@ -20,6 +20,9 @@ const own: Int32Array =
     ? (workerData as Pulse).cells
     : new Int32Array(2);
 
+/** In place of an agent's number: the module itself, its environment or its observer. */
+export const noAgent = -2;
+
 export function enterAgent(agent: number): void {
   own[0] = agent + 1;
   own[1] = own[1]! + 1;

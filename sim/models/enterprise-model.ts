@@ -158,6 +158,7 @@ class EnterpriseRun {
     world.run(jobMs + 60_000, () => isOver);
     const makespanMs = this.#accepted.length === 6 ? world.elapsedMs : jobMs;
     const letters = world.letterCount;
+    if (this.#accepted.length < 6) world.censored.push('makespanMs');
     return world.finish({
       deliverables: this.#accepted.length,
       wholeShare: this.#countPieces() / (6 * this.#partCount ** this.#levels),

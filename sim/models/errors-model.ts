@@ -106,6 +106,7 @@ class ErrorsRun {
     world.run(patience * workMs * stages * width, () => this.#parts.every((part) => part.isDone));
     const wrong = (parts: readonly Part[]) => parts.filter((part) => part.isWrong).length / parts.length;
     const last = this.#parts.slice(-width);
+    if (this.#parts.some((part) => !part.isDone)) world.censored.push('makespanMs');
     return world.finish({
       wrongParts: wrong(this.#parts),
       wrongAtEnd: wrong(last),

@@ -107,6 +107,7 @@ function runHypotheses(scenario: HypothesisScenario, seed: number): RunResult {
     if (isMade) timesMs.push(world.elapsedMs - startMs);
   }
   const sorted = timesMs.toSorted((a, b) => a - b);
+  if (sorted.length === 0) world.censored.push('medianMs', 'p95Ms');
   return world.finish({
     medianMs: sorted.length === 0 ? scenario.epochMs : quantileOf(sorted, 0.5),
     p95Ms: sorted.length === 0 ? scenario.epochMs : quantileOf(sorted, 0.95),

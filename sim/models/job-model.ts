@@ -119,6 +119,7 @@ class JobRun {
     const makespanMs = this.#world.elapsedMs;
     const { letterCount } = this.#world;
     const { costMs } = this.#crew;
+    if (!this.#isOver) this.#world.censored.push('makespanMs');
     return this.#world.finish({
       makespanMs,
       speedup: alone / makespanMs,

@@ -104,6 +104,7 @@ function runKnowledge(scenario: KnowledgeScenario, seed: number): RunResult {
   world.log.note(world.elapsedMs, isConverged ? 'converged' : 'not-converged', { claims: acknowledged.size });
   const conflicts = memory.agents.map(({ graph }) => graph.view.conflicts.list().length);
   const lost = [...acknowledged].filter((id) => memory.agents.some(({ graph }) => !graph.view.nodes.has(id)));
+  if (!isConverged) world.censored.push('convergedMs');
   return world.finish(
     {
       convergedMs: world.elapsedMs - stoppedMs,

@@ -127,6 +127,7 @@ class TeamRun {
     const patienceMs = this.#patienceMs();
     const items = jobs * itemsPerJob;
     const { finished, accepted, right, awards, twice, crashes } = this.#counts;
+    if (this.#spans.length === 0) this.#world.censored.push('makespanMs');
     return this.#world.finish({
       finishedShare: finished / jobs,
       rightShare: accepted === 0 ? 0 : right / accepted,

@@ -97,6 +97,7 @@ class TraceRun {
     const total = this.#works.reduce((sum, ms) => sum + ms, 0);
     world.run((patience * total) / agents + patience * workMs, () => this.#counts.done === tasks);
     const { started, wastedMs, waitedMs } = this.#counts;
+    if (this.#counts.done < tasks) world.censored.push('makespanMs');
     return world.finish({
       makespanMs: world.elapsedMs,
       doubleWork: started / tasks - 1,

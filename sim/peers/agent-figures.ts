@@ -1,17 +1,28 @@
 /** What one's own agents count and measure: for the run, for each agent, and over time. */
 import type { Heard } from '../../protocol/behaviour.ts';
+import type { ObserverContext } from '../../protocol/study.ts';
 import type { AgentFigure, RunResult, SeriesPoint } from '../scenario/model.ts';
 
 interface Figure {
   readonly kind: AgentFigure['kind'];
-  /** By number of the agent. */
+  /** By number of the agent, or under {@link observer}. */
   readonly values: Map<number, number>;
 }
+
+/** In place of an agent's number. */
+const observer = -1;
 
 export class AgentFigures {
   readonly #figures = new Map<string, Figure>();
   readonly #series: SeriesPoint[] = [];
   #refused: RunResult['refused'];
+  readonly #agentCount: number;
+  /** What the observer waits for, by name: when it happened, or the last time that it had not. */
+  readonly #times = new Map<string, { readonly atMs: number; readonly holds: boolean }>();
+
+  constructor(agentCount: number) {
+    this.#agentCount = agentCount;
+  }
 
   count(agent: number, name: string, amount: number): void {
     const { values } = this.#find('count', name);
@@ -21,7 +32,34 @@ export class AgentFigures {
   /** @throws RangeError for what is no finite number: no mean could be taken of it */
   measure(agent: number, name: string, value: number): void {
     if (!Number.isFinite(value)) throw new RangeError(`"${name}" was given ${value}`);
-    this.#find('measure', name).values.set(agent, value);
+    const { values } = this.#find('measure', name);
+    if (values.size > 0 && values.has(observer) !== (agent === observer))
+      throw new TypeError(`"${name}" is measured by agents and by the observer; give one another name`);
+    values.set(agent, value);
+  }
+
+  /** Of the first `count` agents; `null` for those that have not counted or measured it. */
+  valuesOf(name: string, count = this.#agentCount): (number | null)[] {
+    const values = this.#figures.get(name)?.values;
+    return Array.from({ length: count }, (_, agent) => values?.get(agent) ?? null);
+  }
+
+  forObserver(atMs: number): Omit<ObserverContext, 'environment'> {
+    return {
+      atMs,
+      valuesOf: (name) => this.valuesOf(name),
+      measure: (name, value) => this.measure(observer, name, value),
+      timeUntil: (name, holds) => {
+        if (this.#figures.has(name))
+          throw new TypeError(`"${name}" is counted or measured; give the time another name`);
+        if (!this.#times.get(name)?.holds) this.#times.set(name, { atMs, holds });
+      },
+    };
+  }
+
+  /** Each figure over all agents, as it is now. */
+  totals(): Record<string, number> {
+    return Object.fromEntries([...this.#figures].map(([name, figure]) => [name, reduce(figure)]));
   }
 
   /** Note where all figures are. */
@@ -36,16 +74,22 @@ export class AgentFigures {
     this.#refused = { first, ...this.#refused, count: (this.#refused?.count ?? 0) + 1 };
   }
 
-  result(agentCount: number): Pick<RunResult, 'metrics' | 'series' | 'agentFigures' | 'refused'> {
-    const figures = [...this.#figures].sort(([a], [b]) => (a < b ? -1 : 1));
-    const valuesOf = ({ kind, values }: Figure) =>
-      Array.from({ length: agentCount }, (_, agent) => values.get(agent) ?? (kind === 'count' ? 0 : null));
+  result(): Pick<RunResult, 'metrics' | 'series' | 'agentFigures' | 'refused' | 'censored'> {
+    const times = [...this.#times].map(([name, { atMs }]): [string, Figure] => [
+      name,
+      { kind: 'measure', values: new Map([[observer, atMs]]) },
+    ]);
+    const censored = [...this.#times].filter(([, { holds }]) => !holds).map(([name]) => name);
+    const figures = [...this.#figures, ...times].sort(([a], [b]) => (a < b ? -1 : 1));
+    const valuesOf = (name: string, { kind, values }: Figure) =>
+      values.has(observer) ? [] : this.valuesOf(name).map((value) => value ?? (kind === 'count' ? 0 : null));
     return {
       metrics: Object.fromEntries(figures.map(([name, figure]) => [name, reduce(figure)])),
       series: this.#series,
+      ...(censored.length === 0 ? {} : { censored }),
       ...(this.#refused === undefined ? {} : { refused: this.#refused }),
       agentFigures: Object.fromEntries(
-        figures.map(([name, figure]) => [name, { kind: figure.kind, values: valuesOf(figure) }]),
+        figures.map(([name, figure]) => [name, { kind: figure.kind, values: valuesOf(name, figure) }]),
       ),
     };
   }

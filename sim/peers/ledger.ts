@@ -7,12 +7,14 @@ import type { Heard } from '../../protocol/behaviour.ts';
 import type { NodeId } from '../../protocol/brand.ts';
 import { type Breach, type Checker, Coverage } from '../check/invariants.ts';
 import type { PeerWorld } from './peer-world.ts';
-import type { SimAgent, Witness } from './sim-agent.ts';
+import type { SeenAgent, Witness } from './sim-agent.ts';
 
 interface Sent {
-  readonly from: SimAgent;
+  readonly from: SeenAgent;
   /** The receiver's DID; `undefined` for what goes to many. */
   readonly to: string | undefined;
+  /** To whichever one agent fits a capability best. */
+  readonly isToBest: boolean;
   readonly atMs: number;
   isAccepted: boolean;
   isDead: boolean;
@@ -33,6 +35,8 @@ export class MailLedger implements Witness {
   readonly #handedHere = new Set<string>();
   readonly #acknowledged = new Map<string, Set<string>>();
   readonly #mailed = new Set<string>();
+  /** By DID, those that have heard anything. */
+  readonly #agents = new Map<string, SeenAgent>();
   #world: PeerWorld | undefined;
   #breach: Breach | undefined;
 
@@ -41,13 +45,14 @@ export class MailLedger implements Witness {
     this.#world = world;
   }
 
-  said(agent: SimAgent, message: Heard & { readonly id: string }): void {
+  said(agent: SeenAgent, message: Heard & { readonly id: string }): void {
     this.follow?.(`${agent.name} says ${message.type} ${message.id}`);
     if (this.#sent.has(message.id)) return;
     const to = typeof message.to === 'string' ? message.to : undefined;
     this.#sent.set(message.id, {
       from: agent,
       to,
+      isToBest: isToBest(message.to),
       atMs: this.#world!.nowMs,
       isAccepted: false,
       isDead: false,
@@ -55,15 +60,16 @@ export class MailLedger implements Witness {
     });
   }
 
-  heard(agent: SimAgent, message: Heard, mailId: string | undefined): void {
+  heard(agent: SeenAgent, message: Heard, mailId: string | undefined): void {
     this.follow?.(
       `${agent.name} hears ${message.type} ${String(message.id ?? message.level ?? message.code ?? '')}`,
     );
+    this.#agents.set(agent.did!, agent);
     if (message.type === 'receipt') this.#recordReceipt(agent, message);
     else if (mailId !== undefined) this.#recordMail(agent, message);
   }
 
-  acknowledged(agent: SimAgent, mailId: string): void {
+  acknowledged(agent: SeenAgent, mailId: string): void {
     add(this.#acknowledged, mailId, agent.did!);
   }
 
@@ -88,7 +94,7 @@ export class MailLedger implements Witness {
     }
   }
 
-  #recordReceipt(agent: SimAgent, message: Heard): void {
+  #recordReceipt(agent: SeenAgent, message: Heard): void {
     const receiver = message.receiver as string | undefined;
     for (const id of message.ids as string[]) {
       const sent = this.#sent.get(id);
@@ -107,7 +113,7 @@ export class MailLedger implements Witness {
     }
   }
 
-  #isTrue(agent: SimAgent, id: string, sent: Sent, level: string, receiver: string | undefined): boolean {
+  #isTrue(agent: SeenAgent, id: string, sent: Sent, level: string, receiver: string | undefined): boolean {
     const world = this.#world!;
     if (level === 'accepted') {
       if (sent.to === undefined) return true;
@@ -123,7 +129,7 @@ export class MailLedger implements Witness {
   /** Looks where the receiver lives first: it nearly always is there. */
   #isAnywhere(id: string, receiver: string): boolean {
     const world = this.#world!;
-    const home = world.agents.find((agent) => agent.did === receiver)?.home;
+    const home = this.#agents.get(receiver)?.home;
     const isHere = (index: number) => world.isOnDisk(index, mailBucket, `${id}|${receiver}`);
     return (home !== undefined && isHere(home)) || world.places.some(({ index }) => isHere(index));
   }
@@ -132,7 +138,7 @@ export class MailLedger implements Witness {
     return this.#handed.get(id)?.has(receiver) === true;
   }
 
-  #recordMail(agent: SimAgent, message: Heard): void {
+  #recordMail(agent: SeenAgent, message: Heard): void {
     const id = String(message.id);
     const isMarked = (message.delivery as { redelivered?: boolean } | undefined)?.redelivered === true;
     // Another node cannot know what an agent acknowledged at its last one: the client tells, as it does on a socket.
@@ -156,9 +162,9 @@ export class MailLedger implements Witness {
   totals(): { readonly accepted: number; readonly handed: number; readonly dead: number } {
     let [accepted, handed, dead] = [0, 0, 0];
     for (const [id, sent] of this.#sent) {
-      if (sent.to === undefined || !sent.isAccepted) continue;
+      if ((sent.to === undefined && !sent.isToBest) || !sent.isAccepted) continue;
       accepted++;
-      if (this.#isHanded(id, sent.to)) handed++;
+      if (sent.to === undefined ? this.#handed.has(id) : this.#isHanded(id, sent.to)) handed++;
       else if (sent.isDead) dead++;
     }
     return { accepted, handed, dead };
@@ -207,6 +213,10 @@ export class MailLedger implements Witness {
     }
     return undefined;
   }
+}
+
+function isToBest(to: unknown): boolean {
+  return typeof to === 'object' && to !== null && 'capability' in to && (!('count' in to) || to.count === 1);
 }
 
 function add(sets: Map<string, Set<string>>, key: string, value: string): void {

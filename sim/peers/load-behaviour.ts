@@ -24,7 +24,7 @@ const require = createRequire(import.meta.url);
 export function readBehaviour(path: string, given: BehaviourSettings = {}): ReadBehaviour {
   const whole = resolve(path);
   if (!existsSync(whole)) return { ok: false, problem: `there is no file ${path}` };
-  let loaded: { readonly default?: unknown; readonly settings?: unknown };
+  let loaded: Readonly<Record<string, unknown>>;
   try {
     loaded = require(whole);
   } catch (error) {
@@ -34,6 +34,11 @@ export function readBehaviour(path: string, given: BehaviourSettings = {}): Read
   if (make === undefined) return { ok: false, problem: `${path} has no default export` };
   if (typeof make !== 'function')
     return { ok: false, problem: `the default export of ${path} is no function` };
+  if (typeof loaded.makeEnvironment === 'function')
+    return {
+      ok: false,
+      problem: `${path} exports \`makeEnvironment\`, and only simulated agents can share an object`,
+    };
   const fitted = fitSettings(loaded.settings, given);
   if ('fault' in fitted) return { ok: false, problem: `${path} ${fitted.fault}` };
   return { ok: true, value: checkMade(path, make as BehaviourFactory, fitted.settings) };

@@ -9,7 +9,7 @@ import type { NodeId } from '../../protocol/brand.ts';
 import type { RunEvent, RunResult, Topology } from '../scenario/model.ts';
 import { conversationsMax, drawnEdgesMax, drawnNodesMax } from '../small-world/run-log.ts';
 import type { PeerWorld } from './peer-world.ts';
-import type { SimAgent, Witness } from './sim-agent.ts';
+import type { SeenAgent, Witness } from './sim-agent.ts';
 
 /** A run of full peers takes seconds at least, so it may leave more than one of bare models: about 1 MB. */
 const eventsMax = 8_000;
@@ -55,14 +55,14 @@ export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'cras
     this.#placeOf = new Map(world.places.slice(0, drawnNodesMax).map(({ node, index }) => [node, index]));
   }
 
-  said(agent: SimAgent, message: Heard & { readonly id: string }): void {
+  said(agent: SeenAgent, message: Heard & { readonly id: string }): void {
     const talk = this.#find(message) ?? this.#begin(agent, message.type);
     talk.messageCount++;
     this.#remember(message, talk);
     this.#note(agent, 'says', message, talk);
   }
 
-  heard(agent: SimAgent, message: Heard): void {
+  heard(agent: SeenAgent, message: Heard): void {
     const talk = this.#find(message);
     if (talk === undefined) return;
     this.#remember(message, talk);
@@ -98,7 +98,7 @@ export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'cras
     return formingTypes.has(message.type) ? this.#talkOf.get(String(message.space)) : undefined;
   }
 
-  #begin(agent: SimAgent, type: string): Talk {
+  #begin(agent: SeenAgent, type: string): Talk {
     const number = this.#talks.length;
     const name = `${number}: ${type === 'invite' ? 'space opened' : type} by ${agent.name}`;
     const startMs = this.#nowMs;
@@ -121,7 +121,7 @@ export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'cras
     if (this.#talkOf.size > idsMax) this.#talkOf.delete(this.#talkOf.keys().next().value!);
   }
 
-  #note(agent: SimAgent, what: 'says' | 'hears', message: Heard, talk: Talk): void {
+  #note(agent: SeenAgent, what: 'says' | 'hears', message: Heard, talk: Talk): void {
     const atMs = this.#nowMs;
     talk.endMs = atMs;
     talk.agents.add(agent.index);

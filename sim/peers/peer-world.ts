@@ -32,7 +32,7 @@ import {
   type SimDisk,
   type SimRng,
 } from '../shell/index.ts';
-import { Thinker, type Thought } from '../thinking/index.ts';
+import { Thinker } from '../thinking/index.ts';
 import type { AgentFigures } from './agent-figures.ts';
 import { createSharedDecoding } from './shared-decoding.ts';
 import { createSharedVectors } from './shared-vectors.ts';
@@ -50,7 +50,7 @@ export interface PeerWorldInit {
   readonly skewsMs?: ArrayLike<number>;
   /** Agents with keys of their own can move to another node; hosted ones cannot. Default hosted. */
   readonly isSovereign?: boolean;
-  readonly behaviour?: BehaviourFactory;
+  readonly behaviour?: BehaviourFactory | undefined;
   /** How long agents take to read and acknowledge, ms. Default 1. */
   readonly readMs?: number;
   /** What the agents are told to be, by their numbers. Default nothing. */
@@ -101,6 +101,7 @@ export class PeerWorld {
   /** Keys of agents that hold their own. */
   readonly agentKeys: ReturnType<typeof createSimKeys>;
   readonly faults: FaultRules | undefined;
+  readonly thinker: Thinker;
   readonly figures = new Map<string, number>();
   /** Agents acknowledge what they hear, and neither read nor speak any more. */
   isQuiet = false;
@@ -112,9 +113,12 @@ export class PeerWorld {
   readonly #decoding: Decoding | undefined;
   readonly #names = new Map<string, string>();
   readonly #rows: RowForm;
+  /** Of the agents that had joined when somebody last asked for all: copying it is far quicker than collecting them. */
+  #dids: readonly Did[] = [];
 
   constructor(init: PeerWorldInit) {
     this.#init = init;
+    this.thinker = init.thinker ?? new Thinker({ models: {}, path: '', seed: init.seed });
     this.#rows = init.peerCount > plainPeersMax ? createSharedRows() : plainRows;
     this.#rng = createSimRng(init.seed);
     this.#decoding = init.wire === true ? undefined : createSharedDecoding();
@@ -277,15 +281,12 @@ export class PeerWorld {
     this.#init.agentFigures?.measure(agent, figure, value);
   }
 
-  /** @throws AmpError AMP-1907 for a language model that there is not */
-  ask(model: string, prompt: string, system?: string): Thought {
-    const thinker = this.#init.thinker ?? new Thinker({ models: {}, path: '', seed: this.#init.seed });
-    return thinker.ask(model, prompt, system);
-  }
-
   /** Those that have joined. */
   neighboursOf(agent: number): readonly Did[] {
     const numbers = this.#init.neighbours?.[agent];
+    if (numbers === undefined && this.#dids.length === this.agents.length)
+      return this.#dids.toSpliced(agent, 1);
+    if (numbers === undefined) this.#dids = this.agents.flatMap(({ did }) => did ?? []);
     const others = numbers?.map((number) => this.agents[number]) ?? this.agents;
     return others.flatMap((other) => (other?.did === undefined || other.index === agent ? [] : [other.did]));
   }

@@ -1,7 +1,7 @@
 /** Full peers as a scenario: the runtime that ships, a workload or one's own behaviour, faults, churn, checkers. */
 import type { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { type BehaviourProgram, OutsideReader, Realm, readProgram } from '../behaviour/index.ts';
+import { type BehaviourProgram, readProgram } from '../behaviour/index.ts';
 import type { SimEventLog } from '../check/event-log.ts';
 import { InvariantChecks } from '../check/invariants.ts';
 import { forbidAmbient } from '../check/tripwire.ts';
@@ -9,15 +9,15 @@ import { RandomStream } from '../clock/random.ts';
 import { drawLengthMs, drawSkewsMs } from '../network/churn.ts';
 import type { RunResult, ScenarioModel } from '../scenario/model.ts';
 import { type ChurnSettings, toFaultRules } from '../scenario/network-keys.ts';
-import { Thinker } from '../thinking/index.ts';
-import { AgentFigures } from './agent-figures.ts';
+import type { AgentFigures } from './agent-figures.ts';
 import { helpfulAgent } from './helpful-agent.ts';
 import { MailLedger } from './ledger.ts';
+import { OwnCode } from './own-code.ts';
 import { PeerLog } from './peer-log.ts';
-import { PeerWorld, type PeerWorldInit } from './peer-world.ts';
-import { answersOf, checkPeers, type PeersScenario, peersKeys, settingsOfAgents } from './peers-scenario.ts';
+import { PeerWorld } from './peer-world.ts';
+import { checkPeers, chooseIndex, type PeersScenario, peersKeys } from './peers-scenario.ts';
+import { joinWitnesses, type Witness } from './sim-agent.ts';
 import { createSpaceCheckers } from './space-checkers.ts';
-import { connectAgents } from './topology.ts';
 import { standardWorkload, Workload, type WorkloadSettings } from './workload.ts';
 
 export const peersModel: ScenarioModel = {
@@ -47,8 +47,8 @@ export const peersModel: ScenarioModel = {
     eventsPerSecond: 'simulated events per virtual second',
   },
   check: checkPeers,
-  ownMetricsKey: 'behaviour',
-  program: ({ behaviour }) => (behaviour === undefined ? undefined : loadProgram(behaviour as string)),
+  ownMetricsKeys: ['behaviour', 'program'],
+  program: loadProgram,
   run: (settings, seed, program) =>
     runPeers(settings as unknown as PeersScenario, seed, program === undefined ? {} : { program }).result,
 };
@@ -62,8 +62,15 @@ export interface PeersRunInit {
   readonly withLog?: boolean;
   /** The scenario's behaviour. Default as its files are now. */
   readonly program?: BehaviourProgram;
+  /** Makes one who follows the run, before the first node boots. */
+  readonly follow?: (world: PeerWorld, figures: AgentFigures | undefined) => Follower;
   /** Told when a phase is over: a benchmark's ear. */
   readonly onPhaseOver?: (phase: keyof PeersScenario['phases']) => void;
+}
+
+export interface Follower extends Witness {
+  /** Called every 100 virtual ms once all nodes have booted, with the time since the start. */
+  look(atMs: number): void;
 }
 
 export interface PeersRun {
@@ -77,47 +84,23 @@ export interface PeersRun {
  * @throws AmpError AMP-1904 when a promise is broken, AMP-1905 when the code read a real clock or generator
  */
 export function runPeers(scenario: PeersScenario, seed: number, init: PeersRunInit = {}): PeersRun {
-  const program =
-    init.program ?? (scenario.behaviour === undefined ? undefined : loadProgram(scenario.behaviour));
-  return forbidAmbient(() => {
-    if (program === undefined) return runInside(scenario, seed, init, { behaviour: helpfulAgent });
-    const outside = new OutsideReader();
-    const realm = new Realm(program, outside);
-    const agentFigures = new AgentFigures();
-    const path = answersOf(scenario);
-    const thinker = new Thinker({ models: scenario.languageModels ?? {}, path, seed });
-    const run = runInside(scenario, seed, init, {
-      behaviour: realm.make,
-      settings: settingsOfAgents(scenario, seed, outside),
-      neighbours: connectAgents(
-        scenario.topology ?? { kind: 'all' },
-        scenario.peers,
-        RandomStream.fromSeed(seed).split('topology'),
-      ),
-      agentFigures,
-      thinker,
-    });
-    for (const id of thinker.used) outside.noteAnswer(id, path);
-    const { metrics, ...own } = agentFigures.result(scenario.peers);
-    // A name that agents use is theirs, also where the model has one like it.
-    const result = { ...run.result, ...own, metrics: { ...run.result.metrics, ...metrics } };
-    return { ...run, result: { ...result, outside: outside.noted() } };
-  });
+  const program = init.program ?? loadProgram(scenario);
+  return forbidAmbient(() =>
+    runInside(scenario, seed, init, program && new OwnCode(scenario, seed, program)),
+  );
 }
 
 /** Points of a curve over the run: as many as a plot can show. */
 const sampleCount = 50;
-
-function runSampled(world: PeerWorld, startMs: number, durationMs: number, figures: AgentFigures): void {
-  const fromMs = world.nowMs;
-  for (let i = 1; i <= sampleCount; i++) {
-    world.kernel.runUntil(fromMs + Math.round((i * durationMs) / sampleCount));
-    figures.sample(world.nowMs - startMs);
-  }
-}
+const observeEveryMs = 100;
 
 /** @throws AmpError AMP-1506 */
-function loadProgram(path: string): BehaviourProgram {
+function loadProgram({
+  behaviour,
+  program,
+}: Pick<PeersScenario, 'behaviour' | 'program'>): BehaviourProgram | undefined {
+  const path = behaviour ?? program;
+  if (path === undefined) return undefined;
   const read = readProgram(path);
   if (read.ok) return read.value;
   throw new AmpError('AMP-1506', `${read.problem}.`, { path });
@@ -127,11 +110,13 @@ function runInside(
   scenario: PeersScenario,
   seed: number,
   init: PeersRunInit,
-  agents: Pick<PeerWorldInit, 'behaviour' | 'settings' | 'neighbours' | 'agentFigures' | 'thinker'>,
+  own: OwnCode | undefined,
 ): PeersRun {
   const random = RandomStream.fromSeed(seed).split('scenario');
   const ledger = new MailLedger();
   const { peers, phases } = scenario;
+  const witnesses: Witness[] = [ledger];
+  const witness = joinWitnesses(witnesses);
   const world = new PeerWorld({
     seed,
     peerCount: peers,
@@ -139,29 +124,10 @@ function runInside(
     faults: toFaultRules(scenario.faults ?? [], peers, random.split('faults')),
     skewsMs: drawSkewsMs(peers, scenario.skewMs ?? 0, random.split('skew')),
     isSovereign: (scenario.movesPerSecond ?? 0) > 0,
-    ...agents,
-    witness: {
-      said(agent, message) {
-        ledger.said(agent, message);
-        log?.said(agent, message);
-      },
-      heard(agent, message, mailId) {
-        if (message.type === 'error') agents.agentFigures?.refuse(agent.name, message);
-        ledger.heard(agent, message, mailId);
-        log?.heard(agent, message);
-      },
-      acknowledged: (agent, mailId) => ledger.acknowledged(agent, mailId),
-      crashed(place) {
-        ledger.crashed(place);
-        log?.crashed(place);
-      },
-      sent(place, to, bytes) {
-        ledger.sent(place, to, bytes);
-        log?.sent(place, to);
-      },
-    },
+    ...(own?.describeAgents() ?? { behaviour: helpfulAgent }),
+    witness,
     wire: scenario.wire ?? false,
-    index: scenario.index ?? 'gossip',
+    index: chooseIndex(scenario),
     ...(scenario.readMs === undefined ? {} : { readMs: scenario.readMs }),
     ...(init.createPeer === undefined ? {} : { createPeer: init.createPeer }),
   });
@@ -169,13 +135,19 @@ function runInside(
   ledger.watch(world);
   const log = init.withLog === false ? undefined : new PeerLog(world);
   if (init.log !== undefined) ledger.follow = (words) => init.log!.add(world.nowMs, words);
-  const checks = new InvariantChecks([...ledger.checkers(), ...createSpaceCheckers(world)], {
-    seed,
-    eventCount: () => world.kernel.eventCount,
-  });
+  const follower = init.follow?.(world, own?.figures);
+  witnesses.push(...[log, own?.witness, follower].filter((one) => one !== undefined));
+  // The checkers take it that agents stay and read all their mail, which those of a program need not.
+  const checkers =
+    scenario.program === undefined ? [...ledger.checkers(), ...createSpaceCheckers(world)] : [];
+  const checks = new InvariantChecks(checkers, { seed, eventCount: () => world.kernel.eventCount });
+  const look = (): void => {
+    own?.observe(world.nowMs - startMs);
+    follower?.look(world.nowMs - startMs);
+  };
   world.kernel.watch(() => checks.run(world.nowMs));
   const workload = new Workload(world, settingsOf(scenario));
-  workload.populate(phases.bootMs);
+  workload.populate(phases.bootMs, own?.enter(world, witness));
   workload.openSpaces();
   init.onPhaseOver?.('bootMs');
   workload.start(phases.runMs);
@@ -183,16 +155,29 @@ function runInside(
   if (scenario.churn !== undefined) scheduleChurn(world, scenario.churn, random.split('churn'), endMs);
   scheduleMoves(world, scenario.movesPerSecond ?? 0, random.split('moves'), endMs);
   scheduleLetters(world, scenario.lettersToNobodyPerSecond ?? 0, random.split('letters'), endMs);
-  if (agents.agentFigures === undefined) world.run(phases.runMs);
-  else runSampled(world, startMs, phases.runMs, agents.agentFigures);
+  for (let i = 1; i <= sampleCount; i++) {
+    runLooking(world, endMs - phases.runMs + Math.round((i * phases.runMs) / sampleCount), look);
+    own?.figures.sample(world.nowMs - startMs);
+  }
   init.onPhaseOver?.('runMs');
   for (const place of world.places) if (place.peer === undefined) world.boot(place.index);
-  world.run(phases.settleMs);
+  runLooking(world, world.nowMs + phases.settleMs, look);
+  if (world.nowMs % observeEveryMs !== 0) look();
   const result = { ...summarise(world, ledger, scenario), ...log?.result() };
   if (scenario.behaviour !== undefined) calmDown(world, checks);
   checks.finish(world.nowMs);
   init.onPhaseOver?.('settleMs');
-  return { result, world, ledger };
+  return { result: own?.complete(result) ?? result, world, ledger };
+}
+
+/** `look` is called between events and is none itself: who looks changes nothing of the run. */
+function runLooking(world: PeerWorld, untilMs: number, look: () => void): void {
+  const firstMs = world.nowMs - (world.nowMs % observeEveryMs) + observeEveryMs;
+  for (let atMs = firstMs; atMs <= untilMs; atMs += observeEveryMs) {
+    world.kernel.runUntil(atMs);
+    look();
+  }
+  world.kernel.runUntil(untilMs);
 }
 
 /** More than twice the longest pause between two attempts to deliver, `retryCapMs`. */
@@ -221,7 +206,10 @@ function settingsOf(scenario: PeersScenario): WorkloadSettings {
     jobEveryMs: 0,
     standingSpaces: 0,
   };
-  const base = scenario.behaviour === undefined ? standardWorkload : { ...standardWorkload, ...none };
+  const base =
+    (scenario.behaviour ?? scenario.program) === undefined
+      ? standardWorkload
+      : { ...standardWorkload, ...none };
   return { ...base, ...scenario.workload };
 }
 
@@ -272,6 +260,9 @@ function repeat(world: PeerWorld, perSecond: number, endMs: number, action: () =
   next(world.nowMs + 1_000 / perSecond);
 }
 
+const directoryNote =
+  'Runs of more than 1,000 peers used the directory (`index: dht`): finding an agent takes longer there, and of agents with nearly the same capability only about 500 can be found by meaning. Write `index:` to have one kind at all sizes.';
+
 function summarise(world: PeerWorld, ledger: MailLedger, scenario: PeersScenario): RunResult {
   const { coverage } = ledger;
   const figure = (name: string) => world.figures.get(name) ?? 0;
@@ -309,6 +300,7 @@ function summarise(world: PeerWorld, ledger: MailLedger, scenario: PeersScenario
       pathsMissing: coverage.missing(scenario.mustHappen ?? []).length,
       eventsPerSecond: per(world.kernel.eventCount * 1000, virtualMs),
     },
+    ...(scenario.index === undefined && chooseIndex(scenario) === 'dht' ? { notes: [directoryNote] } : {}),
     digest: String(world.kernel.digest),
     eventCount: world.kernel.eventCount,
   };

@@ -2,8 +2,16 @@
 import type { IndexChoice } from '../../node/runtime/finding/index.ts';
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { findFault, type OutsideReader, readProgram } from '../behaviour/index.ts';
+import {
+  type BehaviourProgram,
+  FreshModule,
+  findFault,
+  OutsideReader,
+  readProgram,
+  tryMaking,
+} from '../behaviour/index.ts';
 import { RandomStream } from '../clock/random.ts';
+import { ProgramHost } from '../programs/index.ts';
 import type { ScenarioModel } from '../scenario/model.ts';
 import {
   type ChurnSettings,
@@ -16,6 +24,7 @@ import {
 } from '../scenario/network-keys.ts';
 import { type Field, integer, number, optional, required, text } from '../scenario/shape.ts';
 import { type ModelSettings, modelsShape } from '../thinking/index.ts';
+import { PeerWorld } from './peer-world.ts';
 import { drawSettings, type Population, populationField, settingsField } from './population.ts';
 import { type TopologySettings, topologyField } from './topology.ts';
 import type { WorkloadSettings } from './workload.ts';
@@ -23,9 +32,10 @@ import type { WorkloadSettings } from './workload.ts';
 export interface PeersScenario {
   readonly peers: number;
   readonly network: LinkSettings;
-  /** Default gossip. */
+  /** Default by size: {@link chooseIndex}. */
   readonly index?: IndexChoice;
   readonly behaviour?: string;
+  readonly program?: string;
   readonly settings?: BehaviourSettings;
   readonly population?: Population;
   readonly topology?: TopologySettings;
@@ -62,11 +72,15 @@ export const peersKeys: Readonly<Record<string, Field>> = {
   network: { ...networkField, isRequired: true },
   index: {
     ...optional({ type: 'text', oneOf: ['gossip', 'dht', 'both'] }),
-    note: 'who is told of agents and nodes: everybody (gossip), or the directory and neighbours (dht)',
+    note: 'who is told of agents and nodes: everybody (gossip), or the directory and neighbours (dht, the default above 1,000 peers)',
   },
   behaviour: {
     ...optional(text),
     note: "a TypeScript file with the agents' behaviour, from where you are",
+  },
+  program: {
+    ...optional(text),
+    note: 'instead of a behaviour: a file whose default export starts ordinary agents of `ampmesh/client`',
   },
   settings: settingsField,
   population: populationField,
@@ -120,11 +134,23 @@ export const peersKeys: Readonly<Record<string, Field>> = {
 /** Keys that say something to one's own agents only. */
 const ownKeys = ['settings', 'population', 'topology', 'languageModels', 'answers'] as const;
 
+/** Keys that act on behaviours, and not on the agents of a program. */
+const behaviourKeys = [
+  'behaviour',
+  'topology',
+  'workload',
+  'movesPerSecond',
+  'lettersToNobodyPerSecond',
+  'readMs',
+];
+
 /** Contradictions, and a behaviour that cannot be run. */
 export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) => {
   checkFaults(settings, fail);
   const scenario = settings as unknown as PeersScenario;
-  const { behaviour } = scenario;
+  const { program, behaviour = program } = scenario;
+  const unfit = program === undefined ? undefined : behaviourKeys.find((key) => key in settings);
+  if (unfit !== undefined) fail(unfit, `\`${unfit}\` does not go with \`program\``, 'Remove one of the two.');
   if (behaviour === undefined) {
     const alone = ownKeys.find((key) => key in settings);
     if (alone !== undefined) fail(alone, `\`${alone}\` is for agents of your own`, 'Add `behaviour:`.');
@@ -132,6 +158,12 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
   }
   const fault = findScenarioFault(scenario, behaviour);
   if (fault === undefined) return;
+  if (program !== undefined && fault.key === 'behaviour')
+    fail(
+      'program',
+      fault.problem,
+      'Write `export default async function main(context) { … }` around what starts your agents.',
+    );
   const advice = {
     settings: 'What the module exports as `settings` can be set.',
     population: 'Write a row of settings for each agent.',
@@ -156,7 +188,32 @@ function findScenarioFault(scenario: PeersScenario, behaviour: string): Fault | 
     if (!(error instanceof AmpError)) throw error;
     return { key: 'population', problem: String(error.facts.problem ?? error.message) };
   }
-  return findFault(read.value, settings);
+  if (scenario.program === undefined) return findFault(read.value, settings, scenario.settings);
+  return tryMaking(read.value, settings.length, () => {
+    const module = loaded.get(read.value) ?? loadAlone(read.value);
+    loaded.set(read.value, module);
+    for (const own of settings) module.fit(own);
+  });
+}
+
+/** A sweep checks the same program at every point of its grid. */
+const loaded = new WeakMap<BehaviourProgram, FreshModule>();
+
+/** Load a program in a world that never runs. */
+function loadAlone(program: BehaviourProgram): FreshModule {
+  const module = new FreshModule(program, new OutsideReader());
+  new ProgramHost(
+    module,
+    new PeerWorld({ seed: 0, peerCount: 1, link: { latency: { kind: 'constant', ms: 1 } } }),
+  );
+  return module;
+}
+
+/** Gossip costs the square of the peers: a thousand take 1.9 GB, half of what a thread may have. Measurement. */
+const gossipPeersMax = 1_000;
+
+export function chooseIndex({ index, peers }: PeersScenario): IndexChoice {
+  return index ?? (peers > gossipPeersMax ? 'dht' : 'gossip');
 }
 
 /** By number of the agent. @param outside notes the file that they come from */
@@ -177,6 +234,6 @@ export function settingsOfAgents(
 }
 
 /** Where answers of language models are kept: beside the behaviour, unless the scenario says where. */
-export function answersOf({ answers, behaviour = '' }: PeersScenario): string {
+export function answersOf({ answers, program = '', behaviour = program }: PeersScenario): string {
   return answers ?? `${behaviour.replace(/\.[^./]*$/, '')}.answers.jsonl`;
 }

@@ -10,17 +10,41 @@ import { isEdgeType } from '../../protocol/messages.ts';
 import type { Clock, Rng } from '../../protocol/ports.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';
-import type { Thought } from '../thinking/index.ts';
+import type { Thinker } from '../thinking/index.ts';
+
+/** What witnesses know of an agent, be it a behaviour or one of a program. */
+export type SeenAgent = Pick<SimAgent, 'index' | 'name' | 'did' | 'home' | 'attachedAtMs' | 'movedAtMs'>;
 
 /** Hears what passes between agents and their nodes, at the moment it passes. */
 export interface Witness {
-  said?(agent: SimAgent, message: Heard & { readonly id: string }): void;
+  said?(agent: SeenAgent, message: Heard & { readonly id: string }): void;
   /** Anything that the node says to the agent. `mailId` wants an acknowledgement. */
-  heard?(agent: SimAgent, message: Heard, mailId: string | undefined): void;
-  acknowledged?(agent: SimAgent, mailId: string): void;
+  heard?(agent: SeenAgent, message: Heard, mailId: string | undefined): void;
+  acknowledged?(agent: SeenAgent, mailId: string): void;
   crashed?(place: number): void;
   /** A direct packet leaves a node. */
   sent?(place: number, to: NodeId, bytes: Uint8Array): void;
+}
+
+/** One witness that tells all of these, in their order. The list may grow later. */
+export function joinWitnesses(all: readonly Witness[]): Witness {
+  return {
+    said(agent, message) {
+      for (const one of all) one.said?.(agent, message);
+    },
+    heard(agent, message, mailId) {
+      for (const one of all) one.heard?.(agent, message, mailId);
+    },
+    acknowledged(agent, mailId) {
+      for (const one of all) one.acknowledged?.(agent, mailId);
+    },
+    crashed(place) {
+      for (const one of all) one.crashed?.(place);
+    },
+    sent(place, to, bytes) {
+      for (const one of all) one.sent?.(place, to, bytes);
+    },
+  };
 }
 
 /** What an agent needs of the world it lives in. */
@@ -32,8 +56,7 @@ export interface AgentSurroundings {
   /** The same text for all who keep the name of an agent. */
   nameOnce(name: string): string;
   signAttachment(did: Did, proposal: Parameters<typeof attachmentBytes>[0]): string;
-  /** @throws AmpError AMP-1907 for a language model that there is not */
-  ask(model: string, prompt: string, system?: string): Thought;
+  readonly thinker: Thinker;
   countFor(agent: number, figure: string, amount?: number): void;
   measureFor(agent: number, figure: string, value: number): void;
   /** Those that have joined. */
@@ -212,12 +235,12 @@ export class SimAgent {
         });
       },
       ask: (model, prompt, system) => {
-        const thought = world.ask(model, prompt, system);
+        const thought = world.thinker.ask(model, prompt, system);
         const { request } = thought;
         const session = this.#session;
         world.kernel.schedule(world.nowMs + thought.answerMs, () => {
           if (session === this.#session && !world.isQuiet)
-            behaviour.on({ type: 'thought', request, text: thought.finish() }, this.#createContext());
+            behaviour.on({ type: 'thought', request, text: thought.finish().text }, this.#createContext());
         });
         return request;
       },

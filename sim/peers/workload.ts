@@ -56,12 +56,12 @@ export class Workload {
   }
 
   /** Start all nodes over `bootMs` and let one agent join at each. */
-  populate(bootMs: number): void {
+  populate(bootMs: number, join = (place: number): unknown => this.#world.join(place)): void {
     const { kernel, places } = this.#world;
     places.forEach((place, i) => {
       kernel.schedule(kernel.nowMs() + (i * bootMs) / places.length, () => {
         this.#world.boot(place.index);
-        this.#world.join(place.index);
+        join(place.index);
       });
     });
     this.#world.run(bootMs + 100);

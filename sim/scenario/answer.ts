@@ -2,7 +2,7 @@
 import type { FinishedRun } from './run-task.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
 import { type Described, describe, meanOf } from './statistics.ts';
-import { describeFigure, figureOf, findMeasured, groupByPoint } from './summary.ts';
+import { countCensored, describeFigure, figureOf, findMeasured, groupByPoint } from './summary.ts';
 
 /** Parameters that a sentence bears; the others are in the table. */
 const effectsMax = 3;
@@ -20,7 +20,9 @@ export function answerQuestion(about: ScenarioAbout, runs: readonly FinishedRun[
   const values = runs.flatMap((run) => read(run) ?? []);
   if (values.length === 0) return '';
   const meaning = about.meanings[metric];
-  const name = meaning ? `${metric} (${meaning})` : metric;
+  const censored = countCensored(runs, metric);
+  const cut = censored === 0 ? '' : `, cut off at the end of ${censored} of ${runs.length} runs,`;
+  const name = `${meaning ? `${metric} (${meaning})` : metric}${cut}`;
   const varied = findVaried(runs);
   if (varied.length === 0) return `${name} is ${showMean(describeFigure(about, metric, values))}.`;
   const effects = varied

@@ -4,7 +4,7 @@ import { drawPlot, type PlotInit, type PlotLine, type PlotPoint, widths } from '
 import type { FinishedRun } from './run-task.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
 import { describe } from './statistics.ts';
-import { describePoint, groupByPoint, isShare, labelPoint, type Summary } from './summary.ts';
+import { describePoint, findMeasured, groupByPoint, isShare, labelPoint, type Summary } from './summary.ts';
 import type { Point } from './sweep.ts';
 
 export interface Figure {
@@ -16,6 +16,8 @@ export interface Figure {
   readonly narrowSvg: string;
   readonly csv: string;
 }
+
+const ofMeans = 'means over the seeds with 95 % intervals';
 
 export function drawFigures(
   about: ScenarioAbout,
@@ -51,7 +53,7 @@ function drawMetric(about: ScenarioAbout, { points }: Summary, metric: string): 
     const x = isNumeric ? Number(at) : values.indexOf(at);
     const line = lines.get(shortName) ?? { name: labelPoint(rest, about.labels), points: [] };
     lines.set(shortName, line);
-    line.points.push({ x, y: described.mean, ...described.interval });
+    line.points.push({ x, y: described.mean, ...described.interval, isCensored: 'censored' in described });
   }
   const drawn = drawBoth({
     title: metric,
@@ -61,38 +63,54 @@ function drawMetric(about: ScenarioAbout, { points }: Summary, metric: string): 
     ...(isNumeric ? {} : { labels: values.map(String) }),
   });
   const names = Object.keys(points[0]!.point);
-  const rows = found.map(({ point, described: { mean, interval, count } }) => [
+  const isCensored = found.some(({ described }) => 'censored' in described);
+  const rows = found.map(({ point, described: { mean, interval, count, censored = 0 } }) => [
     ...names.map((name) => String(point[name] ?? '')),
-    ...[mean, interval.low, interval.high, count].map(String),
+    ...[mean, interval.low, interval.high, count, ...(isCensored ? [censored] : [])].map(String),
   ]);
-  const csv = stringifyCsv([[...names, 'mean', 'low', 'high', 'runs'], ...rows], '\n');
-  return [{ name: fileNameOf(metric), caption: metric, ...drawn, csv }];
+  const csv = stringifyCsv(
+    [[...names, 'mean', 'low', 'high', 'runs', ...(isCensored ? ['censored'] : [])], ...rows],
+    '\n',
+  );
+  return [{ name: fileNameOf(metric), caption: `${metric}: ${ofMeans}`, ...drawn, csv }];
 }
 
-/** Means over the seeds where all runs have the same moments, else the first seed. */
+/** Means over the seeds where runs have the same moments, else the longest curve, which the caption then says. */
 function drawSeries(
   about: ScenarioAbout,
   runs: readonly FinishedRun[],
   name: string,
   isOwn: boolean,
 ): Figure {
+  const isCounted = isOwn && !findMeasured(runs).has(name);
+  let isOfOneSeed = false;
   const lines = groupByPoint(runs).flatMap((group): PlotLine[] => {
     const curves = group.map(({ result }) => (result.series ?? []).filter(({ metric }) => metric === name));
     const longest = curves.reduce((best, curve) => (curve.length > best.length ? curve : best));
     if (longest.length === 0) return [];
-    const isShared = curves.every((curve) => curve.every(({ at }, i) => at === longest[i]!.at));
-    const points = longest.map(({ at, value }, i): PlotPoint => {
+    const isShared = isOwn || curves.every((curve) => curve.every(({ at }, i) => at === longest[i]!.at));
+    isOfOneSeed ||= !isShared;
+    const byTime = curves.map((curve) => new Map(curve.map(({ at, value }) => [at, value])));
+    const points = longest.map(({ at, value }): PlotPoint => {
       const x = isOwn ? at / 1_000 : at;
       if (!isShared || curves.length === 1) return { x, y: value };
-      const { mean, interval } = describe(curves.flatMap((curve) => curve[i]?.value ?? []));
+      // A curve begins when an agent first names its figure: until then nothing was counted.
+      const { mean, interval } = describe(byTime.flatMap((curve) => curve.get(at) ?? (isCounted ? 0 : [])));
       return { x, y: mean, ...interval };
     });
     const { point } = group[0]!.task;
-    return [{ name: labelPoint(point, about.labels), shortName: describePoint(point), points }];
+    return [
+      {
+        name: labelPoint(point, about.labels),
+        shortName: describePoint(point),
+        points,
+        isCurve: isOwn && points.length > 1,
+      },
+    ];
   });
-  const caption = `${name} over time`;
+  const caption = `${name} over time: ${isOfOneSeed ? 'the longest run of each setting' : ofMeans}`;
   const drawn = drawBoth({
-    title: caption,
+    title: `${name} over time`,
     xName: isOwn ? 'virtual time, s' : 'at',
     ...yAxisOf(about, name),
     lines,

@@ -20,6 +20,11 @@ export function describeMethods({ about, version, code }: ExperimentRecord, summ
     `We simulated ${design} with the seeds ${seeds}, ${runCount} runs in all, by discrete events in virtual time with the model ${about.model.name} of ${software}.`,
     'A seed decides all that chance decides, and all settings share the seeds; what they have in common is in resolved.json.',
     'Figures are means over the seeds with 95 % intervals by Student’s t, and by Wilson’s for yes-or-no figures; effects of a parameter are paired by seed.',
+    ...(points.some(({ metrics }) => Object.values(metrics).some((figure) => 'censored' in figure))
+      ? [
+          'Times that had not come when a run ended are right-censored and enter with the length of the run (restricted means).',
+        ]
+      : []),
     `The runs repeat bit by bit (digest ${digest.slice(0, 16)}).`,
     ...(about.source === undefined ? [] : [`Source of the model: ${about.source}.`]),
   ].join(' ');

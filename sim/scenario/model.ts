@@ -5,6 +5,10 @@ import type { Field } from './shape.ts';
 export interface RunResult {
   /** By metric name; every name of the model's list, finite numbers. Virtual quantities only. */
   readonly metrics: Readonly<Record<string, number>>;
+  /** Metrics that are lower bounds: the run ended before what they time had happened. */
+  readonly censored?: readonly string[];
+  /** What a reader must know to read the figures, in sentences. */
+  readonly notes?: readonly string[];
   /** Of everything that happened and of the figures: equal for equal settings and seed. */
   readonly digest: string;
   /** Figures over virtual time or over another axis, for plots. */
@@ -28,7 +32,7 @@ export interface RunResult {
 export interface AgentFigure {
   /** Counted figures are summed over the agents, measured ones are their mean. */
   readonly kind: 'count' | 'measure';
-  /** By number of the agent; `null` for one that never measured. */
+  /** By number of the agent; `null` for one that never measured. Empty for a figure of the observer. */
   readonly values: readonly (number | null)[];
 }
 
@@ -81,8 +85,8 @@ export interface ScenarioModel {
   readonly keys: Readonly<Record<string, Field>>;
   /** Metric name to what it means, with its unit. One that says yes or no begins with "1 when" or "1 unless". */
   readonly metrics: Readonly<Record<string, string>>;
-  /** A scenario with this key has figures beside {@link metrics}: those that one's own agents count and measure. */
-  readonly ownMetricsKey?: string;
+  /** A scenario with one of these keys has figures beside {@link metrics}: those that one's own agents count and measure. */
+  readonly ownMetricsKeys?: readonly string[];
   /** Contradictions between values that each fit; `fail` throws. */
   readonly check?: (
     settings: Readonly<Record<string, unknown>>,

@@ -8,6 +8,8 @@ export interface PlotPoint {
   readonly y: number;
   readonly low?: number;
   readonly high?: number;
+  /** The true value is at least this: an arrow points up from it. */
+  readonly isCensored?: boolean;
 }
 
 export interface PlotLine {
@@ -15,6 +17,8 @@ export interface PlotLine {
   /** For a legend that has no room for the name. Default the name. */
   readonly shortName?: string;
   readonly points: readonly PlotPoint[];
+  /** Drawn with a band and no dots, however few its points are. */
+  readonly isCurve?: boolean;
 }
 
 export interface PlotInit {
@@ -66,7 +70,9 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
     return drawLine(line, { ...lookOf(i), isJoined: !isCategory }, at, y.at);
   });
   const legend = init.lines.length < 2 ? undefined : layOutLegend(init.lines, width);
-  const whole = height + (legend === undefined ? 0 : legend.rowCount * rowHeight + 8);
+  const isCensored = points.some((point) => point.isCensored);
+  const rowCount = (legend?.rowCount ?? 0) + Number(isCensored);
+  const whole = height + (rowCount === 0 ? 0 : rowCount * rowHeight + 8);
   const middle = (margin.top + height - margin.bottom) / 2;
   return [
     `<svg viewBox="0 0 ${width} ${whole}" role="img" aria-label="${escapeHtml(init.title)}">`,
@@ -83,6 +89,7 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
     ),
     ...body,
     ...(legend === undefined ? [] : drawKeys(legend, init.lines.every(isCurve))),
+    ...(isCensored ? [drawCensoredKey(whole - rowHeight)] : []),
     '</svg>',
   ].join('\n');
 }
@@ -94,8 +101,8 @@ export function toSvgFile(plot: string): string {
   return `${plot.replace('<svg', head).replace('>', `><style>${style}</style>`)}\n`;
 }
 
-function isCurve({ points }: PlotLine): boolean {
-  return points.length > dotsMax;
+function isCurve(line: PlotLine): boolean {
+  return line.isCurve === true || line.points.length > dotsMax;
 }
 
 /** Letters beside an axis as long as the picture is high. */
@@ -164,7 +171,19 @@ function drawLine(
     return `<line x1="${at}" x2="${at}" y1="${yAt(point.low!)}" y2="${yAt(point.high!)}" stroke="${colour}"/>`;
   });
   const dots = line.points.map((point) => drawMark(mark, Number(xAt(point.x)), Number(yAt(point.y)), colour));
-  return [...(isJoined ? [joined] : []), ...bars, ...dots].join('\n');
+  const arrows = line.points
+    .filter((point) => point.isCensored)
+    .map((point) => drawArrow(Number(xAt(point.x)), Number(yAt(point.y)), colour));
+  return [...(isJoined ? [joined] : []), ...bars, ...dots, ...arrows].join('\n');
+}
+
+function drawArrow(x: number, y: number, colour: string): string {
+  return `<path class="censored" d="M${x} ${y}v-14m-4 5l4-5l4 5" fill="none" stroke="${colour}" stroke-width="2"/>`;
+}
+
+function drawCensoredKey(y: number): string {
+  const words = `<text x="${legendLeft + 30}" y="${y + 4}">lower bound: some runs ended first (censored)</text>`;
+  return drawArrow(legendLeft + 12, y + 7, '#555555') + words;
 }
 
 /** An interval is not drawn where no figure can be; those that are never negative end at 0. */

@@ -3,6 +3,7 @@
  * slowest conversations, the raw data, and how to repeat it.
  */
 import { answerQuestion } from './answer.ts';
+import { listCaveats } from './caveats.ts';
 import type { Figure } from './figures.ts';
 import { describeCitation, describeMethods } from './methods.ts';
 import { escapeHtml, showNumber } from './plot.ts';
@@ -43,7 +44,9 @@ export function formatReport(
 <h1>${title} <span class="${verdict.split(' ')[0]!.toLowerCase()}">${verdict}</span></h1>
 <p>${escapeHtml(summary.question)}</p>
 <p class="answer">${escapeHtml(answerQuestion(file, runs))}</p>
-${formatFailed(summary)}
+${formatFailed(summary)}${listCaveats(file, runs)
+  .map((words) => `<p class="caveat">${escapeHtml(words)}</p>`)
+  .join('')}
 ${formatThresholds(summary)}
 <h2>Figures</h2>
 ${figures.map(formatFigure).join('\n')}
@@ -78,6 +81,7 @@ td:first-child,th:first-child{text-align:left}small{color:#555}svg{width:100%;he
 svg text{font:12px system-ui,sans-serif}svg text.on{fill:#fff;font-size:12px}.topology{max-width:34rem}
 .keys span{display:inline-block;margin-right:1rem;font-size:.85rem}svg.key{display:inline;width:1.6rem;margin:0;vertical-align:middle}
 .scroll td:first-child{position:sticky;left:0;background:#fff}a{overflow-wrap:anywhere}
+.caveat{border-left:.25rem solid #e69f00;padding-left:.8rem}
 .answer{border-left:.25rem solid #0072b2;padding-left:.8rem;font-size:1.1rem}pre{overflow-x:auto;background:#f4f4f4;padding:.6rem}svg .grid{stroke:#ddd}dt{font-weight:600}
 @media(max-width:40rem){.wide{display:none}.narrow{display:block}.topology text{font-size:17px}td,th{padding:.25rem .4rem}
 .scroll td:first-child{white-space:normal;min-width:6rem;max-width:42vw}}
@@ -132,7 +136,7 @@ function sightOf({ couldSee = 0, couldSeeShare = 0 }: ThresholdResult): number {
 
 function formatFigure({ name, caption, svg, narrowSvg }: Figure): string {
   const links = ['svg', 'csv'].map((kind) => `<a href="figures/${name}.${kind}">${kind.toUpperCase()}</a>`);
-  const words = `<figcaption>${escapeHtml(caption)}: means over the seeds with 95 % intervals. ${links.join(' ')}</figcaption>`;
+  const words = `<figcaption>${escapeHtml(caption)}. ${links.join(' ')}</figcaption>`;
   return `<figure><div class="wide">${svg}</div><div class="narrow">${narrowSvg}</div>\n${words}</figure>`;
 }
 
@@ -206,8 +210,10 @@ function formatTable(file: ScenarioAbout, summary: Summary): string {
     const cells = file.metrics.map((metric) => {
       const found = metrics[metric];
       if (found === undefined) return '<td>never measured</td>';
-      const { mean, interval, count, deviation } = found;
+      const { mean, interval, count, deviation, censored } = found;
       const part = count < seeds.length ? ` in ${count}` : '';
+      if (censored !== undefined)
+        return `<td>≥ ${showNumber(mean)} <small>${censored} of ${count} censored</small></td>`;
       const isSame = deviation === 0 && interval.low === interval.high;
       const range = isSame ? 'always' : `${showNumber(interval.low)} to ${showNumber(interval.high)}`;
       return `<td>${showNumber(mean)} <small>${range}${part}</small></td>`;

@@ -62,9 +62,9 @@ export class RunThread {
     let [lookCount, lastCall] = [0, -1];
     return () => {
       const [agent, call] = [Atomics.load(cells, 0), Atomics.load(cells, 1)];
-      lookCount = agent > 0 && call === lastCall ? lookCount + 1 : 0;
+      lookCount = agent !== 0 && call === lastCall ? lookCount + 1 : 0;
       lastCall = call;
-      if (lookCount === looksMax) onHang(`a${agent - 1}`);
+      if (lookCount === looksMax) onHang(agent > 0 ? `a${agent - 1}` : 'the environment or the observer');
     };
   }
 

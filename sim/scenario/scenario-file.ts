@@ -137,7 +137,7 @@ export function loadScenario(path: string, init: LoadInit): ScenarioFile {
     })),
     tree,
   };
-  checkNames(file, model.ownMetricsKey !== undefined && tree.entries.has(model.ownMetricsKey));
+  checkNames(file, model.ownMetricsKeys?.some((key) => tree.entries.has(key)) === true);
   resolveScenario(file, {});
   return file;
 }

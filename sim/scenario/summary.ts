@@ -15,7 +15,12 @@ export interface PointSummary {
   readonly point: Point;
   readonly seeds: readonly number[];
   /** By metric, in the order of the scenario; without those that no agent measured here. */
-  readonly metrics: Readonly<Record<string, Described>>;
+  readonly metrics: Readonly<Record<string, DescribedFigure>>;
+}
+
+export interface DescribedFigure extends Described {
+  /** Runs whose value is only a lower bound; left out when there are none. */
+  readonly censored?: number;
 }
 
 export interface ThresholdResult extends Threshold {
@@ -53,7 +58,9 @@ export function summarise(
     const metrics = file.metrics.flatMap((metric) => {
       const values = group.flatMap((run) => figureOf(run, metric, measured) ?? []);
       if (values.length === 0) return [];
-      return [[metric, roundAll(describeFigure(file, metric, values))] as const];
+      const described = roundAll(describeFigure(file, metric, values));
+      const censored = countCensored(group, metric);
+      return [[metric, censored === 0 ? described : { ...described, censored }] as const];
     });
     return {
       point: group[0]!.task.point,
@@ -95,6 +102,10 @@ export function figureOf(
   return result.metrics[metric] ?? (isUncounted ? 0 : undefined);
 }
 
+export function countCensored(runs: readonly FinishedRun[], metric: string): number {
+  return runs.filter(({ result }) => result.censored?.includes(metric)).length;
+}
+
 export function isKnown(runs: readonly FinishedRun[], metric: string): boolean {
   return runs.some(({ result }) => metric in result.metrics);
 }
@@ -112,6 +123,7 @@ export function formatMetricsCsv(runs: readonly FinishedRun[]): string {
     const head = [task.index, task.seed, ...parameters.map((name) => task.point[name] ?? '')].map(String);
     for (const [metric, value] of Object.entries(result.metrics))
       rows.push([...head, '', metric, String(value)]);
+    for (const metric of result.censored ?? []) rows.push([...head, '', `${metric}.censored`, '1']);
     for (const { metric, at, value } of result.series ?? [])
       rows.push([...head, String(at), metric, String(value)]);
   }

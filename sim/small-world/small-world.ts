@@ -62,6 +62,8 @@ export class SmallWorld {
   readonly link: LinkModel;
   readonly faults: FaultRules | undefined;
   readonly dids: readonly Did[];
+  /** A model names here the times that it reports although the run ended first. */
+  readonly censored: string[] = [];
   readonly log: RunLog;
   /** Letters said, packets on the wire (repeats and acknowledgements among them), and their bytes. */
   letterCount = 0;
@@ -194,6 +196,7 @@ export class SmallWorld {
     this.kernel.digest.addText(JSON.stringify(metrics));
     return {
       metrics,
+      ...(this.censored.length === 0 ? {} : { censored: this.censored }),
       digest: this.kernel.digest.toString(),
       eventCount: this.kernel.eventCount,
       ...(series === undefined ? {} : { series }),

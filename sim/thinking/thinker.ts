@@ -20,7 +20,7 @@ export interface Thought {
   /** Virtual time until it is heard. */
   readonly answerMs: number;
   /** Waits for the model, in real time. @throws Error when there is no answer */
-  finish(): string;
+  finish(): ThinkingAnswer;
 }
 
 const answerMsDefault = 2_000;
@@ -42,6 +42,11 @@ export class Thinker {
     return [...this.#used];
   }
 
+  /** @throws AmpError AMP-1907 for a model that nobody named */
+  checkModel(model: string): void {
+    if (!Object.hasOwn(this.#init.models, model)) throw unknownModel(model, this.#init.models);
+  }
+
   /** The call begins now; the run goes on meanwhile. @throws AmpError AMP-1907 for a model that nobody named */
   ask(model: string, prompt: string, system?: string): Thought {
     const asked = prepareQuestion(this.#init, model, prompt, system);
@@ -57,7 +62,8 @@ export class Thinker {
       answerMs,
       finish: () => {
         this.#used.add(id);
-        return (kept ?? this.#await(id, name)).text;
+        const { text, tokenCount } = kept ?? this.#await(id, name);
+        return { text, tokenCount };
       },
     };
   }

@@ -1,0 +1,112 @@
+/**
+ * A user's module, run anew in a context of its own, so that none of its variables outlives a run. Its globals have no
+ * clock and no generator, and what it throws names its place in the user's files.
+ * @see https://nodejs.org/api/vm.html (`vm.constants.DONT_CONTEXTIFY` makes an ordinary global object)
+ */
+import { constants, createContext, Script } from 'node:vm';
+import { type BehaviourSettings, fitSettings } from '../../protocol/behaviour.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { setTripwires } from '../check/tripwire.ts';
+import { createNodeModules } from './node-modules.ts';
+import type { OutsideReader } from './outside.ts';
+import { PlaceFinder, textName } from './places.ts';
+import type { BehaviourProgram } from './program.ts';
+import { enterAgent, leaveAgent, noAgent } from './pulse.ts';
+
+/** Of this realm, so that what Node makes of bytes and texts is what the module calls so. */
+const lent = {
+  ...{ ArrayBuffer, Uint8Array, Buffer, TextEncoder, TextDecoder, URL, URLSearchParams },
+  ...{ atob, btoa, console, structuredClone },
+};
+
+/** When memory is collected is nobody's choice. */
+const collected = ['WeakRef', 'FinalizationRegistry'];
+
+type Exports = Readonly<Record<string, unknown>>;
+type Load = (module: { exports: Exports }, require: (id: string) => unknown) => void;
+
+export class FreshModule {
+  /** Its promises have a queue of their own, which runs only after a script was evaluated in it. */
+  readonly global = createContext(constants.DONT_CONTEXTIFY, { microtaskMode: 'afterEvaluate' });
+  readonly #program: BehaviourProgram;
+  readonly #places: PlaceFinder;
+  readonly #outside: OutsideReader;
+  #exports: Exports = {};
+  /** The first forbidden call: the module may catch what it threw, and the run is spoilt all the same. */
+  #refused: AmpError | undefined;
+
+  /** @param outside notes what the module reads beside its own text */
+  constructor(program: BehaviourProgram, outside: OutsideReader) {
+    this.#program = program;
+    this.#outside = outside;
+    this.#places = new PlaceFinder(program);
+    const { global } = this;
+    Object.assign(global, lent, { performance: {}, crypto: {}, process: {} });
+    Object.assign(global, { ampmeshModule: this.#places.ownAddress });
+    for (const name of collected) Reflect.deleteProperty(global, name);
+    setTripwires(global, (call) => this.refuse(call));
+  }
+
+  /**
+   * Run the module; its default export is a function.
+   * @param replaced by name of a module of Node, the parts that a simulation has its own of
+   * @throws AmpError AMP-1506 for a module that exports no function, AMP-1905 and 1907 for one that cannot be run
+   */
+  load(replaced: Readonly<Record<string, object>> = {}): Exports {
+    const { path, code } = this.#program;
+    const { global } = this;
+    const nodeModules = createNodeModules(this.#outside, (call) => this.refuse(call), replaced);
+    global.process = nodeModules('process');
+    const module: Parameters<Load>[0] = { exports: {} };
+    const text = `(function (module, require) { var exports = module.exports; ${code}\n})`;
+    const load: Load = new Script(text, { filename: textName }).runInContext(global);
+    this.perform(noAgent, () => load(module, nodeModules));
+    this.#exports = module.exports;
+    if (this.#exports.default === undefined) throw badBehaviour(`${path} has no default export`);
+    if (typeof this.#exports.default !== 'function')
+      throw badBehaviour(`the default export of ${path} is no function`);
+    return this.#exports;
+  }
+
+  /** `given` over what the module exports as `settings`. @throws AmpError AMP-1506 */
+  fit(given: BehaviourSettings = {}): BehaviourSettings {
+    const fitted = fitSettings(this.#exports.settings, given);
+    if ('fault' in fitted) throw badBehaviour(`${this.#program.path} ${fitted.fault}`, 'settings');
+    return fitted.settings;
+  }
+
+  /** Call the user's code for an agent, or for {@link noAgent}. @throws AmpError AMP-1905, AMP-1907 */
+  perform<T>(agent: number, call: () => T): T {
+    enterAgent(agent);
+    try {
+      return call();
+    } catch (error) {
+      throw this.#refused ?? this.#describe(agent === noAgent ? this.#program.path : `a${agent}`, error);
+    } finally {
+      leaveAgent();
+      // biome-ignore lint/correctness/noUnsafeFinally: see #refused
+      if (this.#refused !== undefined) throw this.#refused;
+    }
+  }
+
+  /** End the run because of a call that would not give the same again. */
+  refuse(call: string, advice = 'time and chance are `context.nowMs()` and `context.random()`'): never {
+    const place = this.#places.find(new Error(call).stack);
+    const what = `${call} was called inside a simulated run${place === undefined ? '' : ` (${place})`}; ${advice}.`;
+    this.#refused ??= new AmpError('AMP-1905', what, { call, place });
+    throw this.#refused;
+  }
+
+  #describe(who: string, error: unknown): AmpError {
+    // Not `instanceof`: errors of the module's realm are of another class.
+    const { message, stack } = (typeof error === 'object' && error !== null ? error : {}) as Partial<Error>;
+    const place = this.#places.find(stack);
+    const what = `The behaviour of ${who} threw: ${message ?? String(error)}${place === undefined ? '' : ` (${place})`}.`;
+    return new AmpError('AMP-1907', what, { agent: who, place }, error);
+  }
+}
+
+/** `problem` is a sentence without its full stop, `key` where in a scenario it lies. */
+export function badBehaviour(problem: string, key = 'behaviour'): AmpError {
+  return new AmpError('AMP-1506', `${problem.replace(/^the/, 'The')}.`, { problem, key });
+}

@@ -1,0 +1,95 @@
+/** The user's code in one run of full peers, a behaviour or a program: how it is started, observed and summed up. */
+import type { BehaviourSettings } from '../../protocol/behaviour.ts';
+import { type BehaviourProgram, FreshModule, OutsideReader, Realm } from '../behaviour/index.ts';
+import { RandomStream } from '../clock/random.ts';
+import { ProgramHost } from '../programs/index.ts';
+import type { RunResult } from '../scenario/model.ts';
+import { Thinker } from '../thinking/index.ts';
+import { AgentFigures } from './agent-figures.ts';
+import type { PeerWorld, PeerWorldInit } from './peer-world.ts';
+import { answersOf, type PeersScenario, settingsOfAgents } from './peers-scenario.ts';
+import type { Witness } from './sim-agent.ts';
+import { connectAgents } from './topology.ts';
+
+export class OwnCode {
+  readonly figures: AgentFigures;
+  readonly #scenario: PeersScenario;
+  readonly #program: BehaviourProgram;
+  readonly #random: RandomStream;
+  readonly #outside = new OutsideReader();
+  readonly #thinker: Thinker;
+  readonly #settings: readonly BehaviourSettings[];
+  /** Of a behaviour. */
+  readonly #realm: Realm | undefined;
+  /** Of a program. */
+  #host: ProgramHost | undefined;
+
+  readonly witness: Witness = {
+    heard: (agent, message) => {
+      if (message.type === 'error') this.figures.refuse(agent.name, message);
+    },
+    crashed: (place) => this.#host?.crashed(place),
+  };
+
+  constructor(scenario: PeersScenario, seed: number, program: BehaviourProgram) {
+    this.#scenario = scenario;
+    this.#program = program;
+    this.#random = RandomStream.fromSeed(seed);
+    this.figures = new AgentFigures(scenario.peers);
+    this.#thinker = new Thinker({ models: scenario.languageModels ?? {}, path: answersOf(scenario), seed });
+    this.#realm = scenario.program === undefined ? new Realm(program, this.#outside) : undefined;
+    this.#settings = settingsOfAgents(scenario, seed, this.#outside);
+  }
+
+  describeAgents(): Pick<
+    PeerWorldInit,
+    'behaviour' | 'settings' | 'neighbours' | 'agentFigures' | 'thinker'
+  > {
+    const { topology = { kind: 'all' }, peers } = this.#scenario;
+    return {
+      behaviour: this.#realm?.make,
+      settings: this.#settings,
+      neighbours: connectAgents(topology, peers, this.#random.split('topology')),
+      agentFigures: this.figures,
+      thinker: this.#thinker,
+    };
+  }
+
+  /** Before the first node boots. The answer starts what runs at a node that has booted. */
+  enter(world: PeerWorld, witness: Witness): (place: number) => void {
+    if (this.#realm === undefined) {
+      const host = new ProgramHost(new FreshModule(this.#program, this.#outside), world, witness);
+      this.#host = host;
+      return (place) => host.start(place, this.#settings[place]);
+    }
+    const random = this.#random.split('environment');
+    const every = (intervalMs: number, change: () => void): void => {
+      world.kernel.schedule(world.nowMs + intervalMs, () => {
+        if (world.isQuiet) return;
+        change();
+        every(intervalMs, change);
+      });
+    };
+    const { peers: agentCount, settings = {} } = this.#scenario;
+    this.#realm.makeEnvironment({ agentCount, settings, random: () => random.unit(), every });
+    return (place) => world.join(place);
+  }
+
+  /** @param atMs virtual time since the start */
+  observe(atMs: number): void {
+    this.#realm?.observe(this.figures.forObserver(atMs));
+  }
+
+  /** The model's result, with the figures of the user's code and what it read. */
+  complete(result: RunResult): RunResult {
+    for (const id of this.#thinker.used) this.#outside.noteAnswer(id, answersOf(this.#scenario));
+    const own = this.figures.result();
+    // A name that agents use is theirs, also where the model has one like it.
+    return {
+      ...result,
+      ...own,
+      metrics: { ...result.metrics, ...own.metrics },
+      outside: this.#outside.noted(),
+    };
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * An event loop in virtual time. Each callback is one event of the kernel, and all promises that it settles run to their
+ * end before the next event: so code that awaits does the same in each run.
+ */
+import { promiseHooks } from 'node:v8';
+import { Script } from 'node:vm';
+import { type FreshModule, noAgent } from '../behaviour/index.ts';
+import type { SimKernel } from '../clock/kernel.ts';
+
+/** Evaluating anything in a context runs its queue of promises. */
+const runPromises = new Script('');
+const makeWrapper = new Script('(call) => (...given) => call(...given)');
+
+export class EventLoop {
+  /** Number of the program whose code runs; what it starts is its own. */
+  current = noAgent;
+  /** Of the module's realm: one of this realm would settle only after the run. */
+  readonly Promise: PromiseConstructor;
+  /** The same function, in the module's realm: as a handler of a promise it then runs in the module's queue. */
+  readonly adopt: <Call extends (...given: never[]) => unknown>(call: Call) => Call;
+  readonly #module: FreshModule;
+  readonly #kernel: SimKernel;
+  readonly #awaited = new WeakSet<object>();
+
+  constructor(module: FreshModule, kernel: SimKernel) {
+    this.#module = module;
+    this.#kernel = kernel;
+    this.Promise = module.global.Promise;
+    this.adopt = makeWrapper.runInContext(module.global);
+  }
+
+  /** Run `callback` after so much virtual time. The answer cancels. */
+  after(delayMs: number, callback: () => void, program = this.current): () => void {
+    return this.#kernel.schedule(this.#kernel.nowMs() + delayMs, () => this.run(program, callback));
+  }
+
+  /** A promise of what `compute` returns or throws. */
+  settle<Value>(compute: () => Value): Promise<Value> {
+    return new this.Promise((resolve) => resolve(compute()));
+  }
+
+  /** @throws AmpError AMP-1907 when the callback throws, or a promise is rejected that nobody awaits */
+  run(program: number, callback: () => void): void {
+    this.current = program;
+    this.#module.perform(program, () => {
+      const settled: Promise<unknown>[] = [];
+      const stopHooks = promiseHooks.createHook({
+        init: (_, parent) => parent !== undefined && this.#awaited.add(parent),
+        settled: (promise) => settled.push(promise),
+      });
+      try {
+        callback();
+        runPromises.runInContext(this.#module.global);
+      } finally {
+        stopHooks();
+      }
+      this.#throwUnhandled(settled);
+    });
+  }
+
+  /** Node reports unhandled rejections only when the whole run is over, and then without agent and time. */
+  #throwUnhandled(settled: readonly Promise<unknown>[]): void {
+    const reasons: unknown[] = [];
+    const keep = this.adopt((reason: unknown) => reasons.push(reason));
+    for (const promise of settled) if (!this.#awaited.has(promise)) void promise.catch(keep);
+    runPromises.runInContext(this.#module.global);
+    if (reasons.length > 0) throw reasons[0];
+  }
+}

@@ -1,0 +1,95 @@
+/** Runs an ordinary program of `ampmesh/client` agents in a simulated world, on a platform whose time and chance are the world's. */
+import type { BehaviourSettings } from '../../protocol/behaviour.ts';
+import type { ProgramContext } from '../../protocol/study.ts';
+import type { FreshModule } from '../behaviour/index.ts';
+import type { RandomStream } from '../clock/random.ts';
+import type { PeerWorld } from '../peers/peer-world.ts';
+import type { Witness } from '../peers/sim-agent.ts';
+import { EventLoop } from './event-loop.ts';
+import { createCrypto } from './virtual-crypto.ts';
+import { addressOfPlace, createVirtualNetwork } from './virtual-network.ts';
+import { createAbortSignal, createDate, createTimers, delay } from './virtual-time.ts';
+
+/** Nodes that a program is told of. */
+const nodeCount = 3;
+
+export class ProgramHost {
+  /** Close the sockets of a node that has died. */
+  readonly crashed: (place: number) => void;
+  readonly #module: FreshModule;
+  readonly #world: PeerWorld;
+  readonly #loop: EventLoop;
+  readonly #main: (context: ProgramContext) => unknown;
+  readonly #streams = new Map<number, RandomStream>();
+
+  /** @throws AmpError AMP-1506, AMP-1905 and AMP-1907 for a module that cannot be loaded */
+  constructor(module: FreshModule, world: PeerWorld, witness: Witness = {}) {
+    const loop = new EventLoop(module, world.kernel);
+    this.#module = module;
+    this.#world = world;
+    this.#loop = loop;
+    const network = createVirtualNetwork({ world, witness, loop, module });
+    this.crashed = network.crashed;
+    const { global } = module;
+    const startMs = world.nowMs;
+    const timers = createTimers(loop);
+    const crypto = createCrypto(loop, world.agentKeys, () => this.#random());
+    const performance = { now: () => world.nowMs - startMs };
+    global.Math.random = () => this.#random().unit();
+    Object.assign(global, timers, network.globals, {
+      crypto,
+      performance,
+      Date: createDate(global.Date, () => world.nowMs),
+      AbortSignal: createAbortSignal(loop),
+      AbortController,
+      DOMException,
+      Event,
+      EventTarget,
+    });
+    const sleep = (delayMs = 1, value?: unknown, { signal }: { signal?: AbortSignal } = {}) =>
+      delay(loop, delayMs, () => value, signal);
+    const exports = module.load({
+      timers,
+      'timers/promises': { setTimeout: sleep },
+      crypto: { ...crypto, webcrypto: crypto },
+      perf_hooks: { performance },
+      // As in a browser, the client then keeps no secrets of agents in the user's home.
+      process: { getBuiltinModule: undefined },
+    });
+    this.#main = exports.default as (context: ProgramContext) => unknown;
+  }
+
+  /** Call the program for the node of this number. */
+  start(index: number, settings: BehaviourSettings | undefined): void {
+    const [world, loop] = [this.#world, this.#loop];
+    const agentCount = world.places.length;
+    const context: ProgramContext = {
+      index,
+      agentCount,
+      name: `a${index}`,
+      nodes: Array.from({ length: Math.min(nodeCount, agentCount) }, (_, i) =>
+        addressOfPlace((index + i) % agentCount),
+      ),
+      settings: this.#module.fit(settings),
+      count: loop.adopt((figure: string, amount?: number) => world.countFor(index, figure, amount)),
+      measure: loop.adopt((figure: string, value: number) => world.measureFor(index, figure, value)),
+      model: (name) => {
+        // Now: an expert would take a wrong name for a model that fails, and go on without it.
+        world.thinker.checkModel(name);
+        return ({ prompt, system, signal }) => {
+          const thought = world.thinker.ask(name, prompt, system);
+          return delay(loop, thought.answerMs, thought.finish, signal);
+        };
+      },
+    };
+    loop.run(index, () => this.#main(context));
+  }
+
+  /** Each program draws from a stream of its own. */
+  #random(): RandomStream {
+    const { current } = this.#loop;
+    const stream = this.#streams.get(current) ?? this.#world.random.split('program', current);
+    this.#streams.set(current, stream);
+    return stream;
+  }
+}

@@ -1,0 +1,133 @@
+/** `WebSocket` and `fetch` of a simulated program. They reach the simulated nodes, and nothing else. */
+import type { FreshModule } from '../behaviour/index.ts';
+import type { PeerWorld } from '../peers/peer-world.ts';
+import type { Witness } from '../peers/sim-agent.ts';
+import type { EventLoop } from './event-loop.ts';
+import { VirtualSession } from './virtual-session.ts';
+import { delay } from './virtual-time.ts';
+
+export interface VirtualNetworkComponents {
+  readonly world: PeerWorld;
+  readonly witness: Witness;
+  readonly loop: EventLoop;
+  readonly module: FreshModule;
+}
+
+/** Between an agent and its node, one way. */
+const wayMs = 1;
+/** RFC 6455 §7.4.1 */
+const closeCodes = { done: 1000, lost: 1006, refused: 1008 };
+const states = { CONNECTING: 0, OPEN: 1, CLOSING: 2, CLOSED: 3 };
+
+/** `.invalid` names no real machine (RFC 2606). */
+export function addressOfPlace(place: number): { readonly url: string; readonly token: string } {
+  return { url: `ws://n${place}.invalid/amp/mesh`, token: 'simulated' };
+}
+
+export function createVirtualNetwork({ world, witness, loop, module }: VirtualNetworkComponents) {
+  /** Of each open socket, the number of its node. */
+  const sockets = new Map<Socket, number>();
+  /** By path. All nodes share them: how files travel is not modelled. */
+  const blobs = new Map<string, Uint8Array>();
+
+  function findPlace(call: string, url: URL): number {
+    const place = Number(/^n(\d+)\.invalid$/.exec(url.host)?.[1]);
+    if (place < world.places.length) return place;
+    return module.refuse(
+      `${call}(${url.origin})`,
+      'a program reaches `context.nodes` and `context.model(name)` only',
+    );
+  }
+
+  class Socket {
+    readyState = states.CONNECTING;
+    readonly #program = loop.current;
+    readonly #listeners = new Map<string, ((event: object) => void)[]>();
+    #session: VirtualSession | undefined;
+
+    constructor(url: string) {
+      const place = findPlace('WebSocket', new URL(url));
+      this.#atNode(() => this.#open(place));
+    }
+
+    addEventListener(type: string, listener: (event: object) => void): void {
+      this.#listeners.set(type, [...(this.#listeners.get(type) ?? []), listener]);
+    }
+
+    send(text: string): void {
+      if (this.readyState === states.OPEN) this.#atNode(() => this.#session?.receive(text));
+    }
+
+    close(code = closeCodes.lost, reason = ''): void {
+      if (this.readyState >= states.CLOSING) return;
+      this.readyState = states.CLOSING;
+      this.#atNode(() => this.end(code, reason));
+    }
+
+    /** The node's end is gone. */
+    end(code: number, reason = ''): void {
+      if (this.readyState === states.CLOSED) return;
+      this.readyState = states.CLOSED;
+      sockets.delete(this);
+      this.#session?.end(code === closeCodes.done);
+      this.#session = undefined;
+      this.#emit('close', { code, reason });
+    }
+
+    #open(place: number): void {
+      const { peer } = world.places[place]!;
+      if (peer === undefined || this.readyState !== states.CONNECTING) return this.end(closeCodes.lost);
+      this.readyState = states.OPEN;
+      sockets.set(this, place);
+      this.#session = new VirtualSession({
+        world,
+        witness,
+        peer,
+        place,
+        program: this.#program,
+        send: (data) => this.#emit('message', { data }),
+        close: (reason) => this.end(closeCodes.refused, reason),
+      });
+      this.#emit('open', {});
+    }
+
+    #atNode(action: () => void): void {
+      world.kernel.schedule(world.nowMs + wayMs, action);
+    }
+
+    #emit(type: string, event: object): void {
+      const tell = (): void => {
+        for (const listener of this.#listeners.get(type) ?? []) listener(event);
+      };
+      loop.after(wayMs, tell, this.#program);
+    }
+  }
+
+  /** Of a node's routes only `/blobs/…`. */
+  function fetch(address: string, { method, body }: { method?: string; body?: Uint8Array } = {}) {
+    const url = new URL(address);
+    const place = world.places[findPlace('fetch', url)]!;
+    return delay(loop, 2 * wayMs, () => {
+      if (place.peer === undefined) return respond(503);
+      if (method === 'PUT' && body !== undefined) blobs.set(url.pathname, new Uint8Array(body));
+      return respond(blobs.has(url.pathname) ? 200 : 404, blobs.get(url.pathname));
+    });
+  }
+
+  function respond(status: number, bytes: Uint8Array = Buffer.from(`status ${status}`)) {
+    return {
+      status,
+      ok: status === 200,
+      text: () => loop.settle(() => new TextDecoder().decode(bytes)),
+      arrayBuffer: () => loop.settle(() => new Uint8Array(bytes).buffer),
+    };
+  }
+
+  return {
+    globals: { WebSocket: Object.assign(Socket, states), fetch },
+    /** A node has died: its sockets close. */
+    crashed(place: number): void {
+      for (const [socket, at] of sockets) if (at === place) socket.end(closeCodes.lost);
+    },
+  };
+}

@@ -1,0 +1,88 @@
+/** The platform's clocks and timers, on virtual time. */
+import type { EventLoop } from './event-loop.ts';
+
+type Callback = (...given: unknown[]) => void;
+
+/** As Node's: libraries call `unref` on it. */
+class Timer {
+  cancel = (): void => undefined;
+  readonly ref = () => this;
+  readonly unref = () => this;
+}
+
+/** Node takes any delay outside of 1 ms to this as 1 ms. */
+const delayMsMax = 2 ** 31 - 1;
+
+export function createTimers(loop: EventLoop) {
+  const start =
+    (repeats: boolean) =>
+    (callback: Callback, delayMs = 0, ...given: unknown[]): Timer => {
+      const timer = new Timer();
+      const wait = (): void => {
+        timer.cancel = loop.after(delayMs >= 1 && delayMs <= delayMsMax ? Number(delayMs) : 1, () => {
+          if (repeats) wait();
+          callback(...given);
+        });
+      };
+      wait();
+      return timer;
+    };
+  const clear = (timer: unknown): void => {
+    if (timer instanceof Timer) timer.cancel();
+  };
+  const setTimeout = start(false);
+  return {
+    setTimeout,
+    setInterval: start(true),
+    // A millisecond later, so that a program that polls with it lets time pass.
+    setImmediate: (callback: Callback, ...given: unknown[]) => setTimeout(callback, 1, ...given),
+    clearTimeout: clear,
+    clearInterval: clear,
+    clearImmediate: clear,
+    queueMicrotask: (callback: () => void) => void loop.Promise.resolve().then(loop.adopt(callback)),
+  };
+}
+
+/** A promise of what `finish` gives after so much virtual time, unless `signal` comes first. */
+export function delay<Value>(
+  loop: EventLoop,
+  delayMs: number,
+  finish: () => Value,
+  signal?: AbortSignal,
+): Promise<Value> {
+  return new loop.Promise((resolve, reject) => {
+    signal?.throwIfAborted();
+    const cancel = loop.after(Math.max(1, delayMs), () => {
+      signal?.removeEventListener('abort', abort);
+      resolve(finish());
+    });
+    const abort = (): void => {
+      cancel();
+      reject(signal?.reason);
+    };
+    signal?.addEventListener('abort', abort);
+  });
+}
+
+export function createDate(date: DateConstructor, nowMs: () => number): DateConstructor {
+  date.now = nowMs;
+  return new Proxy(date, {
+    apply: () => String(new date(nowMs())),
+    construct: (target, given, made) =>
+      Reflect.construct(target, given.length === 0 ? [nowMs()] : given, made),
+  });
+}
+
+/** Node's own, but for `timeout`. */
+export function createAbortSignal(loop: EventLoop): typeof AbortSignal {
+  const timeout = (delayMs: number): AbortSignal => {
+    const late = new AbortController();
+    loop.after(delayMs, () =>
+      late.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError')),
+    );
+    return late.signal;
+  };
+  return new Proxy(AbortSignal, {
+    get: (real, name) => (name === 'timeout' ? timeout : Reflect.get(real, name)),
+  });
+}

@@ -1,0 +1,36 @@
+/** What a reader must know before trusting the figures of an experiment, in sentences: for the terminal and the page. */
+import type { FinishedRun } from './run-task.ts';
+import type { ScenarioAbout } from './scenario-file.ts';
+import { countCensored, isKnown } from './summary.ts';
+
+export function listCaveats({ metrics }: ScenarioAbout, runs: readonly FinishedRun[]): readonly string[] {
+  const unknown = metrics.filter((name) => !isKnown(runs, name));
+  const refused = runs.flatMap(({ result }) => result.refused ?? []);
+  const refusedCount = refused.reduce((sum, { count }) => sum + count, 0);
+  return [
+    unknown.length > 0 &&
+      `No agent counted or measured ${unknown.join(', ')} in any run: look at the spelling.`,
+    refusedCount > 0 &&
+      `Nodes refused ${refusedCount} messages of agents in ${refused.length} runs; the first: ${refused[0]!.first}`,
+    ...metrics.flatMap((metric) => [describeCensored(runs, metric), describeUnmeasured(runs, metric)]),
+    ...new Set(runs.flatMap(({ result }) => result.notes ?? [])),
+  ].filter((sentence) => typeof sentence === 'string');
+}
+
+function describeCensored(runs: readonly FinishedRun[], metric: string): string | undefined {
+  const count = countCensored(runs, metric);
+  if (count === 0) return undefined;
+  return `${metric} is censored in ${count} of ${runs.length} runs: they ended first and count with their length, so means that include them are lower bounds.`;
+}
+
+/** A time to hear the news, say, says nothing of those who never heard it. */
+function describeUnmeasured(runs: readonly FinishedRun[], metric: string): string | undefined {
+  const lists = runs
+    .map(({ result }) => result.agentFigures?.[metric]?.values ?? [])
+    .filter(({ length }) => length > 0);
+  const counts = lists.map((values) => values.filter((value) => value !== null).length);
+  const share = counts.reduce((sum, count, i) => sum + count / lists[i]!.length, 0) / lists.length;
+  // One agent that measures speaks for the run.
+  if (share === 1 || counts.every((count) => count === 1)) return undefined;
+  return `${metric} is a mean over the agents that measured it, ${Math.floor(100 * share)} % of all on average.`;
+}
