@@ -2,9 +2,10 @@
  * The programs as they are published: JavaScript with all that it needs in few files, so that a node starts in half
  * the time and holds 20 to 40 MB less memory than one that strips types and reads a thousand modules.
  */
-import { copyFileSync, globSync, mkdirSync, readFileSync } from 'node:fs';
+import { copyFileSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { bundlePage } from './bundle-page.ts';
 
 /** What is started as a process or worker of its own. */
 const programs = [
@@ -78,6 +79,11 @@ export async function buildCommand(folder: string): Promise<string> {
     ],
     logLevel: 'error',
   });
+  for (const page of globSync('{cli,node}/**/*.page.ts', { cwd: root })) {
+    const to = join(folder, 'dist', page.replace(/\.ts$/, '.js'));
+    mkdirSync(dirname(to), { recursive: true });
+    writeFileSync(to, await bundlePage(join(root, page)));
+  }
   const copies = {
     'dist/cli/ampmesh.js': 'cli/ampmesh.js',
     'cli/ampmesh.js': 'cli/ampmesh.js',

@@ -21,6 +21,7 @@ import { collect, onePoint, parseGrid } from '../sim/grid-flags.ts';
 import { addReplicate } from '../sim/replicate.ts';
 import { addResults } from '../sim/results.ts';
 import { refuseWithLive, runLive } from '../sim/run-live.ts';
+import { addSimWatch } from '../sim/watch/watch.ts';
 
 interface RunFlags {
   readonly set: readonly string[];
@@ -47,6 +48,7 @@ export function addSimCommand(program: Command): void {
     );
   addList(sim);
   addRuns(sim);
+  addSimWatch(sim);
   addResults(sim);
   addAuthoring(sim);
   addReplicate(sim);

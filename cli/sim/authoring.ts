@@ -32,6 +32,7 @@ export function addAuthoring(sim: Command): void {
       for (const path of writeNewSwarm(name)) print(path);
       note(
         `Now: ampmesh sim sweep ${shellWord(`${name}.yaml`)}`,
+        `See one run: ampmesh sim watch ${shellWord(`${name}.yaml`)}`,
         `Then, on real nodes: ampmesh agent run ${shellWord(`${name}.ts`)} --count 4`,
       );
     });

@@ -164,6 +164,11 @@ export class PeerWorld {
     return this.kernel.nowMs();
   }
 
+  /** Of each agent, the numbers of its neighbours; `undefined` for all others. */
+  get neighbours(): PeerWorldInit['neighbours'] {
+    return this.#init.neighbours;
+  }
+
   run(durationMs: number): void {
     this.kernel.runFor(durationMs);
   }

@@ -61,7 +61,7 @@ export interface PeersRunInit {
   /** Keep what was said, the slowest conversations and the picture for a report. Default true. */
   readonly withLog?: boolean;
   /** The scenario's behaviour. Default as its files are now. */
-  readonly program?: BehaviourProgram;
+  readonly program?: BehaviourProgram | undefined;
   /** Makes one who follows the run, before the first node boots. */
   readonly follow?: (world: PeerWorld, figures: AgentFigures | undefined) => Follower;
   /** Told when a phase is over: a benchmark's ear. */
@@ -69,8 +69,8 @@ export interface PeersRunInit {
 }
 
 export interface Follower extends Witness {
-  /** Called every 100 virtual ms once all nodes have booted, with the time since the start. */
-  look(atMs: number): void;
+  /** Called every 100 virtual ms once all nodes have booted, and when the figures are taken, with the time since the start. */
+  look(atMs: number, isLast: boolean): void;
 }
 
 export interface PeersRun {
@@ -141,10 +141,6 @@ function runInside(
   const checkers =
     scenario.program === undefined ? [...ledger.checkers(), ...createSpaceCheckers(world)] : [];
   const checks = new InvariantChecks(checkers, { seed, eventCount: () => world.kernel.eventCount });
-  const look = (): void => {
-    own?.observe(world.nowMs - startMs);
-    follower?.look(world.nowMs - startMs);
-  };
   world.kernel.watch(() => checks.run(world.nowMs));
   const workload = new Workload(world, settingsOf(scenario));
   workload.populate(phases.bootMs, own?.enter(world, witness));
@@ -155,6 +151,10 @@ function runInside(
   if (scenario.churn !== undefined) scheduleChurn(world, scenario.churn, random.split('churn'), endMs);
   scheduleMoves(world, scenario.movesPerSecond ?? 0, random.split('moves'), endMs);
   scheduleLetters(world, scenario.lettersToNobodyPerSecond ?? 0, random.split('letters'), endMs);
+  const look = (): void => {
+    own?.observe(world.nowMs - startMs);
+    follower?.look(world.nowMs - startMs, world.nowMs >= endMs + phases.settleMs);
+  };
   for (let i = 1; i <= sampleCount; i++) {
     runLooking(world, endMs - phases.runMs + Math.round((i * phases.runMs) / sampleCount), look);
     own?.figures.sample(world.nowMs - startMs);

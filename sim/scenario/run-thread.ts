@@ -2,8 +2,9 @@
 import { Worker } from 'node:worker_threads';
 import { createPulse, findHang } from '../behaviour/index.ts';
 import type { ModelDesk } from '../thinking/index.ts';
+import type { FilmPart } from '../watch/index.ts';
 import type { RunTask } from './run-task.ts';
-import type { WorkerAnswer } from './run-worker.ts';
+import type { WorkerAnswer, WorkerOrder } from './run-worker.ts';
 
 /** How long one call of an agent may take, in looks. Judgement: calls take microseconds. */
 const looksMax = 20;
@@ -24,13 +25,13 @@ export class RunThread {
   }
 
   /** The run's result, or in words why there is none. A thread that was lost is replaced at the next run. */
-  run(task: RunTask): Promise<WorkerAnswer> {
+  run(task: RunTask, show?: (part: FilmPart) => void): Promise<WorkerAnswer> {
     this.#worker ??= this.#start();
     const worker = this.#worker;
     return new Promise((resolve) => {
       const settle = (answer: WorkerAnswer) => {
         clearInterval(timer);
-        worker.off('message', settle).off('error', onError).off('exit', onExit);
+        worker.off('message', onMessage).off('error', onError).off('exit', onExit);
         resolve(answer);
       };
       const lose = (failure: string) => {
@@ -47,8 +48,10 @@ export class RunThread {
       const timer = setInterval(this.#watch(onHang), this.#lookMs);
       const onError = (error: Error) => lose(describeLoss(error));
       const onExit = (code: number) => lose(`The thread ended with ${code}.`);
-      worker.on('message', settle).on('error', onError).on('exit', onExit);
-      worker.postMessage(task);
+      const onMessage = (message: WorkerAnswer | FilmPart) =>
+        'type' in message ? show?.(message) : settle(message);
+      worker.on('message', onMessage).on('error', onError).on('exit', onExit);
+      worker.postMessage({ task, isFilmed: show !== undefined } satisfies WorkerOrder);
     });
   }
 

@@ -1,5 +1,6 @@
 /** A worker thread: takes tasks one at a time, answers with the finished run, or with what ended it. */
 import { parentPort } from 'node:worker_threads';
+import { type FilmPart, filmModel } from '../watch/index.ts';
 import { builtInModels } from './built-in.ts';
 import type { RunResult } from './model.ts';
 import { type RunTask, runTask } from './run-task.ts';
@@ -7,11 +8,20 @@ import { type RunTask, runTask } from './run-task.ts';
 /** Errors lose their class on the way between threads: their words are what counts. */
 export type WorkerAnswer = { readonly result: RunResult } | { readonly failure: string };
 
-parentPort?.on('message', (task: RunTask) => parentPort?.postMessage(answer(task)));
+export interface WorkerOrder {
+  readonly task: RunTask;
+  /** The parts of a film are posted before the answer. */
+  readonly isFilmed: boolean;
+}
 
-function answer(task: RunTask): WorkerAnswer {
+const post = (message: WorkerAnswer | FilmPart) => parentPort?.postMessage(message);
+
+parentPort?.on('message', (order: WorkerOrder) => post(answer(order)));
+
+function answer({ task, isFilmed }: WorkerOrder): WorkerAnswer {
+  const models = isFilmed ? builtInModels.map((model) => filmModel(model, post)) : builtInModels;
   try {
-    return { result: runTask(task, builtInModels).result };
+    return { result: runTask(task, models).result };
   } catch (error) {
     return { failure: error instanceof Error ? error.message : String(error) };
   }

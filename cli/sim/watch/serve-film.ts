@@ -1,0 +1,66 @@
+/** The page of a film as one file, and a server on loopback that hands it out while the film grows. */
+import { hash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { fileURLToPath } from 'node:url';
+import { pageStyle } from '../../../node/page/page-style.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { escapeHtml } from '../../../sim/scenario/plot.ts';
+import type { FilmPart } from '../../../sim/watch/index.ts';
+import { bundlePage } from '../../bundle-page.ts';
+
+type FormatPage = (parts: readonly FilmPart[]) => string;
+
+export async function prepareFilmPage(title: string, question: string): Promise<FormatPage> {
+  const script = await bundlePage(fileURLToPath(new URL('./watch.page.ts', import.meta.url)));
+  const policy = `default-src 'none'; connect-src 'self'; style-src 'unsafe-inline'; script-src 'sha256-${hash('sha256', script, 'base64')}'`;
+  return (parts) => `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="content-security-policy" content="${policy}">
+<title>${escapeHtml(title)}</title>
+<style>${pageStyle}</style>
+<h1>${escapeHtml(title)}</h1>
+<p>${escapeHtml(question)}</p>
+<main></main>
+<script id="film" type="application/json">${JSON.stringify(parts).replaceAll('<', '\\u003c')}</script>
+<script type="module">${script}</script>
+</html>
+`;
+}
+
+/**
+ * @param parts may grow
+ * @throws AmpError AMP-1502 when the port cannot be had
+ */
+export async function serveFilm(format: FormatPage, parts: readonly FilmPart[], port: number) {
+  // Neither other users of this machine nor pages of other sites can guess it.
+  const base = `/${randomBytes(12).toString('hex')}/`;
+  const server = createServer(({ url = '' }, response) => {
+    const [path, from] = url.split('?from=');
+    const answer = (status: number, type: string, body: string) =>
+      response
+        .writeHead(status, { 'content-type': `${type}; charset=utf-8`, 'cache-control': 'no-store' })
+        .end(body);
+    if (path === base) answer(200, 'text/html', format(parts));
+    else if (path === `${base}film`)
+      answer(200, 'application/json', JSON.stringify(parts.slice(Number(from))));
+    else answer(404, 'text/plain', 'Open the whole address that `ampmesh sim watch` printed.\n');
+  });
+  try {
+    await once(server.listen(port, '127.0.0.1'), 'listening');
+  } catch (error) {
+    throw new AmpError(
+      'AMP-1502',
+      'That --port is taken, or is no port; leave it out for a free one.',
+      { port },
+      error,
+    );
+  }
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${base}`,
+    stop: () => server.close().closeAllConnections(),
+  };
+}

@@ -1,0 +1,46 @@
+/** One figure over time, with its value at the present moment. */
+import { h } from 'preact';
+import { useMemo } from 'preact/hooks';
+
+interface CurveViewProps {
+  readonly name: string;
+  /** Oldest first, at least one. */
+  readonly points: readonly { readonly atMs: number; readonly value: number }[];
+  readonly lengthMs: number;
+  readonly atMs: number;
+  format(value: number): string;
+}
+
+export function CurveView({ name, points, lengthMs, atMs, format }: CurveViewProps) {
+  const { low, high, line } = useMemo(() => {
+    const values = points.map(({ value }) => value);
+    const [low, high] = [Math.min(0, ...values), Math.max(0, ...values)];
+    const line = points.map(
+      (point) => `${(100 * point.atMs) / lengthMs},${(100 * (high - point.value)) / (high - low || 1)}`,
+    );
+    return { low, high, line: line.join(' ') };
+  }, [points, lengthMs]);
+  const now = points.findLast((point) => point.atMs <= atMs);
+  return h(
+    'figure',
+    { class: 'curve' },
+    h(
+      'figcaption',
+      null,
+      `${name} `,
+      h('b', null, now === undefined ? '–' : format(now.value)),
+      h('small', null, `${format(low)} to ${format(high)}`),
+    ),
+    h(
+      'svg',
+      {
+        viewBox: '0 -4 100 108',
+        preserveAspectRatio: 'none',
+        role: 'img',
+        'aria-label': `${name} over time`,
+      },
+      h('polyline', { points: line }),
+      h('path', { d: `M${(100 * atMs) / lengthMs} -4v108` }),
+    ),
+  );
+}

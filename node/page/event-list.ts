@@ -1,0 +1,21 @@
+/** The latest events, newest first. */
+import { h } from 'preact';
+
+const shownMax = 50;
+
+/** `events` are oldest first. */
+export function EventList({
+  events,
+}: {
+  readonly events: readonly { readonly atMs: number; readonly text: string }[];
+}) {
+  const rows = events.slice(-shownMax).reverse();
+  return h(
+    'ol',
+    { class: 'events', tabIndex: 0, 'aria-label': 'Latest events' },
+    rows.length === 0 && h('li', null, 'Nothing was said yet.'),
+    rows.map(({ atMs, text }) =>
+      h('li', null, h('small', null, `${(atMs / 1_000).toFixed(3)} s`), h('bdi', null, text)),
+    ),
+  );
+}

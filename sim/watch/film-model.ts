@@ -1,0 +1,76 @@
+/** A model whose run is filmed: full peers while they run, other models afterwards from the events that they leave. */
+import { type PeersScenario, peersModel, runPeers } from '../peers/index.ts';
+import type { RunEvent, RunResult, ScenarioModel } from '../scenario/model.ts';
+import type { FilmEvent, FilmPart } from './film.ts';
+import { PeersCamera } from './peers-camera.ts';
+
+type Show = (part: FilmPart) => void;
+
+const frameCount = 200;
+
+export function filmModel(model: ScenarioModel, show: Show): ScenarioModel {
+  if (model !== peersModel) return { ...model, run: (...given) => showEvents(model.run(...given), show) };
+  return {
+    ...model,
+    run(settings, seed, program) {
+      const scenario = settings as unknown as PeersScenario;
+      let camera: PeersCamera | undefined;
+      try {
+        return runPeers(scenario, seed, {
+          program,
+          follow(world, figures) {
+            camera = new PeersCamera({ scenario, world, figures, show });
+            return camera;
+          },
+        }).result;
+      } catch (error) {
+        // What came just before the error is what one wants to see.
+        camera?.showFrame();
+        throw error;
+      }
+    },
+  };
+}
+
+function showEvents(result: RunResult, show: Show): RunResult {
+  const { topology, events = [] } = result;
+  const names = topology?.nodes.map(({ name }) => name) ?? [];
+  const sorted = events.toSorted((a, b) => a.atMs - b.atMs).map((event) => toFilmEvent(event, names));
+  const frameMs = Math.max(1, Math.ceil((sorted.at(-1)?.atMs ?? 0) / frameCount));
+  show({
+    type: 'head',
+    lengthMs: frameMs * frameCount,
+    names,
+    edges: topology?.edges.map(([a, b]) => [a, b] as const) ?? [],
+    about:
+      events.length === 0
+        ? 'This model leaves figures and no events: there is nothing to play.'
+        : `The ${events.length} events that the model keeps of a run.`,
+  });
+  const byFrame = Map.groupBy(sorted, ({ atMs }) => Math.ceil(atMs / frameMs));
+  for (let i = 0, count = 0; i <= frameCount && events.length > 0; i++) {
+    const own = byFrame.get(i) ?? [];
+    count += own.length;
+    show({
+      type: 'frame',
+      atMs: i * frameMs,
+      events: own,
+      leftOutCount: 0,
+      totals: { events: count },
+      values: {},
+      down: [],
+    });
+  }
+  return result;
+}
+
+function toFilmEvent({ atMs, what, ...facts }: RunEvent, names: readonly string[]): FilmEvent {
+  const placeOf = (name: unknown) => (names.includes(String(name)) ? names.indexOf(String(name)) : undefined);
+  const words = Object.entries(facts).map(([name, value]) => `${name} ${value}`);
+  return {
+    atMs,
+    text: `${what}: ${words.join(', ')}`,
+    from: placeOf(facts.from ?? facts.asker ?? facts.agent),
+    to: placeOf(facts.to ?? facts.peer),
+  };
+}

@@ -1,0 +1,45 @@
+/** A run as a page shows it: a head, frames in the order of time, and an end. Plain data. */
+
+export interface FilmHead {
+  readonly type: 'head';
+  /** Virtual ms. */
+  readonly lengthMs: number;
+  /** Of those that are shown; everything else names them by their place in this list. */
+  readonly names: readonly string[];
+  /** Set when agents live on a grid. */
+  readonly columnCount?: number;
+  readonly edges: readonly (readonly [number, number])[];
+  /** What the picture shows and leaves out. */
+  readonly about: string;
+}
+
+export interface FilmEvent {
+  readonly atMs: number;
+  readonly text: string;
+  readonly from?: number | undefined;
+  readonly to?: number | undefined;
+}
+
+/** What happened since the frame before. */
+export interface FilmFrame {
+  readonly type: 'frame';
+  readonly atMs: number;
+  readonly events: readonly FilmEvent[];
+  /** Events beyond what a frame holds. */
+  readonly leftOutCount: number;
+  /** Each figure over all agents. */
+  readonly totals: Readonly<Record<string, number>>;
+  /** Of the figures that changed, each agent's value. */
+  readonly values: Readonly<Record<string, readonly (number | null)[]>>;
+  /** Agents whose node is down. */
+  readonly down: readonly number[];
+}
+
+export interface FilmEnd {
+  readonly type: 'end';
+  readonly isFailed: boolean;
+  /** The run's figures and digest, or what ended it. */
+  readonly words: string;
+}
+
+export type FilmPart = FilmHead | FilmFrame | FilmEnd;

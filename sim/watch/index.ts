@@ -1,0 +1,8 @@
+/**
+ * A run as frames for `ampmesh sim watch`.
+ *
+ * @example
+ * filmModel(peersModel, (part) => parts.push(part)).run(settings, seed);
+ */
+export type { FilmEnd, FilmFrame, FilmHead, FilmPart } from './film.ts';
+export { filmModel } from './film-model.ts';

@@ -1,0 +1,124 @@
+/** Films a run of full peers while it happens. It only looks: the run is the same with and without it. */
+import type { Heard } from '../../protocol/behaviour.ts';
+import type { AgentFigures } from '../peers/agent-figures.ts';
+import type { PeerWorld } from '../peers/peer-world.ts';
+import type { Follower } from '../peers/peers-model.ts';
+import type { PeersScenario } from '../peers/peers-scenario.ts';
+import type { SeenAgent } from '../peers/sim-agent.ts';
+import type { FilmEvent, FilmPart } from './film.ts';
+
+/** What a browser plays smoothly; together some 20 MB at most. Judgement. */
+const agentsMax = 400;
+const edgesMax = 2_000;
+const framesMax = 1_000;
+const frameEventsMax = 100;
+const textLengthMax = 200;
+
+export interface PeersCameraInit {
+  readonly scenario: PeersScenario;
+  readonly world: PeerWorld;
+  readonly figures: AgentFigures | undefined;
+  show(part: FilmPart): void;
+}
+
+export class PeersCamera implements Follower {
+  readonly #init: PeersCameraInit;
+  readonly #startMs: number;
+  readonly #frameMs: number;
+  readonly #shownCount: number;
+  /** By DID. */
+  readonly #speakers = new Map<unknown, SeenAgent>();
+  /** By figure, the agents' values as they were last shown. */
+  readonly #shownValues = new Map<string, string>();
+  #events: FilmEvent[] = [];
+  #leftOutCount = 0;
+  #shownAtMs = 0;
+
+  constructor(init: PeersCameraInit) {
+    const { peers, phases, topology } = init.scenario;
+    const lengthMs = phases.bootMs + phases.runMs + phases.settleMs;
+    const count = Math.min(peers, agentsMax);
+    this.#init = init;
+    this.#startMs = init.world.nowMs;
+    this.#frameMs = lengthMs / framesMax;
+    this.#shownCount = count;
+    const edges = (init.world.neighbours ?? []).flatMap((others, agent) =>
+      others.filter((other) => agent < other && other < count).map((other) => [agent, other] as const),
+    );
+    const about = [
+      count < peers ? `The first ${count} of ${peers} agents; curves are of all.` : `${peers} agents.`,
+      edges.length > edgesMax
+        ? 'Neighbours are too many to draw.'
+        : edges.length > 0 && 'Grey lines join neighbours.',
+    ];
+    init.show({
+      type: 'head',
+      lengthMs,
+      names: Array.from({ length: count }, (_, agent) => `a${agent}`),
+      ...(topology?.kind === 'grid' ? { columnCount: Math.round(Math.sqrt(peers)) } : {}),
+      edges: edges.length > edgesMax ? [] : edges,
+      about: about.filter(Boolean).join(' '),
+    });
+  }
+
+  /** A message to somebody is shown when it arrives; others may never arrive anywhere. */
+  said(agent: SeenAgent, message: Heard): void {
+    this.#speakers.set(agent.did, agent);
+    if (message.to === undefined) this.#note(`${agent.name} says ${describe(message)}`, agent.index);
+  }
+
+  heard(agent: SeenAgent, message: Heard): void {
+    const from = this.#speakers.get(message.from);
+    if (from !== undefined)
+      this.#note(`${from.name} → ${agent.name} ${describe(message)}`, from.index, agent.index);
+    else if (message.type === 'error' || message.level === 'dead')
+      this.#note(`${agent.name} hears ${describe(message)}`, agent.index);
+  }
+
+  crashed(place: number): void {
+    this.#note(`node n${place} crashes`, place);
+  }
+
+  look(atMs: number, isLast: boolean): void {
+    if (isLast || atMs - this.#shownAtMs >= this.#frameMs) this.showFrame();
+  }
+
+  showFrame(): void {
+    const { world, figures, show } = this.#init;
+    const totals = figures?.totals() ?? Object.fromEntries(world.figures);
+    const changed = Object.keys(totals).flatMap((name) => {
+      const values = figures?.valuesOf(name, this.#shownCount) ?? [];
+      if (values.every((value) => value === null) || this.#shownValues.get(name) === String(values))
+        return [];
+      this.#shownValues.set(name, String(values));
+      return [[name, values] as const];
+    });
+    this.#shownAtMs = world.nowMs - this.#startMs;
+    show({
+      type: 'frame',
+      atMs: this.#shownAtMs,
+      events: this.#events,
+      leftOutCount: this.#leftOutCount,
+      totals,
+      values: Object.fromEntries(changed),
+      down: world.places
+        .slice(0, this.#shownCount)
+        .flatMap(({ peer, index }) => (peer === undefined ? [index] : [])),
+    });
+    this.#events = [];
+    this.#leftOutCount = 0;
+  }
+
+  #note(text: string, from: number, to?: number): void {
+    if (Math.min(from, to ?? from) >= this.#shownCount) return;
+    if (this.#events.length === frameEventsMax) this.#leftOutCount++;
+    else this.#events.push({ atMs: this.#init.world.nowMs - this.#startMs, text, from, to });
+  }
+}
+
+function describe({ type, level, content, query, offer, message, reason }: Heard): string {
+  const said = content ?? query ?? offer ?? message ?? reason ?? '';
+  const text = typeof said === 'string' ? said : JSON.stringify(said);
+  const short = text.length > textLengthMax ? `${text.slice(0, textLengthMax)}…` : text;
+  return `${level === 'dead' ? 'dead letter' : type}${short === '' ? '' : `: ${short}`}`;
+}
