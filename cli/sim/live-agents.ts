@@ -4,8 +4,10 @@ import { AmpError } from '../../protocol/errors.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { startLinkedMesh } from '../../sim/live/index.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
+import { randomOfAgent } from '../../sim/peers/peer-world.ts';
 import { answersOf, type PeersScenario, settingsOfAgents } from '../../sim/peers/peers-scenario.ts';
 import { connectAgents } from '../../sim/peers/topology.ts';
+import { lastJoinMs } from '../../sim/peers/workload.ts';
 import { type ModelDesk, prepareQuestion } from '../../sim/thinking/index.ts';
 import { runBehaviourAgents } from '../run-agents.ts';
 
@@ -57,7 +59,7 @@ export async function runLiveAgents(
   progress(`seed ${seed}: starting ${peers} nodes`);
   const mesh = await startLinkedMesh({ seed, nodeCount: peers, link: network });
   try {
-    const totalMs = phases.bootMs + phases.runMs + phases.settleMs;
+    const totalMs = phases.bootMs + lastJoinMs + phases.runMs + phases.settleMs;
     // Joining takes longer than in a simulation: nobody begins before all are there.
     const begun = Promise.withResolvers<void>();
     const end = new AbortController();
@@ -71,7 +73,11 @@ export async function runLiveAgents(
     const { figures } = await runBehaviourAgents({
       behaviour: (index, count) =>
         beginLater(
-          addThinking(loadBehaviour(path, settings[index])(index, count), asking),
+          asInSimulation(
+            loadBehaviour(path, settings[index])(index, count),
+            asking,
+            randomOfAgent(seed, index),
+          ),
           begun.promise,
           (index * phases.bootMs) / peers,
         ),
@@ -114,12 +120,16 @@ function beginLater(behaviour: Behaviour, begun: Promise<void>, delayMs: number)
 
 type Asking = Parameters<typeof prepareQuestion>[0] & { readonly desk: ModelDesk };
 
-/** The same behaviour with `ask`. An answer comes as an alarm, so that it is forgotten with its node, as others are. */
-function addThinking(behaviour: Behaviour, asking: Asking): Behaviour {
+/**
+ * The same behaviour with `ask`, and with the random numbers of its simulated twin: what then differs is due to the nodes.
+ * An answer comes as an alarm, so that it is forgotten with its node, as others are.
+ */
+function asInSimulation(behaviour: Behaviour, asking: Asking, random: RandomStream): Behaviour {
   const thoughts = new Map<string, { readonly text: string } | { readonly error: unknown }>();
   let count = 0;
   const extend = (context: BehaviourContext): ThinkingContext => ({
     ...context,
+    random: () => random.unit(),
     ask(model, prompt, system) {
       const request = `thought-${++count}`;
       const hear = (thought: { readonly text: string } | { readonly error: unknown }) => {

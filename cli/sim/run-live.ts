@@ -6,12 +6,12 @@ import { openScenario } from '../../sim/scenario/built-in.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';
 import { runTasks } from '../../sim/scenario/runner.ts';
 import { resolveScenario, type ScenarioFile, type Threshold } from '../../sim/scenario/scenario-file.ts';
-import { compareSamples, describe, type SampleComparison } from '../../sim/scenario/statistics.ts';
-import { describeThreshold } from '../../sim/scenario/summary.ts';
+import { comparePairs, describe, type SampleComparison } from '../../sim/scenario/statistics.ts';
+import { describeThreshold, findMeasured } from '../../sim/scenario/summary.ts';
 import { type Point, parseSeeds } from '../../sim/scenario/sweep.ts';
 import { ModelDesk } from '../../sim/thinking/index.ts';
 import { exitCodes } from '../exit.ts';
-import { json, print } from '../screen.ts';
+import { json, note, print } from '../screen.ts';
 import { noteProgress, planLive, untilInterrupted } from './calibrate.ts';
 import { createModelCaller } from './call-model.ts';
 
@@ -68,10 +68,17 @@ async function runBoth(
   const grid = Object.fromEntries(Object.entries(point).map(([name, value]) => [name, [value]]));
   const runs = await runTasks(planRuns(file, grid, seeds), { callModel });
   const simulated = runs.map(({ result }) => result.metrics);
-  // What no agent counted in a run is 0; what is the model's own cannot be watched.
-  const isWatched = (metric: string) => live.some((run) => metric in run) || !(metric in peersModel.metrics);
-  const watched = file.metrics.filter(isWatched);
-  const pick = (run: Figures) => Object.fromEntries(watched.map((metric) => [metric, run[metric] ?? 0]));
+  const measured = findMeasured(runs);
+  const isCounted = (metric: string) =>
+    !measured.has(metric) && (live.some((run) => metric in run) || !(metric in peersModel.metrics));
+  // What no agent counted in a run is 0; what none measured is missing, as are figures of the model and the observer.
+  const zeros = Object.fromEntries(file.metrics.filter(isCounted).map((metric) => [metric, 0]));
+  const pick = (run: Figures) =>
+    Object.fromEntries(
+      Object.entries({ ...zeros, ...run }).filter(([metric]) => file.metrics.includes(metric)),
+    );
+  const unseen = file.metrics.filter((metric) => !live.some((run) => metric in pick(run)));
+  if (unseen.length > 0) note(`Not measured on real nodes: ${unseen.join(', ')}.`);
   conclude(file, seeds, live.map(pick), isJson, simulated.map(pick));
 }
 
@@ -82,14 +89,18 @@ function conclude(
   isJson: boolean,
   simulated?: readonly Figures[],
 ): void {
+  const names = [...new Set(runs.flatMap(Object.keys))];
   const beside: Readonly<Record<string, SampleComparison>> = Object.fromEntries(
-    Object.keys(simulated?.[0] ?? {}).map((metric) => {
-      const [left, right] = [simulated!, runs].map((side) => side.map((run) => run[metric]!));
-      return [metric, compareSamples(left!, right!)];
+    names.flatMap((metric) => {
+      const pairs = runs.flatMap((run, i) => {
+        const [left, right] = [simulated?.[i]?.[metric], run[metric]];
+        return left === undefined || right === undefined ? [] : [[left, right] as const];
+      });
+      return pairs.length === 0 ? [] : [[metric, comparePairs(pairs)]];
     }),
   );
   const metrics = Object.fromEntries(
-    Object.keys(runs[0]!).map((metric) => [metric, describe(runs.map((run) => run[metric]!))]),
+    names.map((metric) => [metric, describe(runs.flatMap((run) => run[metric] ?? []))]),
   );
   const isWatched = ({ metric }: Threshold) => metric in metrics;
   const thresholds = file.thresholds.filter(isWatched).map((threshold) => {
@@ -124,12 +135,12 @@ function conclude(
 
 function describeBeside(found: SampleComparison | undefined): string {
   if (found === undefined) return '';
-  const { mean, difference, interval, isClear } = found;
+  const { mean, difference, interval, isClear, equalCount, pairCount } = found;
   const [own, apart, low, high] = [mean, difference, interval.low, interval.high].map((value) =>
     Number(value.toPrecision(3)),
   );
   const verdict = isClear ? 'a clear difference' : 'no clear difference';
-  return `; simulated ${own}: ${verdict}, ${apart} [${low}, ${high}]`;
+  return `; simulated ${own}: ${verdict}, ${apart} [${low}, ${high}]; equal in ${equalCount} of ${pairCount} seeds`;
 }
 
 /** What belongs to runs in a folder, not to real nodes. @throws AmpError AMP-1502 */

@@ -16,7 +16,7 @@ export function CurveView({ name, points, lengthMs, atMs, format }: CurveViewPro
     const values = points.map(({ value }) => value);
     const [low, high] = [Math.min(0, ...values), Math.max(0, ...values)];
     const line = points.map(
-      (point) => `${(100 * point.atMs) / lengthMs},${(100 * (high - point.value)) / (high - low || 1)}`,
+      (point) => `${(100 * point.atMs) / lengthMs},${100 - (100 * (point.value - low)) / (high - low || 1)}`,
     );
     return { low, high, line: line.join(' ') };
   }, [points, lengthMs]);

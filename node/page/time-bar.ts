@@ -1,6 +1,6 @@
 /** Moves through time: play, pause, backwards, slower and faster, by steps, or to any moment. */
 import { h } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 
 const speeds = [0.01, 0.1, 0.25, 1, 4, 10, 100, 1_000];
 
@@ -15,7 +15,7 @@ export function usePlayer(knownMs: number, isGrowing: boolean) {
   const within = (ms: number) => Math.max(0, Math.min(knownMs, ms));
   const isAtEnd = !isGrowing && atMs >= knownMs;
   const direction = (wanted > 0 && isAtEnd) || (wanted < 0 && atMs === 0) ? 0 : wanted;
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (direction === 0) return undefined;
     let lastMs = performance.now();
     let request = requestAnimationFrame(function advance() {

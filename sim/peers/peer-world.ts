@@ -240,7 +240,7 @@ export class PeerWorld {
       },
       world: this,
       rng: this.#rng.split(`agent-${number}`),
-      random: this.random.split('agent', number),
+      random: randomOfAgent(this.#init.seed, number),
       ownKey: this.#init.isSovereign === true ? this.agentKeys.create() : undefined,
       witness: this.#init.witness ?? {},
       readMs: Math.max(1, this.#init.readMs ?? 1),
@@ -365,6 +365,11 @@ export class PeerWorld {
       bootCount: 0,
     });
   }
+}
+
+/** What `context.random()` draws from: real agents beside a simulation are given the same. */
+export function randomOfAgent(seed: number, agent: number): RandomStream {
+  return RandomStream.fromSeed(seed).split('peers', 'agent', agent);
 }
 
 /** The links of a mesh of full peers, which `seed` alone decides: real nodes are given the same. */

@@ -41,6 +41,9 @@ export const standardWorkload: WorkloadSettings = {
 };
 
 /** Drives a world whose agents are {@link helpfulAgent}s. */
+/** Passes after the phase of booting, so that the last agent has joined. */
+export const lastJoinMs = 100;
+
 export class Workload {
   readonly settings: WorkloadSettings;
   readonly spaces: { readonly id: string; readonly members: readonly SimAgent[] }[] = [];
@@ -64,7 +67,7 @@ export class Workload {
         join(place.index);
       });
     });
-    this.#world.run(bootMs + 100);
+    this.#world.run(bootMs + lastJoinMs);
   }
 
   /** Open the standing spaces: an owner invites the others. */

@@ -13,7 +13,7 @@ import {
   studentQuantile,
   studentTails,
 } from './statistics.ts';
-import { describePoint, figureOf, findMeasured, groupByPoint, isKnown } from './summary.ts';
+import { countCensored, describePoint, figureOf, findMeasured, groupByPoint, isKnown } from './summary.ts';
 import type { Point } from './sweep.ts';
 
 export interface Comparison {
@@ -70,7 +70,13 @@ export function compareExperiments(
         const [left, right] = [read(a), read(b)];
         return left === undefined || right === undefined ? [] : [[left, right] as const];
       });
-      return { metric, point: pairs[0]![0].task.point, otherPoint: pairs[0]![1].task.point, values };
+      return {
+        metric,
+        point: pairs[0]![0].task.point,
+        otherPoint: pairs[0]![1].task.point,
+        values,
+        censoredCount: countCensored(pairs.flat(), metric),
+      };
     }),
   );
   const tested = valued.filter(({ values }) => values.length >= 2);
@@ -81,7 +87,9 @@ export function compareExperiments(
   return found.map((one, i): Comparison => {
     const isClear = corrected[i]! < level && one.pairCount >= pairsMin;
     const judged = { ...one, p: corrected[i]!, isClear };
-    return { ...judged, verdict: describeVerdict(judged, groups.length > 1) };
+    const { censoredCount } = tested[i]!;
+    const cut = censoredCount === 0 ? '' : ` [${censoredCount} censored runs count with their length]`;
+    return { ...judged, verdict: describeVerdict(judged, groups.length > 1) + cut };
   });
 }
 
@@ -107,6 +115,7 @@ function nameOf(group: readonly FinishedRun[]): string {
 }
 
 interface Valued {
+  readonly censoredCount: number;
   readonly metric: string;
   readonly point: Point;
   readonly otherPoint: Point;

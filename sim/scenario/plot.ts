@@ -130,9 +130,9 @@ export function showNumber(value: number): string {
   return String(Number(value.toPrecision(4)));
 }
 
-/** Beside an axis there is little room. */
-function showShort(value: number): string {
-  const size = Math.abs(value);
+/** Beside an axis there is little room. All numbers of one axis take the unit of its `largest`. */
+function showShort(value: number, largest = value): string {
+  const size = value === 0 ? 0 : Math.abs(largest);
   if (size >= 1e6) return `${showNumber(value / 1e6)}M`;
   return size >= 1e4 ? `${showNumber(value / 1e3)}k` : showNumber(value);
 }
@@ -284,7 +284,7 @@ function drawYAxis(y: Scale, width: number): string[] {
     const value = y.low + i * step;
     const at = y.at(value);
     const grid = `<line class="grid" x1="${margin.left}" x2="${width - margin.right}" y1="${at}" y2="${at}"/>`;
-    return `${grid}<text x="${margin.left - 6}" y="${Number(at) + 4}" text-anchor="end">${showShort(value)}</text>`;
+    return `${grid}<text x="${margin.left - 6}" y="${Number(at) + 4}" text-anchor="end">${showShort(value, Math.max(y.high, -y.low))}</text>`;
   });
 }
 

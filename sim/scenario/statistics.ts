@@ -105,24 +105,28 @@ export interface SampleComparison {
   readonly interval: Interval;
   /** The interval leaves 0 out. */
   readonly isClear: boolean;
+  readonly pairCount: number;
+  /** Pairs whose two values are the same. */
+  readonly equalCount: number;
 }
 
-/** Two samples that are not paired and may spread differently (Welch 1947); one value alone tells nothing. */
-export function compareSamples(left: readonly number[], right: readonly number[]): SampleComparison {
-  const errors = [left, right].map((values) => deviationOf(values) ** 2 / values.length);
-  const error = errors[0]! + errors[1]!;
-  const parts = [left, right].map(({ length }, i) => errors[i]! ** 2 / Math.max(1, length - 1));
-  const degrees = error > 0 ? error ** 2 / (parts[0]! + parts[1]!) : 1;
-  const isOne = Math.min(left.length, right.length) < 2;
-  const half = isOne
-    ? Number.POSITIVE_INFINITY
-    : error > 0
-      ? studentQuantile975(degrees) * Math.sqrt(error)
-      : 0;
-  const mean = meanOf(left);
-  const difference = meanOf(right) - mean;
-  const interval = { low: difference - half, high: difference + half };
-  return { mean, difference, interval, isClear: interval.low > 0 || interval.high < 0 };
+/** Right minus left, with Student's interval; one pair alone tells nothing. */
+export function comparePairs(pairs: readonly (readonly [number, number])[]): SampleComparison {
+  // Sums of the same numbers in another order differ in their last bits.
+  const differences = pairs.map(([left, right]) =>
+    Math.abs(right - left) <= 1e-12 * Math.abs(left) ? 0 : right - left,
+  );
+  const { mean: difference, interval: found } = describe(differences);
+  const interval =
+    pairs.length < 2 ? { low: Number.NEGATIVE_INFINITY, high: Number.POSITIVE_INFINITY } : found;
+  return {
+    mean: meanOf(pairs.map(([left]) => left)),
+    difference,
+    interval,
+    isClear: interval.low > 0 || interval.high < 0,
+    pairCount: pairs.length,
+    equalCount: differences.filter((one) => one === 0).length,
+  };
 }
 
 /** The 97.5 % quantile of Student's t. */

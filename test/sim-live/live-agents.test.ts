@@ -18,6 +18,7 @@ export default (index, count, { weight }) => ({
   start: (context) => context.after(1000, 'ask'),
   on({ type, from, id, text }, context) {
     if (type === 'alarm') {
+      if (index === 2) context.measure('drawn', context.random());
       context.measure('neighbours', context.neighbours().length);
       for (const to of context.neighbours()) context.send({ type: 'question', to, content: 'Who?' });
       context.ask('small', 'How many are ' + index + '?');
@@ -63,7 +64,12 @@ test('what agents count, measure and think on real nodes is what they do in simu
     { seed: 1, desk, progress: () => undefined, signal },
   );
   forget();
-  expect(live).toEqual({ neighbours: 2, answers: 2 * (3 + 1 + 1 + 1), thought: 3 });
+  expect(live).toEqual({
+    neighbours: 2,
+    answers: 2 * (3 + 1 + 1 + 1),
+    thought: 3,
+    drawn: expect.any(Number),
+  });
   // The answers of the model are kept: the simulation needs none.
   expect(runPeers(scenario, 1).result.metrics).toMatchObject(live);
 });

@@ -1,0 +1,41 @@
+/**
+ * The opinions on real nodes beside their simulation, paired by seed. Real time passes, five minutes of it: only with
+ * AMPMESH_SEEDS.
+ */
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { runLiveAgents } from '../../cli/sim/live-agents.ts';
+import { type PeersScenario, runPeers } from '../peers/index.ts';
+import { comparePairs, deviationOf } from '../scenario/statistics.ts';
+import { ModelDesk } from '../thinking/index.ts';
+
+/** Short enough that hardly any run ends with all won over: there any two models would agree. */
+const scenario: PeersScenario = {
+  peers: 10,
+  network: { latency: { kind: 'uniform', minMs: 10, maxMs: 150 } },
+  behaviour: join(import.meta.dirname, 'opinions.ts'),
+  population: [{ count: 2, settings: { stubborn: true } }],
+  phases: { bootMs: 1_000, runMs: 14_000, settleMs: 0 },
+};
+const seeds = Array.from({ length: 16 }, (_, i) => i + 1);
+/** Half an agent. */
+const margin = 0.05;
+
+test.skipIf(process.env.AMPMESH_SEEDS === undefined)(
+  'real nodes give the share of their simulation within half an agent, and not that of another rule',
+  { timeout: 1_800_000 },
+  async ({ signal }) => {
+    const desk = new ModelDesk(() => Promise.reject(new Error('these agents ask no model')));
+    const live: number[] = [];
+    for (const seed of seeds)
+      live.push((await runLiveAgents(scenario, { seed, desk, signal, progress: () => undefined })).opinion!);
+    const [same, other] = [1, 3].map((asks) => {
+      const runs = seeds.map((seed) => runPeers({ ...scenario, settings: { asks } }, seed).result);
+      return comparePairs(runs.map(({ metrics }, i) => [metrics.opinion!, live[i]!]));
+    });
+    console.log(JSON.stringify({ live, same, other }));
+    expect(deviationOf(live)).toBeGreaterThan(2 * margin);
+    expect(Math.max(-same!.interval.low, same!.interval.high)).toBeLessThan(margin);
+    expect(other!.isClear).toBe(true);
+  },
+);
