@@ -136,7 +136,7 @@ describe('the gossip index', () => {
     network.feed(nodes[1]!, { type: 'announce', atMs: network.nowMs, entry: { capability } });
     network.run(10_000);
     const before = nodes[0]!.index.sizes().nodeCount;
-    network.nowMs -= 5_000; // The wall clock was set back while the node was down.
+    network.skewMs = -5_000; // The wall clock was set back while the node was down.
     const again = restart(network, nodes[1]!, [capability]);
     expect(agentsFound(network, again, 'flights')).toEqual([standInDid(1)]);
     const drafts = network
@@ -205,7 +205,7 @@ describe('the gossip index', () => {
       return beacons.filter((effect) => effect.type === 'sign-beacon').length;
     };
     network.run(1_900);
-    network.nowMs += 100;
+    network.run(100);
     expect([unheard!, changed!, calm!].map(seqOf)).toEqual([1, 1, 0]);
   });
 

@@ -2,7 +2,7 @@
  * The DHT index at scale on a virtual network, judged by exhaustive search; and the two ways to make bucket keys,
  * judged on clustered vectors, diffuse vectors, and real capability texts.
  */
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
+
 import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
 import {
   type BucketKeys,
@@ -14,6 +14,7 @@ import {
 import { createConceptCodebook } from '../../discovery/dht/concept-codebook.ts';
 import { type DhtSettings, dhtDefaults } from '../../discovery/dht/dht-settings.ts';
 import { makeSample } from '../../discovery/dht/sample-vectors.ts';
+import { createRandom } from '../../sim/clock/random.ts';
 import { askMany } from '../../sim/models/discovery/ask-many.ts';
 import { makeCapabilityText, makeQuestion } from '../../sim/models/discovery/capability-texts.ts';
 import { DhtSimulation, type QueryResult } from '../../sim/models/discovery/dht-simulation.ts';
@@ -196,9 +197,4 @@ function centroidsOf(vectors: readonly Float32Array[], count: number): readonly 
     centroids = sums.map((sum, at) => (dot(sum, sum) > 0 ? toUnit(sum) : centroids[at]!));
   }
   return centroids;
-}
-
-function createRandom(seed: number): () => number {
-  const generator = xoroshiro128plus(seed);
-  return () => (generator.next() >>> 0) / 2 ** 32;
 }

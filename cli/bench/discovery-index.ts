@@ -2,8 +2,8 @@
  * How fast the gossip index searches 10,000 agents, rank and filters included, against an unrolled float32 scan
  * of the same matrix in the same run, which only computes the dot products.
  */
+
 import { createHash } from 'node:crypto';
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import {
   type CapabilityRecord,
   capabilityForm,
@@ -16,6 +16,7 @@ import { FlatVectorIndex } from '../../discovery/vector-index.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import { encodeDid } from '../../protocol/did.ts';
 import type { Verified } from '../../protocol/signing.ts';
+import { createRandom } from '../../sim/clock/random.ts';
 import { atMost, type BenchReport, describeMachine, median, spread } from './report.ts';
 
 export interface DiscoveryIndexBenchOptions {
@@ -189,9 +190,4 @@ function makeRecord(number: number, random: () => number): CapabilityRecord {
     cost: { amount: Math.floor(random() * 10), unit: 'EUR' },
     ...{ audience: 'mesh', createdAt: 0, expiresAt: 1, sig: 'A'.repeat(86) },
   });
-}
-
-function createRandom(seed: number): () => number {
-  const generator = xoroshiro128plus(seed);
-  return () => (generator.next() >>> 0) / 2 ** 32;
 }

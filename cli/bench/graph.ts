@@ -3,6 +3,7 @@
  * raw Yjs applying the same updates with one SHA-256 and one verification each; compaction, opening from disk,
  * questions by meaning, and memory.
  */
+
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +12,7 @@ import { clientOfEpoch, Refused, toFrameRecord } from '../../crdt/frames/index.t
 import { compactUpdates, createGraph, EntityVectorIndex, encodeRun, queryGraph } from '../../crdt/index.ts';
 import { persistFrame } from '../../crdt/replica/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import { measureManyAuthors } from './graph-memory.ts';
 import { comparePairs, runBareVerification, runFloor, runOurs } from './graph-rates.ts';
 import { benchClaimOf, hash, makeFrames, makeWriter, newReplica, type Signed } from './graph-workload.ts';
@@ -187,12 +189,9 @@ function measureMeaning(count: number): number {
   const mark = { epoch: 'e', seq: 0, at: 1, members: '' };
   const changes = Array.from({ length: count }, (_, n) => ({ ...benchClaimOf(n), author, mark }));
   graph.step({ type: 'entries-changed', atMs: 1, changes });
-  let state = 1;
+  const random = RandomStream.fromSeed(1);
   const draw = () => {
-    const vector = Float32Array.from({ length: dimensions }, () => {
-      state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-      return state / 2 ** 32 - 0.5;
-    });
+    const vector = Float32Array.from({ length: dimensions }, () => random.unit() - 0.5);
     const length = Math.hypot(...vector);
     return vector.map((one) => one / length);
   };

@@ -10,7 +10,7 @@
  * 3. A node without experience forms 10 teams for 4 skills out of 8 of 16 agents; a quarter of the agents overclaim
  *    by 0.4. It reads the playbook of 5 others who gave 40 jobs each, or it does not.
  */
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
+
 import {
   createDriftWatch,
   createPlaybook,
@@ -23,6 +23,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { nothing } from '../../protocol/budget/index.ts';
 import { chooseTeam } from '../../protocol/coalition/index.ts';
 import type { Verified } from '../../protocol/signing.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import { atLeast, atMost, type BenchReport, describeMachine } from './report.ts';
 
 export interface LearningBenchOptions {
@@ -135,15 +136,15 @@ function measureSelection(worlds: readonly number[]) {
 }
 
 function runSelection(seed: number, policy: Policy): Run {
-  const draw = createDraw(seed);
+  const draw = RandomStream.fromUnmixedSeed(seed);
   const field = agents.slice(0, 12);
   const kinds = ['diagnose', 'write', 'review'];
-  const quality = kinds.map(() => field.map(() => draw.beta22()));
+  const quality = kinds.map(() => field.map(() => drawBeta22(draw)));
   const claims = quality.map((row) => row.map((truth) => clamp(truth + 0.25 * draw.normal())));
-  const costs = field.map(() => 0.05 + 0.3 * draw.next());
+  const costs = field.map(() => 0.05 + 0.3 * draw.unit());
   const tasks = Array.from({ length: taskCount }, () => ({
-    kind: Math.floor(draw.next() * 3),
-    luck: draw.next(),
+    kind: Math.floor(draw.unit() * 3),
+    luck: draw.unit(),
   }));
   const asker = 'did:key:asker' as Did;
   const book = createPlaybook({ isOwn: (one) => one === asker });
@@ -214,7 +215,7 @@ function measureDrift(worlds: readonly number[]) {
 }
 
 function runDrift(seed: number) {
-  const draw = createDraw(seed);
+  const draw = RandomStream.fromUnmixedSeed(seed);
   const field = agents.slice(0, 8);
   const watch = createDriftWatch();
   const directions = field.map(() => unit(Array.from({ length: dimensions }, () => draw.normal())));
@@ -234,7 +235,7 @@ function runDrift(seed: number) {
     const options = field.map((agent, i) => ({
       agent,
       // Equal agents: who is free first is chance.
-      expectation: { mean: 0.8 + 0.1 * draw.next(), deviation: 0, evidence: 10 },
+      expectation: { mean: 0.8 + 0.1 * draw.unit(), deviation: 0, evidence: 10 },
       cost: 0.1,
       rankFactor: factors[i]!,
     }));
@@ -284,8 +285,8 @@ function measureFirstTeams(worlds: readonly number[]) {
 
 /** Values are shares of what the best team (by the hidden truth) of the same agents would be worth. */
 function runFirstTeams(seed: number): { withBook: number; without: number } {
-  const draw = createDraw(seed);
-  const quality = agents.map(() => skills.map(() => draw.beta22()));
+  const draw = RandomStream.fromUnmixedSeed(seed);
+  const quality = agents.map(() => skills.map(() => drawBeta22(draw)));
   const claims = quality.map((row, i) =>
     row.map((truth) => clamp(truth + 0.25 * draw.normal() + (i % 4 === 0 ? 0.4 : 0))),
   );
@@ -296,7 +297,7 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
     for (let job = 0; job < 40; job++) {
       const nowMs = job * minuteMs;
       for (const [skill, agent] of pickTeam(pickField(), own, nowMs)) {
-        const score = draw.next() < quality[agent]![skill]! ? 1 : 0;
+        const score = draw.unit() < quality[agent]![skill]! ? 1 : 0;
         const members = [{ agent: agents[agent]!, skills: [skills[skill]!] }];
         const coalition = `${job} ${skill}`;
         shared.push(play(own, { asker, coalition, kind: skills[skill]!, members, score, at: nowMs }, nowMs));
@@ -323,7 +324,7 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
   function pickField(): number[] {
     return agents
       .map((_, i) => i)
-      .sort(() => draw.next() - 0.5)
+      .sort(() => draw.unit() - 0.5)
       .slice(0, 8);
   }
 
@@ -374,21 +375,9 @@ function sealedOf(body: Play): Verified<SealedPlay> {
   return { body, id, bytes: new Uint8Array() } as unknown as Verified<SealedPlay>;
 }
 
-interface Draw {
-  next(): number;
-  normal(): number;
-  /** The median of three uniform draws is Beta(2, 2). */
-  beta22(): number;
-}
-
-function createDraw(seed: number): Draw {
-  const generator = xoroshiro128plus(seed);
-  const next = () => (generator.next() >>> 0) / 2 ** 32;
-  return {
-    next,
-    normal: () => Math.sqrt(-2 * Math.log(1 - next())) * Math.cos(2 * Math.PI * next()),
-    beta22: () => [next(), next(), next()].sort((a, b) => a - b)[1]!,
-  };
+/** The median of three uniform draws is Beta(2, 2). */
+function drawBeta22(draw: RandomStream): number {
+  return [draw.unit(), draw.unit(), draw.unit()].sort((a, b) => a - b)[1]!;
 }
 
 function unit(vector: readonly number[]): number[] {

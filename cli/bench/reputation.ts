@@ -7,14 +7,15 @@
  * of ±0.05, at most 0.98. A liar (30 %) is capable of nothing, succeeds with 0.05 to 0.45, and bids 0.9 to 1 for everything.
  * A task is done or not; a choice is right when the agent is truly capable.
  */
+
 import { createHash } from 'node:crypto';
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import { weighCandidate } from '../../discovery/rank.ts';
 import type { OutcomeRecord, SealedOutcome } from '../../discovery/reputation/outcome-record.ts';
 import { StandingBook, trustTimer } from '../../discovery/reputation/standing-book.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { encodeDid } from '../../protocol/did.ts';
 import type { Verified } from '../../protocol/signing.ts';
+import { createRandom } from '../../sim/clock/random.ts';
 import { atLeast, type BenchReport, describeMachine, median, spread } from './report.ts';
 
 export interface ReputationBenchOptions {
@@ -295,9 +296,4 @@ function didOf(name: string): Did {
 
 function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
-}
-
-function createRandom(seed: number): () => number {
-  const generator = xoroshiro128plus(seed);
-  return () => (generator.next() >>> 0) / 2 ** 32;
 }

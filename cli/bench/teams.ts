@@ -2,8 +2,8 @@
  * Teams: how good allocations are, how fast contracts run. Allocation is compared with exact answers: all assignments
  * by dynamic programming over sets of agents, all subsets for teams.
  */
+
 import { createHash } from 'node:crypto';
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { addAmounts, fitsCeiling, nothing } from '../../protocol/budget/index.ts';
 import { chooseTeam, type TeamCandidate } from '../../protocol/coalition/index.ts';
@@ -13,6 +13,7 @@ import {
   createInitiator,
   createParticipant,
 } from '../../protocol/contract-net/index.ts';
+import { createRandom } from '../../sim/clock/random.ts';
 import { atLeast, type BenchReport, describeMachine, median, spread } from './report.ts';
 
 export interface TeamsBenchOptions {
@@ -48,7 +49,7 @@ function measureAllocation(instances: number) {
   const shares: number[] = [];
   const greedyShares: number[] = [];
   for (let seed = 1; seed <= instances; seed++) {
-    const next = createDraw(seed);
+    const next = createRandom(seed);
     const [tasks, agents] = [2 + Math.floor(next() * 9), 2 + Math.floor(next() * 9)];
     const values = Array.from({ length: tasks }, () =>
       Array.from({ length: agents }, () => (next() < 0.7 ? next() : 0)),
@@ -100,7 +101,7 @@ function measureTeams(instances: number) {
   const times: number[] = [];
   const skills = ['a', 'b', 'c', 'd', 'e'];
   for (let seed = 1; seed <= instances; seed++) {
-    const next = createDraw(seed + 10_000);
+    const next = createRandom(seed + 10_000);
     const candidates = Array.from(
       { length: 12 },
       (_, i): TeamCandidate => ({
@@ -192,9 +193,4 @@ function runContract(
   const result = done.find((effect) => effect.type === 'send-result');
   if (result?.type !== 'send-result') throw new Error('no result');
   initiator.step({ type: 'result-received', atMs: 1_003, from: award.body.winner, body: result.body });
-}
-
-function createDraw(seed: number): () => number {
-  const generator = xoroshiro128plus(seed);
-  return () => (generator.next() >>> 0) / 2 ** 32;
 }

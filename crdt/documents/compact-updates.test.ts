@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import * as Y from 'yjs';
-import { Draw } from '../../test/crdt/harness.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import { openDocument } from '../../test/crdt/open-document.ts';
 import { Refused } from '../frames/byte-reader.ts';
 import { rootName } from '../frames/update-parser.ts';
@@ -9,7 +9,10 @@ import { compactUpdates } from './compact-updates.ts';
 const epoch = `0000000a${'0'.repeat(24)}`;
 const client = 10;
 
-function writeRandomly(draw: Draw, transactionCount: number): { updates: Uint8Array[]; map: Y.Map<unknown> } {
+function writeRandomly(
+  draw: RandomStream,
+  transactionCount: number,
+): { updates: Uint8Array[]; map: Y.Map<unknown> } {
   const doc = new Y.Doc();
   doc.clientID = client;
   const map = doc.getMap(rootName);
@@ -17,8 +20,8 @@ function writeRandomly(draw: Draw, transactionCount: number): { updates: Uint8Ar
   doc.on('update', (update: Uint8Array) => updates.push(update));
   for (let i = 0; i < transactionCount; i++) {
     doc.transact(() => {
-      for (let j = draw.int(4); j >= 0; j--) {
-        const key = `k${draw.int(6)}`;
+      for (let j = draw.below(4); j >= 0; j--) {
+        const key = `k${draw.below(6)}`;
         if (draw.chance(0.25)) map.delete(key);
         else map.set(key, draw.pick([i, { i }, Uint8Array.of(i & 255), `text ${i}`]));
       }
@@ -30,7 +33,7 @@ function writeRandomly(draw: Draw, transactionCount: number): { updates: Uint8Ar
 describe('compaction', () => {
   test('gives, byte for byte, the state that Yjs encodes after applying every frame', () => {
     for (let seed = 0; seed < 300; seed++) {
-      const { updates, map } = writeRandomly(new Draw(seed), 1 + (seed % 40));
+      const { updates, map } = writeRandomly(RandomStream.fromSeed(seed), 1 + (seed % 40));
       const opened = openDocument(epoch, updates);
       if (opened instanceof Refused) throw new Error(opened.reason);
       const compact = compactUpdates(client, updates);
@@ -42,7 +45,7 @@ describe('compaction', () => {
   });
 
   test('refuses a chain with a hole', () => {
-    const { updates } = writeRandomly(new Draw(1), 10);
+    const { updates } = writeRandomly(RandomStream.fromSeed(1), 10);
     expect(compactUpdates(client, updates.slice(1))).toBeInstanceOf(Refused);
   });
 });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Draw, didOf } from '../../test/crdt/harness.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
+import { didOf } from '../../test/crdt/harness.ts';
 import type { EntryValue } from '../frames/entry-value.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 import {
@@ -181,10 +182,10 @@ describe('what a fork cut off', () => {
     ];
     const texts = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
-      const draw = new Draw(seed);
+      const draw = RandomStream.fromSeed(seed);
       const view = new GraphView({ digest }, policy);
       if (draw.chance(0.5)) view.apply([before]);
-      for (const step of draw.shuffle(steps)) step(view);
+      for (const step of draw.shuffle([...steps])) step(view);
       view.apply([{ author: ann, key: 'e/c', value: undefined, mark }]);
       texts.add(view.viewText());
     }
@@ -273,17 +274,17 @@ describe('contradictions', () => {
 describe('questions', () => {
   test('the view is the same in whatever order entries come, one by one or at once', () => {
     for (let seed = 0; seed < 200; seed++) {
-      const draw = new Draw(seed);
+      const draw = RandomStream.fromSeed(seed);
       const authors = [ann, ben, cat, dan];
-      const target = () => id(draw.pick(authors), `c${draw.int(3)}`);
+      const target = () => id(draw.pick(authors), `c${draw.below(3)}`);
       const latest = new Map<string, EntryChange>();
       for (let i = 0; i < 40; i++) {
         const author = draw.pick(authors);
         const made = draw.pick([
-          () => claim(author, `c${draw.int(3)}`, { subject: 's', predicate: 'p', value: draw.int(2) }),
+          () => claim(author, `c${draw.below(3)}`, { subject: 's', predicate: 'p', value: draw.below(2) }),
           () => attest(author, target(), draw.pick(['support', 'dispute'])),
           () =>
-            entry(author, `r/${draw.int(2)}`, {
+            entry(author, `r/${draw.below(2)}`, {
               kind: draw.pick(['contradicts', 'answers']),
               from: target(),
               to: target(),

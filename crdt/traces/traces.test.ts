@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Draw, didOf } from '../../test/crdt/harness.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
+import { didOf } from '../../test/crdt/harness.ts';
 import { ClassicView } from '../classic/index.ts';
 import type { Edit } from '../frames/index.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
@@ -117,14 +118,14 @@ describe('classic types', () => {
   });
 
   test('parts in any order give one value', () => {
-    const draw = new Draw(7);
+    const draw = RandomStream.fromSeed(7);
     const parts = [ann, ben].flatMap((author) =>
       ['counter/n', 'set/s', 'register/r', 'lease/l'].map((name) =>
         change(
           author,
           {
             key: `c/${name}`,
-            value: { up: draw.int(9), value: 1, in: { a: 1 }, fence: 1, expiresAt: 5_000 },
+            value: { up: draw.below(9), value: 1, in: { a: 1 }, fence: 1, expiresAt: 5_000 },
           },
           1_000,
         ),
@@ -132,7 +133,7 @@ describe('classic types', () => {
     );
     const texts = Array.from({ length: 20 }, () => {
       const view = new ClassicView();
-      view.apply(draw.shuffle(parts));
+      view.apply(draw.shuffle([...parts]));
       return view.viewText() + JSON.stringify(view.lease('l', 2_000));
     });
     expect(new Set(texts).size).toBe(1);

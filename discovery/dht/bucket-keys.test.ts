@@ -1,5 +1,5 @@
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import { describe, expect, test } from 'vitest';
+import { createRandom } from '../../sim/clock/random.ts';
 import { sha256 } from '../../test/discovery/fakes.ts';
 import { createBuiltinVectors } from '../builtin-vectors.ts';
 import {
@@ -12,11 +12,6 @@ import {
 } from './bucket-keys.ts';
 import { createConceptCodebook } from './concept-codebook.ts';
 import { makeSample } from './sample-vectors.ts';
-
-function createRandom(seed: number): () => number {
-  const generator = xoroshiro128plus(seed);
-  return () => (generator.next() >>> 0) / 2 ** 32;
-}
 
 const dimensions = 32;
 const codebook = Array.from({ length: 20 }, (_, at) => drawDirection(dimensions, createRandom(at)));

@@ -1,9 +1,8 @@
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import { expect, test } from 'vitest';
+import { createRandom } from '../../sim/clock/random.ts';
 import { MeshSize } from './mesh-size.ts';
 
-const generator = xoroshiro128plus(11);
-const random = () => (generator.next() >>> 0) / 2 ** 32;
+const random = createRandom(11);
 
 /** The distances that a lookup for 20 nodes finds among `nodeCount` that lie where chance put them. */
 function lookUp(nodeCount: number): readonly number[] {

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
 import type { Verified } from '../../protocol/signing.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import {
   askerWeightMax,
   baselineCount,
@@ -109,11 +110,8 @@ describe('the playbook', () => {
 describe('the drift watch', () => {
   /** A small generator (Park and Miller, 1988). */
   function outputs(seed: number) {
-    let state = seed * 7_919 + 1;
-    const next = () => {
-      state = (state * 48_271) % 2_147_483_647;
-      return state / 2_147_483_647;
-    };
+    const stream = RandomStream.fromSeed(seed);
+    const next = () => stream.unit();
     return (turn: number) => {
       const vector = Array.from({ length: 16 }, () => (next() + next() + next() - 1.5) / 4);
       vector[0]! += Math.cos(turn);

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { RandomStream } from '../../sim/clock/random.ts';
 import type { Did } from '../brand.ts';
 import { type Amount, addAmounts, fitsCeiling, nothing } from '../budget/amount.ts';
 import { rankCoordinators } from './choose-coordinator.ts';
@@ -98,11 +99,8 @@ describe('choosing a team', () => {
     const wide = Array.from({ length: 12 }, (_, i) => `s${i}`);
     let worst = 1;
     for (let seed = 1; seed <= 8; seed++) {
-      let state = seed;
-      const next = () => {
-        state = (state * 48_271) % 2_147_483_647;
-        return state / 2_147_483_647;
-      };
+      const stream = RandomStream.fromSeed(seed);
+      const next = () => stream.unit();
       const candidates = Array.from({ length: 80 }, (_, i) => ({
         agent: `did:${i}` as Did,
         cost: cost(Math.ceil(next() * 40)),

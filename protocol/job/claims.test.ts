@@ -1,6 +1,6 @@
-import { uniformInt } from 'pure-rand/distribution/uniformInt';
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import { expect, test } from 'vitest';
+import { SimKernel } from '../../sim/clock/kernel.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import type { Did } from '../brand.ts';
 import { type ClaimEffect, type ClaimInput, type ClaimMachine, createClaims } from './claims.ts';
 
@@ -64,31 +64,24 @@ test('what is done is consented to by nobody', () => {
   expect(names(machine.step(claim(a, 10)))).toEqual(['ignored']);
 });
 
-interface Mail {
-  readonly to: number;
-  readonly dueMs: number;
-  readonly input: ClaimInput;
-}
-
 /** Agents that all want one thing, a network that delays, reorders, repeats and loses what the seed says. */
 function race(seed: number): { held: number; most: number } {
-  const random = xoroshiro128plus(seed);
-  const draw = (from: number, to: number): number => uniformInt(random, from, to);
+  const random = RandomStream.fromSeed(seed);
+  const draw = (from: number, to: number): number => random.between(from, to);
   const agents = dids(draw(2, 9));
   const lossPercent = draw(0, 2) * 15;
   const skews = agents.map(() => draw(-30_000, 30_000));
   const witnesses = agents.slice(0, draw(1, agents.length));
   const machines: ClaimMachine[] = agents.map((self) => createClaims({ self, witnesses: () => witnesses }));
-  const mail: Mail[] = [];
-  let nowMs = 100_000;
+  const kernel = new SimKernel({ startMs: 100_000 });
   let most = 0;
   const everHeld = new Set<string>();
 
   /** Each reads its own clock. */
-  const clock = (at: number): number => nowMs + skews[at]!;
+  const clock = (at: number): number => kernel.nowMs() + skews[at]!;
   function send(to: number, input: ClaimInput): void {
     for (let copy = draw(0, 9) === 0 ? 2 : 1; copy > 0; copy -= 1)
-      if (draw(1, 100) > lossPercent) mail.push({ to, dueMs: nowMs + draw(1, 4_000), input });
+      if (draw(1, 100) > lossPercent) kernel.schedule(kernel.nowMs() + draw(1, 4_000), () => take(to, input));
   }
   function take(at: number, input: ClaimInput): void {
     for (const effect of machines[at]!.step({ ...input, atMs: clock(at) })) {
@@ -104,29 +97,14 @@ function race(seed: number): { held: number; most: number } {
     most = Math.max(most, holders.length);
   }
 
-  const claims = agents.flatMap((agent, at) =>
-    Array.from({ length: draw(1, 3) }, (_, turn) => ({
-      agent,
-      at,
-      dueMs: nowMs + draw(0, 300) + turn * 13_000,
-    })),
-  );
-  while (claims.length > 0 || mail.length > 0) {
-    claims.sort((a, b) => b.dueMs - a.dueMs);
-    mail.sort((a, b) => b.dueMs - a.dueMs);
-    const isClaim = (claims.at(-1)?.dueMs ?? Infinity) <= (mail.at(-1)?.dueMs ?? Infinity);
-    if (isClaim) {
-      const { agent, at, dueMs } = claims.pop()!;
-      nowMs = dueMs;
-      const said = { ...claim(agent, clock(at)), forMs: 10_000 };
-      take(at, said);
-      for (const [to] of agents.entries()) if (to !== at) send(to, said);
-    } else {
-      const { to, dueMs, input } = mail.pop()!;
-      nowMs = dueMs;
-      take(to, input);
-    }
-  }
+  for (const [at, agent] of agents.entries())
+    for (let turn = draw(0, 2); turn >= 0; turn -= 1)
+      kernel.schedule(kernel.nowMs() + draw(0, 300) + turn * 13_000, () => {
+        const said = { ...claim(agent, clock(at)), forMs: 10_000 };
+        take(at, said);
+        for (const [to] of agents.entries()) if (to !== at) send(to, said);
+      });
+  while (kernel.pendingCount > 0) kernel.step();
   return { held: everHeld.size, most };
 }
 

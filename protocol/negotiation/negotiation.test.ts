@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { RandomStream } from '../../sim/clock/random.ts';
 import type { Did } from '../brand.ts';
 import {
   agingPerMs,
@@ -300,9 +301,6 @@ function bargain(seed: number) {
 
 /** A small generator (Park and Miller, 1988). */
 function drawFrom(seed: number): () => number {
-  let state = seed * 7_919 + 1;
-  return () => {
-    state = (state * 48_271) % 2_147_483_647;
-    return state / 2_147_483_647;
-  };
+  const stream = RandomStream.fromSeed(seed);
+  return () => stream.unit();
 }

@@ -3,12 +3,14 @@
  * (liars tell each of two halves, who do not hear each other for a while, what it wants to hear) asks for safety;
  * *silence* (liars say nothing) asks for liveness. With n = 3f + 1 members both hold up to f liars and break above.
  */
+
 import type { ConsensusMessage } from '../../protocol/consensus/index.ts';
 import { RunDigest } from '../clock/digest.ts';
+import type { RandomStream } from '../clock/random.ts';
 import type { RunResult, ScenarioModel } from '../scenario/model.ts';
 import { integer, number, optional, required, share } from '../scenario/shape.ts';
 import { RunLog } from '../small-world/run-log.ts';
-import { createDraw, type Draw } from './draw.ts';
+import { createDraw } from './draw.ts';
 import { realEngine } from './engine.ts';
 import { delayMs, type Network, World } from './world.ts';
 
@@ -140,7 +142,7 @@ function runSilent(scenario: AgreementScenario, seed: number, liarCount: number)
 
 function createNetwork(
   world: World,
-  draw: Draw,
+  draw: RandomStream,
   scenario: AgreementScenario,
   stableAtMs: number,
   isCut: (from: number, to: number) => boolean,

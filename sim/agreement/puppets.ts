@@ -2,6 +2,7 @@
  * Liars that see everything honest members send at once, share their keys and knowledge, and say what they like
  * to whom they like. Each behaviour is one of the adversary catalogue; a seed mixes them.
  */
+
 import type { Did, Sha256 } from '../../protocol/brand.ts';
 import type {
   Certificate,
@@ -10,7 +11,7 @@ import type {
   ProposedValue,
   Vote,
 } from '../../protocol/consensus/index.ts';
-import type { Draw } from './draw.ts';
+import type { RandomStream } from '../clock/random.ts';
 import type { Host } from './host.ts';
 import { delayMs, type World } from './world.ts';
 
@@ -35,7 +36,7 @@ interface RoundView {
 
 export class Puppets {
   readonly #world: World;
-  readonly #draw: Draw;
+  readonly #draw: RandomStream;
   readonly #members: readonly number[];
   readonly #behaviours: ReadonlySet<Misbehaviour>;
   readonly #views = new Map<number, RoundView>();
@@ -43,7 +44,7 @@ export class Puppets {
   readonly #seen: ConsensusMessage[] = [];
   #maxRound = 0;
 
-  constructor(world: World, draw: Draw, members: readonly number[], chosen: readonly Misbehaviour[]) {
+  constructor(world: World, draw: RandomStream, members: readonly number[], chosen: readonly Misbehaviour[]) {
     this.#world = world;
     this.#draw = draw;
     this.#members = members;
@@ -143,7 +144,7 @@ export class Puppets {
   #propose(member: number, round: number): void {
     const { instance, engine } = this.#world;
     if (engine.proposerIndex(instance, round) !== member) return;
-    const honest = this.#draw.shuffle(this.#honestMembers());
+    const honest = this.#draw.shuffle([...this.#honestMembers()]);
     const groupCount = this.#has('equivocate-proposal') ? this.#draw.between(1, 3) : 1;
     for (let group = 0; group < groupCount; group++) {
       const known = this.#draw.pick([...this.#values.values()]);

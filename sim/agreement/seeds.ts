@@ -1,6 +1,8 @@
 /** One seed, one run: who lies and how, what the network does until it stabilises, and what must hold. */
+
 import type { ConsensusMessage } from '../../protocol/consensus/index.ts';
-import { createDraw, type Draw } from './draw.ts';
+import type { RandomStream } from '../clock/random.ts';
+import { createDraw } from './draw.ts';
 import type { Engine } from './engine.ts';
 import type { Host } from './host.ts';
 import { behaviours, type Misbehaviour, Puppets } from './puppets.ts';
@@ -68,7 +70,7 @@ export function runSeed(options: SeedOptions): SeedResult {
 
 type LiarKind = 'silent' | 'puppet' | 'twins' | 'amnesiac' | 'selective' | 'forgetful';
 
-function populate(world: World, draw: Draw, liarCount: number, stableAtMs: number): void {
+function populate(world: World, draw: RandomStream, liarCount: number, stableAtMs: number): void {
   const order = draw.shuffle(Array.from({ length: world.n }, (_, i) => i));
   const liars = order.slice(0, liarCount);
   for (let member = 0; member < world.n; member++) {
@@ -107,7 +109,7 @@ function populate(world: World, draw: Draw, liarCount: number, stableAtMs: numbe
   }
 }
 
-function addPuppets(world: World, draw: Draw, members: readonly number[]): void {
+function addPuppets(world: World, draw: RandomStream, members: readonly number[]): void {
   const chosen: Misbehaviour[] = draw.some(behaviours, 0.4);
   if (chosen.length === 0) chosen.push(draw.pick(behaviours));
   const puppets = new Puppets(world, draw, members, chosen);
@@ -122,7 +124,7 @@ function addPuppets(world: World, draw: Draw, members: readonly number[]): void 
   world.at(0, tick);
 }
 
-function addLiar(world: World, draw: Draw, member: number, kind: LiarKind): void {
+function addLiar(world: World, draw: RandomStream, member: number, kind: LiarKind): void {
   const host = world.addHost(member, { isHonest: false });
   const groups = world.hosts.map(() => draw.below(2));
   switch (kind) {
@@ -159,7 +161,7 @@ function hostOf(world: World, member: number): number {
 }
 
 /** Honest members fall over at any point between two effects and come back with what was on disk. */
-function addCrashes(world: World, draw: Draw, stableAtMs: number): void {
+function addCrashes(world: World, draw: RandomStream, stableAtMs: number): void {
   world.mayCrash = (host: Host) => {
     if (world.nowMs >= stableAtMs || !draw.chance(0.01)) return false;
     const upAtMs = Math.min(stableAtMs, world.nowMs + draw.between(1, 10 * delayMs));
@@ -175,7 +177,7 @@ function addCrashes(world: World, draw: Draw, stableAtMs: number): void {
 type Cut = (from: number, to: number) => boolean;
 
 /** Loss, duplication, delay, reordering and partitions until `stableAtMs`; at most `delayMs` afterwards. */
-function createNetwork(world: World, draw: Draw, stableAtMs: number): Network {
+function createNetwork(world: World, draw: RandomStream, stableAtMs: number): Network {
   const loss = draw.pick([0, 0.05, 0.2, 0.5]);
   const duplication = draw.pick([0, 0.1]);
   const wildMs = draw.pick([delayMs, 3 * delayMs, 10 * delayMs]);
@@ -197,7 +199,7 @@ function createNetwork(world: World, draw: Draw, stableAtMs: number): Network {
 }
 
 /** Halves, a bare f + 1 apart, one alone, one way only, or none. */
-function drawCut(n: number, draw: Draw): Cut {
+function drawCut(n: number, draw: RandomStream): Cut {
   const order = draw.shuffle(Array.from({ length: n }, (_, i) => i));
   const size = draw.pick([1, Math.floor((n - 1) / 3) + 1, Math.floor(n / 2), 0]);
   const isInside = Array.from({ length: n }, () => false);

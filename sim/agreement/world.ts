@@ -2,6 +2,7 @@
  * A virtual network of consensus machines: one clock, one queue, one log of rows per machine. Checkers that do
  * not share code with the machine watch every signature, every send and every decision.
  */
+
 import type { Did, Sha256 } from '../../protocol/brand.ts';
 import type {
   ConsensusEffect,
@@ -17,6 +18,7 @@ import type {
   Vote,
 } from '../../protocol/consensus/index.ts';
 import type { Verified } from '../../protocol/signing.ts';
+import { SimKernel } from '../clock/kernel.ts';
 import type { Engine } from './engine.ts';
 import { createFakeKeys, type FakeKeys, valueIdOf } from './fake-keys.ts';
 import type { Host } from './host.ts';
@@ -69,12 +71,11 @@ export class World {
   timerSkewMs: (host: Host) => number = () => 0;
   /** Between hosts rather than members: twins share a member's name. */
   mayPass: (fromHost: Host, toHost: Host, message: ConsensusMessage) => boolean = () => true;
-  nowMs = 0;
 
   readonly #hostsOf: Host[][];
-  /** What happens at each ms. */
-  readonly #buckets: ((() => void)[] | undefined)[] = [];
-  #pending = 0;
+  readonly #kernel = new SimKernel({ startMs: 0 });
+  /** What is done between two runs happens in the ms after the first one ended. */
+  #resumeAtMs = 0;
 
   constructor(options: WorldOptions) {
     this.engine = options.engine;
@@ -162,26 +163,21 @@ export class World {
 
   // ---- time
 
+  get nowMs(): number {
+    return Math.max(this.#kernel.nowMs(), this.#resumeAtMs);
+  }
+
   at(dueAtMs: number, call: () => void): void {
-    const at = Math.max(dueAtMs, this.nowMs);
-    const bucket = this.#buckets[at];
-    if (bucket === undefined) this.#buckets[at] = [call];
-    else bucket.push(call);
-    this.#pending += 1;
+    this.#kernel.schedule(Math.max(dueAtMs, this.nowMs), call);
   }
 
   /** Run until the clock passes `untilMs`, `isDone` says so after an instant, or nothing is left to happen. */
   run(untilMs: number, isDone: () => boolean = () => false): void {
-    while (this.nowMs <= untilMs && this.#pending > 0) {
-      const bucket = this.#buckets[this.nowMs];
-      if (bucket !== undefined) {
-        for (let i = 0; i < bucket.length; i++) bucket[i]!();
-        this.#pending -= bucket.length;
-        this.#buckets[this.nowMs] = undefined;
-        if (isDone()) return;
-      }
-      this.nowMs += 1;
+    while (this.#kernel.step(untilMs)) {
+      this.#kernel.runFor(0);
+      if (isDone()) return;
     }
+    this.#resumeAtMs = this.#kernel.nowMs() + 1;
   }
 
   // ---- messages

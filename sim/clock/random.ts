@@ -20,6 +20,11 @@ export class RandomStream {
     );
   }
 
+  /** A stream from 32 bits as they are. Neighbouring seeds begin alike: it is for runs whose seeds are on record. */
+  static fromUnmixedSeed(seed: number): RandomStream {
+    return new RandomStream([-1, ~seed, seed | 0, 0]);
+  }
+
   /** An independent stream. The same names from the same stream give the same stream, whatever was drawn. */
   split(...names: readonly (string | number)[]): RandomStream {
     let path = this.#path;
@@ -41,6 +46,24 @@ export class RandomStream {
   /** A uniform integer in [0, bound), bound at most 2^31. Bias below bound / 2^32. */
   below(bound: number): number {
     return Math.floor((this.#generator.next() >>> 0) * 2 ** -32 * bound);
+  }
+
+  /** A uniform integer in [from, to]. */
+  between(from: number, to: number): number {
+    return from + this.below(to - from + 1);
+  }
+
+  chance(probability: number): boolean {
+    return this.unit() < probability;
+  }
+
+  pick<T>(items: readonly T[]): T {
+    return items[this.below(items.length)]!;
+  }
+
+  /** Each of the items with the given probability. */
+  some<T>(items: readonly T[], probability: number): T[] {
+    return items.filter(() => this.chance(probability));
   }
 
   /** Standard normal, by Box and Muller 1958. */
@@ -70,6 +93,12 @@ export class RandomStream {
     }
     return list;
   }
+}
+
+/** A seeded stand-in for `Math.random`. */
+export function createRandom(seed: number): () => number {
+  const stream = RandomStream.fromUnmixedSeed(seed);
+  return () => stream.unit();
 }
 
 /** A well-mixed 32-bit hash of two integers: link properties that need no memory. */

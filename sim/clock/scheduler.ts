@@ -20,7 +20,8 @@ export interface EventSchedulerInit {
 /** 31 events of two words and one link: 256 bytes, four cache lines read in a row. */
 const chunkWords = 64;
 const linkOffset = 62;
-const firstChunkCount = 1024;
+/** Small, since tests make thousands of tiny worlds; it grows as needed. */
+const firstChunkCount = 64;
 /** Positions are 32-bit word indices. */
 const chunkCountMax = 2 ** 31 / chunkWords;
 
@@ -115,11 +116,14 @@ export class EventScheduler {
     this.#tails[bucket] = -1;
   }
 
-  /** One tick on, or over a stretch without events at once; whatever the wheel newly covers moves in. */
+  /** Go to the next tick that has events; whatever the wheel newly covers moves in. */
   #advance(untilTick: number): void {
     const inWheel = this.pendingCount - this.#far.size;
-    if (inWheel > 0) this.nowTick++;
-    else this.nowTick = Math.min(untilTick, Math.max(this.nowTick + 1, this.#far.firstTick));
+    if (inWheel > 0) {
+      let tick = this.nowTick + 1;
+      while (tick < untilTick && this.#heads[tick & this.#mask] === -1) tick++;
+      this.nowTick = tick;
+    } else this.nowTick = Math.min(untilTick, Math.max(this.nowTick + 1, this.#far.firstTick));
     const horizon = this.nowTick + this.#wheelTicks;
     while (this.#far.firstTick < horizon) {
       const event = this.#far.pop();

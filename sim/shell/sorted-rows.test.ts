@@ -1,10 +1,10 @@
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import { expect, test } from 'vitest';
+import { RandomStream } from '../clock/random.ts';
 import { compareUtf8, SortedRows } from './sorted-rows.ts';
 
 test('rows of a virtual disk read as a sorted map does, whatever was set, deleted and read before', () => {
-  const generator = xoroshiro128plus(11);
-  const below = (bound: number) => (generator.next() >>> 0) % bound;
+  const random = RandomStream.fromSeed(11);
+  const below = (bound: number) => random.below(bound);
   const ends = ['', '', '', '\ue000', '\u{10000}'];
   for (let run = 0; run < 3; run++) {
     const rows = new SortedRows('bucket');

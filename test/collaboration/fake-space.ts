@@ -1,12 +1,11 @@
 /** Agents around one space in memory: each hears what the others say after a delay that the seed chooses. */
 
-import { uniformInt } from 'pure-rand/distribution/uniformInt';
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
 import type { Agent, AgentEvents, Delivered, Saying } from '../../client/connection/agent-types.ts';
 import { newTaskId } from '../../client/work/tasks.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { chooseWitnesses } from '../../protocol/job/claims.ts';
 import type { Envelope } from '../../protocol/messages.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 
 export interface FakeSpace {
   readonly id: string;
@@ -22,7 +21,7 @@ export interface FakeSpace {
 
 export function createFakeSpace(told: { agents: number; seed: number; latencyMsMax: number }): FakeSpace {
   const id = newTaskId();
-  const random = xoroshiro128plus(told.seed);
+  const random = RandomStream.fromSeed(told.seed);
   const said: Envelope[] = [];
   const timers = new Set<ReturnType<typeof setTimeout>>();
   const dids = Array.from({ length: told.agents + 1 }, (_, at) => `did:key:z6Mk${told.seed}x${at}` as Did);
@@ -71,7 +70,7 @@ export function createFakeSpace(told: { agents: number; seed: number; latencyMsM
         timers.delete(timer);
         other.emit('message', message as Delivered);
       },
-      uniformInt(random, 1, told.latencyMsMax),
+      random.between(1, told.latencyMsMax),
     );
     timers.add(timer);
   }

@@ -3,6 +3,7 @@
  * seeds; either way all that comes from another node is verified. It does what `crdt/README.md` asks of the
  * runtime, and nothing else.
  */
+
 import {
   createPrivateKey,
   createPublicKey,
@@ -11,7 +12,6 @@ import {
   sign,
   verify,
 } from 'node:crypto';
-import * as prand from 'pure-rand/generator/xoroshiro128plus';
 import {
   checkpointSignature,
   checkpointSigningBytes,
@@ -39,6 +39,7 @@ import { toBase64Url, toHex, utf8 } from '../../protocol/bytes.ts';
 import { encodeDid } from '../../protocol/did.ts';
 import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
 import type { SignatureClaim, Verified } from '../../protocol/signing.ts';
+import type { RandomStream } from '../../sim/clock/random.ts';
 
 export const mesh = 'test-mesh';
 export const space = 'commons';
@@ -103,35 +104,8 @@ export function signFrame(content: FrameContent, signing = keyedHash): Verified<
   return sealFrame(content, sig, hash) as Verified<Frame>;
 }
 
-/** Uniform draws from one seed. */
-export class Draw {
-  private readonly generator;
-  constructor(seed: number) {
-    this.generator = prand.xoroshiro128plus(seed);
-  }
-  /** In [0, below). */
-  int(below: number): number {
-    return (this.generator.next() >>> 0) % below;
-  }
-  chance(share: number): boolean {
-    return this.int(1_000_000) < share * 1_000_000;
-  }
-  pick<T>(items: readonly T[]): T {
-    return items[this.int(items.length)]!;
-  }
-  shuffle<T>(items: readonly T[]): T[] {
-    const order = [...items];
-    for (let i = order.length - 1; i > 0; i--) {
-      const j = this.int(i + 1);
-      [order[i], order[j]] = [order[j]!, order[i]!];
-    }
-    return order;
-  }
-  hex(digits: number): string {
-    let text = '';
-    while (text.length < digits) text += this.int(16).toString(16);
-    return text;
-  }
+export function drawEpoch(draw: RandomStream): string {
+  return Buffer.from(draw.bytes(16)).toString('hex');
 }
 
 export const everyoneMayWrite: Membership = {

@@ -4,6 +4,7 @@
  *
  * AMPMESH_KILLS=10000 runs the long one.
  */
+
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +13,8 @@ import { DatabaseSync } from 'node:sqlite';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
-import { Draw, didOf, MemoryRows, settle, TestNode } from './harness.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
+import { didOf, drawEpoch, MemoryRows, settle, TestNode } from './harness.ts';
 
 const killCount = Number(process.env.AMPMESH_KILLS ?? 200);
 /** Kills of one writer over one file; then another begins. A writer reads all it wrote before at each start. */
@@ -76,7 +78,7 @@ describe('kill -9', () => {
         const killed = await killAgainAndAgain(
           join(folder, `node-${i}.sqlite`),
           kills,
-          new Draw(5 + i + 1_000 * seedFrom),
+          RandomStream.fromSeed(5 + i + 1_000 * seedFrom),
         );
         done += killed;
         if (killCount > 200) console.log(`${done} of ${killCount} kills`);
@@ -88,11 +90,11 @@ describe('kill -9', () => {
 });
 
 /** Answers with how often the writer was killed. */
-async function killAgainAndAgain(file: string, kills: number, draw: Draw): Promise<number> {
+async function killAgainAndAgain(file: string, kills: number, draw: RandomStream): Promise<number> {
   const published = new Map<string, string>();
   const acknowledged = new Set<string>();
   for (let i = 0; i < kills; i++) {
-    for (const line of await runAndKill(file, 1 + draw.int(30))) {
+    for (const line of await runAndKill(file, 1 + draw.below(30))) {
       const [word, first, seq, name] = line.split(' ');
       expect(word).not.toBe('refused');
       if (word === 'acknowledged') acknowledged.add(first!);
@@ -142,12 +144,12 @@ class CuttableRows extends MemoryRows {
   }
 
   /** Undo a random part of what was not synced, newest first; tear one row. */
-  cut(draw: Draw): void {
+  cut(draw: RandomStream): void {
     for (const { bucket, key, before } of this.unsynced.reverse()) {
       const now = this.buckets.get(bucket)?.get(key);
       if (draw.chance(0.6)) super.write(bucket, key, before ?? null);
       else if (draw.chance(0.3) && now instanceof Uint8Array)
-        super.write(bucket, key, now.slice(0, draw.int(now.length)));
+        super.write(bucket, key, now.slice(0, draw.below(now.length)));
     }
     this.unsynced = [];
   }
@@ -156,14 +158,14 @@ class CuttableRows extends MemoryRows {
 describe('power cuts on a simulated disk', () => {
   test('lost and torn unsynced rows: no acknowledged claim is lost, no published seq is used twice', () => {
     for (let seed = 0; seed < 40; seed++) {
-      const draw = new Draw(seed);
+      const draw = RandomStream.fromSeed(seed);
       const rows = new CuttableRows();
       const published = new Map<string, string>();
       const acknowledged: string[] = [];
       for (let life = 0; life < 8; life++) {
         const node = new TestNode('n', { rows, nowMs: 1_000_000 + life * 1_000 });
-        node.give({ type: 'open-writer', author, freshEpoch: draw.hex(32) });
-        const count = 1 + draw.int(12);
+        node.give({ type: 'open-writer', author, freshEpoch: drawEpoch(draw) });
+        const count = 1 + draw.below(12);
         for (let i = 0; i < count; i++) {
           const key = `claim-${life}-${i}`;
           node.edit(author, [{ key, value: i }], key);
@@ -189,14 +191,14 @@ describe('power cuts on a simulated disk', () => {
 
   test('a disk that lies about sync: what was published comes back from peers, and no seq is used twice', () => {
     for (let seed = 0; seed < 40; seed++) {
-      const draw = new Draw(1_000 + seed);
+      const draw = RandomStream.fromSeed(1_000 + seed);
       const rows = new MemoryRows();
       let node = new TestNode('n', { rows });
       const peer = new TestNode('peer', { nowMs: 1_100_000 });
       const written: string[] = [];
       for (let life = 0; life < 6; life++) {
-        node.give({ type: 'open-writer', author, freshEpoch: draw.hex(32) });
-        for (let i = draw.int(8); i >= 0; i--) {
+        node.give({ type: 'open-writer', author, freshEpoch: drawEpoch(draw) });
+        for (let i = draw.below(8); i >= 0; i--) {
           const key = `claim-${life}-${i}`;
           written.push(key);
           for (const effect of node.edit(author, [{ key, value: i }])) {

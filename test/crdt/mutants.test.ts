@@ -4,6 +4,7 @@
  *
  * A slice runs here; AMPMESH_MUTANTS=10000000 runs the long one, for each family.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -27,7 +28,8 @@ import {
 } from '../../crdt/frames/index.ts';
 import type { Frame } from '../../crdt/index.ts';
 import { readRanges, readSummary } from '../../crdt/index.ts';
-import { Draw, didOf, hash, members, mesh, signFrame, space, TestNode } from './harness.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
+import { didOf, hash, members, mesh, signFrame, space, TestNode } from './harness.ts';
 
 const mutantCount = Number(process.env.AMPMESH_MUTANTS ?? 200_000);
 /** Another one draws other mutants: long runs go by parts. */
@@ -86,7 +88,7 @@ interface Sample {
   readonly update: Uint8Array;
 }
 
-function makeSamples(draw: Draw): Sample[] {
+function makeSamples(draw: RandomStream): Sample[] {
   const samples: Sample[] = [];
   for (let i = 0; i < 24; i++) {
     const doc = new Y.Doc();
@@ -96,8 +98,8 @@ function makeSamples(draw: Draw): Sample[] {
     const map = doc.getMap(rootName);
     for (let j = 0; j <= i % 5; j++) {
       doc.transact(() => {
-        for (let n = draw.int(3); n >= 0; n--) {
-          const key = `k${draw.int(4)}`;
+        for (let n = draw.below(3); n >= 0; n--) {
+          const key = `k${draw.below(4)}`;
           if (draw.chance(0.25)) map.delete(key);
           else
             map.set(
@@ -114,35 +116,35 @@ function makeSamples(draw: Draw): Sample[] {
 }
 
 /** Bytes changed, added, cut, repeated, or replaced by numbers that decoders dislike. */
-function mutate(draw: Draw, bytes: Uint8Array, others: readonly Uint8Array[]): Uint8Array {
+function mutate(draw: RandomStream, bytes: Uint8Array, others: readonly Uint8Array[]): Uint8Array {
   let mutant = bytes.slice();
-  for (let i = draw.int(3); i >= 0; i--) {
-    const at = draw.int(mutant.length + 1);
+  for (let i = draw.below(3); i >= 0; i--) {
+    const at = draw.below(mutant.length + 1);
     const here = at % Math.max(1, mutant.length);
-    switch (draw.int(8)) {
+    switch (draw.below(8)) {
       case 0:
-        mutant[here] = draw.int(256);
+        mutant[here] = draw.below(256);
         break;
       case 1:
-        mutant[here]! ^= 1 << draw.int(8);
+        mutant[here]! ^= 1 << draw.below(8);
         break;
       case 2:
-        mutant = splice(mutant, at, 0, drawBytes(draw, 1 + draw.int(4)));
+        mutant = splice(mutant, at, 0, drawBytes(draw, 1 + draw.below(4)));
         break;
       case 3:
-        mutant = splice(mutant, at, 1 + draw.int(4), []);
+        mutant = splice(mutant, at, 1 + draw.below(4), []);
         break;
       case 4:
         mutant = splice(mutant, at, 1, draw.pick(nastyNumbers));
         break;
       case 5: {
-        const from = draw.int(mutant.length + 1);
-        mutant = splice(mutant, at, 0, mutant.slice(from, from + draw.int(24)));
+        const from = draw.below(mutant.length + 1);
+        mutant = splice(mutant, at, 0, mutant.slice(from, from + draw.below(24)));
         break;
       }
       case 6: {
         const other = draw.pick(others);
-        mutant = splice(mutant, at, mutant.length, other.subarray(draw.int(other.length)));
+        mutant = splice(mutant, at, mutant.length, other.subarray(draw.below(other.length)));
         break;
       }
       default:
@@ -161,8 +163,8 @@ function splice(bytes: Uint8Array, at: number, removed: number, added: ArrayLike
   return spliced;
 }
 
-function drawBytes(draw: Draw, count: number): number[] {
-  return Array.from({ length: count }, () => draw.int(256));
+function drawBytes(draw: RandomStream, count: number): number[] {
+  return Array.from({ length: count }, () => draw.below(256));
 }
 
 const nastyNumbers = [
@@ -210,7 +212,7 @@ describe(`${mutantCount} mutants for each decoder`, () => {
   test('updates: none uncaught, none slow, and an accepted one means the same to Yjs', {
     timeout: 36_000_000,
   }, () => {
-    const draw = new Draw(11 + 100 * seed);
+    const draw = RandomStream.fromSeed(11 + 100 * seed);
     const samples = makeSamples(draw);
     const indexes = samples.map((sample) => indexAfter(sample.before));
     const all = samples.map((sample) => sample.update);
@@ -220,7 +222,7 @@ describe(`${mutantCount} mutants for each decoder`, () => {
     let acceptedCount = 0;
     for (let i = 0; i < mutantCount; i++) {
       memory.look(i);
-      const at = draw.int(samples.length);
+      const at = draw.below(samples.length);
       const mutant = mutate(draw, all[at]!, all);
       const run = () => {
         const parsed = parseUpdate(mutant, pool);
@@ -243,7 +245,7 @@ describe(`${mutantCount} mutants for each decoder`, () => {
   test('runs (rows and pages): none uncaught, none slow, and an accepted one is read and written alike', {
     timeout: 36_000_000,
   }, () => {
-    const draw = new Draw(12 + 100 * seed);
+    const draw = RandomStream.fromSeed(12 + 100 * seed);
     const runs = makeRuns(draw);
     const head = { mesh, space, author, epoch };
     const memory = new MemoryWatch();
@@ -264,7 +266,7 @@ describe(`${mutantCount} mutants for each decoder`, () => {
   test('JSON records, proofs, checkpoints, summaries and ranges: none uncaught, none slow', {
     timeout: 36_000_000,
   }, () => {
-    const draw = new Draw(13 + 100 * seed);
+    const draw = RandomStream.fromSeed(13 + 100 * seed);
     const texts = makeTexts().map((text) => Buffer.from(text));
     const shortTexts = texts.filter((text) => text.length < 2_000);
     const values = texts.map((text) => JSON.parse(text.toString()) as unknown);
@@ -312,11 +314,11 @@ function makeFrames(): Frame[] {
   return frames;
 }
 
-function makeRuns(draw: Draw): Uint8Array[] {
+function makeRuns(draw: RandomStream): Uint8Array[] {
   const frames = makeFrames();
   return Array.from({ length: 8 }, () => {
-    const from = draw.int(4);
-    return encodeRun(frames.slice(from, from + 1 + draw.int(4 - from)));
+    const from = draw.below(4);
+    return encodeRun(frames.slice(from, from + 1 + draw.below(4 - from)));
   });
 }
 
@@ -350,7 +352,7 @@ function parseJson(text: string): unknown {
 }
 
 /** One field of a parsed value replaced by something of another kind. */
-function mutateValue(draw: Draw, value: unknown): unknown {
+function mutateValue(draw: RandomStream, value: unknown): unknown {
   const odd = draw.pick([null, 0, -1, 1e308, '', 'x', [], {}, true, 2 ** 53, '__proto__', [[[]]]]);
   if (typeof value !== 'object' || value === null) return odd;
   const keys = Object.keys(value);

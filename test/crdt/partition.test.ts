@@ -2,12 +2,14 @@
  * Ten replicas on a simulated network: random writes, partitions, loss, restarts, and two forged epochs in each
  * run. After healing, all views are byte-equal within five seconds of virtual time.
  */
+
 import { describe, expect, test } from 'vitest';
 import { clientOfEpoch, writeUpdate } from '../../crdt/frames/index.ts';
 import { toForkProofRecord, verifyForkProof } from '../../crdt/index.ts';
 import type { Did } from '../../protocol/brand.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import {
-  Draw,
+  drawEpoch,
   hash,
   keyedHash,
   MemoryRows,
@@ -40,13 +42,13 @@ class Network {
   sides: readonly number[] = Array(nodeCount).fill(0);
   readonly nodes: TestNode[];
   readonly authors: Did[];
-  private readonly draw: Draw;
+  private readonly draw: RandomStream;
   readonly signing: Signing;
   private readonly rows: MemoryRows[];
   private deliveries: Delivery[] = [];
   private order = 0;
 
-  constructor(draw: Draw, signing: Signing) {
+  constructor(draw: RandomStream, signing: Signing) {
     this.draw = draw;
     this.signing = signing;
     this.rows = Array.from({ length: nodeCount }, () => new MemoryRows());
@@ -64,7 +66,7 @@ class Network {
   }
 
   private openWriter(i: number): void {
-    this.nodes[i]!.give({ type: 'open-writer', author: this.authors[i]!, freshEpoch: this.draw.hex(32) });
+    this.nodes[i]!.give({ type: 'open-writer', author: this.authors[i]!, freshEpoch: drawEpoch(this.draw) });
   }
 
   /** The process is gone; the rows stay. What was on the wire to it is lost. */
@@ -76,12 +78,12 @@ class Network {
   }
 
   write(i: number): void {
-    const key = `e/${this.draw.int(20)}`;
-    const claim = { type: 'fact', text: key, subject: 's', predicate: key, value: this.draw.int(3) };
+    const key = `e/${this.draw.below(20)}`;
+    const claim = { type: 'fact', text: key, subject: 's', predicate: key, value: this.draw.below(3) };
     const value = this.draw.chance(0.15) ? undefined : claim;
     this.nodes[i]!.edit(this.authors[i]!, [{ key, value }]);
     if (this.draw.chance(0.7)) return;
-    const target = `${this.draw.pick(this.authors)}/${this.draw.int(20)}`;
+    const target = `${this.draw.pick(this.authors)}/${this.draw.below(20)}`;
     this.nodes[i]!.edit(this.authors[i]!, [{ key: `a/${target}`, value: { target, stance: 'support' } }]);
   }
 
@@ -105,10 +107,10 @@ class Network {
     const others = this.nodes.map((_, i) => i).filter((i) => i !== from);
     // A summary goes to two members, and to one when others compared meanwhile, as the runtime does.
     const told = effect.type !== 'send-summary' ? others.length : (effect.heardCount ?? 0) < 2 ? 2 : 1;
-    const receivers = target >= 0 ? [target] : this.draw.shuffle(others).slice(0, told);
+    const receivers = target >= 0 ? [target] : this.draw.shuffle([...others]).slice(0, told);
     for (const to of receivers) {
       if (this.sides[from] !== this.sides[to] || this.draw.chance(this.lossShare)) continue;
-      const dueAtMs = this.nowMs + 5 + this.draw.int(200);
+      const dueAtMs = this.nowMs + 5 + this.draw.below(200);
       this.deliveries.push({ dueAtMs, order: this.order++, from, to, outgoing });
     }
   }
@@ -132,10 +134,10 @@ class Network {
 const met = { partitions: 0, restarts: 0, conflicts: 0, slowestMs: 0 };
 
 /** Sign two branches of one epoch, and give one to each side. */
-function forge(network: Network, draw: Draw, name: string): { author: Did; prefix: number } {
+function forge(network: Network, draw: RandomStream, name: string): { author: Did; prefix: number } {
   const author = network.signing.didOf(name);
-  const epoch = draw.hex(32);
-  const prefix = draw.int(6);
+  const epoch = drawEpoch(draw);
+  const prefix = draw.below(6);
   const receivers = draw.shuffle(network.nodes.map((_, i) => i));
   let prev = '';
   const make = (seq: number, before: string, key: string) => {
@@ -154,7 +156,7 @@ function forge(network: Network, draw: Draw, name: string): { author: Did; prefi
   }
   for (const [side, members_] of [receivers.slice(0, 3), receivers.slice(3, 6)].entries()) {
     let before = prev;
-    for (let seq = prefix; seq < prefix + 1 + draw.int(5); seq++) {
+    for (let seq = prefix; seq < prefix + 1 + draw.below(5); seq++) {
       const frame = make(seq, before, `side${side}-${seq}`);
       before = Buffer.from(frame.hash).toString('hex');
       for (const i of members_) give(i, frame);
@@ -164,17 +166,17 @@ function forge(network: Network, draw: Draw, name: string): { author: Did; prefi
 }
 
 function run(seed: number, signing: Signing): number {
-  const draw = new Draw(seed);
+  const draw = RandomStream.fromSeed(seed);
   const network = new Network(draw, signing);
   const forged: { author: Did; prefix: number }[] = [];
   for (let step = 0; step < 1_500; step++) {
-    if (draw.chance(0.3)) network.write(draw.int(nodeCount));
+    if (draw.chance(0.3)) network.write(draw.below(nodeCount));
     if (draw.chance(0.004)) {
-      network.sides = network.sides.map(() => draw.int(2));
+      network.sides = network.sides.map(() => draw.below(2));
       met.partitions += 1;
     }
     if (draw.chance(0.003)) {
-      network.restart(draw.int(nodeCount));
+      network.restart(draw.below(nodeCount));
       met.restarts += 1;
     }
     if (step === 400 || step === 900) forged.push(forge(network, draw, `forger-${step}`));

@@ -1,21 +1,23 @@
 /** A log replays into the state of the replica that wrote it, also when epochs were replaced or forked. */
+
 import { describe, expect, test } from 'vitest';
 import { contentDigest, type EntryChange, readStoredLog, replayLog } from '../../crdt/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { Draw, didOf, digestText, hash, MemoryRows, mesh, settle, space, TestNode } from './harness.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
+import { didOf, digestText, drawEpoch, hash, MemoryRows, mesh, settle, space, TestNode } from './harness.ts';
 import { replayGraph } from './replay-graph.ts';
 
 const place = { mesh, space, hash };
 const digest = digestText;
 const [ann, ben, eve] = ['ann', 'ben', 'eve'].map(didOf) as [Did, Did, Did];
 
-function write(node: TestNode, author: Did, draw: Draw, count: number): void {
+function write(node: TestNode, author: Did, draw: RandomStream, count: number): void {
   for (let i = 0; i < count; i++) {
-    node.nowMs += 1 + draw.int(20);
-    const name = `c${draw.int(8)}`;
-    const value = draw.chance(0.2) ? undefined : { type: 'fact', text: `${name} ${draw.int(100)}` };
+    node.nowMs += 1 + draw.below(20);
+    const name = `c${draw.below(8)}`;
+    const value = draw.chance(0.2) ? undefined : { type: 'fact', text: `${name} ${draw.below(100)}` };
     const edits: { key: string; value: EntryChange['value'] }[] = [{ key: `e/${name}`, value }];
-    const target = `${eve}/c${draw.int(4)}`;
+    const target = `${eve}/c${draw.below(4)}`;
     if (author !== eve && draw.chance(0.3)) {
       const claim = node.replica.find(eve, `e/${target.slice(eve.length + 1)}`);
       const content = contentDigest({ body: (claim ?? {}) as object }, digest);
@@ -27,14 +29,14 @@ function write(node: TestNode, author: Did, draw: Draw, count: number): void {
 
 /** Ann compacts twice, eve forks, ben attests what eve said; then all talk until they agree. */
 function live(seed: number): { node: TestNode; rows: MemoryRows } {
-  const draw = new Draw(seed);
+  const draw = RandomStream.fromSeed(seed);
   const rows = new MemoryRows();
   const node = new TestNode('n', { rows });
   const other = new TestNode('o', { nowMs: node.nowMs });
-  for (const author of [ann, ben]) node.give({ type: 'open-writer', author, freshEpoch: draw.hex(32) });
-  const shared = draw.hex(32);
+  for (const author of [ann, ben]) node.give({ type: 'open-writer', author, freshEpoch: drawEpoch(draw) });
+  const shared = drawEpoch(draw);
   node.give({ type: 'open-writer', author: eve, freshEpoch: shared });
-  write(node, eve, draw, 4 + draw.int(4));
+  write(node, eve, draw, 4 + draw.below(4));
   for (let round = 0; round < 3; round++) {
     write(node, ann, draw, 5);
     if (round === 1 && draw.chance(0.8)) {
@@ -47,7 +49,7 @@ function live(seed: number): { node: TestNode; rows: MemoryRows } {
       const head = node.replica.heads().find((one) => one.author === eve)!;
       copied.write('writer', `${space}/${eve}`, JSON.stringify({ ...head, head: head.hash }));
       const twin = new TestNode('t', { rows: copied, nowMs: node.nowMs });
-      twin.give({ type: 'open-writer', author: eve, freshEpoch: draw.hex(32) });
+      twin.give({ type: 'open-writer', author: eve, freshEpoch: drawEpoch(draw) });
       write(twin, eve, draw, 3);
       write(node, eve, draw, 3);
       write(node, ben, draw, 6);
@@ -62,7 +64,7 @@ function live(seed: number): { node: TestNode; rows: MemoryRows } {
         author: ann,
         request: `c${round}`,
         members: 'm1',
-        freshEpoch: draw.hex(32),
+        freshEpoch: drawEpoch(draw),
       });
   }
   return { node, rows };
@@ -94,14 +96,20 @@ describe('replay', () => {
   }, 30_000);
 
   test('a version from before a checkpoint shows what stood then', () => {
-    const draw = new Draw(7);
+    const draw = RandomStream.fromSeed(7);
     const rows = new MemoryRows();
     const node = new TestNode('n', { rows });
-    node.give({ type: 'open-writer', author: ann, freshEpoch: draw.hex(32) });
+    node.give({ type: 'open-writer', author: ann, freshEpoch: drawEpoch(draw) });
     write(node, ann, draw, 12);
     const version = node.replica.heads();
     const then = node.graph().viewText();
-    node.give({ type: 'compact-author', author: ann, request: 'c', members: 'm1', freshEpoch: draw.hex(32) });
+    node.give({
+      type: 'compact-author',
+      author: ann,
+      request: 'c',
+      members: 'm1',
+      freshEpoch: drawEpoch(draw),
+    });
     write(node, ann, draw, 12);
     const log = readStoredLog(rows, place);
     const source = { ...place, ...log, components: { digest } };

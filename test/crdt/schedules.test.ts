@@ -5,6 +5,7 @@
  *
  * A slice of the seeds runs here; AMPMESH_SEEDS=100000 runs the long one.
  */
+
 import { describe, expect, test } from 'vitest';
 import * as Y from 'yjs';
 import { compactUpdates } from '../../crdt/documents/index.ts';
@@ -21,9 +22,10 @@ import { type Frame, frameSignature } from '../../crdt/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
 import type { Verified } from '../../protocol/signing.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import {
-  Draw,
   didOf,
+  drawEpoch,
   hash,
   keyedHash,
   MemoryRows,
@@ -82,15 +84,15 @@ class Chain {
     this.index = new GrammarIndex(clientOfEpoch(epoch));
   }
 
-  sign(update: Uint8Array, draw: Draw, before = this.frames.at(-1)): Signed {
-    this.at += draw.int(20);
+  sign(update: Uint8Array, draw: RandomStream, before = this.frames.at(-1)): Signed {
+    this.at += draw.below(20);
     const seq = before === undefined ? 0 : before.seq + 1;
     const prev = before === undefined ? '' : toHex(before.hash);
     const { author, epoch, at } = this;
     return signFrame({ mesh, space, author, epoch, seq, prev, members, at, update }, this.signing);
   }
 
-  push(update: Uint8Array, draw: Draw): void {
+  push(update: Uint8Array, draw: RandomStream): void {
     const frame = this.sign(update, draw);
     this.frames.push(frame);
     const parsed = parseUpdate(update);
@@ -100,14 +102,14 @@ class Chain {
   }
 }
 
-function drawEdits(draw: Draw): Edit[] {
+function drawEdits(draw: RandomStream): Edit[] {
   const edits = new Map<string, Edit>();
-  for (let i = draw.int(4); i >= 0; i--) {
-    const key = `k${draw.int(7)}`;
+  for (let i = draw.below(4); i >= 0; i--) {
+    const key = `k${draw.below(7)}`;
     const value = draw.pick([
       undefined,
-      draw.int(1_000),
-      { n: draw.int(9), list: [true, null] },
+      draw.below(1_000),
+      { n: draw.below(9), list: [true, null] },
       'text',
       Uint8Array.of(1, 2),
     ]);
@@ -117,7 +119,7 @@ function drawEdits(draw: Draw): Edit[] {
 }
 
 /** An honest author's epoch: half of them through a real Y.Doc. */
-function writeHonest(draw: Draw, signing: Signing, author: Did, epoch: string): Chain {
+function writeHonest(draw: RandomStream, signing: Signing, author: Did, epoch: string): Chain {
   const chain = new Chain(signing, author, epoch);
   const doc = new Y.Doc();
   doc.clientID = clientOfEpoch(epoch);
@@ -125,7 +127,7 @@ function writeHonest(draw: Draw, signing: Signing, author: Did, epoch: string): 
   doc.on('update', (update: Uint8Array) => updates.push(update));
   const map = doc.getMap(rootName);
   const isYjs = draw.chance(0.5);
-  for (let i = 2 + draw.int(8); i > 0; i--) {
+  for (let i = 2 + draw.below(8); i > 0; i--) {
     const edits = drawEdits(draw);
     if (isYjs) {
       doc.transact(() => {
@@ -144,24 +146,24 @@ function writeHonest(draw: Draw, signing: Signing, author: Did, epoch: string): 
 }
 
 /** Signed by its author, so the chain is right; the update may be anything. It may also fork. */
-function writeLies(draw: Draw, { signing, liar }: Cast, epoch: string): Signed[] {
+function writeLies(draw: RandomStream, { signing, liar }: Cast, epoch: string): Signed[] {
   const chain = writeHonest(draw, signing, liar, epoch);
   const frames = [...chain.frames];
-  const count = draw.int(4);
+  const count = draw.below(4);
   for (let i = 0; i < count; i++) {
     const bytes = Uint8Array.from(writeUpdate(chain.index, drawEdits(draw)) ?? [0, 0]);
-    for (let j = draw.int(3); j >= 0; j--) bytes[draw.int(bytes.length)] = draw.int(256);
+    for (let j = draw.below(3); j >= 0; j--) bytes[draw.below(bytes.length)] = draw.below(256);
     frames.push(chain.sign(bytes, draw));
     if (draw.chance(0.5)) chain.push(bytes, draw);
   }
   if (draw.chance(0.3) && chain.frames.length > 0) {
-    const at = draw.int(chain.frames.length);
+    const at = draw.below(chain.frames.length);
     const index = new GrammarIndex(clientOfEpoch(epoch));
     for (const frame of chain.frames.slice(0, at)) {
       const checked = index.check(parseUpdate(frame.update) as never);
       if (!(checked instanceof Refused)) index.apply(checked, { epoch, seq: 0, at: 0, members });
     }
-    const update = writeUpdate(index, [{ key: 'forked', value: draw.int(100) }])!;
+    const update = writeUpdate(index, [{ key: 'forked', value: draw.below(100) }])!;
     frames.push(chain.sign(update, draw, chain.frames[at - 1]));
   }
   return frames;
@@ -172,7 +174,7 @@ function give(node: TestNode, frames: readonly Signed[]): void {
 }
 
 /** Each author's frames in the order of the chain, authors mixed. */
-function interleave(draw: Draw, chains: readonly (readonly Signed[])[]): Signed[] {
+function interleave(draw: RandomStream, chains: readonly (readonly Signed[])[]): Signed[] {
   const rest = chains.map((chain) => [...chain]);
   const mixed: Signed[] = [];
   for (;;) {
@@ -182,7 +184,7 @@ function interleave(draw: Draw, chains: readonly (readonly Signed[])[]): Signed[
   }
 }
 
-type Schedule = (draw: Draw, chains: readonly (readonly Signed[])[]) => TestNode;
+type Schedule = (draw: RandomStream, chains: readonly (readonly Signed[])[]) => TestNode;
 
 const schedules: Record<string, Schedule> = {
   'in order': (_, chains) => {
@@ -207,7 +209,7 @@ const schedules: Record<string, Schedule> = {
       node.give({
         type: 'page-received',
         from: relay,
-        frames: frames.splice(0, 1 + draw.int(6)),
+        frames: frames.splice(0, 1 + draw.below(6)),
         hasMore: false,
       });
     }
@@ -232,12 +234,14 @@ const schedules: Record<string, Schedule> = {
 };
 
 function runSeed(seed: number): void {
-  const draw = new Draw(seed);
+  const draw = RandomStream.fromSeed(seed);
   const cast = casts[seed % realEvery === 0 ? 1 : 0];
   const { signing, honest, liar } = cast;
-  const chains: Signed[][] = honest.map((author) => writeHonest(draw, signing, author, draw.hex(32)).frames);
-  if (draw.chance(0.5)) chains.push(writeHonest(draw, signing, honest[0], draw.hex(32)).frames);
-  const lies = writeLies(draw, cast, draw.hex(32));
+  const chains: Signed[][] = honest.map(
+    (author) => writeHonest(draw, signing, author, drawEpoch(draw)).frames,
+  );
+  if (draw.chance(0.5)) chains.push(writeHonest(draw, signing, honest[0], drawEpoch(draw)).frames);
+  const lies = writeLies(draw, cast, drawEpoch(draw));
   const all = [...chains, lies];
   for (const frame of all.flat())
     if (!signing.verify(frameSignature(frame))) expect.fail(`seed ${seed}: a frame does not verify`);

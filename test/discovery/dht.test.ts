@@ -1,8 +1,9 @@
 /** The DHT index over real kad-dht: twelve nodes and their agents, against exhaustive search over the same texts. */
-import { xoroshiro128plus } from 'pure-rand/generator/xoroshiro128plus';
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Agent } from '../../client/index.ts';
 import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
+import { createRandom } from '../../sim/clock/random.ts';
 import { makeCapabilityText, makeQuestion } from '../../sim/models/discovery/capability-texts.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { discover } from './discover.ts';
@@ -13,8 +14,7 @@ const agentsPerNode = Number(process.env.AMPMESH_TEST_DHT_AGENTS ?? 2);
 const questionCount = 24;
 const seed = 4;
 
-const generator = xoroshiro128plus(seed);
-const random = () => (generator.next() >>> 0) / 2 ** 32;
+const random = createRandom(seed);
 const vectors = createBuiltinVectors();
 const mesh = nodesInProcess({ index: 'dht' });
 const agents: { readonly agent: Agent; readonly text: string }[] = [];

@@ -13,12 +13,14 @@ import type { HeldRecord } from '../../discovery/known-nodes.ts';
 import { sealBeacon } from '../../discovery/presence.ts';
 import type { SearchAnswer } from '../../discovery/query.ts';
 import type { NodeId } from '../../protocol/brand.ts';
+import { SimKernel } from '../../sim/clock/kernel.ts';
 import { createStandInKeys, createWordVectors, fakeMesh, fakeNowMs, standInDid } from './fakes.ts';
 
 export interface NetworkNode {
   readonly id: NodeId;
   readonly index: GossipIndex;
-  readonly timers: Map<string, number>;
+  /** What cancels each timer, by its name. */
+  readonly timers: Map<string, () => void>;
   readonly disk: Map<string, string | Uint8Array>;
   readonly peers: Set<NodeId>;
   isAlive: boolean;
@@ -35,11 +37,11 @@ export class GossipNetwork {
   readonly keys = createStandInKeys();
   readonly vectors = createWordVectors();
   readonly nodes = new Map<NodeId, NetworkNode>();
-  nowMs = fakeNowMs;
+  /** How far the clocks of all nodes are off. */
+  skewMs = 0;
   readonly sent = { directCount: 0, directBytes: 0, beaconCount: 0 };
   readonly #init: GossipNetworkInit;
-  readonly #events: { atMs: number; run: () => void }[] = [];
-  #taken = 0;
+  readonly #kernel = new SimKernel({ startMs: fakeNowMs });
 
   constructor(init: GossipNetworkInit = {}) {
     this.#init = init;
@@ -85,56 +87,27 @@ export class GossipNetwork {
   }
 
   run(durationMs: number): void {
-    const endMs = this.nowMs + durationMs;
-    for (;;) {
-      const event = this.#next();
-      if (event === undefined) break;
-      if (event.atMs > endMs) {
-        if (event === this.#events[this.#taken - 1]) this.#taken -= 1;
-        break;
-      }
-      this.nowMs = Math.max(this.nowMs, event.atMs);
-      event.run();
-    }
-    this.nowMs = endMs;
+    this.#kernel.runFor(durationMs);
   }
 
-  /** Latency is constant, so messages arrive in the order in which they were sent. */
-  #next(): { atMs: number; run: () => void } | undefined {
-    const event = this.#events[this.#taken];
-    const timer = this.#earliestTimer();
-    if (timer === undefined || (event !== undefined && event.atMs <= timer.atMs)) {
-      if (event !== undefined) this.#taken += 1;
-      return event;
-    }
-    return timer;
-  }
-
-  #earliestTimer(): { atMs: number; run: () => void } | undefined {
-    let best: { atMs: number; run: () => void } | undefined;
-    for (const node of this.nodes.values()) {
-      if (!node.isAlive) continue;
-      for (const [timer, dueAtMs] of node.timers)
-        if (best === undefined || dueAtMs < best.atMs)
-          best = { atMs: dueAtMs, run: () => this.#fire(node, timer) };
-    }
-    return best;
-  }
-
-  #fire(node: NetworkNode, timer: string): void {
-    node.timers.delete(timer);
-    this.feed(node, { type: 'timer-fired', atMs: this.nowMs, timer });
+  get nowMs(): number {
+    return this.#kernel.nowMs() + this.skewMs;
   }
 
   #later(run: () => void): void {
-    const atMs = this.nowMs + (this.#init.latencyMs ?? 40);
-    this.#events.push({ atMs, run });
+    this.#kernel.schedule(this.#kernel.nowMs() + (this.#init.latencyMs ?? 40), run);
   }
 
   #perform(node: NetworkNode, effect: GossipIndexEffect): void {
     switch (effect.type) {
       case 'set-timer':
-        node.timers.set(effect.timer, effect.dueAtMs);
+        node.timers.get(effect.timer)?.();
+        node.timers.set(
+          effect.timer,
+          this.#kernel.schedule(effect.dueAtMs - this.skewMs, () =>
+            this.feed(node, { type: 'timer-fired', atMs: this.nowMs, timer: effect.timer }),
+          ),
+        );
         return;
       case 'persist':
         if (effect.value === null) node.disk.delete(`${effect.bucket}/${effect.key}`);

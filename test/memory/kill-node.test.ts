@@ -17,7 +17,7 @@ import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import type { Members } from '../../protocol/records.ts';
 import { membersBucket } from '../../protocol/space/space-machine.ts';
-import { Draw } from '../crdt/harness.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import { until, untilKnown } from '../harness/nodes.ts';
 
 const killCount = Number(process.env.AMPMESH_NODE_KILLS ?? 10);
@@ -126,7 +126,7 @@ async function verifyLog(name: string): Promise<{ frames: number; ok: boolean }>
 test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq is used twice, the log verifies`, {
   timeout: 36_000_000,
 }, async () => {
-  const draw = new Draw(7);
+  const draw = RandomStream.fromSeed(7);
   const claimants: Claimant[] = [];
   for (const [name, key] of [
     ['ann', await createAgentKey()],
@@ -167,7 +167,7 @@ test(`${killCount} kills of a full node: no acknowledged claim is lost, no seq i
   for (const one of others) await until(() => mayRead(one, space.id));
 
   for (let life = 0; life < killCount; life += 1) {
-    const [doomed, last] = [node, 1 + draw.int(acknowledgedBeforeKillMax)];
+    const [doomed, last] = [node, 1 + draw.below(acknowledgedBeforeKillMax)];
     let answerCount = 0;
     let killing: Promise<void> | undefined;
     const onAnswer = () => {

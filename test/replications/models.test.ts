@@ -1,5 +1,7 @@
 /** Models of single mechanisms: deterministic, sensitive to what they are about, and compared honestly. */
+
 import { expect, test } from 'vitest';
+import { RandomStream } from '../../sim/clock/random.ts';
 import { allocationModel, tracesModel, trustModel, votesModel } from '../../sim/models/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { compareExperiments } from '../../sim/scenario/compare.ts';
@@ -97,11 +99,8 @@ test('two sweeps that differ in one parameter are judged as an independent boots
  * values underrates their spread by the root of 11/12; 2.201 is in the tables of Student's t.
  */
 function bootstrap(values: readonly number[]): { low: number; high: number } {
-  let state = 271_828;
-  const draw = () => {
-    state = (state * 48_271) % 2_147_483_647;
-    return Math.floor((state / 2_147_483_647) * values.length);
-  };
+  const stream = RandomStream.fromSeed(271_828);
+  const draw = () => stream.below(values.length);
   const means = Array.from({ length: 10_000 }, () => {
     let sum = 0;
     for (let i = 0; i < values.length; i++) sum += values[draw()]!;

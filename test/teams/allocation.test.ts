@@ -1,21 +1,22 @@
 /** How good are allocations, against exact oracles that share no code with them? */
+
 import { describe, expect, it } from 'vitest';
 import { allocateTasks } from '../../protocol/contract-net/index.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import { solveAssignment } from './hungarian.ts';
-import { createRandom, type Random } from './random.ts';
 
 const instanceCount = Number(process.env.AMPMESH_SEEDS ?? 400);
 
 /** Uniform values, shared agent quality, sparse ability: three families of instances. */
-function drawValues(random: Random, seed: number): number[][] {
-  const tasks = random.int(1, 24);
-  const agents = random.int(1, 24);
-  const skill = Array.from({ length: agents }, () => random.next());
+function drawValues(random: RandomStream, seed: number): number[][] {
+  const tasks = random.between(1, 24);
+  const agents = random.between(1, 24);
+  const skill = Array.from({ length: agents }, () => random.unit());
   return Array.from({ length: tasks }, () =>
     Array.from({ length: agents }, (_, agent) => {
-      if (seed % 3 === 0) return random.next();
-      if (seed % 3 === 1) return skill[agent]! * (0.5 + random.next());
-      return random.chance(0.25) ? random.next() : 0;
+      if (seed % 3 === 0) return random.unit();
+      if (seed % 3 === 1) return skill[agent]! * (0.5 + random.unit());
+      return random.chance(0.25) ? random.unit() : 0;
     }),
   );
 }
@@ -26,7 +27,7 @@ describe('allocation of several tasks', () => {
   }, () => {
     let worst = 1;
     for (let seed = 1; seed <= instanceCount; seed++) {
-      const values = drawValues(createRandom(seed), seed);
+      const values = drawValues(RandomStream.fromSeed(seed), seed);
       const optimum = solveAssignment(values);
       const { agents, value, valueMax } = allocateTasks(values);
       const used = agents.filter((agent) => agent !== undefined);
@@ -41,9 +42,9 @@ describe('allocation of several tasks', () => {
 
   it('the oracle itself agrees with every permutation of small instances', () => {
     for (let seed = 1; seed <= 100; seed++) {
-      const random = createRandom(seed);
-      const values = Array.from({ length: random.int(1, 5) }, () =>
-        Array.from({ length: 5 }, () => random.next()),
+      const random = RandomStream.fromSeed(seed);
+      const values = Array.from({ length: random.between(1, 5) }, () =>
+        Array.from({ length: 5 }, () => random.unit()),
       );
       const best = (row: number, used: number): number =>
         row === values.length

@@ -2,6 +2,7 @@
  * A virtual network for one coalition: an asker, a field of agents, crashes, a partition that heals, loss, delay and
  * duplication. Agents are slow, wrong, silent, or leave. The checker sees effects only.
  */
+
 import { createHash } from 'node:crypto';
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { type Amount, addAmounts, fitsCeiling, nothing } from '../../protocol/budget/amount.ts';
@@ -17,7 +18,7 @@ import type {
   UnsignedOutcome,
 } from '../../protocol/coalition/index.ts';
 import { SimKernel } from '../../sim/clock/kernel.ts';
-import { createRandom } from './random.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 
 export interface CoalitionMachines {
   readonly createAsker: typeof createAsker;
@@ -66,7 +67,7 @@ export function runCoalitionWorld(
   machines: CoalitionMachines,
   setting: CoalitionSetting = {},
 ): CoalitionReport {
-  const random = createRandom(seed * 7 + 3);
+  const random = RandomStream.fromSeed(seed * 7 + 3);
   const seen = new Set<string>();
   const violations: string[] = [];
   const digest = createHash('sha256');
@@ -76,20 +77,20 @@ export function runCoalitionWorld(
   const lossShare = isCalm ? 0 : random.pick([0, 0, 0.02, 0.1]);
   const crashShare = isCalm ? 0 : random.pick([0, 0.002, 0.005, 0.02]);
   const partition = !isCalm && random.chance(0.4) ? drawPartition() : undefined;
-  const skills = ['a', 'b', 'c', 'd'].slice(0, random.int(1, 4));
+  const skills = ['a', 'b', 'c', 'd'].slice(0, random.between(1, 4));
   const items = skills.map((skill, i) => ({
     task: `01890000-0000-7000-8000-0000000000d${i}` as MessageId,
     skill,
   }));
-  const agents = Array.from({ length: random.int(2, 8) }, (_, i) => `did:key:agent${i}` as Did);
+  const agents = Array.from({ length: random.between(2, 8) }, (_, i) => `did:key:agent${i}` as Did);
   const candidates = agents.map((agent): AskerCandidate => {
     const qualities = Object.fromEntries(
       ['a', 'b', 'c', 'd']
         .filter(() => isCalm || random.chance(0.55))
-        .map((skill) => [skill, 0.1 + 0.9 * random.next()]),
+        .map((skill) => [skill, 0.1 + 0.9 * random.unit()]),
     );
-    const cost = { tokens: random.int(10, 400), moneyMicros: 0, timeMs: 0 };
-    return { agent, cost, qualities, context: random.next(), reputation: random.next() };
+    const cost = { tokens: random.between(10, 400), moneyMicros: 0, timeMs: 0 };
+    return { agent, cost, qualities, context: random.unit(), reputation: random.unit() };
   });
   const init: AskerInit = {
     self: askerDid,
@@ -99,7 +100,7 @@ export function runCoalitionWorld(
     items,
     budget,
     sizeMax: 5,
-    leaseMs: random.int(1_500, 3_000),
+    leaseMs: random.between(1_500, 3_000),
     itemMs: 8_000,
     formingMs: 2_000,
     endsAt,
@@ -128,7 +129,8 @@ export function runCoalitionWorld(
   feed(asker, { type: 'form-team', atMs: kernel.nowMs(), candidates });
 
   if (!isCalm)
-    for (let i = random.int(0, 8); i > 0; i--) kernel.schedule(startMs + random.int(500, 20_000), attack);
+    for (let i = random.between(0, 8); i > 0; i--)
+      kernel.schedule(startMs + random.between(500, 20_000), attack);
 
   let stepCount = 0;
   while (stepCount++ < 15_000 && kernel.step());
@@ -145,10 +147,10 @@ export function runCoalitionWorld(
   }
 
   function drawPartition() {
-    const fromMs = startMs + random.int(2_000, 15_000);
+    const fromMs = startMs + random.between(2_000, 15_000);
     return {
       fromMs,
-      toMs: fromMs + random.int(2_000, 20_000),
+      toMs: fromMs + random.between(2_000, 20_000),
       side: (did: Did) => (hashOf(did, seed) & 1) === 1,
     };
   }
@@ -162,7 +164,7 @@ export function runCoalitionWorld(
     for (const effect of effects) if (!isSend(effect)) apply(actor, effect);
     const sends = effects.filter(isSend);
     const isCrash = kernel.nowMs() < endsAt - 10_000 && sends.length > 0 && random.chance(crashShare);
-    for (const effect of sends.slice(0, isCrash ? random.int(0, sends.length) : sends.length))
+    for (const effect of sends.slice(0, isCrash ? random.between(0, sends.length) : sends.length))
       transmit(actor, effect);
     if (isCrash) crash(actor);
   }
@@ -226,7 +228,7 @@ export function runCoalitionWorld(
     if (random.chance(lossShare)) return;
     const copies = !isCalm && random.chance(0.15) ? 2 : 1;
     for (let i = 0; i < copies; i++) {
-      const delayMs = !isCalm && random.chance(0.03) ? random.int(200, 6_000) : random.int(1, 120);
+      const delayMs = !isCalm && random.chance(0.03) ? random.between(200, 6_000) : random.between(1, 120);
       kernel.schedule(kernel.nowMs() + delayMs, () => deliver(message));
     }
   }
@@ -235,7 +237,7 @@ export function runCoalitionWorld(
   function attack() {
     const liar = random.pick(agents);
     const task = random.pick(items).task;
-    const fencing = random.int(1, 4) * 10_000 + random.int(1, 8);
+    const fencing = random.between(1, 4) * 10_000 + random.between(1, 8);
     seen.add('attacked');
     if (random.chance(0.4) && tapped.length > 0) {
       send(random.pick(tapped));
@@ -257,7 +259,7 @@ export function runCoalitionWorld(
     if (partition && kernel.nowMs() >= partition.fromMs && kernel.nowMs() < partition.toMs) {
       if (partition.side(message.from) !== partition.side(message.to)) {
         seen.add('partitioned');
-        kernel.schedule(partition.toMs + random.int(1, 500), () => deliver(message));
+        kernel.schedule(partition.toMs + random.between(1, 500), () => deliver(message));
         return;
       }
     }
@@ -286,7 +288,7 @@ export function runCoalitionWorld(
     if (actor.saved !== undefined) feed(actor, { type: 'recovered', atMs: kernel.nowMs() });
     else if (actor === asker) feed(actor, { type: 'form-team', atMs: kernel.nowMs(), candidates });
     for (const message of actor.waiting.splice(0))
-      kernel.schedule(kernel.nowMs() + random.int(1, 20), () => deliver(message));
+      kernel.schedule(kernel.nowMs() + random.between(1, 20), () => deliver(message));
   }
 
   function later(actor: Actor, delayMs: number, run: () => void) {
@@ -299,21 +301,21 @@ export function runCoalitionWorld(
   function consider(actor: Actor) {
     if (!isCalm && random.chance(0.05)) return;
     const isRefusal = !isCalm && random.chance(0.15);
-    later(actor, random.int(1, 800), () => {
+    later(actor, random.between(1, 800), () => {
       if (isRefusal) feed(actor, { type: 'refuse-invite', atMs: kernel.nowMs(), reason: 'busy' });
       else feed(actor, { type: 'accept-invite', atMs: kernel.nowMs() });
     });
     if (!isCalm && random.chance(0.06))
-      later(actor, random.int(2_000, 12_000), () =>
+      later(actor, random.between(2_000, 12_000), () =>
         feed(actor, { type: 'leave', atMs: kernel.nowMs(), reason: 'called away' }),
       );
   }
 
   function work(actor: Actor, task: MessageId) {
-    const fate = isCalm ? 1 : random.next();
+    const fate = isCalm ? 1 : random.unit();
     if (fate < 0.04) return;
-    const spent = { tokens: random.int(1, 150), moneyMicros: 0, timeMs: 0 };
-    later(actor, random.int(100, 4_000), () => {
+    const spent = { tokens: random.between(1, 150), moneyMicros: 0, timeMs: 0 };
+    later(actor, random.between(100, 4_000), () => {
       if (fate < 0.12) feed(actor, { type: 'fail-item', atMs: kernel.nowMs(), task, reason: 'stuck', spent });
       else
         feed(actor, {
@@ -333,7 +335,7 @@ export function runCoalitionWorld(
     if (winners && !winners.includes(from) && !liesOf.has(`${body.task} ${body.fencing}`))
       violations.push('a result is judged of an agent that it was not awarded to');
     const verdict = !isCalm && random.chance(0.2) ? ('change' as const) : ('accept' as const);
-    later(actor, random.int(1, 1_500), () =>
+    later(actor, random.between(1, 1_500), () =>
       feed(actor, {
         type: 'judge',
         atMs: kernel.nowMs(),

@@ -5,6 +5,7 @@
  * Fault model: a step's commit is atomic, its sends are not (a crash may lose any suffix of them). A message to a
  * crashed actor waits for its restart. The checker looks only at effects, never into a machine.
  */
+
 import { createHash } from 'node:crypto';
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { nothing } from '../../protocol/budget/amount.ts';
@@ -21,8 +22,8 @@ import type {
   ParticipantInput,
 } from '../../protocol/contract-net/participant.ts';
 import { SimKernel } from '../../sim/clock/kernel.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
 import { createContractChecker } from './contract-net-checker.ts';
-import { createRandom, type Random } from './random.ts';
 
 export interface ContractMachines {
   readonly createInitiator: typeof createInitiator;
@@ -71,7 +72,7 @@ interface Actor {
 }
 
 export function runContractWorld(seed: number, machines: ContractMachines): WorldReport {
-  const random = createRandom(seed);
+  const random = RandomStream.fromSeed(seed);
   const seen = new Set<string>();
   const digest = createHash('sha256');
   const cfp = drawCall(random);
@@ -85,7 +86,7 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
   const asker = addActor(askerDid, (saved) =>
     machines.createInitiator({ keys }, { self: askerDid, cfp, ...(saved === undefined ? {} : { saved }) }),
   );
-  const bidders = Array.from({ length: random.int(1, 6) }, (_, i) => `did:key:bidder${i}` as Did);
+  const bidders = Array.from({ length: random.between(1, 6) }, (_, i) => `did:key:bidder${i}` as Did);
   for (const did of bidders) {
     addActor(did, (saved) =>
       machines.createParticipant(
@@ -96,10 +97,11 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
   }
   feed(asker, { type: 'open-call', atMs: kernel.nowMs() });
   if (random.chance(0.05))
-    kernel.schedule(random.int(startMs, cfp.endsAt), () =>
+    kernel.schedule(random.between(startMs, cfp.endsAt), () =>
       feed(asker, { type: 'withdraw-call', atMs: kernel.nowMs() }),
     );
-  for (let i = random.int(0, 12); i > 0; i--) kernel.schedule(random.int(startMs, cfp.endsAt), attack);
+  for (let i = random.between(0, 12); i > 0; i--)
+    kernel.schedule(random.between(startMs, cfp.endsAt), attack);
 
   let stepCount = 0;
   while (stepCount++ < 20_000 && kernel.step());
@@ -131,7 +133,7 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
     for (const effect of effects) if (!effect.type.startsWith('send-')) apply(actor, effect);
     const sends = effects.filter((effect) => effect.type.startsWith('send-'));
     const isCrash = kernel.nowMs() < cfp.endsAt && random.chance(crashShare * (sends.length > 0 ? 1 : 0.2));
-    const sentCount = isCrash ? random.int(0, sends.length) : sends.length;
+    const sentCount = isCrash ? random.between(0, sends.length) : sends.length;
     for (const effect of sends.slice(0, sentCount)) apply(actor, effect);
     if (isCrash) crash(actor);
   }
@@ -198,7 +200,7 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
   }
 
   function drawDelay(): number {
-    return random.chance(0.05) ? random.int(200, 6_000) : random.int(1, 150);
+    return random.chance(0.05) ? random.between(200, 6_000) : random.between(1, 150);
   }
 
   function deliver(message: Message) {
@@ -228,7 +230,7 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
     if (actor.saved !== undefined) feed(actor, { type: 'recovered', atMs: kernel.nowMs() });
     else if (actor === asker) feed(actor, { type: 'open-call', atMs: kernel.nowMs() });
     for (const message of actor.waiting.splice(0))
-      kernel.schedule(kernel.nowMs() + random.int(1, 20), () => deliver(message));
+      kernel.schedule(kernel.nowMs() + random.between(1, 20), () => deliver(message));
   }
 
   /** The agent behind a bidder answers later, unless it died in between. */
@@ -242,15 +244,15 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
   function consider(actor: Actor) {
     const offer = drawOffer(random);
     const nonce = `nonce-of-${actor.did}-${seed}`;
-    later(actor, random.int(1, 2_500), () => {
+    later(actor, random.between(1, 2_500), () => {
       if (random.chance(0.15)) feed(actor, { type: 'refuse-call', atMs: kernel.nowMs(), reason: 'busy' });
       else feed(actor, { type: 'make-bid', atMs: kernel.nowMs(), offer, nonce });
     });
   }
 
   function work(actor: Actor, timeMs: number) {
-    const fate = random.next();
-    const durationMs = Math.max(1, Math.round(timeMs * (0.5 + random.next())));
+    const fate = random.unit();
+    const durationMs = Math.max(1, Math.round(timeMs * (0.5 + random.unit())));
     if (fate < 0.08)
       return later(actor, 5, () =>
         feed(actor, { type: 'decline-award', atMs: kernel.nowMs(), reason: 'busy' }),
@@ -276,9 +278,9 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
 
   function finish(actor: Actor, how: { complete: boolean; reason?: string }) {
     const spent = {
-      tokens: random.int(0, 1_200),
-      moneyMicros: random.int(0, 1_200),
-      timeMs: random.int(0, 4_000),
+      tokens: random.between(0, 1_200),
+      moneyMicros: random.between(0, 1_200),
+      timeMs: random.between(0, 4_000),
     };
     later(actor, 1, () =>
       feed(actor, { type: 'finish-work', atMs: kernel.nowMs(), content: `by ${actor.did}`, spent, ...how }),
@@ -290,7 +292,7 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
     const copy = tapped.length > 0 ? random.pick(tapped) : undefined;
     const victim = random.pick([askerDid, ...bidders]);
     seen.add('attacked');
-    switch (random.int(0, 3)) {
+    switch (random.between(0, 3)) {
       case 0:
         return copy && send(copy);
       case 1:
@@ -305,7 +307,7 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
   /** As plausible as can be without the asker's or the winner's key. */
   function forge() {
     const award = tapped.findLast((message) => message.type === 'award')?.body as Award | undefined;
-    const fencing = (award?.fencing ?? 0) + random.int(-1, 1);
+    const fencing = (award?.fencing ?? 0) + random.between(-1, 1);
     if (random.chance(0.5)) return forgeAward(Math.max(1, fencing + 1));
     const body = { task: taskId, fencing, content: `by ${forgerDid}`, spent: nothing, complete: true };
     send({ type: 'result', from: forgerDid, to: askerDid, body });
@@ -328,8 +330,8 @@ export function runContractWorld(seed: number, machines: ContractMachines): Worl
   }
 }
 
-function drawCall(random: Random): Cfp {
-  const deadlineAt = startMs + random.int(1_000, 3_000);
+function drawCall(random: RandomStream): Cfp {
+  const deadlineAt = startMs + random.between(1_000, 3_000);
   const isSealed = random.chance(0.3);
   return {
     task: taskId,
@@ -341,16 +343,20 @@ function drawCall(random: Random): Cfp {
     bidsMax: random.pick([2, 16]),
     deadlineAt,
     ...(isSealed ? { openUntil: deadlineAt + 1_000 } : {}),
-    leaseMs: random.int(1_500, 6_000),
+    leaseMs: random.between(1_500, 6_000),
     endsAt: startMs + 40_000,
   };
 }
 
-function drawOffer(random: Random): BidOffer {
+function drawOffer(random: RandomStream): BidOffer {
   return {
-    cost: { tokens: random.int(1, 1_150), moneyMicros: random.int(1, 1_000), timeMs: random.int(50, 5_000) },
-    quality: random.next(),
-    confidence: 0.2 + random.next() * 0.8,
+    cost: {
+      tokens: random.between(1, 1_150),
+      moneyMicros: random.between(1, 1_000),
+      timeMs: random.between(50, 5_000),
+    },
+    quality: random.unit(),
+    confidence: 0.2 + random.unit() * 0.8,
     skills: random.chance(0.9) ? ['a', 'b'] : ['b'],
   };
 }
