@@ -10,7 +10,12 @@ export default defineConfig({
     maxWorkers: 2,
     testTimeout: 30_000,
     hookTimeout: 30_000,
-    // Nothing of a test stays in the user's own folder.
-    env: { AMPMESH_HOME: join(tmpdir(), 'ampmesh-tests') },
+    // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    env: {
+      NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'),
+      // Nothing of a test stays in the user's own folder.
+      AMPMESH_HOME: join(tmpdir(), 'ampmesh-tests'),
+    },
   },
 });
