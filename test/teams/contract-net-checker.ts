@@ -43,8 +43,9 @@ export function createContractChecker(cfp: Cfp): ContractChecker {
     atMs: number,
   ): void {
     if (input.type === 'make-bid') noteOffer(did, input.offer, effects);
-    // The attacker may bid like anybody, with its own signature.
-    if (input.type === 'bid-received' && !machinesSeen.has(input.from) && input.body.offer)
+    // The attacker may bid like anybody, with its own signature. A second bid that is ignored does not replace its first.
+    const isIgnored = effects[0]?.type === 'ignored';
+    if (input.type === 'bid-received' && !isIgnored && !machinesSeen.has(input.from) && input.body.offer)
       offers.set(input.from, input.body.offer);
     machinesSeen.add(did);
     const isReport =
