@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Agent, ask, runExpert, type Space } from '../../client/index.ts';
-import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
+import { type NodesInProcess, nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 
-let mesh: NodesAsProcesses;
+let mesh: NodesInProcess;
 let asker: Agent;
 let here: Agent;
 let elsewhere: Agent;
@@ -11,7 +11,7 @@ let isHeld = false;
 let judgedCount = 0;
 let end: () => void;
 beforeAll(async () => {
-  mesh = await nodesAsProcesses().startSome(2);
+  mesh = await nodesInProcess().startSome(2);
   asker = await mesh.attach(0, 'asker');
   here = await mesh.attach(0, 'here');
   elsewhere = await mesh.attach(1, 'elsewhere');

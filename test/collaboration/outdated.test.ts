@@ -1,9 +1,9 @@
 /** A job is not complete while somebody still has to take in what another revised, however long that takes it. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Action, type Agent, ask, type Expert, runExpert } from '../../client/index.ts';
-import { type NodesAsProcesses, nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
+import { type NodesInProcess, nodesInProcess, untilKnown } from '../harness/nodes.ts';
 
-let mesh: NodesAsProcesses;
+let mesh: NodesInProcess;
 let asker: Agent;
 const ends: (() => void)[] = [];
 /** What the integrator does when it looks again at a revised server. */
@@ -38,7 +38,7 @@ const integrator: Expert = {
 };
 
 beforeAll(async () => {
-  mesh = await nodesAsProcesses().startSome(2);
+  mesh = await nodesInProcess().startSome(2);
   asker = await mesh.attach(0, 'asker');
   const agents = [
     await mesh.attach(0, 'author', [{ text: 'writes a server for an application' }]),

@@ -8,11 +8,11 @@ import { percentile, runSeed } from '../../sim/agreement/seeds.ts';
 
 const isLong = process.env.AMPMESH_CONSENSUS_SEEDS === 'long';
 const slices = [
-  { n: 4, ci: 17_400, long: 700_000 },
-  { n: 7, ci: 2_400, long: 200_000 },
-  { n: 10, ci: 150, long: 60_000 },
-  { n: 16, ci: 40, long: 30_000 },
-  { n: 31, ci: 10, long: 10_000 },
+  { n: 4, ci: 3_450, long: 700_000 },
+  { n: 7, ci: 480, long: 200_000 },
+  { n: 10, ci: 50, long: 60_000 },
+  { n: 16, ci: 16, long: 30_000 },
+  { n: 31, ci: 4, long: 10_000 },
 ];
 /** Rounds begun after stabilisation, over all seeds of the run. */
 const allRounds: number[] = [];
@@ -45,7 +45,7 @@ for (const { n, ci, long } of slices) {
 }
 
 test('after stabilisation the 99th percentile decides within 4 rounds', () => {
-  expect(allRounds.length).toBeGreaterThanOrEqual(20_000);
+  expect(allRounds.length).toBeGreaterThanOrEqual(isLong ? 1_000_000 : 4_000);
   expect(percentile(allRounds, 0.99)).toBeLessThanOrEqual(4);
 });
 

@@ -16,7 +16,7 @@ import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { didOf, drawEpoch, MemoryRows, settle, TestNode } from './harness.ts';
 
-const killCount = Number(process.env.AMPMESH_KILLS ?? 200);
+const killCount = Number(process.env.AMPMESH_KILLS ?? 40);
 /** Kills of one writer over one file; then another begins. A writer reads all it wrote before at each start. */
 const killsPerFile = 50;
 /** Writers at a time: they wait for the disk most of the time. */

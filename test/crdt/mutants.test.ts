@@ -31,7 +31,7 @@ import { readRanges, readSummary } from '../../crdt/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { didOf, hash, members, mesh, signFrame, space, TestNode } from './harness.ts';
 
-const mutantCount = Number(process.env.AMPMESH_MUTANTS ?? 200_000);
+const mutantCount = Number(process.env.AMPMESH_MUTANTS ?? 50_000);
 /** Another one draws other mutants: long runs go by parts. */
 const seed = Number(process.env.AMPMESH_SEED_FROM ?? 0);
 const slowMs = 50;

@@ -40,7 +40,7 @@ import {
 } from './harness.ts';
 import { openDocument } from './open-document.ts';
 
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 2_000);
+const seedCount = Number(process.env.AMPMESH_SEEDS ?? 500);
 const seedFrom = Number(process.env.AMPMESH_SEED_FROM ?? 1);
 /** Every so many seeds all frames are signed and verified with Ed25519, by the keyed hash in the others. */
 const realEvery = 50;

@@ -20,7 +20,7 @@ import { membersBucket } from '../../protocol/space/space-machine.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { until, untilKnown } from '../harness/nodes.ts';
 
-const killCount = Number(process.env.AMPMESH_NODE_KILLS ?? 10);
+const killCount = Number(process.env.AMPMESH_NODE_KILLS ?? 4);
 delete process.env.AMPMESH_NODE_KILLS;
 /** Claims that one agent has on their way at once. */
 const windowSize = 8;

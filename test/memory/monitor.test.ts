@@ -9,19 +9,19 @@ import {
   type Plan,
 } from '../../client/index.ts';
 import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
-import { type NodesAsProcesses, nodesAsProcesses, until } from '../harness/nodes.ts';
+import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 
 const vectors = createBuiltinVectors();
 const similarity = (a: string, b: string) => {
   const [one, other] = [vectors.embed(a), vectors.embed(b)];
   return one.reduce((sum, value, at) => sum + value * other[at]!, 0);
 };
-let mesh: NodesAsProcesses;
+let mesh: NodesInProcess;
 let agents: Agent[];
 let memories: Memory[];
 
 beforeAll(async () => {
-  mesh = await nodesAsProcesses().startSome(1);
+  mesh = await nodesInProcess().startSome(1);
   agents = await Promise.all(['asker', 'one', 'two'].map((name) => mesh.attach(0, name)));
   const [asker, ...others] = agents as [Agent, ...Agent[]];
   for (const agent of others)

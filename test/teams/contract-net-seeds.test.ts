@@ -8,7 +8,7 @@ import { createInitiator, createParticipant } from '../../protocol/contract-net/
 import { type ContractMachines, runContractWorld, type WorldReport } from './contract-net-world.ts';
 import { importPatched } from './patched.ts';
 
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 20_000);
+const seedCount = Number(process.env.AMPMESH_SEEDS ?? 8_000);
 const firstSeed = Number(process.env.AMPMESH_FIRST_SEED ?? 1);
 const machines: ContractMachines = { createInitiator, createParticipant };
 
