@@ -51,6 +51,8 @@ export const standingDefaults = {
   trustIntervalMs: 60_000,
   /** Outcomes that are kept; newcomers beyond are refused until old ones fade. */
   outcomesMax: 100_000,
+  /** Of one rater about one agent the newest so many are kept: they give the mean to 2 %. Older ones count until a restart. */
+  outcomesPerPairMax: 500,
   /** How far one outcome moves the affinity of a pair. */
   affinityRate: 0.2,
 } as const;
@@ -89,6 +91,8 @@ type ByRater = Map<string, ReputationEvidence>;
 export class StandingBook implements Machine<StandingInput, StandingEffect> {
   readonly #halfLifeMs: number;
   readonly #outcomes = new Map<string, { id: string; atMs: number }>();
+  /** Keys of the outcomes of one rater about one agent, the oldest first. */
+  readonly #ofPair = new Map<string, string[]>();
   readonly #reputations = new Map<string, Map<string, ByRater>>();
   readonly #calibrations = new Map<
     string,
@@ -226,6 +230,12 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
     const { body, id, bytes } = outcome;
     if (body.at + outcomeAgeMaxMs <= atMs) return ignore('old');
     if (this.#outcomes.has(outcomeKey(body))) return ignore('duplicate');
+    const ofPair = this.#ofPair.get(`${body.rater} ${body.agent}`) ?? [];
+    const oldest =
+      ofPair.length < standingDefaults.outcomesPerPairMax ? undefined : this.#outcomes.get(ofPair[0]!);
+    // What gave way must not count a second time when a neighbour brings it again.
+    if (oldest !== undefined && body.at <= oldest.atMs) return ignore('old');
+    if (oldest !== undefined) this.#outcomes.delete(ofPair.shift()!);
     if (this.#outcomes.size >= standingDefaults.outcomesMax) return ignore('full');
     this.#learn(outcome);
     this.#learnCalibration(outcome);
@@ -237,13 +247,19 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
     return [
       { type: 'persist', bucket: outcomeBucket, key: id, value: bytes },
       { type: 'standing-changed', agent: body.agent as Did, capability: body.capability },
+      ...(oldest === undefined
+        ? []
+        : [{ type: 'persist', bucket: outcomeBucket, key: oldest.id, value: null } as const]),
       ...(isFirst ? [timer] : []),
     ];
   }
 
   #learn({ body, id }: SealedOutcome): void {
     const halfLifeMs = this.#halfLifeMs;
-    this.#outcomes.set(outcomeKey(body), { id, atMs: body.at });
+    const key = outcomeKey(body);
+    this.#outcomes.set(key, { id, atMs: body.at });
+    const ofPair = getOrSet(this.#ofPair, `${body.rater} ${body.agent}`, (): string[] => []);
+    ofPair.splice(ofPair.findLastIndex((other) => this.#outcomes.get(other)!.atMs <= body.at) + 1, 0, key);
     const byCapability = getOrSet(this.#reputations, body.agent, () => new Map<string, ByRater>());
     const raters = getOrSet(byCapability, body.capability, () => new Map<string, ReputationEvidence>());
     const outcome = { score: body.score, atMs: body.at };
@@ -277,6 +293,10 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
       if (atMs + outcomeAgeMaxMs > nowMs) continue;
       this.#outcomes.delete(key);
       gone.push({ type: 'persist', bucket: outcomeBucket, key: id, value: null });
+    }
+    for (const [pair, keys] of this.#ofPair) {
+      while (keys.length > 0 && !this.#outcomes.has(keys[0]!)) keys.shift();
+      if (keys.length === 0) this.#ofPair.delete(pair);
     }
     this.#forgetFaded(nowMs);
     this.#computeTrust(nowMs);

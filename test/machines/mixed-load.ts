@@ -66,7 +66,7 @@ export async function startMixedLoad(nodes: readonly Door[]): Promise<MixedLoad>
     unheard.add(`letter ${n}`);
     await agent.propose(`letter ${n}`, { to: other.did });
     await requestTask(agent, other.did, { n, text: 'x'.repeat(200) }, { deadlineMs: 120_000 });
-    if (n % 10 === 1) await agent.broadcast(`Who reads the gauge of pump ${n}?`);
+    if (n % 10 === 1) await agent.broadcast(`Who reads the gauge of pump ${n}?`, { ttlMs: 60_000 });
     if (n % 10 === 2) await agent.discover(`reads valve ${n}`);
     if (n % 20 === 3) {
       const text = `The pressure is ${n}`;

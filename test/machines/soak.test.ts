@@ -54,6 +54,7 @@ test.skipIf(minutes === 0)(
     }
     const load = await startMixedLoad(nodes);
     onTestFinished(() => load.close());
+    const startedAtMs = performance.now();
     const failures: string[] = [];
     const step = () => load.step().catch((error: unknown) => void failures.push(String(error)));
     await Promise.all(
@@ -65,8 +66,8 @@ test.skipIf(minutes === 0)(
     mkdirSync('.scratch', { recursive: true });
     writeFileSync(samplesFile, '');
     const samples: Sample[] = [];
-    const startedAtMs = performance.now();
-    for (let minute = 0; minute <= minutes; minute++) {
+    const burstMinutes = Math.ceil((performance.now() - startedAtMs) / 60_000);
+    for (let minute = burstMinutes; minute <= minutes; minute++) {
       while (performance.now() - startedAtMs < minute * 60_000)
         await Promise.all([step(), sleep(stepEveryMs)]);
       for (const node of nodes) {
@@ -80,7 +81,9 @@ test.skipIf(minutes === 0)(
     }
 
     for (const { name } of nodes) {
-      const own = samples.filter(({ node, minute }) => node === name && minute >= settleMinutes);
+      const own = samples.filter(
+        ({ node, minute }) => node === name && minute >= burstMinutes + settleMinutes,
+      );
       for (const figure of ['liveBytes', 'residentBytes', 'diskBytes'] as const) {
         const slope = perHour(own, figure) / 1e6;
         console.log(

@@ -27,18 +27,21 @@ const aboutMax = 1_000;
 export class MessageTrail {
   readonly #parts: MessageTrailComponents;
   readonly #init: MessageTrailInit;
-  readonly #rows: { readonly key: string; readonly count: number }[] = [];
+  /** How many messages each row holds, the oldest first. Their numbers have no gaps, so this gives the keys. */
+  readonly #rows: number[] = [];
   #kept = 0;
-  #seq: number;
+  #seq = 0;
   #gathered: MeshEvent[] = [];
   #lastSeen = '';
 
   constructor(parts: MessageTrailComponents, init: MessageTrailInit) {
     this.#parts = parts;
     this.#init = init;
-    for (const { key, value } of this.#parts.store.scan(trailBucket, '', '', Number.MAX_SAFE_INTEGER))
-      this.#addRow(key, (JSON.parse(value as string) as MeshEvent[]).length);
-    this.#seq = Number(this.#rows.at(-1)?.key.split('-')[1] ?? 0);
+    for (const { key } of this.#parts.store.scan(trailBucket, '', '', Number.MAX_SAFE_INTEGER)) {
+      const [first = 0, last = 0] = key.split('-').map(Number);
+      this.#addRow(last - first + 1);
+      this.#seq = last;
+    }
   }
 
   saw(envelope: Envelope, way: 'sent' | 'received'): void {
@@ -63,17 +66,17 @@ export class MessageTrail {
   #write(): void {
     const key = `${padded(this.#gathered[0]!.seq)}-${padded(this.#seq)}`;
     this.#parts.turn.persist(trailBucket, key, JSON.stringify(this.#gathered));
-    this.#addRow(key, this.#gathered.length);
+    this.#addRow(this.#gathered.length);
     this.#gathered = [];
     while (this.#kept > this.#init.messagesMax && this.#rows.length > 1) {
-      const oldest = this.#rows.shift()!;
-      this.#kept -= oldest.count;
-      this.#parts.turn.persist(trailBucket, oldest.key, null);
+      const first = this.#seq - this.#kept + 1;
+      this.#kept -= this.#rows.shift()!;
+      this.#parts.turn.persist(trailBucket, `${padded(first)}-${padded(this.#seq - this.#kept)}`, null);
     }
   }
 
-  #addRow(key: string, count: number): void {
-    this.#rows.push({ key, count });
+  #addRow(count: number): void {
+    this.#rows.push(count);
     this.#kept += count;
   }
 
