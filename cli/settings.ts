@@ -1,13 +1,14 @@
 /**
  * The settings of a node, in one table: each is a flag, an `AMPMESH_*` variable and a key of the YAML file.
- * Flag beats environment beats file beats default.
+ * Flag beats environment beats file beats what a joined node remembers beats default.
  */
-import { readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { isMap, isScalar, LineCounter, parseDocument } from 'yaml';
+import { multiaddr } from '@multiformats/multiaddr';
 import type { NodeInit } from '../node/start-node.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { type FileValue, readSavedText, readSettingsFile } from './running/settings-file.ts';
 import { suggest } from './suggest.ts';
 
 /** What a node is started with, as far as people set it. */
@@ -30,7 +31,15 @@ export interface Setting {
   readonly choices?: readonly string[];
   /** Never shown or logged. */
   readonly isSecret?: boolean;
+  /** `~` at its beginning is the home folder. */
+  readonly isPath?: boolean;
+  /** What the value, or each item of a list, must be beyond its kind. */
+  readonly must?: { readonly be: string; readonly fits: (text: string) => boolean };
 }
+
+const beMultiaddr = { be: 'addresses like /ip4/192.0.2.1/tcp/4001', fits: isMultiaddr };
+const beFilled = { be: 'a text that is not empty', fits: (text: string) => text.trim() !== '' };
+const beSome = { be: '1 or more', fits: (text: string) => Number(text) > 0 };
 
 export const settings: Readonly<Record<SettingName, Setting>> = {
   name: { kind: 'text', fallback: 'node', about: 'display name of this node' },
@@ -38,6 +47,8 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'text',
     fallback: join(homedir(), '.ampmesh', 'node'),
     about: 'folder of its identity, messages and files',
+    isPath: true,
+    must: beFilled,
   },
   mesh: { kind: 'text', fallback: 'default', about: 'name of the mesh to belong to' },
   host: {
@@ -45,21 +56,38 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: ['127.0.0.1', '::1'],
     about: 'addresses for agents and HTTP to connect to',
   },
-  port: { kind: 'count', fallback: 7700, about: 'port for agents and HTTP; 0 takes a free one' },
+  port: {
+    kind: 'count',
+    fallback: 7700,
+    about: 'port for agents and HTTP; 0 takes a free one',
+    must: { be: 'at most 65535', fits: (text) => Number(text) <= 65_535 },
+  },
   listen: {
     kind: 'list',
     fallback: ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
     about: 'multiaddrs for other nodes; loopback without --join',
+    must: beMultiaddr,
   },
-  announce: { kind: 'list', fallback: [], about: 'multiaddrs to tell others instead, behind a port forward' },
-  bootstrap: { kind: 'list', fallback: [], about: 'multiaddrs of nodes to start from' },
+  announce: {
+    kind: 'list',
+    fallback: [],
+    about: 'multiaddrs to tell others instead, behind a port forward',
+    must: beMultiaddr,
+  },
+  bootstrap: { kind: 'list', fallback: [], about: 'multiaddrs of nodes to start from', must: beMultiaddr },
   mdns: { kind: 'switch', fallback: false, about: 'find nodes of this mesh on the local network' },
-  relay: { kind: 'switch', fallback: false, about: 'carry connections for nodes that cannot be reached' },
+  relay: {
+    kind: 'switch',
+    fallback: false,
+    about:
+      'carry connections for nodes that cannot be reached; on by itself at a node that listens beyond loopback',
+  },
   swarmKey: {
     kind: 'text',
     fallback: '',
     about: 'pre-shared key of a closed mesh, 64 hexadecimal digits',
     isSecret: true,
+    must: { be: '64 hexadecimal digits', fits: (text) => /^([0-9a-f]{64})?$/i.test(text) },
   },
   operators: {
     kind: 'list',
@@ -73,6 +101,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'count',
     fallback: 20_000,
     about: 'messages a second that one agent may send',
+    must: beSome,
   },
   voteDelayMs: {
     kind: 'count',
@@ -125,8 +154,21 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   },
   embedderModel: { kind: 'text', fallback: '', about: 'its model, or the local one' },
   embedderKey: { kind: 'text', fallback: '', about: 'key of the service', isSecret: true },
-  embedderModelsFolder: { kind: 'text', fallback: '', about: 'folder of local models; empty: the hub' },
-  logLevel: { kind: 'text', fallback: 'info', about: 'trace, debug, info, warn, error or silent' },
+  embedderModelsFolder: {
+    kind: 'text',
+    fallback: '',
+    about: 'folder of local models; empty: the hub',
+    isPath: true,
+  },
+  logLevel: {
+    kind: 'text',
+    fallback: 'info',
+    about: 'trace, debug, info, warn, error or silent',
+    must: {
+      be: 'trace, debug, info, warn, error or silent',
+      fits: (text) => /^(trace|debug|info|warn|error|fatal|silent)$/i.test(text),
+    },
+  },
 };
 
 export const settingNames = Object.keys(settings) as SettingName[];
@@ -144,26 +186,26 @@ export interface SettingSources {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Path of a YAML file, if one was named. */
   readonly file?: string | undefined;
+  /** What the node wrote down when it joined. */
+  readonly remembered?:
+    | { readonly file: string; readonly values: Readonly<Record<string, unknown>> }
+    | undefined;
 }
 
 /** @throws AmpError AMP-1501 with file, line, column and a suggestion for whatever is wrong. */
-export function resolveSettings({ flags, environment, file }: SettingSources): ResolvedSettings {
-  const fromFile = file === undefined ? new Map<string, FileValue>() : readSettingsFile(file);
+export function resolveSettings({ flags, environment, file, remembered }: SettingSources): ResolvedSettings {
+  const fromFile = file === undefined ? new Map<string, FileValue>() : readSettingsFile(file, settingNames);
   refuseUnknownVariables(environment);
   const values: Record<string, unknown> = {};
   const origins: Record<string, Origin> = {};
   for (const name of settingNames) {
     const found = findValue(name, flags, environment, fromFile, file);
-    values[name] = found.value;
-    origins[name] = found.origin;
+    const kept = found.origin === 'default' ? remembered?.values[name] : undefined;
+    values[name] = kept === undefined ? found.value : convert(name, kept, remembered!.file);
+    origins[name] = kept === undefined ? found.origin : `file ${remembered!.file}`;
   }
   values.data = resolve(values.data as string);
   return { values: values as unknown as NodeSettings, origins: origins as Record<SettingName, Origin> };
-}
-
-interface FileValue {
-  readonly value: unknown;
-  readonly place: string;
 }
 
 function findValue(
@@ -181,7 +223,7 @@ function findValue(
   const secretFile = environment[`${variable}_FILE`];
   if (secretFile !== undefined)
     return {
-      value: convert(name, readFileSync(secretFile, 'utf8').trim(), `${variable}_FILE`),
+      value: convert(name, readSavedText(secretFile).trim(), `${variable}_FILE`),
       origin: `environment ${variable}_FILE`,
     };
   const inFile = fromFile.get(name);
@@ -223,98 +265,54 @@ function refuseUnknownVariables(environment: SettingSources['environment']): voi
   }
 }
 
-function readSettingsFile(file: string): ReadonlyMap<string, FileValue> {
-  const text = readText(file);
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines });
-  const place = (offset: number): string => {
-    const { line, col } = lines.linePos(offset);
-    return `${file}:${line}:${col}`;
-  };
-  const [problem] = document.errors;
-  if (problem !== undefined)
-    throw new AmpError('AMP-1501', `${place(problem.pos[0])}: ${problem.message.split('\n')[0]}`, { file });
-  const values = new Map<string, FileValue>();
-  if (document.contents === null) return values;
-  if (!isMap(document.contents))
-    throw new AmpError('AMP-1501', `${file}:1:1: The file must be a list of "name: value" lines.`, { file });
-  for (const { key, value } of document.contents.items) {
-    const name = isScalar(key) ? String(key.value) : '';
-    const at = place((key as unknown as { range?: readonly number[] }).range?.[0] ?? 0);
-    if (!settingNames.includes(name as SettingName)) {
-      throw new AmpError('AMP-1501', `${at}: "${name}" is no setting.${suggest(name, settingNames)}`, {
-        file,
-        name,
-      });
-    }
-    values.set(name, {
-      value:
-        value === null
-          ? undefined
-          : document.get(name, false) === undefined
-            ? undefined
-            : toPlain(document.get(name, true)),
-      place: at,
-    });
-  }
-  return values;
-}
-
-function toPlain(node: unknown): unknown {
-  return typeof node === 'object' && node !== null && 'toJSON' in node
-    ? (node as { toJSON(): unknown }).toJSON()
-    : node;
-}
-
-function readText(file: string): string {
-  try {
-    return readFileSync(file, 'utf8');
-  } catch (error) {
-    throw new AmpError(
-      'AMP-1501',
-      `The configuration file ${file} cannot be read: ${(error as Error).message}.`,
-      { file },
-      error,
-    );
-  }
-}
-
 function convert(name: SettingName, given: unknown, place: string): unknown {
-  const { kind, choices = [] } = settings[name];
-  const fail = (wanted: string): never => {
-    throw new AmpError('AMP-1501', `${place}: ${name} must be ${wanted}, not ${JSON.stringify(given)}.`, {
-      name,
-    });
+  const { isSecret, isPath, must } = settings[name];
+  const fail = (wanted: string, found = given): never => {
+    const shown = isSecret === true ? '' : `, not ${JSON.stringify(found)}`;
+    throw new AmpError('AMP-1501', `${place}: ${name} must be ${wanted}${shown}.`, { name });
   };
+  const value = convertKind(settings[name], typeof given === 'number' ? String(given) : given, fail);
+  for (const item of [value].flat()) if (must?.fits(String(item)) === false) fail(must.be, item);
+  if (isPath !== true || typeof value !== 'string' || !/^~([/\\]|$)/.test(value)) return value;
+  // The first release made a folder called "~": a node that lives there must not start with a new identity.
+  if (existsSync(resolve(value)))
+    fail(`"./${value}" for the folder ${resolve(value)} that is there, or a full path`);
+  return join(homedir(), value.slice(1));
+}
+
+function convertKind(
+  { kind, choices = [] }: Setting,
+  given: unknown,
+  fail: (wanted: string) => never,
+): unknown {
+  const number = typeof given === 'string' && given.trim() !== '' ? Number(given) : Number.NaN;
   switch (kind) {
     case 'text':
-      return typeof given === 'string' || typeof given === 'number' ? String(given) : fail('a text');
+      return typeof given === 'string' ? given : fail('a text');
     case 'choice':
       return choices.includes(given as string) ? given : fail(`one of ${choices.join(', ')}`);
     case 'list': {
-      const items = typeof given === 'string' || typeof given === 'number' ? String(given).split(',') : given;
-      return Array.isArray(items) && items.every((item) => typeof item === 'string')
-        ? items.map((item) => item.trim()).filter((item) => item !== '')
-        : fail('a list of texts');
+      const parts = typeof given === 'string' ? given.split(',') : given;
+      if (!Array.isArray(parts) || !parts.every((part) => typeof part === 'string'))
+        return fail('a list of texts');
+      const items = parts.flatMap((part) => part.split('\n')).map((item) => item.trim());
+      if (items.some((item) => /^- |(^|\s)#/.test(item)))
+        return fail('a list: leave out the "|" before its items');
+      return items.filter((item) => item !== '');
     }
     case 'switch':
-      return given === true || given === 'true' || given === '1'
-        ? true
-        : given === false || given === 'false' || given === '0'
-          ? false
-          : fail('true or false');
-    case 'count': {
-      const number =
-        typeof given === 'number'
-          ? given
-          : typeof given === 'string' && given.trim() !== ''
-            ? Number(given)
-            : Number.NaN;
+      return /^(true|false|1|0)$/.test(String(given)) ? /true|1/.test(String(given)) : fail('true or false');
+    case 'count':
       return Number.isSafeInteger(number) && number >= 0 ? number : fail('a whole number, 0 or more');
-    }
-    case 'share': {
-      const number = typeof given === 'number' ? given : Number(given);
+    case 'share':
       return number >= 0 && number <= 1 ? number : fail('a number from 0 to 1');
-    }
+  }
+}
+
+function isMultiaddr(text: string): boolean {
+  try {
+    return multiaddr(text).getComponents().length > 0;
+  } catch {
+    return false;
   }
 }

@@ -173,6 +173,7 @@ async function startOn(
       seed: keys.exportSeed(did),
       meshId,
       topics: topicsOf(meshId).all,
+      beaconTopic: topicsOf(meshId).presence,
       listen: init.listen,
       announce: init.announce,
       bootstrap: init.bootstrap,

@@ -1,7 +1,8 @@
 /** `ampmesh config show`: every setting, its value, and with `--origin` where it came from. */
 import type { Command } from 'commander';
+import { settleNode } from '../running/joined-mesh.ts';
 import { json, print, table } from '../screen.ts';
-import { resolveSettings, settingNames, settings, toFlag, toVariable } from '../settings.ts';
+import { settingNames, settings, toFlag, toVariable } from '../settings.ts';
 
 export function addConfigCommand(program: Command): void {
   program
@@ -16,8 +17,8 @@ export function addConfigCommand(program: Command): void {
     .option('--config <file>', 'YAML file with settings (AMPMESH_CONFIG)')
     .option('--origin', 'where each value came from')
     .option('--json', 'one line of JSON')
-    .action((flags: { config?: string; origin?: boolean; json?: boolean }) => {
-      const { values, origins } = resolveSettings({
+    .action(async (flags: { config?: string; origin?: boolean; json?: boolean }) => {
+      const { values, origins } = await settleNode({
         flags: {},
         environment: process.env,
         file: flags.config ?? process.env.AMPMESH_CONFIG,

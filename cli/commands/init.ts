@@ -1,6 +1,7 @@
 /** `ampmesh init`: a configuration, an identity, and for a closed mesh a swarm key and a join link. */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -41,7 +42,10 @@ export function addInitCommand(program: Command): void {
     .option('--name <name>', 'display name of this node', 'node')
     .option('--dir <folder>', 'where the configuration and the data go', '.')
     .option('--closed', 'make a swarm key: only who has the link can join')
-    .option('--address <ip>', 'address by which other machines reach this one; loopback without it')
+    .option(
+      '--address <ip>',
+      'address or name by which other machines reach this one, several with commas; loopback without it',
+    )
     .option('--port <count>', 'port for other nodes', '4001')
     .option('--json', 'one line of JSON')
     .action(runInit);
@@ -56,18 +60,18 @@ async function runInit(flags: InitFlags): Promise<void> {
   const file = join(folder, 'ampmesh.yaml');
   if (existsSync(file))
     throw new AmpError('AMP-1502', `${file} is there already: remove it, or choose another --dir.`, { file });
+  const announce = (flags.address ?? '127.0.0.1').split(',').map((host) => toMultiaddr(host.trim(), port));
+  const everywhere = announce.map(
+    (one) => `${one.startsWith('/ip6/') ? '/ip6/::' : '/ip4/0.0.0.0'}/tcp/${port}`,
+  );
   const data = join(folder, '.ampmesh', flags.name);
   const did = createIdentity(data);
   const swarmKey = flags.closed === true ? randomBytes(32).toString('hex') : undefined;
-  const ip = flags.address ?? '127.0.0.1';
-  const kind = ip.includes(':') ? 'ip6' : 'ip4';
-  const listenIp = flags.address === undefined ? ip : kind === 'ip4' ? '0.0.0.0' : '::';
   const config = {
     name: flags.name,
     mesh: flags.mesh,
     data,
-    listen: [`/${kind}/${listenIp}/tcp/${port}`],
-    ...(flags.address === undefined ? {} : { announce: [`/${kind}/${ip}/tcp/${port}`] }),
+    ...(flags.address === undefined ? { listen: announce } : { listen: [...new Set(everywhere)], announce }),
     ...(swarmKey === undefined ? {} : { swarmKey }),
     // Tokens that are made at this node are good in the whole mesh.
     operators: [did],
@@ -78,14 +82,14 @@ async function runInit(flags: InitFlags): Promise<void> {
     `# Settings of one ampmesh node; "ampmesh config show --origin" lists them all.\n${stringify(config)}`,
     { mode: 0o600 },
   );
-  const address = `/${kind}/${ip}/tcp/${port}/p2p/${toPeerId(did)!.toString()}`;
+  const bootstrap = announce.map((address) => `${address}/p2p/${toPeerId(did)}`);
   const link = writeJoinLink({
     mesh: flags.mesh,
-    bootstrap: [address],
+    bootstrap,
     operators: [did],
     ...(swarmKey === undefined ? {} : { swarmKey }),
   });
-  if (flags.json === true) return print(json({ config: file, did, address, link }));
+  if (flags.json === true) return print(json({ config: file, did, address: bootstrap[0], link }));
   const others = Object.values(networkInterfaces())
     .flat()
     .flatMap((one) => (one?.internal === false && one.family === 'IPv4' ? [one] : []));
@@ -97,9 +101,20 @@ async function runInit(flags: InitFlags): Promise<void> {
     command('ampmesh', 'node', '--config', file),
     'Other machines join with',
     command('ampmesh', 'node', '--join', link),
+    'To keep the link off command lines, write it into a file while this node runs, and give --join that file:',
+    `${command('ampmesh', 'link')} > mesh.link`,
     ...(flags.address === undefined && others.length > 0
       ? ['', `Loopback only: give --address ${others[0]?.address} so that other machines can reach it.`]
       : []),
+  );
+}
+
+function toMultiaddr(host: string, port: number): string {
+  if (isIP(host) !== 0) return `/ip${isIP(host)}/${host}/tcp/${port}`;
+  if (/^[a-z\d.-]+$/i.test(host) && /[a-z]/i.test(host)) return `/dns/${host}/tcp/${port}`;
+  throw new AmpError(
+    'AMP-1502',
+    `--address must be an IP address or a host name, without a port, not "${host}".`,
   );
 }
 

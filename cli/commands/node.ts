@@ -1,11 +1,12 @@
 /** `ampmesh node`: run one node until it is told to stop. */
 import type { Command } from 'commander';
 import type { RunningNode } from '../../node/start-node.ts';
-import { readJoinLink, writeJoinLink } from '../join-link.ts';
+import { writeJoinLink } from '../join-link.ts';
 import { publishLocalNode } from '../local-nodes.ts';
 import { createNodeLog } from '../log.ts';
+import { readJoinArgument, settleNode } from '../running/joined-mesh.ts';
 import { command as commandLine, note } from '../screen.ts';
-import { type NodeSettings, resolveSettings, settingNames, settings, toFlag } from '../settings.ts';
+import { type NodeSettings, settingNames, settings, toFlag } from '../settings.ts';
 
 export function addNodeCommand(program: Command): void {
   const command = program
@@ -17,11 +18,12 @@ export function addNodeCommand(program: Command): void {
   ampmesh node                              one node, on loopback
   ampmesh node --mdns --listen /ip4/0.0.0.0/tcp/4001
                                             meet the nodes of the local network
-  ampmesh node --join "<link>"              join the mesh that "ampmesh init" on another machine made
+  ampmesh node --join lab.link              join a mesh, by the file that "ampmesh link" wrote on one of its machines;
+                                            the node remembers it, and "ampmesh node" starts it again
 `,
     )
     .option('--config <file>', 'YAML file with settings (AMPMESH_CONFIG)')
-    .option('--join <link>', 'join link of a mesh');
+    .option('--join <link>', 'join link of a mesh, a file with it, or - for standard input');
   for (const name of settingNames) {
     const { kind, about } = settings[name];
     const flag = `--${toFlag(name)}`;
@@ -32,14 +34,13 @@ export function addNodeCommand(program: Command): void {
 
 async function runNode(flags: Record<string, unknown>): Promise<void> {
   const startedAtMs = Date.now();
-  const joined = typeof flags.join === 'string' ? readJoinLink(flags.join) : {};
+  const joined = typeof flags.join === 'string' ? readJoinArgument(flags.join) : undefined;
+  // Every user of a machine can read a command line, until the process writes over it.
+  if (String(flags.join).startsWith('ampmesh:') || flags.swarmKey !== undefined)
+    process.title = 'ampmesh node';
   const file = (flags.config as string | undefined) ?? process.env.AMPMESH_CONFIG;
-  const settled = resolveSettings({ flags: { ...joined, ...flags }, environment: process.env, file });
-  // Who joins a mesh of other machines is to be reached by them; its agents' port stays on loopback.
-  const isOpen = flags.join !== undefined && settled.origins.listen === 'default';
-  const values = isOpen
-    ? { ...settled.values, listen: listenToAll(settled.values.bootstrap) }
-    : settled.values;
+  const sources = { flags, environment: process.env, file };
+  const { values, remember } = await settleNode(sources, joined);
   const log = createNodeLog(values.logLevel, values.name);
   // Loaded only here: it brings libp2p, which no other command needs.
   const { startNode } = await import('../../node/start-node.ts');
@@ -54,6 +55,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
       process.exit(1);
     },
   });
+  remember();
   const forget = publishLocalNode({
     name: values.name,
     pid: process.pid,
@@ -100,11 +102,6 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   };
   process.once('SIGTERM', () => void stop('SIGTERM'));
   process.once('SIGINT', () => void stop('SIGINT'));
-}
-
-function listenToAll(bootstrap: readonly string[]): readonly string[] {
-  const isIp6 = bootstrap.some((address) => address.startsWith('/ip6/'));
-  return ['/ip4/0.0.0.0/tcp/0', ...(isIp6 ? ['/ip6/::/tcp/0'] : [])];
 }
 
 function printBanner(node: RunningNode, values: NodeSettings, readyMs: number): void {

@@ -21,6 +21,8 @@ export interface Libp2pTransportInit {
   readonly meshId: string;
   /** All topics that may ever be used; fixed for the life of the node. */
   readonly topics: readonly string[];
+  /** The one of them on which every node speaks every few seconds; see `lazy-gossip.ts`. */
+  readonly beaconTopic?: string;
   /** Multiaddrs; default TCP and WebSocket on free ports of 127.0.0.1. Others are never listened on unasked. */
   readonly listen?: readonly string[];
   /** Multiaddrs to tell others, for example behind a port forward. Default: what is listened on. */

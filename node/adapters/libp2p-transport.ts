@@ -17,6 +17,7 @@ import { limitGossipArrivals } from './gossip-arrivals.ts';
 import { createGossipGate } from './gossip-gate.ts';
 import { publishBytesMax, relayedScore } from './gossip-settings.ts';
 import { type GossipStreams, keepGossipStreams } from './gossip-streams.ts';
+import { gossipLazily } from './lazy-gossip.ts';
 import { createNode } from './libp2p-node.ts';
 import type {
   ConnectionFacts,
@@ -35,6 +36,8 @@ const publishWaitMsDefault = 15_000;
 const settleMs = 500;
 /** Connections a node looks for by itself. Gossip wants 12 at most in a mesh; the table of routes wants some more. */
 const connectionsWantedDefault = 24;
+/** With fewer neighbours, passing everything on costs little. */
+const lazyPeersMin = 5;
 /** One stream for each direction and one that is just being replaced. */
 const directStreamsMax = 4;
 const blobStreamsMax = 16;
@@ -56,6 +59,7 @@ export async function createLibp2pTransport(
   const {
     mayConnect = () => true,
     connectionsMax = 300,
+    connectionsWanted = connectionsWantedDefault,
     card = { name: '', release: '', features: [] },
   } = init;
   /** Neighbours without a direct connection. */
@@ -155,10 +159,17 @@ export async function createLibp2pTransport(
       card: { ...card, features: [...card.features, ...(init.isRelay === true ? ['relay'] : [])] },
       connectionsMax,
       bootstrap: init.bootstrap ?? [],
-      connectionsWanted: init.connectionsWanted ?? connectionsWantedDefault,
+      connectionsWanted,
       dialTimeoutMs,
     },
   );
+
+  gossipLazily(pubsub, {
+    isLazy: (topic) =>
+      topic === init.beaconTopic && peers.size >= lazyPeersMin && peers.size < connectionsWanted,
+    wellConnected: links.wellConnected,
+    drawLot: () => rng.uint32(),
+  });
 
   function hasNewcomer(): boolean {
     for (const [node, sinceMs] of newcomers) {

@@ -5,6 +5,9 @@ import { peerIdFromPublicKey } from '@libp2p/peer-id';
 import type { NodeId } from '../../protocol/brand.ts';
 import { decodeDid, encodeDid } from '../../protocol/did.ts';
 
+/** A neighbour's name is asked for with each of its messages. */
+const names = new WeakMap<PeerId, NodeId>();
+
 /** `undefined` for a text that is no node's DID, or no key at all. */
 export function toPeerId(node: NodeId): PeerId | undefined {
   const publicKey = decodeDid(node);
@@ -19,5 +22,6 @@ export function toPeerId(node: NodeId): PeerId | undefined {
 
 /** `undefined` for a peer whose key is not Ed25519: it cannot be a node. */
 export function toNodeId(peer: PeerId): NodeId | undefined {
-  return peer.type === 'Ed25519' ? encodeDid(peer.publicKey.raw) : undefined;
+  if (peer.type === 'Ed25519' && !names.has(peer)) names.set(peer, encodeDid(peer.publicKey.raw));
+  return names.get(peer);
 }

@@ -16,7 +16,11 @@ const callBackMs = 4_000;
 
 const addresses = z.array(z.string().max(400)).max(addressesMax);
 
+/** A hash over the names of a node and all its neighbours: equal at nodes that are connected to the same. */
+const circle = z.string().max(64).optional();
+
 const question = z.object({
+  circle,
   nowMs: z.number(),
   addresses,
   /** Try whether the asker can be dialled. */
@@ -25,6 +29,7 @@ const question = z.object({
 export type Question = z.infer<typeof question>;
 
 const answer = z.object({
+  circle,
   name: z.string().max(128),
   release: z.string().max(64),
   features: z.array(z.string().max(64)).max(64),

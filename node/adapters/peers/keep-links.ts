@@ -45,6 +45,7 @@ export interface KeptLinks extends Links {
   /** Before libp2p starts. */
   serve(): Promise<void>;
   start(): void;
+  wellConnected(): ReadonlySet<string>;
   onIdentified(node: NodeId, identity: IdentifyResult): void;
   onPeerDown(node: NodeId): void;
   stop(): void;
@@ -94,6 +95,7 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
         nameOf,
       }),
     setBootstrap: dialer.setBootstrap,
+    wellConnected: () => neighbours.wellConnected(),
     serve: () => neighbours.serve(),
     start() {
       if (isStopped) return;

@@ -1,4 +1,5 @@
 /** What a node knows of each neighbour: name, release, features, clock, and whom it can relay to. Asked at the first meeting, then in turn. */
+import { hash } from 'node:crypto';
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2';
 import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface';
 import type { NodeId } from '../../../protocol/brand.ts';
@@ -45,6 +46,7 @@ interface Neighbour {
   readonly facts: NeighbourFacts;
   protocols: readonly string[];
   connectedTo: ReadonlySet<string>;
+  circle?: string | undefined;
   askedAtMs: number;
   isAsking: boolean;
   reserveAtMs: number;
@@ -86,7 +88,7 @@ export class Neighbours {
 
   /** A node of this mesh has said which protocols it speaks. */
   add(node: NodeId, { peerId: peer, protocols, listenAddrs, connection }: IdentifyResult): void {
-    const neighbour = this.#all.get(node) ?? {
+    const neighbour: Neighbour = this.#all.get(node) ?? {
       peer,
       protocols,
       facts: { node, unansweredCount: 0 },
@@ -110,6 +112,14 @@ export class Neighbours {
 
   list(): readonly NeighbourFacts[] {
     return [...this.#all.values()].map(({ facts }) => facts);
+  }
+
+  /** Peer ids of those that have the same neighbours as this node. */
+  wellConnected(): ReadonlySet<string> {
+    const own = this.#circle();
+    return new Set(
+      [...this.#all.values()].filter(({ circle }) => circle === own).map(({ peer }) => peer.toString()),
+    );
   }
 
   /** Ask all of them now, and have each try to dial this node. */
@@ -162,7 +172,7 @@ export class Neighbours {
         const nowMs = clock.nowMs();
         const answer = await askHello(
           stream,
-          { nowMs, addresses: this.#addresses(), wantsCall },
+          { nowMs, addresses: this.#addresses(), circle: this.#circle(), wantsCall },
           options.signal,
         );
         this.#learn(neighbour, connection, answer, nowMs);
@@ -192,6 +202,7 @@ export class Neighbours {
       roundTripMs: Math.max(0, mostMs - leastMs),
     });
     if (wasOff && !isClockOff(facts)) onClockMended(facts.node);
+    neighbour.circle = answer.circle;
     neighbour.connectedTo = new Set(answer.neighbours.map(({ node }) => node));
     dialer.met(facts.node, usableHere(connection, answer.addresses));
     for (const { node, addresses } of answer.neighbours)
@@ -204,6 +215,7 @@ export class Neighbours {
     const heardAtMs = clock.nowMs();
     const asker = this.#all.get(toNodeId(connection.remotePeer)!);
     if (asker !== undefined) {
+      asker.circle = asked.circle;
       const hasJumped = Math.abs(asked.nowMs - heardAtMs - (asker.facts.clockAheadMs ?? 0)) > clockOffMs;
       const known = dialer.addressesOf(asker.facts.node);
       if (hasJumped || asked.addresses.some((one) => !isLoopback(one) && !known.includes(one)))
@@ -214,7 +226,15 @@ export class Neighbours {
       .filter((one) => one !== asker && this.#isDirect(one))
       .slice(0, neighboursToldMax)
       .map(({ facts: { node } }) => ({ node, addresses: toTell(dialer.addressesOf(node)) }));
-    return { ...this.#card, heardAtMs, nowMs: clock.nowMs(), addresses: this.#addresses(), neighbours, call };
+    return {
+      ...this.#card,
+      heardAtMs,
+      nowMs: clock.nowMs(),
+      addresses: this.#addresses(),
+      circle: this.#circle(),
+      neighbours,
+      call,
+    };
   }
 
   /** A relay connects others only to nodes that hold a place there. libp2p asks for none again when a relay returns. */
@@ -239,6 +259,13 @@ export class Neighbours {
   #shuffled(): readonly Neighbour[] {
     const drawn = [...this.#all.values()].map((one) => ({ one, lot: this.#parts.rng.uint32() }));
     return drawn.sort((a, b) => a.lot - b.lot).map(({ one }) => one);
+  }
+
+  #circle(): string {
+    return hash('sha256', [toNodeId(this.#parts.libp2p.peerId), ...this.#all.keys()].sort().join()).slice(
+      0,
+      16,
+    );
   }
 
   #addresses(): string[] {

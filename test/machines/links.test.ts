@@ -1,0 +1,216 @@
+/** What goes wrong between nodes on real networks, each on loopback. The nodes' clock runs fast, so that minutes pass in seconds. */
+import { multiaddr } from '@multiformats/multiaddr';
+import { expect, onTestFinished, test } from 'vitest';
+import {
+  createLibp2pTransport,
+  createSecureRng,
+  createSystemClock,
+  type Libp2pTransportInit,
+} from '../../node/adapters/index.ts';
+import { utf8 } from '../../protocol/bytes.ts';
+import type { Clock, TransportEvent } from '../../protocol/ports.ts';
+import { createSimDisk } from '../../sim/shell/index.ts';
+import { until } from '../harness/nodes.ts';
+import { startSlowWire } from './slow-wire.ts';
+
+const topic = '/amp/1/links/commons';
+const rng = createSecureRng();
+const epochMs = Date.now();
+type Running = Awaited<ReturnType<typeof run>>;
+
+async function run(init: Partial<Libp2pTransportInit> = {}, speed = 2) {
+  const real = createSystemClock();
+  const pace = { speed, atMs: epochMs, realMs: epochMs };
+  const nowMs = () => pace.atMs + (real.nowMs() - pace.realMs) * pace.speed;
+  const clock: Clock = {
+    ...real,
+    nowMs,
+    setTimer: (dueAtMs, call) => real.setTimer(real.nowMs() + (dueAtMs - nowMs()) / pace.speed, call),
+  };
+  const seed = init.seed ?? rng.bytes(32);
+  const transport = await createLibp2pTransport(
+    { store: createSimDisk().open(), clock, rng },
+    { seed, meshId: 'links', topics: [topic], listen: ['/ip4/127.0.0.1/tcp/0'], ...init },
+  );
+  onTestFinished(() => transport.stop().then(real.stop));
+  const events: TransportEvent[] = [];
+  transport.start((event) => {
+    events.push(event);
+    if (event.type === 'published') event.verdict('accept');
+  });
+  transport.subscribe(topic);
+  await transport.listening();
+  const port = Number(/tcp\/(\d+)/.exec(transport.addresses()[0] ?? '')?.[1]);
+  return {
+    ...transport,
+    port,
+    nowMs,
+    /** What starts the same node again, at the same address. */
+    again: { seed, listen: [`/ip4/127.0.0.1/tcp/${port}`] },
+    at: (other: number) => `/ip4/127.0.0.1/tcp/${other}/p2p/${transport.libp2p.peerId}`,
+    count: (type: TransportEvent['type']) => events.filter((event) => event.type === type).length,
+    setSpeed: (next: number) => Object.assign(pace, { atMs: nowMs(), realMs: real.nowMs(), speed: next }),
+    said: () =>
+      transport.links
+        .problems()
+        .map(({ what }) => what)
+        .join('\n'),
+  };
+}
+
+const meet = (a: Running, b: Running) =>
+  until(() => a.peers().includes(b.self) && b.peers().includes(a.self));
+
+async function gossip(from: Running, to: Running): Promise<void> {
+  const before = to.count('published');
+  await until(() => {
+    from.publish(topic, rng.bytes(8));
+    return to.count('published') > before;
+  });
+}
+
+test('beacons reach a node of a small mesh that is not connected to their publisher', async () => {
+  const hub = await run({ beaconTopic: topic });
+  const spokes = await Promise.all(
+    [1, 2, 3, 4, 5].map(() => run({ bootstrap: hub.addresses(), listen: [] })),
+  );
+  for (const spoke of spokes) await gossip(hub, spoke);
+  await gossip(spokes[0]!, spokes[1]!);
+});
+
+test.each([0, 1])('gossip goes on when connection %d of two ends', async (which) => {
+  const a = await run();
+  const b = await run({ bootstrap: a.addresses() });
+  await Promise.all([gossip(a, b), gossip(b, a)]);
+  await a.libp2p.dial(multiaddr(b.addresses()[0]), { force: true });
+  await new Promise((resolve) => a.libp2p.addEventListener('peer:identify', resolve));
+  a.libp2p.getConnections()[which]!.abort(new Error('on purpose'));
+  await until(() => b.connectionList().length === a.connectionList().length);
+  for (let round = 0; round < 3; round++) await Promise.all([gossip(a, b), gossip(b, a)]);
+});
+
+test('a silent address does not hide the one that answers', async () => {
+  const a = await run();
+  const wire = await startSlowWire(a.port);
+  wire.isSilent = true;
+  await meet(a, await run({ bootstrap: [a.at(wire.port), a.at(a.port)] }, 4));
+});
+
+test('a slow link stays while bytes come, and a silent one ends', async () => {
+  const a = await run({ connectionsWanted: 0 });
+  const wire = await startSlowWire(a.port, 100_000);
+  const b = await run({ listen: [], connectionsWanted: 0 });
+  await b.dial(a.at(wire.port));
+  await meet(a, b);
+  b.send(a.self, utf8('first'));
+  await until(() => a.count('direct') === 1);
+  // To `a` the message takes well over a minute.
+  a.setSpeed(40);
+  b.send(a.self, new Uint8Array(250_000));
+  await until(() => a.count('direct') === 2);
+  expect(a.count('peer-down')).toBe(0);
+  wire.isSilent = true;
+  await until(() => a.count('peer-down') === 1);
+});
+
+test('two nodes that nobody can dial meet through a relay, also after its restart', async () => {
+  const relay = await run({ isRelay: true });
+  const a = await run({ bootstrap: relay.addresses(), listen: [] });
+  const b = await run({ listen: [`${relay.addresses()[0]}/p2p-circuit`] });
+  await meet(a, b);
+  await relay.stop();
+  await until(() => a.peers().length + b.peers().length === 0);
+  await run({ ...relay.again, isRelay: true });
+  await meet(a, b);
+  await until(() => b.addresses().length > 0);
+  b.send(a.self, utf8('through the relay'));
+  await until(() => a.count('direct') === 1);
+  for (const [one, other] of [
+    [a, b],
+    [b, a],
+  ] as const)
+    expect(one.connectionList().find(({ node }) => node === other.self)?.isRelayed).toBe(true);
+});
+
+test('a bootstrap address without a name leads to whoever listens there next', async () => {
+  const first = await run();
+  const b = await run({ bootstrap: first.again.listen });
+  await meet(first, b);
+  await first.stop();
+  await meet(await run({ listen: first.again.listen }), b);
+});
+
+test('a peer that was met is dialled again after half an hour of failures', async () => {
+  const [a, b] = [await run(), await run()];
+  await b.dial(a.at(a.port));
+  await meet(a, b);
+  await a.stop();
+  const { atMs } = b.setSpeed(1_500);
+  await until(() => b.nowMs() - atMs > 1_800_000);
+  b.setSpeed(10);
+  await meet(await run(a.again), b);
+});
+
+test('a long list of message ids is read whole, and sent in parts that the first release reads', async () => {
+  const a = await run();
+  const b = await run({ bootstrap: a.addresses() });
+  await gossip(b, a);
+  type Offer = { topicID: string; messageIDs: Uint8Array[] };
+  const inside = (node: Running) =>
+    node.libp2p.services.pubsub as unknown as {
+      sendRpc(to: string, packet: object): void;
+      pushGossip(to: string, offer: Offer): void;
+      handleIHave(from: string, offers: Offer[]): unknown[];
+    };
+  const lengths: number[] = [];
+  inside(a).handleIHave = (_from, offers) => {
+    lengths.push(
+      ...offers.filter(({ topicID }) => topicID === 'many').map(({ messageIDs }) => messageIDs.length),
+    );
+    return [];
+  };
+  const offer = { topicID: 'many', messageIDs: Array.from({ length: 450 }, () => rng.bytes(46)) };
+  inside(b).sendRpc(String(a.libp2p.peerId), {
+    subscriptions: [],
+    messages: [],
+    control: { ihave: [offer] },
+  });
+  inside(b).pushGossip(String(a.libp2p.peerId), offer);
+  await expect.poll(() => lengths, { timeout: 10_000 }).toEqual([450, 200, 200, 50]);
+});
+
+test('a full node makes room for a newcomer', async () => {
+  const full = await run({ connectionsMax: 2, connectionsWanted: 0 });
+  for (let count = 0; count < 3; count++) {
+    const newcomer = await run({ connectionsWanted: 0, isDhtServer: false });
+    await newcomer.dial(full.at(full.port));
+    await meet(full, newcomer);
+  }
+  expect(full.connectionList().length).toBeLessThanOrEqual(2);
+});
+
+test('a neighbour that is connected and takes no gossip is named', async () => {
+  const a = await run({ card: { name: 'deaf', release: '', features: [] } });
+  await a.libp2p.unhandle(a.libp2p.getProtocols().filter((name) => name.includes('meshsub')));
+  const b = await run({ bootstrap: a.addresses() }, 15);
+  await until(() => /"deaf" .* is connected, but broadcasts do not get through/.test(b.said()));
+});
+
+test('a node that reaches nobody says why', async () => {
+  const swarmKey = rng.bytes(32);
+  const [a, gone] = [await run({ swarmKey }), await run()];
+  await gone.stop();
+  const cases: [Partial<Libp2pTransportInit>, RegExp][] = [
+    [{ swarmKey: rng.bytes(32) }, /not with this swarm key/],
+    [{}, /not with this swarm key/],
+    [{ swarmKey, meshId: 'other' }, /mesh of another name/],
+    [{ swarmKey, bootstrap: [gone.at(a.port)] }, /another node than expected/],
+    [{ bootstrap: [gone.at(gone.port)] }, /nobody listens there/],
+  ];
+  await Promise.all(
+    cases.map(async ([init, words]) => {
+      const { said } = await run({ bootstrap: a.addresses(), ...init }, 8);
+      await expect.poll(said, { timeout: 20_000 }).toMatch(words);
+    }),
+  );
+});
