@@ -13,6 +13,7 @@ import {
   describeThreshold,
   figureOf,
   findMeasured,
+  isKnown,
   type Summary,
 } from '../../sim/scenario/summary.ts';
 import { exitCodes } from '../exit.ts';
@@ -52,7 +53,7 @@ function renderSummary({ record, runs }: OpenedResults, summary: Summary): reado
   const rows = summary.points.map(({ point, metrics, seeds }) => {
     const cells = record.about.metrics.map((metric) => {
       const found = metrics[metric];
-      if (found === undefined) return `${metric} was never measured`;
+      if (found === undefined || !isKnown(runs, metric)) return `${metric} was never measured`;
       const { mean, interval, count, censored } = found;
       if (censored !== undefined)
         return `${metric} at least ${short(mean)} (${censored} of ${count} runs censored)`;

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { AmpError } from '../../protocol/errors.ts';
 import { readProjectVersion } from '../../sim/scenario/code-version.ts';
 import { compareExperiments } from '../../sim/scenario/compare.ts';
+import { compareLevels } from '../../sim/scenario/contrasts.ts';
 import { writeResults } from '../../sim/scenario/experiment.ts';
 import { openResults, readRecord } from '../../sim/scenario/results-folder.ts';
 import { describeMachine } from '../bench/report.ts';
@@ -37,15 +38,17 @@ export function addResults(sim: Command): void {
   sim
     .command('compare')
     .argument('<left>', 'folder of an experiment')
-    .argument('<right>', 'folder of another')
-    .summary('two experiments, paired by seed at each point: effect, interval, verdict')
+    .argument('[right]', 'folder of another')
+    .summary('two experiments, or the levels of one sweep, paired by seed: effect, interval, verdict')
     .addHelpText(
       'before',
       `Examples:
-  ampmesh sim compare out/plain out/lossy --metric reach
+  ampmesh sim compare out/plain out/lossy --metric reach      the second minus the first
+  ampmesh sim compare sim-out/opinions --by asks              each level minus the first, and interactions
 Name the metric that the question is about: the more are tested together, the larger a difference must be to count.
 `,
     )
+    .option('--by <parameter>', 'with one folder: whose levels are compared')
     .option('--metric <name>', 'only this metric')
     .option('--json', 'one line of JSON')
     .action(compareFolders);
@@ -82,10 +85,21 @@ function writeAgain(folder: string, isJson: boolean): void {
   conclude(results, folder, summary, isJson);
 }
 
-function compareFolders(left: string, right: string, flags: { metric?: string; json?: boolean }): void {
-  const [a, b] = [openResults(left), openResults(right)];
-  const metrics = flags.metric === undefined ? a.record.about.metrics : [flags.metric];
-  const comparisons = compareExperiments(a.runs, b.runs, metrics);
+function compareFolders(
+  left: string,
+  right: string | undefined,
+  flags: { metric?: string; by?: string; json?: boolean },
+): void {
+  if (right !== undefined && flags.by !== undefined)
+    throw new AmpError('AMP-1502', '--by goes with one folder, not with two.');
+  const { record, runs } = openResults(left);
+  const metrics = flags.metric === undefined ? record.about.metrics : [flags.metric];
+  const comparisons =
+    right === undefined
+      ? compareLevels(runs, flags.by ?? '', metrics)
+      : compareExperiments(runs, openResults(right).runs, metrics);
+  if (comparisons.length === 0)
+    throw new AmpError('AMP-1903', `${left} has fewer than two seeds to compare.`);
   if (flags.json === true) print(json(comparisons));
   else for (const { verdict } of comparisons) print(verdict);
 }

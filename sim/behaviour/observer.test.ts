@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { answerQuestion } from '../scenario/answer.ts';
 import { openScenario } from '../scenario/built-in.ts';
 import { type ExperimentResult, runExperiment } from '../scenario/experiment.ts';
 
@@ -11,9 +12,9 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const read = (name: string) => readFileSync(join(folder, name), 'utf8');
 
 /** Three agents eat once a second from 9 tufts; `grows` come back each second. */
-const behaviour = `export const settings = { grows: 0 };
+const behaviour = `export const settings = { grows: 0, tufts: 9 };
 export function makeEnvironment({ settings, every }) {
-  const meadow = { grass: 9 };
+  const meadow = { grass: settings.tufts };
   every(1000, () => { meadow.grass += settings.grows; });
   return meadow;
 }
@@ -49,7 +50,7 @@ network: { latency: { kind: constant, ms: 10 } }
 phases: { bootMs: 100, runMs: 5000, settleMs: 0 }
 behaviour: ${join(folder, 'meadow.ts')}
 settings: { grows: $grows }
-metrics: [bareMs, most, eaten, fed, awake]`,
+metrics: [bareMs, most, eaten, fed, awake, eatn]`,
   );
   made = await runExperiment(openScenario(join(folder, 'meadow.yaml')), { folder });
 }, 120_000);
@@ -87,4 +88,18 @@ test('a curve is the mean of all seeds, also where they begin to count at differ
     .slice(1)
     .map((row) => Number(row.split(',')[2]));
   expect([means[0], means.at(-1)]).toEqual([0.25, 1]);
+});
+
+test('a misspelt metric is no finding of 0', () => {
+  expect(read('report.html')).toMatch(/No agent counted or measured eatn.*<td>never measured/s);
+  const { record, runs } = made.results;
+  expect(answerQuestion({ ...record.about, metrics: ['eatn'] }, runs)).toBe('');
+});
+
+test('the methods name what all runs share, defaults of the behaviour too, and nothing that was varied', () => {
+  const shared = /All runs share: (.*?)\. /.exec(read('report.html'))![1];
+  expect(shared).toMatch(
+    /peers 3, network \(latency \(kind constant, ms 10\)\).*runMs 5000.*meadow\.ts, settings \(tufts 9\)$/,
+  );
+  expect(JSON.parse(read('resolved.json')).points[1].settings.settings).toEqual({ grows: 3, tufts: 9 });
 });

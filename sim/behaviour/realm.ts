@@ -21,7 +21,7 @@ type MakeAgent = (
 
 export class Realm {
   readonly #path: string;
-  readonly #module: FreshModule;
+  readonly module: FreshModule;
   readonly #exports: Readonly<Record<string, unknown>>;
   #environment: unknown;
 
@@ -31,8 +31,8 @@ export class Realm {
    */
   constructor(program: BehaviourProgram, outside = new OutsideReader()) {
     this.#path = program.path;
-    this.#module = new FreshModule(program, outside);
-    this.#exports = this.#module.load();
+    this.module = new FreshModule(program, outside);
+    this.#exports = this.module.load();
   }
 
   /** Before the first agent is made. Does nothing for a module without `makeEnvironment`. */
@@ -41,7 +41,7 @@ export class Realm {
     if (typeof makeEnvironment !== 'function') return;
     const context: EnvironmentContext = {
       ...given,
-      settings: this.#module.fit(given.settings),
+      settings: this.module.fit(given.settings),
       every: (intervalMs, change) => {
         if (!(intervalMs >= 1))
           throw new RangeError(`\`every\` takes milliseconds from 1 on, not ${intervalMs}`);
@@ -59,13 +59,13 @@ export class Realm {
   }
 
   readonly make: BehaviourFactory = (index, agentCount, given) => {
-    const settings = this.#module.fit(given);
+    const settings = this.module.fit(given);
     const makeAgent = this.#exports.default as MakeAgent;
     if (makeAgent.constructor.name === 'AsyncFunction')
       throw badBehaviour(
         `the default export of ${this.#path} is async; a file with agents that wait is a \`program:\``,
       );
-    const made = this.#module.perform(index, () => makeAgent(index, agentCount, settings, this.#environment));
+    const made = this.module.perform(index, () => makeAgent(index, agentCount, settings, this.#environment));
     const fault = findBehaviourFault(made);
     if (fault !== undefined)
       throw badBehaviour(`the default export of ${this.#path} ${fault} (agent a${index})`);
@@ -85,7 +85,7 @@ export class Realm {
 
   /** What a behaviour would do after waiting never happens, so a promise as answer is refused. */
   #performNow(index: number, name: string, call: () => unknown): unknown {
-    const answer = this.#module.perform(index, call);
+    const answer = this.module.perform(index, call);
     if (typeof answer !== 'object' || answer === null || !('then' in answer)) return answer;
     const advice = 'a behaviour never waits; what it asks for comes back as a message';
     const whose = index === noAgent ? '' : ` of a${index}`;

@@ -14,13 +14,13 @@ import { connectAgents } from './topology.ts';
 export class OwnCode {
   readonly figures: AgentFigures;
   readonly #scenario: PeersScenario;
-  readonly #program: BehaviourProgram;
   readonly #random: RandomStream;
   readonly #outside = new OutsideReader();
   readonly #thinker: Thinker;
   readonly #settings: readonly BehaviourSettings[];
   /** Of a behaviour. */
   readonly #realm: Realm | undefined;
+  readonly #module: FreshModule;
   /** Of a program. */
   #host: ProgramHost | undefined;
 
@@ -33,11 +33,11 @@ export class OwnCode {
 
   constructor(scenario: PeersScenario, seed: number, program: BehaviourProgram) {
     this.#scenario = scenario;
-    this.#program = program;
     this.#random = RandomStream.fromSeed(seed);
     this.figures = new AgentFigures(scenario.peers);
     this.#thinker = new Thinker({ models: scenario.languageModels ?? {}, path: answersOf(scenario), seed });
     this.#realm = scenario.program === undefined ? new Realm(program, this.#outside) : undefined;
+    this.#module = this.#realm?.module ?? new FreshModule(program, this.#outside);
     this.#settings = settingsOfAgents(scenario, seed, this.#outside);
   }
 
@@ -58,7 +58,7 @@ export class OwnCode {
   /** Before the first node boots. The answer starts what runs at a node that has booted. */
   enter(world: PeerWorld, witness: Witness): (place: number) => void {
     if (this.#realm === undefined) {
-      const host = new ProgramHost(new FreshModule(this.#program, this.#outside), world, witness);
+      const host = new ProgramHost(this.#module, world, witness);
       this.#host = host;
       return (place) => host.start(place, this.#settings[place]);
     }
@@ -84,10 +84,15 @@ export class OwnCode {
   complete(result: RunResult): RunResult {
     for (const id of this.#thinker.used) this.#outside.noteAnswer(id, answersOf(this.#scenario));
     const own = this.figures.result();
+    const inUse = Object.entries(this.#module.fit(this.#scenario.settings)).filter(
+      ([name, value]) =>
+        Object(value) !== value && this.#settings.some((given) => (given[name] ?? value) === value),
+    );
     // A name that agents use is theirs, also where the model has one like it.
     return {
       ...result,
       ...own,
+      ownSettings: Object.fromEntries(inUse),
       metrics: { ...result.metrics, ...own.metrics },
       outside: this.#outside.noted(),
     };

@@ -212,7 +212,7 @@ function loadAlone(program: BehaviourProgram): FreshModule {
 /** Gossip costs the square of the peers: a thousand take 1.9 GB, half of what a thread may have. Measurement. */
 const gossipPeersMax = 1_000;
 
-export function chooseIndex({ index, peers }: PeersScenario): IndexChoice {
+export function chooseIndex({ index, peers }: Pick<PeersScenario, 'index' | 'peers'>): IndexChoice {
   return index ?? (peers > gossipPeersMax ? 'dht' : 'gossip');
 }
 
@@ -227,9 +227,7 @@ export function settingsOfAgents(
     population,
     agentCount: peers,
     random: RandomStream.fromSeed(seed).split('population'),
-    ...(outside === undefined
-      ? {}
-      : { readFile: (path) => String(outside.files.readFileSync(path, 'utf8')) }),
+    ...(outside === undefined ? {} : { readFile: (path) => Buffer.from(outside.files.readFileSync(path)) }),
   });
 }
 

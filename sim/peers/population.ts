@@ -5,6 +5,7 @@ import { parse as parseYaml } from 'yaml';
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { RandomStream } from '../clock/random.ts';
+import { decodeFile } from '../scenario/decode-file.ts';
 import {
   type Field,
   integer,
@@ -57,7 +58,7 @@ export interface Drawing {
   readonly agentCount: number;
   readonly random: RandomStream;
   /** Reads the population's file. */
-  readonly readFile?: (path: string) => string;
+  readonly readFile?: (path: string) => Uint8Array;
 }
 
 /**
@@ -69,7 +70,7 @@ export function drawSettings({
   population,
   agentCount,
   random,
-  readFile = (path) => readFileSync(path, 'utf8'),
+  readFile = (path) => readFileSync(path),
 }: Drawing): readonly BehaviourSettings[] {
   if (typeof population === 'string') {
     const rows = readRows(population, readFile);
@@ -84,13 +85,11 @@ export function drawSettings({
   return drawn;
 }
 
-function readRows(path: string, readFile: (path: string) => string): readonly BehaviourSettings[] {
+function readRows(path: string, readFile: (path: string) => Uint8Array): readonly BehaviourSettings[] {
   let rows: unknown;
   try {
-    const content = readFile(path);
-    rows = /\.csv$/i.test(path)
-      ? parseCsv(content, { columns: true, bom: true, trim: true, skip_empty_lines: true, cast: toScalar })
-      : parseYaml(content);
+    const content = decodeFile(readFile(path));
+    rows = /\.[ct]sv$/i.test(path) ? parseTable(content) : parseYaml(content);
   } catch (error) {
     throw badFile(path, `cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }
@@ -98,6 +97,23 @@ function readRows(path: string, readFile: (path: string) => string): readonly Be
   if (!Array.isArray(rows) || !rows.every(isRow))
     throw badFile(path, 'is no list of rows with names and values');
   return rows as readonly BehaviourSettings[];
+}
+
+/** The header tells the separator. Where that is no comma, a comma between digits is the decimal mark. */
+function parseTable(content: string): unknown {
+  const delimiter = /^\s*[^\r\n]*?([,;\t])/.exec(content)?.[1] ?? ';';
+  const cast = (cell: string) => {
+    if (/^(true|false)$/i.test(cell)) return toScalar(cell.toLowerCase());
+    return toScalar(delimiter === ',' ? cell : cell.replace(/^(-?\d+),(\d+)$/, '$1.$2'));
+  };
+  return parseCsv(content, {
+    columns: true,
+    delimiter,
+    trim: true,
+    skip_empty_lines: true,
+    skip_records_with_empty_values: true,
+    cast,
+  });
 }
 
 function badFile(path: string, problem: string): AmpError {

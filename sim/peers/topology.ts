@@ -16,17 +16,19 @@ export type TopologySettings =
   | { readonly kind: 'random'; readonly neighbours: number };
 
 const neighbours = required(integer(1, 1_000));
+/** A kind takes the keys of the others and does without them, so that one line serves a sweep over kinds. */
+const unused = { neighbours: optional(neighbours.shape), rewiredShare: optional(share) };
 
 export const topologyField: Field = {
   ...optional({
     type: 'cases',
     cases: {
-      all: {},
-      ring: { neighbours },
-      grid: {},
+      all: unused,
+      ring: { ...unused, neighbours },
+      grid: unused,
       'small-world': { neighbours, rewiredShare: required(share) },
-      'scale-free': { neighbours },
-      random: { neighbours },
+      'scale-free': { ...unused, neighbours },
+      random: { ...unused, neighbours },
     },
   }),
   note: 'whom `context.neighbours()` names: all, or those of a ring, grid, small-world, scale-free or random graph',

@@ -1,8 +1,10 @@
 /** What an experiment answers, in a sentence: its first figure, and what each parameter does to it, with the uncertainty. */
+import { type Comparison, showP } from './compare.ts';
+import { findFactors, findInteractions } from './contrasts.ts';
 import type { FinishedRun } from './run-task.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
 import { type Described, describe, meanOf } from './statistics.ts';
-import { countCensored, describeFigure, figureOf, findMeasured, groupByPoint } from './summary.ts';
+import { countCensored, describeFigure, figureOf, findMeasured, isKnown } from './summary.ts';
 
 /** Parameters that a sentence bears; the others are in the table. */
 const effectsMax = 3;
@@ -18,12 +20,12 @@ export function answerQuestion(about: ScenarioAbout, runs: readonly FinishedRun[
   const measured = findMeasured(runs);
   const read = (run: FinishedRun) => figureOf(run, metric, measured);
   const values = runs.flatMap((run) => read(run) ?? []);
-  if (values.length === 0) return '';
+  if (!isKnown(runs, metric)) return '';
   const meaning = about.meanings[metric];
   const censored = countCensored(runs, metric);
   const cut = censored === 0 ? '' : `, cut off at the end of ${censored} of ${runs.length} runs,`;
   const name = `${meaning ? `${metric} (${meaning})` : metric}${cut}`;
-  const varied = findVaried(runs);
+  const varied = [...findFactors(runs).keys()];
   if (varied.length === 0) return `${name} is ${showMean(describeFigure(about, metric, values))}.`;
   const effects = varied
     .flatMap((parameter) => describeEffect(about, runs, parameter, read) ?? [])
@@ -31,12 +33,20 @@ export function answerQuestion(about: ScenarioAbout, runs: readonly FinishedRun[
     .slice(0, effectsMax);
   if (effects.length === 0) return '';
   const aside = varied.length > 1 ? 'On average over the other parameters, ' : '';
-  return `${aside}${name} ${effects.map(({ words }) => words).join('; ')}.`;
+  const interactions = findInteractions(runs, metric)
+    .filter(({ isClear }) => isClear)
+    .slice(0, effectsMax);
+  return [
+    `${aside}${name} ${effects.map(({ words }) => words).join('; ')}.`,
+    ...interactions.map((one) => describeInteraction(about, one)),
+  ].join(' ');
 }
 
-function findVaried(runs: readonly FinishedRun[]): readonly string[] {
-  const points = groupByPoint(runs).map(([run]) => run!.task.point);
-  return Object.keys(points[0] ?? {}).filter((name) => new Set(points.map((point) => point[name])).size > 1);
+function describeInteraction({ labels = {} }: ScenarioAbout, found: Comparison): string {
+  const { factor } = found.effectOf!;
+  const other = Object.keys(found.point)[0]!;
+  const effects = `${show(found.leftMean)} at ${found.point[other]}, ${show(found.rightMean)} at ${found.otherPoint?.[other]}`;
+  return `The effect of ${labels[factor] ?? factor} depends on ${labels[other] ?? other}: ${effects} (adjusted ${showP(found.p)}).`;
 }
 
 /** From the first to the last value of a parameter. Points share their seeds, so that each seed is one comparison. */

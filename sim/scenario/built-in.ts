@@ -21,6 +21,7 @@ import {
   votesModel,
 } from '../models/index.ts';
 import { peersModel } from '../peers/peers-model.ts';
+import { decodeFile } from './decode-file.ts';
 import { gossipModel } from './gossip-model.ts';
 import { kademliaModel } from './kademlia-model.ts';
 import type { ScenarioModel } from './model.ts';
@@ -51,7 +52,7 @@ export const builtInModels: readonly ScenarioModel[] = [
 
 export const scenarioFolder = fileURLToPath(new URL('../scenarios', import.meta.url));
 
-const readFile = (path: string) => readFileSync(path, 'utf8');
+const readFile = (path: string) => decodeFile(readFileSync(path));
 
 /** Load a file by path, or a built-in scenario by name. @throws AmpError AMP-1902, AMP-1903 */
 export function openScenario(

@@ -3,10 +3,12 @@
  * many there are, with effect size, interval and a verdict in words.
  */
 import { AmpError } from '../../protocol/errors.ts';
+import type { ScalarValue } from './located.ts';
 import type { FinishedRun } from './run-task.ts';
 import {
   cliffsDelta,
   deviationOf,
+  differenceOf,
   hedgesG,
   type Interval,
   meanOf,
@@ -21,6 +23,8 @@ export interface Comparison {
   /** On the left, and on the right where that is another one. */
   readonly point: Point;
   readonly otherPoint?: Point;
+  /** Of an interaction: not the metric is compared, but what this step of a factor does to it. */
+  readonly effectOf?: { readonly factor: string; readonly from: ScalarValue; readonly to: ScalarValue };
   readonly pairCount: number;
   readonly leftMean: number;
   readonly rightMean: number;
@@ -29,6 +33,9 @@ export interface Comparison {
   readonly interval: Interval;
   readonly hedgesG: number;
   readonly cliffsDelta: number;
+  /** Of the paired t-test, with one degree of freedom less than there are pairs. */
+  readonly t: number;
+  readonly unadjustedP: number;
   /** Of the paired t-test, corrected for all comparisons that were made together (Holm 1979). */
   readonly p: number;
   /** The least true difference that would have been found in four of five such comparisons. */
@@ -59,12 +66,25 @@ export function compareExperiments(
   right: readonly FinishedRun[],
   metrics: readonly string[],
 ): readonly Comparison[] {
+  const found = testContrasts(contrastRuns(left, right, metrics));
+  if (found.length === 0)
+    throw new AmpError('AMP-1903', 'The experiments share fewer than two seeds at any point.');
+  return found;
+}
+
+/** @param factor in which alone two points that pair up differ */
+export function contrastRuns(
+  left: readonly FinishedRun[],
+  right: readonly FinishedRun[],
+  metrics: readonly string[],
+  factor?: string,
+): readonly Contrast[] {
   const unknown = metrics.find((metric) => !isKnown(left, metric) && !isKnown(right, metric));
   if (unknown !== undefined) throw new AmpError('AMP-1903', `The experiments have no metric ${unknown}.`);
-  const groups = pairUp(left, right);
+  const groups = pairUp(left, right, factor);
   const measured = findMeasured([...left, ...right]);
-  const valued = metrics.flatMap((metric) =>
-    groups.map((pairs): Valued => {
+  return metrics.flatMap((metric) =>
+    groups.map((pairs): Contrast => {
       const read = (run: FinishedRun) => figureOf(run, metric, measured);
       const values = pairs.flatMap(([a, b]) => {
         const [left, right] = [read(a), read(b)];
@@ -79,25 +99,40 @@ export function compareExperiments(
       };
     }),
   );
-  const tested = valued.filter(({ values }) => values.length >= 2);
+}
+
+/** As one family of tests; those with fewer than two pairs are left out. */
+export function testContrasts(contrasts: readonly Contrast[]): readonly Comparison[] {
+  const tested = contrasts.filter(({ values }) => values.length >= 2);
   const found = tested.map((one) => test(one, tested.length));
-  if (found.length === 0)
-    throw new AmpError('AMP-1903', 'The experiments share fewer than two seeds at any point.');
-  const corrected = correct(found.map(({ p }) => p));
+  const corrected = correct(found.map(({ unadjustedP }) => unadjustedP));
   return found.map((one, i): Comparison => {
     const isClear = corrected[i]! < level && one.pairCount >= pairsMin;
     const judged = { ...one, p: corrected[i]!, isClear };
     const { censoredCount } = tested[i]!;
     const cut = censoredCount === 0 ? '' : ` [${censoredCount} censored runs count with their length]`;
-    return { ...judged, verdict: describeVerdict(judged, groups.length > 1) + cut };
+    return {
+      ...judged,
+      verdict: `${one.effectOf ? 'Interaction: ' : ''}${describeVerdict(judged, found.length)}${cut}`,
+    };
   });
 }
 
-function pairUp(left: readonly FinishedRun[], right: readonly FinishedRun[]): readonly Pairs[] {
+function pairUp(
+  left: readonly FinishedRun[],
+  right: readonly FinishedRun[],
+  factor?: string,
+): readonly Pairs[] {
+  const nameOf = ([run]: readonly FinishedRun[]) =>
+    JSON.stringify(
+      Object.entries(run!.task.point)
+        .filter(([name]) => name !== factor)
+        .sort(),
+    );
   const others = groupByPoint(right);
   const byPoint = new Map(others.map((group) => [nameOf(group), group]));
   const groups = groupByPoint(left);
-  const isShared = groups.some((group) => byPoint.has(nameOf(group)));
+  const isShared = factor !== undefined || groups.some((group) => byPoint.has(nameOf(group)));
   return groups
     .map((group, i): Pairs => {
       const other = isShared ? byPoint.get(nameOf(group)) : others[i];
@@ -110,11 +145,7 @@ function pairUp(left: readonly FinishedRun[], right: readonly FinishedRun[]): re
     .filter((pairs) => pairs.length >= 2);
 }
 
-function nameOf(group: readonly FinishedRun[]): string {
-  return JSON.stringify(Object.entries(group[0]!.task.point).sort());
-}
-
-interface Valued {
+export interface Contrast extends Pick<Comparison, 'effectOf'> {
   readonly censoredCount: number;
   readonly metric: string;
   readonly point: Point;
@@ -124,12 +155,12 @@ interface Valued {
 }
 
 function test(
-  { metric, point, otherPoint, values }: Valued,
+  { metric, point, otherPoint, values, effectOf }: Contrast,
   testCount: number,
-): Omit<Comparison, 'isClear' | 'verdict'> {
+): Omit<Comparison, 'p' | 'isClear' | 'verdict'> {
   const leftValues = values.map(([left]) => left);
   const rightValues = values.map(([, right]) => right);
-  const differences = rightValues.map((value, i) => value - leftValues[i]!);
+  const differences = values.map(differenceOf);
   const difference = meanOf(differences);
   const count = differences.length;
   const error = deviationOf(differences) / Math.sqrt(count);
@@ -138,6 +169,7 @@ function test(
     metric,
     point,
     ...(JSON.stringify(point) === JSON.stringify(otherPoint) ? {} : { otherPoint }),
+    ...(effectOf === undefined ? {} : { effectOf }),
     pairCount: count,
     leftMean: meanOf(leftValues),
     rightMean: meanOf(rightValues),
@@ -145,7 +177,8 @@ function test(
     interval: { low: difference - half, high: difference + half },
     hedgesG: hedgesG(leftValues, rightValues),
     cliffsDelta: cliffsDelta(leftValues, rightValues),
-    p: error > 0 ? studentTails(difference / error, count - 1) : difference === 0 ? 1 : 0,
+    t: difference === 0 ? 0 : difference / error,
+    unadjustedP: error > 0 ? studentTails(difference / error, count - 1) : difference === 0 ? 1 : 0,
     // Bloom 1995, "Minimum Detectable Effects", at the level that is left when all tests share one.
     couldSee:
       (studentQuantile(1 - level / testCount / 2, count - 1) + studentQuantile(power, count - 1)) * error,
@@ -165,21 +198,44 @@ function correct(ps: readonly number[]): readonly number[] {
 }
 
 /** Words for Cliff's delta: Romano et al. 2006. */
-function describeVerdict(one: Omit<Comparison, 'verdict'>, namesPoint: boolean): string {
-  const { metric, difference, interval, pairCount } = one;
-  const where = namesPoint ? ` at ${describePoint(one.point)}` : '';
-  const range = `95 % interval ${show(interval.low)} to ${show(interval.high)}`;
+function describeVerdict(one: Omit<Comparison, 'verdict'>, testCount: number): string {
+  const { difference, interval, pairCount, effectOf } = one;
+  const metric = effectOf
+    ? `the effect of ${effectOf.factor} (${effectOf.from} to ${effectOf.to}) on ${one.metric}`
+    : one.metric;
+  const { where, sides } = describeSides(one);
+  const left = one.leftMean < 0 ? `(${show(one.leftMean)})` : show(one.leftMean);
+  const range = `${testCount > 1 ? 'unadjusted ' : ''}95 % interval ${show(interval.low)} to ${show(interval.high)}`;
+  const found = `${sides}: ${show(one.rightMean)} − ${left} = ${show(difference)}, ${range}`;
   if (pairCount < pairsMin)
-    return `Cannot tell whether ${metric}${where} differs (${show(difference)}, ${range}): ${pairCount} seeds are too few, run ${pairsMin} or more.`;
+    return `Cannot tell whether ${metric}${where} differs (${found}): ${pairCount} seeds are too few, run ${pairsMin} or more.`;
   if (interval.low === 0 && interval.high === 0)
-    return `${metric}${where} is the same in all ${pairCount} pairs.`;
-  const p = one.p < 0.0001 ? 'p < 0.0001' : `p = ${Number(one.p.toPrecision(2))}`;
+    return `${metric}${where} is the same in all ${pairCount} pairs (${sides}).`;
+  const adjusted = testCount > 1 ? `, Holm-adjusted for ${testCount} tests ${showP(one.p)}` : '';
+  const tested = `${found}, t(${pairCount - 1}) = ${show(one.t)}, ${showP(one.unadjustedP)}${adjusted}`;
   if (!one.isClear)
-    return `No clear difference in ${metric}${where} (${show(difference)}, ${range}, ${p}); one of ${show(one.couldSee)} would have shown in four of five cases.`;
+    return `No clear difference in ${metric}${where} (${tested}); one of ${show(one.couldSee)} would have shown in four of five cases.`;
   const size = Math.abs(one.cliffsDelta);
   const word = size < 0.147 ? 'negligible' : size < 0.33 ? 'small' : size < 0.474 ? 'medium' : 'large';
   const direction = difference > 0 ? 'higher' : 'lower';
-  return `${metric} is ${direction} by ${show(Math.abs(difference))}${where} (${range}, ${p}); a ${word} effect.`;
+  return `${metric} is ${direction} by ${show(Math.abs(difference))}${where} (${tested}); a ${word} effect.`;
+}
+
+/** What two points share, and in what they differ. */
+function describeSides({ point, otherPoint = point }: Pick<Comparison, 'point' | 'otherPoint'>) {
+  const name = (of: Point, isShared: boolean) => {
+    const part = Object.entries(of).filter(([key]) => (point[key] === otherPoint[key]) === isShared);
+    return part.length === 0 ? '' : describePoint(Object.fromEntries(part));
+  };
+  const shared = name(point, true);
+  return {
+    where: shared && ` at ${shared}`,
+    sides: `${name(otherPoint, false) || 'second'} minus ${name(point, false) || 'first'}`,
+  };
+}
+
+export function showP(p: number): string {
+  return p < 0.0001 ? 'p < 0.0001' : `p = ${Number(p.toPrecision(2))}`;
 }
 
 function show(value: number): string {

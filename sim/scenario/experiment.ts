@@ -5,6 +5,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { findChanged } from '../behaviour/index.ts';
 import { fingerprintCode } from './code-version.ts';
 import { drawFigures } from './figures.ts';
+import { listSettings } from './methods.ts';
 import { toSvgFile } from './plot.ts';
 import { formatReport } from './report.ts';
 import { describeExperiment, type OpenedResults, writeRecord } from './results-folder.ts';
@@ -97,7 +98,12 @@ export function writeResults(
     write(`figures/${name}.svg`, toSvgFile(svg));
     write(`figures/${name}.csv`, csv);
   }
-  const resolved = { scenario: about.name, parameters: about.parameters, settings };
+  const resolved = {
+    scenario: about.name,
+    parameters: about.parameters,
+    settings,
+    points: listSettings(runs),
+  };
   write('resolved.json', `${JSON.stringify(resolved, null, 2)}\n`);
   const seeds = [...new Set(runs.map(({ task }) => task.seed))];
   write(

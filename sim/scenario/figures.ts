@@ -4,7 +4,15 @@ import { drawPlot, type PlotInit, type PlotLine, type PlotPoint, widths } from '
 import type { FinishedRun } from './run-task.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
 import { describe } from './statistics.ts';
-import { describePoint, findMeasured, groupByPoint, isShare, labelPoint, type Summary } from './summary.ts';
+import {
+  describePoint,
+  findMeasured,
+  groupByPoint,
+  isKnown,
+  isShare,
+  labelPoint,
+  type Summary,
+} from './summary.ts';
 import type { Point } from './sweep.ts';
 
 export interface Figure {
@@ -24,7 +32,9 @@ export function drawFigures(
   summary: Summary,
   runs: readonly FinishedRun[],
 ): readonly Figure[] {
-  const overGrid = about.metrics.flatMap((metric) => drawMetric(about, summary, metric));
+  const overGrid = about.metrics
+    .filter((metric) => isKnown(runs, metric))
+    .flatMap((metric) => drawMetric(about, summary, metric));
   const names = [...new Set(runs.flatMap(({ result }) => (result.series ?? []).map(({ metric }) => metric)))];
   const own = new Set(runs.flatMap(({ result }) => Object.keys(result.agentFigures ?? {})));
   const shown = names.filter((name) => !own.has(name) || about.metrics.includes(name));
@@ -59,7 +69,7 @@ function drawMetric(about: ScenarioAbout, { points }: Summary, metric: string): 
     title: metric,
     xName: about.labels?.[axis] ?? axis,
     ...yAxisOf(about, metric),
-    lines: [...lines].map(([shortName, line]) => ({ shortName, ...line })),
+    lines: [...lines.values()],
     ...(isNumeric ? {} : { labels: values.map(String) }),
   });
   const names = Object.keys(points[0]!.point);
@@ -84,7 +94,7 @@ function drawSeries(
 ): Figure {
   const isCounted = isOwn && !findMeasured(runs).has(name);
   let isOfOneSeed = false;
-  const lines = groupByPoint(runs).flatMap((group): PlotLine[] => {
+  const lines = groupByPoint(runs).flatMap((group): (PlotLine & { shortName: string })[] => {
     const curves = group.map(({ result }) => (result.series ?? []).filter(({ metric }) => metric === name));
     const longest = curves.reduce((best, curve) => (curve.length > best.length ? curve : best));
     if (longest.length === 0) return [];
@@ -116,7 +126,7 @@ function drawSeries(
     lines,
   });
   const rows = lines.flatMap((line) =>
-    line.points.map(({ x, y, low = y, high = y }) => [line.shortName!, ...[x, y, low, high].map(String)]),
+    line.points.map(({ x, y, low = y, high = y }) => [line.shortName, ...[x, y, low, high].map(String)]),
   );
   return {
     name: `${fileNameOf(name)}-over-time`,

@@ -23,6 +23,8 @@ export interface RunResult {
   readonly topology?: Topology;
   /** What one's own agents counted and measured, by name. */
   readonly agentFigures?: Readonly<Record<string, AgentFigure>>;
+  /** The settings of one's own code with its defaults, but for those that the population gives to every agent. */
+  readonly ownSettings?: Readonly<Record<string, unknown>>;
   /** What nodes refused that agents of one's own said. */
   readonly refused?: { readonly count: number; readonly first: string };
   /** What the run read beside its own text: it counts only as long as all of it is what it was. */

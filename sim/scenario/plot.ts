@@ -14,8 +14,6 @@ export interface PlotPoint {
 
 export interface PlotLine {
   readonly name: string;
-  /** For a legend that has no room for the name. Default the name. */
-  readonly shortName?: string;
   readonly points: readonly PlotPoint[];
   /** Drawn with a band and no dots, however few its points are. */
   readonly isCurve?: boolean;
@@ -40,6 +38,8 @@ const height = 304;
 const margin = { left: 76, right: 16, top: 16, bottom: 48 };
 /** More points than this are a curve: its intervals are a band, and it has no dots. */
 const dotsMax = 40;
+/** More bands than this cover each other. */
+const bandsMax = 3;
 /** Of a letter of the legend, and of a row of it. */
 const letterWidth = 6.6;
 const rowHeight = 18;
@@ -67,7 +67,12 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
     // Beside each other, so that no interval hides another.
     const aside = isCurve(line) ? 0 : (i - (init.lines.length - 1) / 2) * 6;
     const at = (value: number) => (Number(xAt(value)) + aside).toFixed(1);
-    return drawLine(line, { ...lookOf(i), isJoined: !isCategory }, at, y.at);
+    return drawLine(
+      line,
+      { ...lookOf(i), isJoined: !isCategory, index: i, lineCount: init.lines.length },
+      at,
+      y.at,
+    );
   });
   const legend = init.lines.length < 2 ? undefined : layOutLegend(init.lines, width);
   const isCensored = points.some((point) => point.isCensored);
@@ -88,7 +93,9 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
       width,
     ),
     ...body,
-    ...(legend === undefined ? [] : drawKeys(legend, init.lines.every(isCurve))),
+    ...(legend === undefined
+      ? []
+      : drawKeys(legend, init.lines.every(isCurve) && init.lines.length <= bandsMax)),
     ...(isCensored ? [drawCensoredKey(whole - rowHeight)] : []),
     '</svg>',
   ].join('\n');
@@ -152,25 +159,39 @@ function scale(values: readonly number[], from: number, to: number): Scale {
 
 function drawLine(
   line: PlotLine,
-  { colour, dash, mark, isJoined }: Look & { readonly isJoined: boolean },
+  {
+    colour,
+    dash,
+    mark,
+    isJoined,
+    index,
+    lineCount,
+  }: Look & { readonly isJoined: boolean; readonly index: number; readonly lineCount: number },
   xAt: (value: number) => string,
   yAt: (value: number) => string,
 ): string {
   const path = line.points.map((point) => `${xAt(point.x)},${yAt(point.y)}`).join(' ');
   const joined = `<polyline points="${path}" fill="none" stroke="${colour}" stroke-width="2"${dash}/>`;
   const ranged = line.points.filter((point) => point.low !== undefined && point.high !== undefined);
-  if (isCurve(line)) {
+  if (isCurve(line) && lineCount <= bandsMax) {
     const edge = [
       ...ranged.map((point) => `${xAt(point.x)},${yAt(point.high!)}`),
       ...ranged.toReversed().map((point) => `${xAt(point.x)},${yAt(point.low!)}`),
     ].join(' ');
     return `<polygon points="${edge}" fill="${colour}" opacity="0.15"/>\n${joined}`;
   }
-  const bars = ranged.map((point) => {
-    const at = xAt(point.x);
-    return `<line x1="${at}" x2="${at}" y1="${yAt(point.low!)}" y2="${yAt(point.high!)}" stroke="${colour}"/>`;
-  });
-  const dots = line.points.map((point) => drawMark(mark, Number(xAt(point.x)), Number(yAt(point.y)), colour));
+  // Many curves take turns to show a point with its interval.
+  const every = Math.max(lineCount, Math.ceil(line.points.length / 5));
+  const shown = isCurve(line)
+    ? line.points.filter((_, i) => (line.points.length - 1 - i) % every === index)
+    : line.points;
+  const bars = shown
+    .filter((point) => ranged.includes(point))
+    .map((point) => {
+      const at = xAt(point.x);
+      return `<line x1="${at}" x2="${at}" y1="${yAt(point.low!)}" y2="${yAt(point.high!)}" stroke="${colour}"/>`;
+    });
+  const dots = shown.map((point) => drawMark(mark, Number(xAt(point.x)), Number(yAt(point.y)), colour));
   const arrows = line.points
     .filter((point) => point.isCensored)
     .map((point) => drawArrow(Number(xAt(point.x)), Number(yAt(point.y)), colour));
@@ -199,36 +220,43 @@ function clip(init: PlotInit): PlotInit {
 }
 
 interface Legend {
-  readonly names: readonly string[];
+  /** Each in as many rows as it needs. */
+  readonly names: readonly (readonly string[])[];
+  readonly rowsPerName: number;
   readonly columnCount: number;
   readonly columnWidth: number;
   readonly rowCount: number;
 }
 
-/** Under the axis, in as many columns as the longest name leaves; short names where the long ones have no room. */
+/** Under the axis, in as many columns as the longest name leaves; names that have no room are broken. */
 function layOutLegend(lines: readonly PlotLine[], width: number): Legend {
   const room = width - legendLeft - margin.right;
-  const lengthOf = (names: readonly string[]) =>
-    Math.max(...names.map(({ length }) => length)) * letterWidth + 44;
-  const long = lines.map(({ name }) => name);
-  const names = lengthOf(long) <= room ? long : lines.map(({ name, shortName = name }) => shortName);
-  const columnCount = Math.max(1, Math.floor(room / lengthOf(names)));
+  const keyWidth = 44;
+  const row = new RegExp(`\\S.{0,${Math.floor((room - keyWidth) / letterWidth) - 1}}(?= |$)|\\S+`, 'g');
+  const names = lines.map(({ name }) => name.match(row) ?? ['']);
+  const rowsPerName = Math.max(...names.map(({ length }) => length));
+  const longest = Math.max(...names.flat().map(({ length }) => length));
+  const columnCount = Math.max(1, Math.floor(room / (longest * letterWidth + keyWidth)));
   return {
     names,
+    rowsPerName,
     columnCount,
     columnWidth: room / columnCount,
-    rowCount: Math.ceil(lines.length / columnCount),
+    rowCount: Math.ceil(lines.length / columnCount) * rowsPerName,
   };
 }
 
-function drawKeys({ names, columnCount, columnWidth }: Legend, areCurves: boolean): string[] {
+function drawKeys({ names, rowsPerName, columnCount, columnWidth }: Legend, areCurves: boolean): string[] {
   return names.map((name, i) => {
     const { colour, dash, mark } = lookOf(i);
     const x = legendLeft + (i % columnCount) * columnWidth;
-    const y = height + 8 + Math.floor(i / columnCount) * rowHeight;
+    const y = height + 8 + Math.floor(i / columnCount) * rowsPerName * rowHeight;
     const stroke = `<line x1="${x.toFixed(1)}" x2="${(x + 24).toFixed(1)}" y1="${y}" y2="${y}" stroke="${colour}" stroke-width="2"${dash}/>`;
     const point = areCurves ? '' : drawMark(mark, x + 12, y, colour);
-    return `${stroke}${point}<text x="${(x + 30).toFixed(1)}" y="${y + 4}">${escapeHtml(name)}</text>`;
+    const rows = name.map(
+      (words, at) => `<text x="${(x + 30).toFixed(1)}" y="${y + 4 + 14 * at}">${escapeHtml(words)}</text>`,
+    );
+    return `${stroke}${point}${rows.join('')}`;
   });
 }
 

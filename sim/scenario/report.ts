@@ -4,6 +4,7 @@
  */
 import { answerQuestion } from './answer.ts';
 import { listCaveats } from './caveats.ts';
+import { findInteractions } from './contrasts.ts';
 import type { Figure } from './figures.ts';
 import { describeCitation, describeMethods } from './methods.ts';
 import { escapeHtml, showNumber } from './plot.ts';
@@ -16,6 +17,7 @@ import {
   describeSight,
   describeThreshold,
   groupByPoint,
+  isKnown,
   type Summary,
   type ThresholdResult,
 } from './summary.ts';
@@ -31,7 +33,7 @@ export function formatReport(
 ): string {
   const { about: file } = record;
   const title = escapeHtml(summary.scenario);
-  const verdict = !summary.ok ? 'FAIL' : summary.thresholds.length === 0 ? 'NO THRESHOLDS' : 'PASS';
+  const verdict = !summary.ok ? 'FAIL' : summary.thresholds.length === 0 ? 'NO PASS CRITERIA' : 'PASS';
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -51,10 +53,11 @@ ${formatThresholds(summary)}
 <h2>Figures</h2>
 ${figures.map(formatFigure).join('\n')}
 <h2>Tables</h2>
-<p>Means over the seeds, with 95 % intervals (Student's t; Wilson's for yes or no).</p>
-${formatTable(file, summary)}
+<p>Means over the seeds, with 95 % intervals (Student's t; Wilson's for yes or no; those of shares are cut at 0 and 1).</p>
+${formatTable(file, summary, runs)}
+${formatInteractions(file, runs)}
 <h2>Methods</h2>
-<p>${escapeHtml(describeMethods(record, summary))}</p>
+<p>${escapeHtml(describeMethods(record, summary, runs))}</p>
 <p>Cite as: ${escapeHtml(describeCitation(record))}</p>
 <h2>What the figures mean</h2>
 <dl>${file.metrics.map((name) => `<dt>${escapeHtml(name)}</dt><dd>${escapeHtml(file.meanings[name] ?? '')}</dd>`).join('')}</dl>
@@ -128,6 +131,14 @@ function formatThresholds(summary: Summary): string {
   const head =
     '<tr><th>Threshold</th><th>At</th><th>Is</th><th></th><th>Would show, four times in five</th></tr>';
   return `<div class="scroll"><table>${head}${cells.join('')}</table></div>`;
+}
+
+function formatInteractions({ metrics: [metric = ''] }: ScenarioAbout, runs: readonly FinishedRun[]): string {
+  const found = isKnown(runs, metric) ? findInteractions(runs, metric) : [];
+  if (found.length === 0) return '';
+  return `<h2>Does one effect depend on another?</h2>
+<ul>${found.map(({ verdict }) => `<li>${escapeHtml(verdict)}</li>`).join('')}</ul>
+<p>Level by level: <code>ampmesh sim compare FOLDER --by PARAMETER --metric ${escapeHtml(metric)}</code></p>`;
 }
 
 function sightOf({ couldSee = 0, couldSeeShare = 0 }: ThresholdResult): number {
@@ -204,12 +215,12 @@ function formatCommand(scenario: string, { points }: Summary): string {
   return `ampmesh sim sweep ${scenario}${sets.join('')} --seeds ${describeSeeds(seeds)}`;
 }
 
-function formatTable(file: ScenarioAbout, summary: Summary): string {
+function formatTable(file: ScenarioAbout, summary: Summary, runs: readonly FinishedRun[]): string {
   const head = ['Point', 'Runs', ...file.metrics].map((name) => `<th>${escapeHtml(name)}</th>`).join('');
   const rows = summary.points.map(({ point, seeds, metrics }) => {
     const cells = file.metrics.map((metric) => {
       const found = metrics[metric];
-      if (found === undefined) return '<td>never measured</td>';
+      if (found === undefined || !isKnown(runs, metric)) return '<td>never measured</td>';
       const { mean, interval, count, deviation, censored } = found;
       const part = count < seeds.length ? ` in ${count}` : '';
       if (censored !== undefined)

@@ -105,20 +105,20 @@ function checkText(node: Located, shape: Extract<Shape, { type: 'text' }>, path:
     throw scenarioError(node.at, `\`${path}\` is "${node.value}"`, `Write it like ${shape.example}.`);
 }
 
-function checkKeys(node: LocatedMap, keys: Readonly<Record<string, Field>>, path: string): void {
+function checkKeys(node: LocatedMap, keys: Readonly<Record<string, Field>>, path: string, whose = ''): void {
   for (const [key, entry] of node.entries) {
     const field = Object.hasOwn(keys, key) ? keys[key] : undefined;
     if (field === undefined)
       throw scenarioError(
         entry.keyAt,
-        `\`${join(path, key)}\` is not known`,
+        `\`${join(path, key)}\` is not known${whose}`,
         suggest(key, Object.keys(keys)),
       );
     checkShape(entry.node, field.shape, join(path, key));
   }
   for (const [key, field] of Object.entries(keys))
     if (field.isRequired && !node.entries.has(key))
-      throw scenarioError(node.at, `\`${join(path, key)}\` is missing`, `Add \`${key}:\` here.`);
+      throw scenarioError(node.at, `\`${join(path, key)}\` is missing${whose}`, `Add \`${key}:\` here.`);
 }
 
 function checkCases(
@@ -137,7 +137,7 @@ function checkCases(
     );
   checkText(kind, { type: 'text', oneOf: kinds }, join(path, 'kind'));
   const name = kind.kind === 'scalar' ? String(kind.value) : '';
-  checkKeys(node, { kind: required(text), ...cases[name] }, path);
+  checkKeys(node, { kind: required(text), ...cases[name] }, path, ` for the kind ${name}`);
 }
 
 function fits(node: Located, shape: Shape): boolean {

@@ -110,12 +110,14 @@ export interface SampleComparison {
   readonly equalCount: number;
 }
 
+/** Right minus left. Sums of the same numbers in another order differ in their last bits, which is no difference. */
+export function differenceOf([left, right]: readonly [number, number]): number {
+  return Math.abs(right - left) <= 1e-12 * Math.abs(left) ? 0 : right - left;
+}
+
 /** Right minus left, with Student's interval; one pair alone tells nothing. */
 export function comparePairs(pairs: readonly (readonly [number, number])[]): SampleComparison {
-  // Sums of the same numbers in another order differ in their last bits.
-  const differences = pairs.map(([left, right]) =>
-    Math.abs(right - left) <= 1e-12 * Math.abs(left) ? 0 : right - left,
-  );
+  const differences = pairs.map(differenceOf);
   const { mean: difference, interval: found } = describe(differences);
   const interval =
     pairs.length < 2 ? { low: Number.NEGATIVE_INFINITY, high: Number.POSITIVE_INFINITY } : found;

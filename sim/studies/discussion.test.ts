@@ -1,6 +1,6 @@
 /**
  * Personas with a scripted model: the same figures however often and on however many workers, and no question asked twice.
- * Each commit: five of them; AMPMESH_SEEDS=30 takes all fifty.
+ * Each commit: five of them; AMPMESH_SEEDS=30 takes fifty.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

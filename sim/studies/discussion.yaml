@@ -1,5 +1,5 @@
 name: discussion
-question: Does a town of fifty personas close its centre to cars, and how many change their mind by talking?
+question: Does a town of personas close its centre to cars, and how many change their mind by talking?
 model: peers
 parameters: { url: http://127.0.0.1:11434/v1, model: qwen3, personas: 50, reads: 5 }
 seeds: 1..3

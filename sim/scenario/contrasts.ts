@@ -1,0 +1,93 @@
+/** Comparisons within one sweep, paired by seed: the levels of a factor, and whether its effect depends on another factor. */
+import { AmpError } from '../../protocol/errors.ts';
+import { type Comparison, type Contrast, contrastRuns, testContrasts } from './compare.ts';
+import type { ScalarValue } from './located.ts';
+import type { FinishedRun } from './run-task.ts';
+import { meanOf } from './statistics.ts';
+import { countCensored, figureOf, findMeasured, groupByPoint } from './summary.ts';
+
+/** Two levels of a factor. */
+type Step = NonNullable<Comparison['effectOf']>;
+
+/** The parameters that were varied, each with its levels in the order of the sweep. */
+export function findFactors(runs: readonly FinishedRun[]): ReadonlyMap<string, readonly ScalarValue[]> {
+  const points = groupByPoint(runs).map(([run]) => run!.task.point);
+  const all = Object.keys(points[0] ?? {}).map(
+    (name) => [name, [...new Set(points.map((point) => point[name] ?? null))]] as const,
+  );
+  return new Map(all.filter(([, levels]) => levels.length > 1));
+}
+
+/**
+ * Each level of `factor` against its first, at each combination of the others; then the interactions. All are one family of tests.
+ * @throws AmpError AMP-1502 for a factor that was not varied, AMP-1903 for a metric that is not there
+ */
+export function compareLevels(
+  runs: readonly FinishedRun[],
+  factor: string,
+  metrics: readonly string[],
+): readonly Comparison[] {
+  const factors = findFactors(runs);
+  if (!factors.has(factor)) {
+    const varied = [...factors.keys()].join(', ') || 'none';
+    throw new AmpError(
+      'AMP-1502',
+      `Give two folders, or one and --by with a parameter that it varied: ${varied}.`,
+    );
+  }
+  const steps = [...factors].flatMap(([name, [from = null, ...rest]]) =>
+    rest.map((to): Step => ({ factor: name, from, to })),
+  );
+  const own = steps.filter((step) => step.factor === factor);
+  const others = steps.filter((step) => step.factor !== factor);
+  return testContrasts([
+    ...own.flatMap(({ from, to }) =>
+      contrastRuns(runsAt(runs, factor, from), runsAt(runs, factor, to), metrics, factor),
+    ),
+    ...metrics.flatMap((metric) =>
+      own.flatMap((step) => others.map((other) => contrastEffects(runs, metric, step, other))),
+    ),
+  ]);
+}
+
+/** For each two factors, from their first to their last levels. */
+export function findInteractions(runs: readonly FinishedRun[], metric: string): readonly Comparison[] {
+  const steps = [...findFactors(runs)].map(
+    ([factor, levels]): Step => ({ factor, from: levels[0]!, to: levels.at(-1)! }),
+  );
+  return testContrasts(
+    steps.flatMap((step, i) => steps.slice(0, i).map((other) => contrastEffects(runs, metric, step, other))),
+  );
+}
+
+/** A difference of differences: the effect of `step` at two levels of another factor, on average over any further ones. */
+function contrastEffects(runs: readonly FinishedRun[], metric: string, step: Step, other: Step): Contrast {
+  const measured = findMeasured(runs);
+  const isAt = ({ task }: FinishedRun, { factor, from, to }: Step) =>
+    [from, to].includes(task.point[factor] ?? null);
+  const used = runs.filter((run) => isAt(run, step) && isAt(run, other));
+  const pointCount = groupByPoint(used).length;
+  // A seed that lacks a run or a figure would weigh the points unequally, and is left out.
+  const seeds = [...Map.groupBy(used, ({ task }) => task.seed).values()].filter(
+    ({ length }) => length === pointCount,
+  );
+  const mean = (some: readonly FinishedRun[]) =>
+    meanOf(some.map((run) => figureOf(run, metric, measured) ?? Number.NaN));
+  const effect = (some: readonly FinishedRun[]) =>
+    mean(runsAt(some, step.factor, step.to)) - mean(runsAt(some, step.factor, step.from));
+  const { factor, from, to } = other;
+  return {
+    metric,
+    effectOf: step,
+    point: { [factor]: from },
+    otherPoint: { [factor]: to },
+    censoredCount: countCensored(used, metric),
+    values: seeds
+      .map((own) => [effect(runsAt(own, factor, from)), effect(runsAt(own, factor, to))] as const)
+      .filter((pair) => pair.every(Number.isFinite)),
+  };
+}
+
+function runsAt(runs: readonly FinishedRun[], factor: string, level: ScalarValue): readonly FinishedRun[] {
+  return runs.filter(({ task }) => task.point[factor] === level);
+}
