@@ -97,6 +97,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   hosts: { kind: 'list', fallback: [], about: 'host names that agents may use in the URL, beside loopback' },
   origins: { kind: 'list', fallback: [], about: 'origins of web pages that may connect' },
   blobBytesMax: { kind: 'count', fallback: 2 * 2 ** 30, about: 'largest file, in bytes' },
+  blobStoreBytesMax: { kind: 'count', fallback: 8 * 2 ** 30, about: 'all files together, in bytes' },
   messagesPerSecondMax: {
     kind: 'count',
     fallback: 20_000,

@@ -18,7 +18,9 @@ export {
 } from '../protocol/behaviour.ts';
 export type { Did, MessageId, NodeId, SpaceId } from '../protocol/brand.ts';
 export { AmpError } from '../protocol/errors.ts';
+export { type ForeignText, fenceRule, fenceText } from '../protocol/fence.ts';
 export { printable, printableLine } from '../protocol/printable.ts';
+export type { Moderated, Quarantined } from '../protocol/space/moderation.ts';
 export type { EnvironmentContext, ObserverContext, ProgramContext } from '../protocol/study.ts';
 export {
   type AnswerPart,
@@ -146,8 +148,10 @@ export {
   followSpace,
   type InboxInit,
   inviteTo,
+  moderateSpace,
   openInbox,
   type Space,
+  type SpaceModerator,
   type SummariseInit,
   type SummaryRequest,
   serveSummaries,

@@ -17,7 +17,7 @@ import { createSecureRng } from './adapters/secure-rng.ts';
 import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
 import { createSystemClock, type SystemClock, type TimeSource } from './adapters/system-clock.ts';
 import { type BlobExchange, createBlobExchange } from './blobs/blob-exchange.ts';
-import { createBlobPort } from './blobs/blob-port.ts';
+import { createBlobPorts } from './blobs/blob-port.ts';
 import { type BlobStore, createBlobStore } from './blobs/blob-store.ts';
 import { type ChannelDesk, createChannelDesk, createLibp2pCarrier } from './channels/index.ts';
 import { agentPath, createGateway, type Gateway } from './gateway/gateway.ts';
@@ -26,7 +26,9 @@ import { createNodeMetrics } from './http/metrics.ts';
 import { createHttpApp, listen } from './http/server.ts';
 import { createModelDesk, type ModelSettings, readModelSettings } from './models/index.ts';
 import { ownDid } from './node-identity.ts';
+import { createSpaceOffice, createTokenOffice, MeshOffice } from './operator/index.ts';
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
+import { createBlobShares, QuotaWatch } from './quotas/index.ts';
 import { type MeshEvent, meshIdOf, topicsOf } from './runtime/core/index.ts';
 import type { VoteFault } from './runtime/deciding/index.ts';
 import type { IndexChoice } from './runtime/finding/index.ts';
@@ -34,7 +36,6 @@ import { createBuiltinVectorSource } from './runtime/finding/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/whereabouts/index.ts';
-import { createTokenOffice } from './token-office.ts';
 
 /** Messages that `why` can go back over. Judgement: as many as events; about 400 bytes each on disk. */
 const trailMessagesMax = 20_000;
@@ -62,6 +63,8 @@ export interface NodeInit extends ModelSettings {
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
   readonly blobBytesMax: number;
+  /** All files together. @default 8 GiB */
+  readonly blobStoreBytesMax?: number;
   /** How long an attachment of an agent holds, ms; renewed at half of it. @default a day */
   readonly attachmentLifetimeMs?: number | undefined;
   readonly messagesPerSecondMax: number;
@@ -144,7 +147,7 @@ type BeginAnew = (aheadMs: number) => void;
 async function startOnce(init: NodeInit, onAhead: BeginAnew): Promise<RunningNode> {
   mkdirSync(init.data, { recursive: true, mode: 0o700 });
   // First of all: on a full disk it makes the room without which no record is written.
-  const blobs = createBlobStore({ folder: join(init.data, 'blobs') });
+  const blobs = createBlobStore({ folder: join(init.data, 'blobs'), bytesMax: init.blobStoreBytesMax });
   const store = openSqliteStore({ file: join(init.data, 'node.sqlite') });
   try {
     return await startOn({ store, blobs }, init, onAhead);
@@ -181,6 +184,7 @@ async function startOn(
       ...(swarmKey === undefined ? {} : { swarmKey }),
       isMdnsOn: init.mdns,
       isRelay: init.relay,
+      mayConnect: (node): boolean => mesh.mayConnect(node),
       metrics: metrics.registry,
     },
   );
@@ -211,6 +215,9 @@ async function startOn(
       onLongContent: (sha256, from) => fetchLong?.(sha256, from),
     },
   );
+  const mesh = new MeshOffice({ peer, store }, init);
+  const quotas = new QuotaWatch(peer);
+  const blobShares = createBlobShares({ blobs, store, quotas });
   peer.start();
   if (embedder.openFailure !== undefined)
     peer.events.note({ kind: 'embedder-failed', chosen: init.embedder, reason: embedder.openFailure });
@@ -221,6 +228,7 @@ async function startOn(
     origins: init.origins,
     accessOf: (hash) => ownAccess.get(hash) ?? peer.tokens.accessOf(hash),
     nowMs: () => performance.now(),
+    onBlocked: (address) => quotas.report('wrong tokens', { address }),
   });
   const exchange = createBlobExchange(
     {
@@ -282,7 +290,9 @@ async function startOn(
           ...(reason === undefined ? {} : { reason }),
         }),
       dial: async (address) => transport.dial(address),
-      tokens: createTokenOffice(peer.tokens),
+      tokens: createTokenOffice(peer.tokens, mesh),
+      offices: { mesh, quotas, spaces: createSpaceOffice(peer, mesh) },
+      blobShares,
     },
     { blobBytesMax: init.blobBytesMax },
   );
@@ -291,7 +301,13 @@ async function startOn(
     throw error;
   });
   const gateway = createGateway(
-    { servers, peer, guard, blobs: createBlobPort({ blobs, exchange }, { bytesMax: init.blobBytesMax }) },
+    {
+      servers,
+      peer,
+      guard,
+      quotas,
+      blobs: createBlobPorts({ blobs, exchange, blobShares }, { bytesMax: init.blobBytesMax }),
+    },
     {
       mesh: meshId,
       meshName: init.mesh,

@@ -91,6 +91,11 @@ export const errorTable = {
     todo: 'Give each token a name of its own, known rights and an end in the future; `ampmesh token list` shows them.',
   },
   'AMP-1214': { name: 'unknown-token', todo: 'Name a token that `ampmesh token list` shows.' },
+  'AMP-1220': { name: 'bad-admission', todo: '`ampmesh mesh members` lists the nodes and their DIDs.' },
+  'AMP-1221': {
+    name: 'too-many-connections',
+    todo: 'Close connections that are not needed, or attach to another node.',
+  },
   'AMP-1301': {
     name: 'store-failed',
     todo: 'Free disk space or repair the disk, then restart the node. Nothing was acknowledged.',
@@ -168,6 +173,18 @@ export const errorTable = {
     name: 'channel-content',
     todo: 'Send at most 64 KiB at a time, and await each send; put large content into a blob.',
   },
+  'AMP-1420': {
+    name: 'bad-moderation',
+    todo: '`ampmesh space show` lists the members of a space and what waits in its quarantine.',
+  },
+  'AMP-1421': {
+    name: 'quarantined',
+    todo: 'Ask an owner of the space to release it, or say it in other words.',
+  },
+  'AMP-1422': {
+    name: 'no-such-space',
+    todo: 'Give an id that `ampmesh space list` shows, or ask another node with --node.',
+  },
   'AMP-1501': { name: 'bad-config', todo: 'Correct the setting at the given place.' },
   'AMP-1502': { name: 'bad-usage', todo: 'See `ampmesh help`.' },
   'AMP-1503': {
@@ -233,6 +250,10 @@ export const errorTable = {
   'AMP-1707': {
     name: 'memory-quota',
     todo: 'Retract or wait: this author has used up its share of the space.',
+  },
+  'AMP-1708': {
+    name: 'daily-writes',
+    todo: 'Write again after midnight UTC, or import with the operator’s key.',
   },
   'AMP-1720': { name: 'lease-held', todo: 'Wait until it expires, or ask its holder to release it.' },
   'AMP-1721': {

@@ -22,6 +22,7 @@ const longRuns: Readonly<Record<string, LongRun>> = {
   },
   questions: { with: { AMPMESH_QUESTIONS: 'all' }, tests: ['test/examples/questions.test.ts'] },
   tables: { with: { AMPMESH_BIG: '1' }, tests: ['test/examples/large-tables.test.ts'] },
+  quotas: { with: { AMPMESH_QUOTA_MINUTES: '10' }, tests: ['test/rights/quotas.test.ts'] },
   rosters: { with: { AMPMESH_ROSTERS: 'all' }, tests: ['test/examples/rosters.test.ts'] },
   'any-bytes': { with: { AMPMESH_SEEDS: '2000' }, tests: ['test/examples/any-bytes.test.ts'] },
   teams: {

@@ -1,16 +1,17 @@
 /** `ampmesh token`: tokens for people, programs and groups, each with its rights and its end. */
 import type { Command } from 'commander';
-import type { ShownToken } from '../../node/token-office.ts';
+import type { RevokedToken, ShownToken } from '../../node/operator/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { findNodes } from '../local-nodes.ts';
-import { readView } from '../node-client.ts';
+import {
+  callAsOperator,
+  type OperatorFlags,
+  printUnheard,
+  showMinute,
+  withOperatorFlags,
+} from '../operator-calls.ts';
 import { json, note, print, table } from '../screen.ts';
 
-interface TokenFlags {
-  readonly node?: string;
-  readonly token?: string;
-  readonly tokenFile?: string;
-  readonly json?: boolean;
+interface TokenFlags extends OperatorFlags {
   readonly name: string;
   readonly may: string;
   readonly until: string;
@@ -31,46 +32,40 @@ export function addTokenCommand(program: Command): void {
 Rights: ask, join, watch, approve, operate; docs/rights.md says what each opens.
 `,
     );
-  withNode(token.command('create').summary('make one, and print it'))
+  withOperatorFlags(token.command('create').summary('make one, and print it'))
     .requiredOption('--name <name>', 'what it is called in the list')
     .requiredOption('--may <rights>', 'what it gives, separated by commas')
     .requiredOption('--until <when>', 'its end: a date, or a time from now as 12h or 30d')
     .action(create);
-  withNode(token.command('list', { isDefault: true }).summary('all that have not ended')).action(list);
-  withNode(token.command('revoke <name>').summary('end one now')).action(revoke);
-}
-
-function withNode(command: Command): Command {
-  return command
-    .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
-    .option('--token <token>', "the operator's key (AMPMESH_TOKEN)")
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
-    .option('--json', 'one line of JSON');
+  withOperatorFlags(token.command('list', { isDefault: true }).summary('all that have not ended')).action(
+    list,
+  );
+  withOperatorFlags(token.command('revoke <name>').summary('end one now')).action(revoke);
 }
 
 async function create(flags: TokenFlags): Promise<void> {
   const expiresAt = readEnd(flags.until, Date.now());
   const may = flags.may.split(',').map((word) => word.trim());
-  const made = await readView<ShownToken & { readonly token: string }>(nodeOf(flags), '/tokens', {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: JSON.stringify({ name: flags.name, may, expiresAt }),
+  const made = await callAsOperator<ShownToken & { readonly token: string }>(flags, 'POST /tokens', {
+    name: flags.name,
+    may,
+    expiresAt,
   });
   if (flags.json === true) return print(json(made));
   print(made.token);
   note(
-    `Good until ${showTime(made.expiresAt)}, at this node and at those whose setting operators names ${made.signer}.`,
+    `Good until ${showMinute(made.expiresAt)}, at this node and at those whose setting operators names ${made.signer}.`,
   );
 }
 
 async function list(flags: TokenFlags): Promise<void> {
-  const all = await readView<readonly ShownToken[]>(nodeOf(flags), '/tokens');
+  const all = await callAsOperator<readonly ShownToken[]>(flags, 'GET /tokens');
   if (flags.json === true) return print(json(all));
   if (all.length === 0) return print('none');
   const rows = all.map(({ name, may, expiresAt, revoked, signer }) => [
     name,
     may.join(', '),
-    revoked === true ? 'revoked' : showTime(expiresAt),
+    revoked === true ? 'revoked' : showMinute(expiresAt),
     `…${signer.slice(-8)}`,
   ]);
   print(table(['name', 'may', 'until', 'signed by'], rows));
@@ -78,14 +73,10 @@ async function list(flags: TokenFlags): Promise<void> {
 
 async function revoke(name: string, flags: TokenFlags): Promise<void> {
   const path = `/tokens/${encodeURIComponent(name)}`;
-  const ended = await readView<readonly ShownToken[]>(nodeOf(flags), path, { method: 'DELETE' });
+  const ended = await callAsOperator<readonly RevokedToken[]>(flags, `DELETE ${path}`);
   if (flags.json === true) return print(json(ended));
-  const by = ended[0]?.signer ?? '';
-  print(`${name} is revoked here, and at nodes whose setting operators names ${by}: its connections end.`);
-}
-
-function nodeOf(flags: TokenFlags) {
-  return findNodes(flags, 'operator')[0]!;
+  print(`${name} is revoked: its connections end.`);
+  printUnheard(ended[0]?.unheard ?? []);
 }
 
 const unitsMs = { m: 60_000, h: 3_600_000, d: 24 * 3_600_000 } as const;
@@ -100,8 +91,4 @@ export function readEnd(text: string, nowMs: number): number {
     'AMP-1502',
     `--until must be a date in the future, or a time as 12h or 30d, not "${text}".`,
   );
-}
-
-function showTime(atMs: number): string {
-  return new Date(atMs).toISOString().slice(0, 16).replace('T', ' ');
 }

@@ -58,7 +58,10 @@ export function followSpace(
   }
 
   function take(message: Envelope): void {
-    if (message.space !== id || typeof message.to === 'string' || entries.has(message.id)) return;
+    // Anybody may name the space in a letter to one agent or to the capable: that makes it no entry.
+    const { to } = message;
+    const isLetter = typeof to === 'string' || (to !== undefined && 'capability' in to);
+    if (message.space !== id || isLetter || entries.has(message.id)) return;
     entries.set(message.id, message);
     changed();
   }

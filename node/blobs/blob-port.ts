@@ -1,25 +1,35 @@
 /** The node's own blobs for long content of messages: kept whole in memory while they are read or written. */
+
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import type { BlobPort } from '../../protocol/long-content/index.ts';
+import type { BlobShares } from '../quotas/index.ts';
+import type { Access } from '../rights/index.ts';
 import type { BlobExchange } from './blob-exchange.ts';
 import type { BlobStore } from './blob-store.ts';
 
-export function createBlobPort(
-  { blobs, exchange }: { readonly blobs: BlobStore; readonly exchange: BlobExchange },
+/** The port of one connection: what it keeps counts toward the share of its token. */
+export type BlobPorts = (access: () => Access, address: string) => BlobPort;
+
+export function createBlobPorts(
+  {
+    blobs,
+    exchange,
+    blobShares,
+  }: { readonly blobs: BlobStore; readonly exchange: BlobExchange; readonly blobShares: BlobShares },
   { bytesMax }: { readonly bytesMax: number },
-): BlobPort {
-  return {
+): BlobPorts {
+  return (access, address) => ({
     async keep(bytes) {
       const sha256 = createHash('sha256').update(bytes).digest('hex');
-      await blobs.write(sha256, 0, only(bytes), bytesMax);
+      await blobShares(access(), address).write(sha256, 0, only(bytes), bytesMax);
       return sha256;
     },
     async fetch(sha256, from) {
       await exchange.fetch(sha256, from);
       return buffer(blobs.read(sha256));
     },
-  };
+  });
 }
 
 async function* only(bytes: Uint8Array): AsyncGenerator<Uint8Array> {

@@ -22,7 +22,7 @@ import { countPassed } from './collect-buffers.ts';
 export interface BlobStoreInit {
   readonly folder: string;
   /** All blobs together, half-written ones too. @default 8 GiB */
-  readonly bytesMax?: number;
+  readonly bytesMax?: number | undefined;
   /** Half-written files that nobody went on with for this long are removed at the next start. @default 24 h */
   readonly partialLifeMs?: number;
   /** Bytes that uploads may still take of the disk. @default all but 256 MiB, or a twentieth of a small disk */
@@ -49,6 +49,10 @@ export interface BlobStore {
    */
   write(sha256: string, offset: number, bytes: AsyncIterable<Uint8Array>, bytesMax?: number): Promise<number>;
   readonly usedBytes: number;
+  /** What still fits, by the setting and by the disk. */
+  roomBytes(): number;
+  /** Remove the beginnings that nobody writes to just now. */
+  removeIdle(): void;
 }
 
 export const sha256Pattern = /^[0-9a-f]{64}$/;
@@ -230,6 +234,8 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
         ...(end === undefined ? {} : { end }),
       }),
     write,
+    roomBytes: () => Math.min(bytesMax - usedBytes, freeBytes()),
+    removeIdle,
     get usedBytes() {
       return usedBytes;
     },

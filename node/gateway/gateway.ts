@@ -2,7 +2,10 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
-import type { BlobPort } from '../../protocol/long-content/index.ts';
+import { FairRoom } from '../../protocol/fair-room.ts';
+import type { BlobPorts } from '../blobs/blob-port.ts';
+import type { QuotaWatch } from '../quotas/index.ts';
+import type { Access } from '../rights/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { renderError } from '../runtime/whereabouts/index.ts';
 import { addressOf, type Guard, tooManyWrong } from './guards.ts';
@@ -29,7 +32,8 @@ export interface GatewayComponents {
   readonly servers: readonly Server[];
   readonly peer: MeshPeer;
   readonly guard: Guard;
-  readonly blobs: BlobPort;
+  readonly blobs: BlobPorts;
+  readonly quotas: QuotaWatch;
 }
 
 export interface GatewayInit {
@@ -39,7 +43,7 @@ export interface GatewayInit {
   readonly joinTimeoutMs?: number;
   /** Connections that have not joined yet; beyond it the oldest gives way. @default 64 */
   readonly unjoinedMax?: number;
-  /** All agents' connections. @default 1,000 */
+  /** All agents' connections; a {@link FairRoom} by token and address. @default 1,000 */
   readonly connectionsMax?: number;
   /** @default 20,000 */
   readonly messagesPerSecondMax?: number;
@@ -56,7 +60,7 @@ export interface Gateway {
 }
 
 export function createGateway(
-  { servers, peer, guard, blobs }: GatewayComponents,
+  { servers, peer, guard, blobs, quotas }: GatewayComponents,
   init: GatewayInit,
 ): Gateway {
   const joinTimeoutMs = init.joinTimeoutMs ?? 5_000;
@@ -64,6 +68,7 @@ export function createGateway(
   const connectionsMax = init.connectionsMax ?? 1_000;
   /** In the order in which they came. */
   const unjoined = new Set<WebSocket>();
+  const seats = new FairRoom();
   let isStopping = false;
   const sockets = new WebSocketServer({
     noServer: true,
@@ -92,7 +97,7 @@ export function createGateway(
     const offered = offeredProtocols(request);
     if (offered.length > 0 && !offered.includes(subprotocol))
       return { status: 400, reason: `Speak the subprotocol ${subprotocol}.` };
-    if (sockets.clients.size >= connectionsMax)
+    if (sockets.clients.size > 2 * connectionsMax + unjoinedMax)
       return { status: 503, reason: 'Too many connections: try again in a moment.' };
     const token = tokenOf(offered);
     const address = addressOf(request);
@@ -110,7 +115,7 @@ export function createGateway(
     socket.on('close', countJoined);
     const access = guard.accessOf(tokenOf(offeredProtocols(request)), addressOf(request));
     runSession(
-      { socket, peer, guard, blobs, address: addressOf(request), access },
+      { socket, peer, guard, blobs, quotas, address: addressOf(request), access },
       {
         mesh: init.mesh,
         meshName: init.meshName,
@@ -119,9 +124,19 @@ export function createGateway(
         bytesPerSecondMax: init.bytesPerSecondMax ?? 32 * 1024 * 1024,
         blobBytesMax: init.blobBytesMax,
         alternatives: init.alternatives,
+        seat: (holder) => seat(socket, holder, addressOf(request)),
         onJoined: countJoined,
       },
     );
+  }
+
+  function seat(socket: WebSocket, { hash, name }: Access, address: string): boolean {
+    // A further token is one holder wherever it is used; the agents' token is shared by whole machines.
+    const holder = hash ?? `${name} ${address}`;
+    if (!seats.fits(holder, 1, connectionsMax)) return false;
+    seats.add(holder, 1);
+    socket.once('close', () => seats.add(holder, -1));
+    return true;
   }
 
   for (const server of servers) server.on('upgrade', onUpgrade);

@@ -11,6 +11,8 @@ export interface GuardInit {
   /** What the token with this SHA-256, in hexadecimal, gives now; the secrets themselves are not kept. */
   readonly accessOf: (hash: string) => Access | undefined;
   readonly nowMs: () => number;
+  /** One more wrong token from an address that has sent too many. */
+  readonly onBlocked?: (address: string) => void;
 }
 
 export type GuardVerdict =
@@ -84,8 +86,10 @@ export function createGuard(init: GuardInit): Guard {
     accessOf(said, address) {
       // Read from its file, it may bring the line feed along.
       const token = said?.trim() ?? '';
-      if (token === '' || (isBlocked(address) && token.length < strongLength)) return undefined;
-      const access = init.accessOf(hashToken(token));
+      if (token === '') return undefined;
+      const wasBlocked = isBlocked(address);
+      const access = wasBlocked && token.length < strongLength ? undefined : init.accessOf(hashToken(token));
+      if (access === undefined && wasBlocked) init.onBlocked?.(address);
       // One program with a wrong token does not lock out the others of its machine.
       if (access === undefined) countFailure(address);
       return access;

@@ -22,7 +22,8 @@ import {
 import { isEnvelopeType } from '../../protocol/messages.ts';
 
 export interface LongTalkComponents {
-  readonly socket: Pick<WebSocket, 'bufferedAmount' | 'pause' | 'resume'>;
+  readonly socket: Pick<WebSocket, 'bufferedAmount'>;
+  readonly reader: Pick<WebSocket, 'pause' | 'resume'>;
   readonly blobs: BlobPort;
 }
 
@@ -52,7 +53,7 @@ export const tooLong: Refusal = {
   path: '',
 };
 
-export function createLongTalk({ socket, blobs }: LongTalkComponents, init: LongTalkInit): LongTalk {
+export function createLongTalk({ socket, reader, blobs }: LongTalkComponents, init: LongTalkInit): LongTalk {
   const order = createSenderOrder();
   let isStopped = false;
   let packing: Promise<void> | undefined;
@@ -91,13 +92,13 @@ export function createLongTalk({ socket, blobs }: LongTalkComponents, init: Long
   return {
     say(text) {
       if (packing === undefined && fitsMessage(text)) return init.onSaid(text);
-      socket.pause();
+      reader.pause();
       const mine = (packing ?? Promise.resolve()).then(() => pack(text));
       packing = mine;
       void mine.finally(() => {
         if (packing !== mine) return;
         packing = undefined;
-        socket.resume();
+        reader.resume();
       });
     },
     hear(text, next) {

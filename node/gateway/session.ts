@@ -9,23 +9,26 @@ import { readAgentMessage } from '../../protocol/decode.ts';
 import type { Refusal } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { limits } from '../../protocol/limits.ts';
-import { type BlobPort, longFeature } from '../../protocol/long-content/index.ts';
+import { longFeature } from '../../protocol/long-content/index.ts';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
 import type { Attachment } from '../../protocol/records.ts';
-import { type Access, judgeJoin, noAccess } from '../rights/index.ts';
+import type { BlobPorts } from '../blobs/blob-port.ts';
+import { type Quota, type QuotaWatch, quotaOf } from '../quotas/index.ts';
+import { type Access, hasRight, judgeJoin, noAccess } from '../rights/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { AgentLink, Attached, LocalAgent } from '../runtime/whereabouts/index.ts';
 import { aboutOf, attachmentBytes, renderError } from '../runtime/whereabouts/index.ts';
 import type { Guard } from './guards.ts';
 import { createLongTalk } from './long-talk.ts';
-import { createReadBudget } from './read-budget.ts';
+import { createPacedReader } from './paced-reader.ts';
 
 export interface SessionComponents {
   readonly socket: WebSocket;
   readonly peer: MeshPeer;
   readonly guard: Guard;
   /** For long content of agents that do not handle it themselves. */
-  readonly blobs: BlobPort;
+  readonly blobs: BlobPorts;
+  readonly quotas: QuotaWatch;
   readonly address: string;
   /** What the token gives that came with the handshake. */
   readonly access: Access | undefined;
@@ -40,6 +43,8 @@ export interface SessionInit {
   readonly blobBytesMax: number;
   /** Agent sockets of other nodes, to go to when this one dies. */
   readonly alternatives: () => readonly string[];
+  /** Count the connection toward its token's share; false when that is used up. */
+  readonly seat: (access: Access) => boolean;
   readonly onJoined: () => void;
 }
 
@@ -55,6 +60,7 @@ export const features = [
   'memory',
   'decisions',
   'slots',
+  'moderation',
   longFeature,
 ] as const;
 
@@ -64,6 +70,8 @@ const bufferedMaxBytes = 4 * 1024 * 1024;
 /** Bad messages within ten seconds before an agent is cut off. Judgement. */
 const badMessagesMax = 50;
 const badWindowMs = 10_000;
+/** Judgement: twice a second a refusal costs the node nothing that others feel. */
+const overQuotaWaitMs = 500;
 const drainCheckMs = 20;
 /** Least time between two requests to sign an attachment anew, ms. */
 const renewalMsMin = 200;
@@ -71,7 +79,7 @@ const renewalMsMin = 200;
 const normalClosure = 1000;
 
 export function runSession(
-  { socket, peer, guard, blobs, address, access: given }: SessionComponents,
+  { socket, peer, guard, blobs, quotas, address, access: given }: SessionComponents,
   init: SessionInit,
 ): void {
   let agent: LocalAgent | undefined;
@@ -87,7 +95,7 @@ export function runSession(
   let pings: { readonly nonce: string; readonly ids: readonly string[] }[] = [];
   let pingNumber = 0;
   let isPingDue = false;
-  const budget = createReadBudget(init);
+  const reader = createPacedReader(socket, { ...init, onMessage, onTooFast: () => reportQuota('messages') });
   const joinTimer = setTimeout(
     () => refuse({ code: 'AMP-1204', message: `No join within ${init.joinTimeoutMs} ms.`, path: '' }, 1008),
     init.joinTimeoutMs,
@@ -112,7 +120,7 @@ export function runSession(
   };
 
   const longTalk = createLongTalk(
-    { socket, blobs },
+    { socket, reader, blobs: blobs(() => access, address) },
     {
       bufferedBytesMax: bufferedPauseBytes,
       onSaid: takeText,
@@ -126,6 +134,9 @@ export function runSession(
   function write(text: string, mailId: string | undefined): void {
     if (isClosed) return;
     socket.send(text);
+    const quota = quotaOf(text);
+    if (quota !== undefined && reportQuota(quota) && !hasRight(access, 'operate'))
+      reader.wait(overQuotaWaitMs, `You keep running into the quota for ${quota}, and are read more slowly.`);
     if (mailId !== undefined) expectAcknowledgement(mailId);
     if (socket.bufferedAmount > bufferedMaxBytes) return close(1013, 'slow reader');
     if (socket.bufferedAmount > bufferedPauseBytes) pause();
@@ -212,8 +223,6 @@ export function runSession(
 
   function onMessage(data: Buffer, isBinary: boolean): void {
     if (isClosed) return;
-    const waitMs = budget.spend(data.length);
-    if (waitMs > 0) hold(waitMs);
     if (isBinary) {
       const refusal = { code: 'AMP-1208', message: 'The message is binary.', path: '' } as const;
       if (agent === undefined) return refuse(refusal, 1008);
@@ -232,20 +241,8 @@ export function runSession(
     if (!peer.agents.receive(agent, text)) countBad();
   }
 
-  /** Over its rate an agent is read more slowly: nothing is lost, and it is told. */
-  function hold(waitMs: number): void {
-    if (socket.isPaused) return;
-    if (budget.shouldTell()) {
-      socket.send(
-        renderError(
-          { code: 'AMP-1203', message: 'You send faster than this node reads.', path: '' },
-          undefined,
-          { retryAfterMs: Math.ceil(waitMs) },
-        ),
-      );
-    }
-    socket.pause();
-    setTimeout(() => socket.resume(), waitMs);
+  function reportQuota(quota: Quota): boolean {
+    return quotas.report(quota, { tokenName: access.name, address, agent: agent?.did, name: agent?.name });
   }
 
   function takeHandshake(text: string): void {
@@ -266,6 +263,10 @@ export function runSession(
     const allowed = judgeJoin(found, message.name);
     if (!allowed.ok) return refuse(allowed.refusal, 1008);
     access = found;
+    if (!init.seat(access)) {
+      reportQuota('connections');
+      return refuse({ code: 'AMP-1221', message: 'This token has all its connections.', path: '' }, 1013);
+    }
     forgetToken = guard.whileGood(access, () =>
       refuse({ code: 'AMP-1202', message: 'The token has ended or was revoked.', path: 'token' }, 1008),
     );
@@ -375,7 +376,7 @@ export function runSession(
     });
   }
 
-  socket.on('message', (data, isBinary) => onMessage(data as Buffer, isBinary));
+  socket.on('close', reader.finish);
   socket.on('pong', (data) => onPong(data.toString()));
   socket.on('close', (code) => end(code === normalClosure));
   // A protocol error closes the socket by itself, with the right code; here it only must not go unheard.

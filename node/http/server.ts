@@ -1,4 +1,5 @@
 /** The node's HTTP side: health, status, lists, events, metrics and blobs, behind the same guard as the socket. */
+
 import { createServer, type Server } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import express, {
@@ -16,6 +17,8 @@ import type { BlobExchange } from '../blobs/blob-exchange.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
 import { countPassed } from '../blobs/collect-buffers.ts';
 import { addressOf, type Guard, tooManyWrong } from '../gateway/guards.ts';
+import { type Offices, serveOffices } from '../operator/index.ts';
+import type { BlobShares } from '../quotas/index.ts';
 import { type Access, judge, maySeeEvent, noAccess, type Route } from '../rights/index.ts';
 import type { MeshEvent } from '../runtime/core/index.ts';
 
@@ -45,6 +48,8 @@ export type TokenRequest = Readonly<z.infer<typeof tokenRequest>>;
 export interface HttpComponents {
   readonly guard: Guard;
   readonly blobs: BlobStore;
+  readonly blobShares: BlobShares;
+  readonly offices: Offices;
   readonly exchange: BlobExchange;
   /** What the node says of itself; each is one JSON answer. */
   readonly views: Readonly<
@@ -68,7 +73,7 @@ export interface HttpComponents {
   readonly tokens: {
     list(): unknown;
     create(token: TokenRequest): Checked<unknown>;
-    revoke(name: string): Checked<unknown>;
+    revoke(name: string): Promise<Checked<unknown>>;
   };
   /** A question to a shared space of this node. */
   readonly askMemory: (question: MemoryRequest) => Promise<Checked<unknown>>;
@@ -147,9 +152,10 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     const read = matchSchema(tokenRequest, request.body);
     answer(read.ok ? tokens.create(read.value) : read, response);
   });
-  serve('DELETE /tokens/:name', ({ params: { name = '' } }, response) =>
-    answer(tokens.revoke(name), response),
+  serve('DELETE /tokens/:name', async ({ params: { name = '' } }, response) =>
+    answer(await tokens.revoke(name), response),
   );
+  serveOffices(components.offices, serve, answer);
   serve('HEAD /blobs/:sha256', ({ params: { sha256 = '' } }, response) => {
     const bytes = blobs.size(sha256);
     response.set('x-amp-partial-bytes', String(blobs.partialSize(sha256)));
@@ -161,7 +167,8 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     const offset = Number(request.query.offset ?? 0);
     if (!Number.isSafeInteger(offset) || offset < 0)
       throw new AmpError('AMP-1332', `"${String(request.query.offset)}" is no offset.`);
-    const bytes = await blobs.write(sha256, offset, request, init.blobBytesMax);
+    const share = components.blobShares(response.locals.access as Access, addressOf(request));
+    const bytes = await share.write(sha256, offset, request, init.blobBytesMax);
     response.status(201).json({ sha256, bytes });
   });
   serve('GET /blobs/:sha256', async (request, response) => sendBlob(blobs, exchange, request, response));

@@ -47,6 +47,12 @@ export const routes = {
   'GET /tokens': operate,
   'POST /tokens': operate,
   'DELETE /tokens/:name': operate,
+  'GET /members': operate,
+  'POST /members': operate,
+  'GET /spaces': operate,
+  'GET /spaces/:id': operate,
+  'POST /spaces/:id': operate,
+  'GET /quotas': watch,
 } as const satisfies Record<`${'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'} /${string}`, Rule>;
 export type Route = keyof typeof routes;
 
@@ -114,6 +120,7 @@ const edge: Record<EdgeType, Rule> = {
   sense: member,
   sync: member,
   scope: owner,
+  moderate: owner,
   welcome: nobody,
   found: nobody,
   sensed: nobody,
@@ -141,6 +148,7 @@ export const queries = {
   thread: ask,
   peers: join,
   space: member,
+  quarantine: owner,
   graph: member,
   relations: member,
   conflicts: member,
@@ -204,6 +212,9 @@ export const commands = {
   graph: 'POST /memory',
   traces: 'POST /memory',
   token: 'POST /tokens',
+  mesh: 'GET /members',
+  space: 'GET /spaces',
+  quotas: 'GET /quotas',
   node: undefined,
   init: undefined,
   config: undefined,

@@ -42,6 +42,7 @@ const audiences = {
   'need-closed': 'space',
   'author-forked': 'space',
   compacted: 'space',
+  quarantined: 'space',
   'ballot-cast': 'named',
   'approval-asked': 'named',
   'message-held': 'named',
@@ -62,6 +63,10 @@ const audiences = {
   'embedder-failed': 'operator',
   'clock-set-back': 'operator',
   token: 'operator',
+  admission: 'operator',
+  'removed-from-mesh': 'operator',
+  'node-turned-away': 'operator',
+  quota: 'operator',
 } as const satisfies Record<string, Audience>;
 
 /** What a node writes into its log; a kind that is not here does not compile. */

@@ -217,7 +217,7 @@ class Peer implements MeshPeer, TimerOwner {
 
   #routeTransportEvent(event: TransportEvent): void {
     if (this.#isStopped) return;
-    const { core, whereabouts, capabilities, delivery } = this.#rooms;
+    const { core, tokens, whereabouts, capabilities, delivery } = this.#rooms;
     switch (event.type) {
       case 'peer-up':
         return this.#greet(event.node);
@@ -226,8 +226,11 @@ class Peer implements MeshPeer, TimerOwner {
         whereabouts.attachments.sync?.forget(event.node);
         return capabilities.peerChanged('peer-down', event.node);
       case 'direct':
+        if (!tokens.admissions.admits(event.from)) return core.countIgnored('packet', 'not-admitted');
         return this.#packets.receive(event.from, event.bytes);
       case 'published':
+        // A neighbour that has not heard of a removal may still pass on what the removed node says.
+        if (!tokens.admissions.admits(event.origin)) return event.verdict('ignore');
         return event.verdict(this.#packets.judgePublished(event.origin, event.bytes));
       case 'send-failed':
         capabilities.sendFailed(event.to);

@@ -1,4 +1,5 @@
 /** What other nodes send: each packet is read, and given to the desk that it is for. */
+
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { GossipVerdict } from '../../protocol/ports.ts';
@@ -7,6 +8,7 @@ import { checkSignature } from '../../protocol/signing.ts';
 import type { Packet, PacketOf, PeerCore, SealedEnvelope } from './core/index.ts';
 import { judgeBundle } from './core/index.ts';
 import type { Rooms } from './rooms.ts';
+import { mayHandOver } from './spaces/index.ts';
 
 export class PacketRouter {
   readonly #rooms: Rooms;
@@ -47,6 +49,8 @@ export class PacketRouter {
     switch (machine) {
       case 'tokens':
         return this.#rooms.tokens.onPacket(from, body);
+      case 'moderation':
+        return this.#rooms.spaces.desk.onModeration(from, body);
       case 'memory':
         return this.#rooms.memory.desk.onPacket(from, body);
       case 'index':
@@ -87,6 +91,10 @@ export class PacketRouter {
       if (this.#rooms.whereabouts.local.get(receiver) === undefined) {
         this.#core.countIgnored('mail', 'not-here');
         this.#rooms.whereabouts.attachments.lookup?.redirect(from, receiver);
+        continue;
+      }
+      if (!mayHandOver(this.#rooms.spaces.desk.machine, envelope, receiver)) {
+        this.#core.countIgnored('mail', 'kept-from-space');
         continue;
       }
       const verdict = this.#core.replay.add(`${envelope.from} ${envelope.id} ${receiver}`, text, envelope.at);

@@ -88,8 +88,8 @@ export class UpwardCalls
 
   // Spaces.
 
-  onEntry(message: SealedEnvelope): void {
-    this.#rooms.talk.agents.onSpaceEntry(message);
+  onEntry(message: SealedEnvelope, wasHeld = false): void {
+    this.#rooms.talk.agents.onSpaceEntry(message, wasHeld);
   }
 
   onMembers(record: Members, added: readonly Did[], removed: readonly Did[]): void {

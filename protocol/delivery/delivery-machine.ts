@@ -158,7 +158,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
 
   #putIntoMailbox(entry: Entry, atMs: number): readonly DeliveryEffect[] {
     const mailbox = this.#mailboxOf(entry.mail.receiver);
-    if (mailbox.bytes + entry.mail.text.length > this.#mailboxBytesMax)
+    if (!mailbox.room.fits(entry.mail.from, entry.mail.text.length, this.#mailboxBytesMax))
       return this.#kill(entry, 'mailbox-full', atMs);
     entry.isIncoming = true;
     entry.isStored = true;
@@ -178,7 +178,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     if (isKnown) return [receiptTo(senderNode, mail, 'delivered')];
     if (mail.expiresAt <= atMs) return [receiptTo(senderNode, mail, 'dead', 'expired')];
     const mailbox = this.#mailboxOf(mail.receiver);
-    if (mailbox.bytes + mail.text.length > this.#mailboxBytesMax)
+    if (!mailbox.room.fits(mail.from, mail.text.length, this.#mailboxBytesMax))
       return [receiptTo(senderNode, mail, 'dead', 'mailbox-full')];
     const entry = this.#addEntry(mail, { isOutgoing: false, node: this.#self, senderNode });
     return [saveMail(entry.key, entry), ...this.#putIntoMailbox(entry, atMs), ...this.#armTimer(atMs)];

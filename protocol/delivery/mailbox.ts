@@ -1,5 +1,7 @@
 /** What waits at this node for one agent, and how much of it is on its way to the agent's connection. */
+
 import { CompactMap } from '../compact-map.ts';
+import { FairRoom } from '../fair-room.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
 
 export interface WaitingMail {
@@ -20,8 +22,8 @@ export interface DeliveryWindow {
 export class Mailbox<Entry extends WaitingMail> {
   /** By the message's id, in the order they came. */
   readonly entries = new CompactMap<string, Entry>();
-  /** UTF-16 code units. */
-  bytes = 0;
+  /** UTF-16 code units, by sender. */
+  readonly room = new FairRoom();
   #inFlight = 0;
   #inFlightChars = 0;
   #isOnline = false;
@@ -29,7 +31,7 @@ export class Mailbox<Entry extends WaitingMail> {
 
   put(entry: Entry): void {
     this.entries.set(entry.mail.id, entry);
-    this.bytes += entry.mail.text.length;
+    this.room.add(entry.mail.from, entry.mail.text.length);
   }
 
   /** Put it in, and hand it over where there is room. */
@@ -42,7 +44,7 @@ export class Mailbox<Entry extends WaitingMail> {
 
   remove(entry: Entry): void {
     this.entries.delete(entry.mail.id);
-    this.bytes -= entry.mail.text.length;
+    this.room.add(entry.mail.from, -entry.mail.text.length);
     if (!entry.isInFlight) return;
     this.#inFlight -= 1;
     this.#inFlightChars -= entry.mail.text.length;

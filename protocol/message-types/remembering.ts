@@ -65,6 +65,18 @@ export const rememberingTypes = {
     effect:
       'From an owner: who may read and write which blocks of the memory; without `scopes`, everyone all.',
   }),
+  moderate: withNode({
+    fields: {
+      space: f.spaceId,
+      remove: f.did.optional(),
+      quarantine: z.boolean().optional(),
+      release: f.messageId.optional(),
+      request: f.name.optional(),
+    },
+    example: { space, quarantine: true, request: 'o2' },
+    effect:
+      'From an owner: `remove` a member by its DID, turn `quarantine` on or off, or `release` an entry by its id. `found` names the nodes that have not heard.',
+  }),
   /** One update of a document that members write together: the bytes of a Yjs update, or a part of them. */
   document: withNode({
     fields: {

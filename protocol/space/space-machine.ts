@@ -142,8 +142,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     const after = new Set(record.members.map((member) => member.agent));
     space.members = record;
     space.membersHash = hash;
-    for (const agent of after) space.authors.add(agent as Did);
-    for (const owner of record.owners) space.authors.add(owner as Did);
+    addAuthors(space, record);
     const waking = this.#wake(space, atMs);
     return [
       { type: 'persist', bucket: membersBucket, key: id, value: JSON.stringify({ record, hash }) },
@@ -287,8 +286,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       const space = this.#open(record.space as SpaceId);
       space.members = record;
       space.membersHash = hash;
-      for (const member of record.members) space.authors.add(member.agent as Did);
-      for (const owner of record.owners) space.authors.add(owner as Did);
+      addAuthors(space, record);
       space.nextSyncAtMs = atMs + syncFirstMs;
     }
     for (const entry of entries) {
@@ -306,6 +304,11 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
 
   isMember(id: SpaceId, agent: Did): boolean {
     return this.members(id)?.members.some((member) => member.agent === agent) ?? false;
+  }
+
+  /** Whether the agent is a member, or ever was. */
+  isAuthor(id: SpaceId, agent: Did): boolean {
+    return this.#spaces.get(id)?.authors.has(agent) === true;
   }
 
   /** In the order (time written, author, id), the same on every node. */
@@ -338,6 +341,12 @@ function judgeMembers(known: SpaceContent | undefined, record: Members, hash: st
   // Two owners, or one on two nodes, wrote the same version: the smaller hash wins everywhere.
   if (record.version === before.version) return hash < known!.membersHash ? undefined : 'older-members';
   return undefined;
+}
+
+/** Former members too: a node that comes later gets what they wrote. */
+function addAuthors({ authors }: SpaceContent, { members, owners, removed = [] }: Members): void {
+  for (const { agent } of [...members, ...removed]) authors.add(agent as Did);
+  for (const owner of owners) authors.add(owner as Did);
 }
 
 function pullOf(space: SpaceContent): SpacePacket {

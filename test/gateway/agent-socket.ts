@@ -18,7 +18,10 @@ export interface AgentSocket {
   close(): void;
 }
 
-export function openSocket(node: NodeProcess, localAddress = '127.0.0.1'): Promise<WebSocket> {
+export function openSocket(
+  node: Pick<NodeProcess, 'agentUrl'>,
+  localAddress = '127.0.0.1',
+): Promise<WebSocket> {
   const socket = new WebSocket(node.agentUrl, 'amp.v1.json', { perMessageDeflate: false, localAddress });
   return new Promise((resolve, reject) => {
     socket.once('open', () => resolve(socket));
@@ -26,7 +29,11 @@ export function openSocket(node: NodeProcess, localAddress = '127.0.0.1'): Promi
   });
 }
 
-export async function joinAgent(node: NodeProcess, name: string, more: object = {}): Promise<AgentSocket> {
+export async function joinAgent(
+  node: Pick<NodeProcess, 'agentUrl' | 'agentToken'>,
+  name: string,
+  more: object = {},
+): Promise<AgentSocket> {
   const socket = await openSocket(node);
   const received: Message[] = [];
   const waiting = new Set<(message: Message) => void>();

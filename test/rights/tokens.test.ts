@@ -51,10 +51,10 @@ test('a revoked token closes its connections on every node within two seconds', 
   const headers = { authorization: `Bearer ${token}` };
   const stream = await fetch(`${there.httpUrl}/events?follow`, { headers });
   const ends = [...visitors.map(({ closed }) => closed), stream.text()];
+  const startedAtMs = performance.now();
   const revoked = await fetch(`${here.httpUrl}/tokens/visitors`, {
     ...{ method: 'DELETE', headers: { authorization: `Bearer ${here.token}` } },
   });
-  const startedAtMs = performance.now();
   expect(revoked.status).toBe(200);
   const [near, far] = await Promise.all(ends);
   expect(performance.now() - startedAtMs).toBeLessThan(2_000);

@@ -19,7 +19,7 @@ import { findGate } from './gates.ts';
 export const approvalBucket = 'approvals';
 /** Questions that wait, and answers kept. Judgement: more than a person reads. */
 const approvalsMax = 500;
-/** Of one agent, so that the others can still ask (judgement). */
+/** Of one agent or further token, so that the others can still ask (judgement). */
 const waitingPerAgentMax = 100;
 
 /** One question to a person. */
@@ -32,6 +32,8 @@ export interface PendingApproval {
   readonly why?: string;
   readonly from: Did;
   readonly fromName?: string;
+  /** The further token that the agent came with. */
+  readonly tokenName?: string;
   readonly space?: string;
   /** Integer Unix ms. */
   readonly at: number;
@@ -95,7 +97,14 @@ export function createApprovalDesk(
   for (const row of core.store.scan(approvalBucket, '', '', Number.MAX_SAFE_INTEGER))
     waiting.set(row.key, JSON.parse(row.value as string) as PendingApproval);
 
-  function keep(one: PendingApproval): void {
+  function tokenOf(agent: Did): string | undefined {
+    const access = local.get(agent)?.link?.access;
+    return access?.hash === undefined ? undefined : access.name;
+  }
+
+  function keep(asked: PendingApproval): void {
+    const tokenName = tokenOf(asked.from);
+    const one = tokenName === undefined ? asked : { tokenName, ...asked };
     waiting.set(one.id, one);
     core.turn.persist(approvalBucket, one.id, JSON.stringify(one));
     if (waiting.size <= approvalsMax) return;
@@ -106,9 +115,12 @@ export function createApprovalDesk(
 
   function findRoom(agent: Did): Checked<undefined> {
     const open = [...waiting.values()].filter((one) => one.answer === undefined);
-    const own = open.filter((one) => one.from === agent).length;
+    const token = tokenOf(agent);
+    const own = open.filter(
+      (one) => one.from === agent || (token !== undefined && one.tokenName === token),
+    ).length;
     if (open.length < approvalsMax && own < waitingPerAgentMax) return accept(undefined);
-    const what = `${open.length} questions wait for a person here, ${own} of them from this agent`;
+    const what = `${open.length} questions wait for a person here, ${own} of them from this agent or its token`;
     return refuse('AMP-1861', `${what}: this one was not taken, and nothing was done.`, 'type');
   }
 

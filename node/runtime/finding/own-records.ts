@@ -44,12 +44,16 @@ export interface OwnRecordsHost extends TimerOwner {
 const renewalMs = 600_000;
 /** A record is signed again in the second half of its life, if it gains at least this much. */
 const renewalGainMs = 3_600_000;
+/** Of all agents of one further token, since new agents cost it nothing. */
+const recordsPerTokenMax = discoveryLimits.recordsPerNodeMax / 10;
 
 export class OwnRecords {
   readonly #core: PeerCore;
   readonly #local: LocalAgents;
   readonly #host: OwnRecordsHost;
   readonly offers: LocalOffers;
+  /** What was announced with each further token since the node started. */
+  #byToken: Map<string, (readonly [agent: Did, capability: string])[]> | undefined;
 
   constructor({ core, whereabouts, vectors }: OwnRecordsComponents, host: OwnRecordsHost) {
     this.#core = core;
@@ -120,6 +124,12 @@ export class OwnRecords {
         'capability',
       );
     }
+    if (!this.#countForToken(agent, capability))
+      return refuse(
+        'AMP-1605',
+        `A token announces at most ${recordsPerTokenMax} capabilities at a node.`,
+        'capability',
+      );
     this.#host.step({ type: 'announce', entry: { capability: opened.value }, atMs });
     // The record goes out at once; its dense vector follows when the model has answered.
     this.#host.dense?.annexFor(opened.value, (annex) =>
@@ -130,6 +140,20 @@ export class OwnRecords {
       }),
     );
     return accept(capability);
+  }
+
+  /** False when the record is new and the agent's token has all that it may have. */
+  #countForToken({ did, link }: LocalAgent, capability: string): boolean {
+    const { index } = this.#host;
+    const token = link?.access?.hash;
+    if (token === undefined || index.recordOf(did, capability) !== undefined) return true;
+    this.#byToken ??= new Map();
+    const all = this.#byToken.get(token) ?? [];
+    const kept =
+      all.length < recordsPerTokenMax ? all : all.filter((one) => index.recordOf(...one) !== undefined);
+    if (kept.length >= recordsPerTokenMax) return false;
+    this.#byToken.set(token, [...kept, [did, capability]]);
+    return true;
   }
 
   /** A record that a session key signed is proof only for as long as the attachment beside it. */

@@ -3,16 +3,19 @@
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
+import { matchReceived } from '../../../protocol/decode.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import {
   attachmentSignature,
   isMembersAuthorized,
   type Members,
+  membersSchema,
   membersSignature,
   recordDomains,
 } from '../../../protocol/records.ts';
 import { checkSignature, hashObject, signObject, type Verified } from '../../../protocol/signing.ts';
+import { type Quarantined, removedIn, whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { SpaceEntry } from '../../../protocol/space/space-content.ts';
 import {
   entryBucket,
@@ -24,14 +27,16 @@ import {
 } from '../../../protocol/space/space-machine.ts';
 import type { PeerCore, SealedEnvelope, TimerOwner } from '../core/index.ts';
 import { encodeEntries, encodePacket, type PacketOf, Turns } from '../core/index.ts';
+import { RollCall } from '../tokens/index.ts';
 import type { LocalAgent, WhereaboutsRoom } from '../whereabouts/index.ts';
+import { listQuarantined } from './entry-gate.ts';
 
 export interface SpaceDeskComponents {
   readonly core: PeerCore;
   readonly whereabouts: WhereaboutsRoom;
   readonly listener: {
     /** An entry is new here: hand it to the local members. */
-    readonly onEntry: (message: SealedEnvelope) => void;
+    readonly onEntry: (message: SealedEnvelope, wasHeld?: boolean) => void;
     readonly onMembers: (record: Members, added: readonly Did[], removed: readonly Did[]) => void;
   };
 }
@@ -44,11 +49,13 @@ export class SpaceDesk implements TimerOwner {
   readonly #opened = new CompactMap<string, SealedEnvelope>();
   readonly #holdersOf = new CompactMap<SpaceId, Holders>();
   readonly #turns: Turns;
+  readonly rollCall: RollCall;
 
   constructor(parts: SpaceDeskComponents) {
     this.#parts = parts;
     this.#core = parts.core;
     this.#turns = new Turns(parts.core.rng, fanOut);
+    this.rollCall = new RollCall(parts.core, 'moderation');
     this.#load();
   }
 
@@ -74,7 +81,7 @@ export class SpaceDesk implements TimerOwner {
         return;
       case 'entry-added': {
         const message = this.#opened.get(effect.entry.id);
-        if (message !== undefined) this.#parts.listener.onEntry(message);
+        if (message !== undefined) this.#announce(message);
         return;
       }
       case 'members-changed':
@@ -89,6 +96,13 @@ export class SpaceDesk implements TimerOwner {
       case 'send-packet':
         this.#core.turn.afterCommit(() => this.#send(effect.node, effect.packet));
     }
+  }
+
+  #announce(message: SealedEnvelope, wasHeld = false): void {
+    const { space, id, from, name } = message.envelope;
+    const why = whyQuarantined(this.machine.members(space as SpaceId), message.envelope);
+    if (why === undefined) this.#parts.listener.onEntry(message, wasHeld);
+    else if (!wasHeld) this.#core.note({ kind: 'quarantined', space, id, from, name, why });
   }
 
   #send(node: NodeId, packet: SpacePacket): void {
@@ -170,12 +184,18 @@ export class SpaceDesk implements TimerOwner {
   }
 
   #see(record: Members): void {
+    const space = record.space as SpaceId;
+    const isSamePolicy =
+      JSON.stringify(record.policy) === JSON.stringify(this.machine.members(space)?.policy);
+    const held = isSamePolicy ? [] : this.quarantined(space);
     this.#step({
       type: 'members-seen',
       record: record as Verified<Members>,
       hash: hashObject(this.#core.keys, record),
       atMs: this.#core.clock.nowMs(),
     });
+    for (const { entry } of held)
+      this.#announce({ envelope: entry as Verified<Envelope>, text: JSON.stringify(entry) }, true);
   }
 
   /** Open a space, if it is not open: its owner is the only member at first. */
@@ -245,8 +265,12 @@ export class SpaceDesk implements TimerOwner {
     return true;
   }
 
-  add(message: SealedEnvelope): void {
+  /** Words of a removed member count only from a node that still holds the space, which had them before it heard. */
+  add(message: SealedEnvelope, isFromHolder = false): void {
     const { id, space, from, at, type } = message.envelope;
+    const record = this.machine.members(space as SpaceId);
+    if (!isFromHolder && record !== undefined && removedIn(record, from) !== undefined)
+      return this.#core.countIgnored('space', 'removed-writes');
     if (type !== 'leave' && this.#wasReader(space as SpaceId, from as Did, at))
       return this.#core.countIgnored('space', 'reader-writes');
     this.#opened.set(id, message);
@@ -256,9 +280,36 @@ export class SpaceDesk implements TimerOwner {
     if (this.#opened.size > openedMax) this.#opened.delete(this.#opened.keys().next().value!);
   }
 
-  /** All that was said in the space, in its order. */
+  /** All that was said in the space, in its order, but for what waits in quarantine. */
   envelopes(space: SpaceId): readonly Envelope[] {
-    return this.machine.entries(space).map((entry) => JSON.parse(entry.text) as Envelope);
+    const record = this.machine.members(space);
+    const all = this.machine.entries(space).map((entry) => JSON.parse(entry.text) as Envelope);
+    return all.filter((entry) => whyQuarantined(record, entry) === undefined);
+  }
+
+  quarantined(space: SpaceId): readonly Quarantined[] {
+    return listQuarantined(this.machine, space);
+  }
+
+  /** An owner's node wants its new record confirmed, or another node confirms ours. */
+  onModeration(from: NodeId, body: JsonObject): void {
+    this.rollCall.onPacket(from, body, () => {
+      const read = matchReceived(membersSchema, body.record);
+      if (!read.ok || !this.takeMembers(read.value)) return { follows: false };
+      const { version, sig } = this.machine.members(read.value.space as SpaceId) ?? read.value;
+      return { follows: version > read.value.version || sig === read.value.sig };
+    });
+  }
+
+  /** A node whose only member was removed is told so, if it missed that, and nothing else. */
+  #turnAway(node: NodeId, space: SpaceId, version: number): boolean {
+    const record = this.machine.members(space);
+    if (record?.removed === undefined || this.holders(space).includes(node)) return false;
+    const removals = record.removed
+      .filter(({ agent }) => this.#parts.whereabouts.registry.locate(agent as Did)?.node === node)
+      .flatMap(({ agent }) => removedIn(record, agent) ?? []);
+    if (removals.some((removal) => version < removal)) this.sendMembers(node, space);
+    return removals.length > 0;
   }
 
   /** Who wrote before, left and came back to read, wrote what it wrote. */
@@ -281,9 +332,14 @@ export class SpaceDesk implements TimerOwner {
       return;
     }
     if (body.kind === 'entries') {
-      for (const object of body.envelopes) this.#takeEntry(object as JsonObject);
+      for (const object of body.envelopes) this.#takeEntry(node, object as JsonObject);
       return;
     }
+    if (
+      body.kind === 'digest' &&
+      body.digests.some((one) => this.#turnAway(node, one.space as SpaceId, one.version))
+    )
+      return;
     const isHolder = body.kind === 'pull' && this.holders(body.space as SpaceId).includes(node);
     this.#step({
       type: 'packet',
@@ -294,10 +350,11 @@ export class SpaceDesk implements TimerOwner {
     });
   }
 
-  #takeEntry(object: JsonObject): void {
+  #takeEntry(node: NodeId, object: JsonObject): void {
     // What was said in a space stays, beyond its time to live.
     const message = this.#parts.whereabouts.envelopes.open(object, true);
-    if (message.ok) this.add(message.value);
+    if (message.ok)
+      this.add(message.value, this.holders(message.value.envelope.space as SpaceId).includes(node));
     else this.#core.countIgnored('space', message.refusal.code);
   }
 

@@ -3,11 +3,12 @@
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { isChannelType } from '../../../protocol/channel/index.ts';
 import { readAgentMessage } from '../../../protocol/decode.ts';
-import type { ErrorCode, Refusal } from '../../../protocol/errors.ts';
+import type { Checked, ErrorCode, Refusal } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Draft, EdgeMessage, EdgeMessageOf, Envelope } from '../../../protocol/messages.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { Verified } from '../../../protocol/signing.ts';
+import { type Moderated, whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
 import type { AgentLink, LocalAgent } from '../whereabouts/index.ts';
@@ -19,6 +20,7 @@ import type { DraftDesk } from './draft-desk.ts';
 import type { EdgeDesk } from './edge-desk.ts';
 import { isInvitation, type MembershipDesk } from './membership-desk.ts';
 import type { MessageRouter } from './message-router.ts';
+import { dismissRemoved, type Moderation, moderate } from './moderation-desk.ts';
 import type { PermissionDesk } from './permission-desk.ts';
 import type { Subscriptions } from './subscriptions.ts';
 import type { TalkComponents } from './talk-components.ts';
@@ -135,7 +137,7 @@ export class AgentDesk {
     if (!read.ok) return this.#refuseMessage(agent, read.refusal, aboutOf(text));
     const said = read.value;
     const proceed = (): boolean => {
-      const allowed = this.#beside.permissions.judge(agent, message);
+      const allowed = this.#beside.permissions.judge(agent, message, text.length);
       if (!allowed.ok) {
         sendError(agent, allowed.refusal, aboutOf(text));
         return true;
@@ -220,13 +222,14 @@ export class AgentDesk {
       removed,
       closed: record.closed === true,
     });
+    dismissRemoved(this.#parts, record, removed);
     for (const did of added) {
       this.#parts.capabilities.audienceMoved(did);
       const agent = this.#parts.whereabouts.local.get(did);
       if (agent === undefined) continue;
       for (const entry of this.#parts.spaces.machine.entries(space)) {
         const envelope = JSON.parse(entry.text) as Verified<Envelope>;
-        if (envelope.from !== did)
+        if (envelope.from !== did && whyQuarantined(record, envelope) === undefined)
           this.#beside.arrivals.put({ envelope, text: entry.text }, did, { history: true });
       }
     }
@@ -245,14 +248,15 @@ export class AgentDesk {
     for (const agent of this.#parts.spaces.localMembers(space)) agent.link?.send(text);
   }
 
-  onSpaceEntry(message: SealedEnvelope): void {
+  /** `wasHeld`: it comes out of quarantine, so nobody has it by mail. */
+  onSpaceEntry(message: SealedEnvelope, wasHeld: boolean): void {
     const { envelope } = message;
     const space = envelope.space as SpaceId;
     this.#core.note({ kind: 'space-entry', ...describeMessage(envelope) });
     this.#beside.subscriptions.notify(message);
-    if (this.#parts.whereabouts.local.get(envelope.from as Did) === undefined)
+    if (wasHeld || this.#parts.whereabouts.local.get(envelope.from as Did) === undefined)
       for (const agent of this.#parts.spaces.localMembers(space))
-        this.#beside.arrivals.put(message, agent.did);
+        if (agent.did !== envelope.from) this.#beside.arrivals.put(message, agent.did);
     this.#parts.deciding.decisions.onEntry(envelope);
     if (envelope.type === 'dissolve') {
       this.#parts.experience.outcomes.dissolved(envelope);
@@ -288,6 +292,11 @@ export class AgentDesk {
   /** A message is about to enter a local agent's mailbox. */
   beforeDelivery(message: SealedEnvelope, receiver: Did): void {
     this.#beside.arrivals.before(message, receiver);
+  }
+
+  /** The operator keeps order in a space, in the name of an owner that is attached here. */
+  moderate(owner: LocalAgent, wanted: Moderation, done: (result: Checked<Moderated>) => void): void {
+    moderate(this.#parts, owner, wanted, done);
   }
 
   /** Every agent known in the mesh, with node and capabilities. */

@@ -45,6 +45,8 @@ export function answerQuery(
       return accept({ items: threads.show(query.text ?? '', permissions.viewer(agent.did)) });
     case 'space':
       return showSpace(components, query);
+    case 'quarantine':
+      return accept({ items: components.spaces.quarantined(query.filter?.space as SpaceId).slice(0, limit) });
     case 'mail':
       return accept({ items: components.delivery.mail.machine.list(agent.did).slice(0, limit) });
     case 'asks':

@@ -1,4 +1,5 @@
 /** What an agent says to its own node rather than to other agents: announcements, questions, votes, confirmations. */
+
 import { matchReceived } from '../../../protocol/decode.ts';
 import type { Checked } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -9,6 +10,7 @@ import type { LocalAgent } from '../whereabouts/index.ts';
 import { reportRefusal, sendDecisionEvent, sendError } from '../whereabouts/index.ts';
 import { answerLater, answerQuery, type Found } from './agent-queries.ts';
 import type { CommonsDesk } from './commons-desk.ts';
+import { answerModeration } from './moderation-desk.ts';
 import type { PermissionDesk } from './permission-desk.ts';
 import type { Subscriptions } from './subscriptions.ts';
 import type { TalkComponents } from './talk-components.ts';
@@ -82,6 +84,8 @@ export class EdgeDesk {
           message.decision,
           'voted',
         );
+      case 'moderate':
+        return answerModeration(this.#parts, agent, message);
       case 'records':
         return this.#admitRecords(agent, message.records as JsonObject[]);
       default: {

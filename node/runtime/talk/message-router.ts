@@ -1,9 +1,11 @@
 /** Where a message of this node's agents goes: to agents named, to the capable, to a space, to the whole mesh. */
+
 import type { SearchQuery } from '../../../discovery/query.ts';
 import type { Did, MessageId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
+import { whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { PeerCore } from '../core/index.ts';
 import { expiryOf, type SealedEnvelope, spaceTopicOf } from '../core/index.ts';
 import type { LocalAgent } from '../whereabouts/index.ts';
@@ -144,6 +146,15 @@ export class MessageRouter {
     if (!receivers.ok) return sendError(agent, receivers.refusal, id);
     sendAccepted(this.#core.turn, agent, id);
     this.#parts.spaces.add(message);
+    const why = whyQuarantined(this.#parts.spaces.machine.members(space), message.envelope);
+    if (why !== undefined) {
+      const refusal = {
+        code: 'AMP-1421',
+        message: `No member is given this entry: it ${why}.`,
+        path: '',
+      } as const;
+      return this.#core.turn.afterCommit(() => sendError(agent, refusal, id));
+    }
     if (this.#parts.spaces.holders(space).length > limits.directSpaceNodesMax)
       return this.#parts.delivery.gossip.publish(spaceTopicOf(this.#core.topics, space), message);
     for (const did of receivers.value)

@@ -2,6 +2,7 @@
  * Asks of what an agent says, and of what it is told, whether it may: by its token, and by its place in the space that it
  * is about. All that agents say comes past here once, whatever desk it is for.
  */
+
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import type { Checked } from '../../../protocol/errors.ts';
 import type { Draft, EdgeMessage } from '../../../protocol/messages.ts';
@@ -16,22 +17,25 @@ import {
 } from '../../rights/index.ts';
 import type { LocalAgent } from '../whereabouts/index.ts';
 import type { TalkComponents } from './talk-components.ts';
+import { WriteAllowance } from './write-allowance.ts';
 
 export class PermissionDesk {
-  readonly #parts: Pick<TalkComponents, 'spaces' | 'whereabouts'>;
+  readonly #parts: Pick<TalkComponents, 'core' | 'spaces' | 'whereabouts'>;
+  readonly #allowance = new WriteAllowance();
 
-  constructor(parts: Pick<TalkComponents, 'spaces' | 'whereabouts'>) {
+  constructor(parts: Pick<TalkComponents, 'core' | 'spaces' | 'whereabouts'>) {
     this.#parts = parts;
   }
 
   /** May the agent say this? */
-  judge(agent: LocalAgent, message: EdgeMessage | Draft): Checked<undefined> {
+  judge(agent: LocalAgent, message: EdgeMessage | Draft, bytes: number): Checked<undefined> {
     const access = accessOf(agent);
     const standing = () => this.#standing(agent.did, spaceOf(message));
     const said = judge(access, `say ${message.type}`, standing);
     if (!said.ok) return said;
     if (message.type === 'query') return judge(access, `query ${message.what}`, standing);
-    if (message.type !== 'subscribe') return said;
+    if (message.type !== 'subscribe')
+      return this.#allowance.spend(agent, { type: message.type, bytes }, this.#parts.core.clock.nowMs());
     return judge(access, `hear ${String(message.filter.topic ?? 'messages')}`, standing);
   }
 

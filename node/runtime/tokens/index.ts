@@ -1,2 +1,4 @@
-/** Further tokens of a mesh, beside the two that each node makes itself: created, revoked, and told to all nodes. */
-export { TokenDesk, type TokenDeskInit, tokenBucket } from './token-desk.ts';
+/** What operators sign for the whole mesh, further tokens and which nodes belong: told to all nodes, and confirmed by them. */
+export { type AdmissionChange, otherNodes } from './admissions.ts';
+export { type Confirmations, RollCall } from './roll-call.ts';
+export { type OperatorNews, TokenDesk, type TokenDeskInit, tokenBucket } from './token-desk.ts';

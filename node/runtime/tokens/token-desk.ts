@@ -1,6 +1,7 @@
 /**
  * Further tokens of a mesh: signed by an operator, kept by every node that the operator is named to, and passed on from
  * neighbour to neighbour. They are few and change seldom, so a node that comes is simply told all of them.
+ * Admissions of nodes travel the same way.
  */
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
@@ -17,7 +18,9 @@ import {
   tokenSignature,
 } from '../../../protocol/token-record.ts';
 import { type Access, readRights } from '../../rights/index.ts';
-import { encodePacket, type PeerCore } from '../core/index.ts';
+import type { PeerCore } from '../core/index.ts';
+import { type AdmissionChange, Admissions, type NodeAdmission } from './admissions.ts';
+import { type Confirmations, RollCall } from './roll-call.ts';
 
 export const tokenBucket = 'tokens';
 /** Judgement: more than people keep track of. */
@@ -25,21 +28,31 @@ const tokensMax = 1_000;
 /** Each has about 500 bytes; a packet may have 64 KiB. */
 const recordsPerPacket = 50;
 
+export interface OperatorNews {
+  readonly records?: readonly TokenRecord[];
+  readonly admissions?: readonly NodeAdmission[];
+}
+
 export interface TokenDeskInit {
+  readonly nodeName: string;
   /** Whose tokens count here, beside those that this node signs itself. @default none */
   readonly operators?: readonly Did[] | undefined;
 }
 
 export class TokenDesk {
   readonly #core: PeerCore;
-  readonly #operators: readonly string[];
+  readonly admissions: Admissions;
+  readonly #rollCall: RollCall;
+  readonly #nodeName: string;
   /** By the hash of the secret. */
   readonly #tokens = new CompactMap<string, TokenRecord>();
   #turn = 0;
 
-  constructor(core: PeerCore, { operators = [] }: TokenDeskInit) {
+  constructor(core: PeerCore, { operators = [], nodeName }: TokenDeskInit) {
     this.#core = core;
-    this.#operators = operators;
+    this.admissions = new Admissions(core, operators);
+    this.#rollCall = new RollCall(core, 'tokens');
+    this.#nodeName = nodeName;
     for (const { key, value } of core.store.scan(tokenBucket, '', '', Number.MAX_SAFE_INTEGER))
       this.#tokens.set(key, JSON.parse(value as string) as TokenRecord);
   }
@@ -52,11 +65,7 @@ export class TokenDesk {
   }
 
   #isGood({ revoked, expiresAt, signer }: TokenRecord): boolean {
-    return revoked !== true && expiresAt > this.#core.clock.nowMs() && this.#isOperator(signer);
-  }
-
-  #isOperator(signer: string): boolean {
-    return signer === this.#core.self || this.#operators.includes(signer);
+    return revoked !== true && expiresAt > this.#core.clock.nowMs() && this.admissions.isOperator(signer);
   }
 
   /** By name; those that were revoked too, until they would have ended. */
@@ -72,9 +81,13 @@ export class TokenDesk {
     return this.#sign(token);
   }
 
-  /** The answer is what was revoked: two operators may have given one name. */
+  /** The answer is what was revoked: two operators may have given one name. Revoking again is no mistake. */
   revoke(name: string): Checked<readonly TokenRecord[]> {
-    const named = this.#named(name);
+    const good = this.#named(name);
+    const earlier = this.list().filter(
+      (token) => token.name === name && token.expiresAt > this.#core.clock.nowMs(),
+    );
+    const named = good.length > 0 ? good : earlier.slice(-recordsPerPacket);
     if (named.length === 0) return refuse('AMP-1214', `There is no token "${name}" to revoke.`, 'name');
     const ended = named.map((token) => this.#sign({ ...token, revoked: true }));
     return ended.find((one) => !one.ok) ?? accept(ended.flatMap((one) => (one.ok ? [one.value] : [])));
@@ -108,27 +121,51 @@ export class TokenDesk {
     this.#core.turn.persist(tokenBucket, record.hash, JSON.stringify(record));
     const { name, may, revoked = false, expiresAt, signer } = record;
     this.#core.note({ kind: 'token', name, may, revoked, expiresAt, signer });
-    for (const node of this.#core.transport.peers()) if (node !== from) this.#tell(node, [record]);
+    this.#spread('records', [record], from);
   }
 
   // Between nodes.
 
   greet(node: NodeId): void {
-    const all = [...this.#tokens.values()];
-    for (let at = 0; at < all.length; at += recordsPerPacket)
-      this.#tell(node, all.slice(at, at + recordsPerPacket));
+    this.#tell(node, 'records', [...this.#tokens.values()]);
+    this.#tell(node, 'admissions', this.admissions.list());
   }
 
-  #tell(node: NodeId, records: readonly TokenRecord[]): void {
-    const packet = encodePacket({ packet: 'machine', machine: 'tokens', body: { records } });
-    this.#core.turn.afterCommit(() => this.#core.transport.send(node, packet));
+  #spread(kind: keyof OperatorNews, records: readonly object[], from?: NodeId): void {
+    for (const node of this.#core.transport.peers()) if (node !== from) this.#tell(node, kind, records);
   }
 
-  onPacket(from: NodeId, { records }: JsonObject): void {
-    for (const one of Array.isArray(records) ? records.slice(0, recordsPerPacket) : []) {
-      const taken = this.#take(from, one);
-      if (!taken.ok) this.#core.countIgnored('tokens', taken.refusal.code);
-    }
+  #tell(node: NodeId, kind: keyof OperatorNews, records: readonly object[]): void {
+    for (let at = 0; at < records.length; at += recordsPerPacket)
+      this.#rollCall.send(node, { [kind]: records.slice(at, at + recordsPerPacket) });
+  }
+
+  /** Invite or remove nodes, and tell the neighbours. */
+  admit(changes: readonly AdmissionChange[]): readonly NodeAdmission[] {
+    const records = changes.map((change) => this.admissions.sign(change));
+    this.#spread('admissions', records);
+    return records;
+  }
+
+  /** Tell these nodes directly, neighbours or not, and hear which of them act on it. */
+  confirm(
+    nodes: readonly NodeId[],
+    { records = [], admissions = [] }: OperatorNews,
+    done: (answers: Confirmations) => void,
+  ): void {
+    for (const node of nodes) this.#tell(node, 'admissions', admissions.slice(0, -recordsPerPacket));
+    this.#rollCall.call(nodes, { records, admissions: admissions.slice(-recordsPerPacket) }, done);
+  }
+
+  onPacket(from: NodeId, body: JsonObject): void {
+    const listed = (said: unknown): unknown[] => (Array.isArray(said) ? said.slice(0, recordsPerPacket) : []);
+    const tokens = listed(body.records).map((one) => this.#take(from, one));
+    const admissions = listed(body.admissions).map((one) => this.admissions.receive(one));
+    const news = admissions.flatMap((one) => (one.ok ? (one.value ?? []) : []));
+    this.#spread('admissions', news, from);
+    const refusals = [...tokens, ...admissions].flatMap((one) => (one.ok ? [] : one.refusal));
+    for (const { code } of refusals) this.#core.countIgnored('tokens', code);
+    this.#rollCall.onPacket(from, body, () => ({ follows: refusals.length === 0, name: this.#nodeName }));
   }
 
   #take(from: NodeId, said: unknown): Checked<unknown> {
@@ -139,7 +176,7 @@ export class TokenDesk {
     if (!isNewerToken(record, known)) return accept(undefined);
     const timely = checkToken(record, this.#core.mesh, this.#core.clock.nowMs());
     if (!timely.ok) return timely;
-    if (!this.#isOperator(record.signer))
+    if (!this.admissions.isOperator(record.signer))
       return refuse('AMP-1603', 'No operator of this mesh signed the token.', 'signer');
     if (known === undefined && this.#tokens.size >= tokensMax)
       return refuse('AMP-1605', `A mesh has at most ${tokensMax} tokens.`);
@@ -159,6 +196,6 @@ export class TokenDesk {
     }
     const peers = this.#core.transport.peers();
     const next = peers[this.#turn++ % Math.max(1, peers.length)];
-    if (this.#tokens.size > 0 && next !== undefined) this.greet(next);
+    if (next !== undefined) this.greet(next);
   }
 }

@@ -1,10 +1,12 @@
 /** Where the operator makes tokens: draws their secrets, and shows each once. */
+
 import { randomBytes } from 'node:crypto';
-import { type Checked, refuse } from '../protocol/errors.ts';
-import type { TokenRecord } from '../protocol/token-record.ts';
-import { hashToken } from './gateway/guards.ts';
-import { readRights, rightNames } from './rights/index.ts';
-import type { TokenDesk } from './runtime/tokens/index.ts';
+import { type Checked, refuse } from '../../protocol/errors.ts';
+import type { TokenRecord } from '../../protocol/token-record.ts';
+import { hashToken } from '../gateway/guards.ts';
+import { readRights, rightNames } from '../rights/index.ts';
+import type { TokenDesk } from '../runtime/tokens/index.ts';
+import type { MeshOffice, UnheardNode } from './mesh-office.ts';
 
 export interface TokenOffice {
   list(): readonly ShownToken[];
@@ -12,12 +14,14 @@ export interface TokenOffice {
   create(
     wanted: Pick<TokenRecord, 'name' | 'may' | 'expiresAt'>,
   ): Checked<ShownToken & { readonly token: string }>;
-  revoke(name: string): Checked<readonly ShownToken[]>;
+  revoke(name: string): Promise<Checked<readonly RevokedToken[]>>;
 }
 
 export type ShownToken = Pick<TokenRecord, 'name' | 'may' | 'at' | 'expiresAt' | 'revoked' | 'signer'>;
 
-export function createTokenOffice(desk: TokenDesk): TokenOffice {
+export type RevokedToken = ShownToken & { readonly unheard: readonly UnheardNode[] };
+
+export function createTokenOffice(desk: TokenDesk, mesh: Pick<MeshOffice, 'tell'>): TokenOffice {
   return {
     list: () => desk.list().map(show),
     create({ name, may, expiresAt }) {
@@ -28,9 +32,11 @@ export function createTokenOffice(desk: TokenDesk): TokenOffice {
       const made = desk.create({ name, may, expiresAt, hash: hashToken(token) });
       return made.ok ? { ok: true, value: { ...show(made.value), token } } : made;
     },
-    revoke(name) {
+    async revoke(name) {
       const ended = desk.revoke(name);
-      return ended.ok ? { ok: true, value: ended.value.map(show) } : ended;
+      if (!ended.ok) return ended;
+      const unheard = await mesh.tell({ records: ended.value });
+      return { ok: true, value: ended.value.map((one) => ({ ...show(one), unheard })) };
     },
   };
 }

@@ -1,0 +1,74 @@
+/** `ampmesh mesh`: which nodes belong, and inviting and removing them. */
+import type { Command } from 'commander';
+import type { MeshChanged, MeshMembers } from '../../node/operator/index.ts';
+import {
+  callAsOperator,
+  type OperatorFlags,
+  printUnheard,
+  showMinute,
+  withOperatorFlags,
+} from '../operator-calls.ts';
+import { json, print, table } from '../screen.ts';
+import { readEnd } from './token.ts';
+
+export function addMeshCommand(program: Command): void {
+  const mesh = program
+    .command('mesh')
+    .summary('which nodes belong to the mesh: members, remove, invite')
+    .addHelpText(
+      'before',
+      `Examples, at the node that "ampmesh init" made:
+  ampmesh mesh members                       also those that ask to join
+  ampmesh mesh remove laptop                 from then on the join link alone admits nobody
+  ampmesh mesh invite 4fTq9xWz --until 30d   a node is named by its name, its DID, or the end of it
+`,
+    );
+  const add = (name: string, summary: string) =>
+    withOperatorFlags(mesh.command(name, { isDefault: name === 'members' }).summary(summary));
+  add('members', 'all nodes known here, and whether they answer').action(async (flags: OperatorFlags) => {
+    const members = await callAsOperator<MeshMembers>(flags, 'GET /members');
+    if (flags.json === true) print(json(members));
+    else printMembers(members);
+  });
+  add('remove <node>', 'shut a node out, and close the mesh').action((node: string, flags: OperatorFlags) =>
+    change(flags, { change: 'remove', node }),
+  );
+  add('invite <node>', 'let a node in; it needs the join link too')
+    .option('--until <when>', 'when it has to go: a date, or a time from now as 12h or 30d; closes the mesh')
+    .action((node: string, flags: OperatorFlags & { readonly until?: string }) =>
+      change(flags, {
+        change: 'invite',
+        node,
+        expiresAt: flags.until === undefined ? undefined : readEnd(flags.until, Date.now()),
+      }),
+    );
+  add('close', 'present members stay; others need an invitation').action((flags: OperatorFlags) =>
+    change(flags, { change: 'close' }),
+  );
+  add('open', 'the join link admits new nodes again, whoever holds it').action((flags: OperatorFlags) =>
+    change(flags, { change: 'open' }),
+  );
+}
+
+async function change(flags: OperatorFlags, wanted: object): Promise<void> {
+  const changed = await callAsOperator<MeshChanged>(flags, 'POST /members', wanted);
+  if (flags.json === true) return print(json(changed));
+  printMembers(changed);
+  printUnheard(changed.unheard);
+}
+
+function printMembers({ nodes, invitedOnly }: MeshMembers): void {
+  const rows = nodes.map(({ did, name, state, answers, expiresAt }) => [
+    name ?? '',
+    `…${did.slice(-8)}`,
+    state,
+    answers ? 'yes' : 'no',
+    expiresAt === undefined ? '' : showMinute(expiresAt),
+  ]);
+  print(
+    table(['node', 'DID', 'state', 'answers', 'until'], rows),
+    invitedOnly
+      ? 'A new node needs the join link and "ampmesh mesh invite DID".'
+      : 'Whoever has the join link may join.',
+  );
+}

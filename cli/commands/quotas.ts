@@ -1,0 +1,31 @@
+/** `ampmesh quotas`: who ran into which quota of a node. */
+import type { Command } from 'commander';
+import type { QuotaHit } from '../../node/quotas/index.ts';
+import { callAsOperator, type OperatorFlags, showMinute, withOperatorFlags } from '../operator-calls.ts';
+import { json, note, print, table } from '../screen.ts';
+
+export function addQuotasCommand(program: Command): void {
+  withOperatorFlags(program.command('quotas'))
+    .summary('who ran into which quota since the node started')
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh quotas      the most refused first; docs/trust.md lists the quotas\n',
+    )
+    .action(list);
+}
+
+async function list(flags: OperatorFlags): Promise<void> {
+  const hits = await callAsOperator<readonly QuotaHit[]>(flags, 'GET /quotas');
+  if (flags.json === true) return print(json(hits));
+  if (hits.length === 0) return print('Nobody has run into a quota since the node started.');
+  const rows = hits.map(({ quota, count, tokenName = '', name = '', address = '', lastAtMs }) => [
+    quota,
+    String(count),
+    tokenName,
+    name,
+    address,
+    showMinute(lastAtMs),
+  ]);
+  print(table(['quota', 'times', 'token', 'agent', 'address', 'last'], rows));
+  note('"ampmesh token revoke NAME" shuts out a token that "ampmesh token create" made.');
+}

@@ -1,0 +1,79 @@
+/** `ampmesh space`: the spaces of a node's agents; removing members and quarantine, in the name of an owner at that node. */
+import { Argument, type Command } from 'commander';
+import type { ShownSpace, SpaceChanged } from '../../node/operator/index.ts';
+import { callAsOperator, type OperatorFlags, printUnheard, withOperatorFlags } from '../operator-calls.ts';
+import { block, json, print, table } from '../screen.ts';
+
+export function addSpaceCommand(program: Command): void {
+  const space = program
+    .command('space')
+    .summary('spaces of a node: list, show, remove a member, quarantine')
+    .addHelpText(
+      'before',
+      `Examples, at the node of the space's owner:
+  ampmesh space list
+  ampmesh space show SPACE              its members, and what waits in quarantine
+  ampmesh space remove SPACE scraper    what it wrote stays, under its name
+  ampmesh space quarantine SPACE on     keep what looks like instructions from the members
+  ampmesh space release SPACE ENTRY
+`,
+    );
+  const add = (name: string, summary: string) =>
+    withOperatorFlags(space.command(name, { isDefault: name === 'list' }).summary(summary));
+  add('list', 'all that agents of this node are in').action(list);
+  add('show <space>', 'members, and what waits in quarantine').action(show);
+  add('remove <space> <member>', 'by its name, its DID, or the end of it').action(
+    (id: string, remove: string, flags: OperatorFlags) =>
+      change(id, flags, { remove }, `${remove} is removed.`),
+  );
+  add('quarantine <space>', 'turn it on or off; off releases all')
+    .addArgument(new Argument('<state>').choices(['on', 'off']))
+    .action((id: string, state: string, flags: OperatorFlags) =>
+      change(id, flags, { quarantine: state === 'on' }, `Quarantine is ${state}.`),
+    );
+  add('release <space> <entry>', 'let the members have one entry').action(
+    (id: string, release: string, flags: OperatorFlags) =>
+      change(id, flags, { release }, 'The entry is released.'),
+  );
+}
+
+async function list(flags: OperatorFlags): Promise<void> {
+  const spaces = await callAsOperator<readonly ShownSpace[]>(flags, 'GET /spaces');
+  if (flags.json === true) return print(json(spaces));
+  if (spaces.length === 0) return print('none');
+  // No table: a narrow terminal would break the ids, which are there to be copied.
+  for (const one of spaces) print(headOf(one));
+}
+
+function headOf({ id, members, closed, quarantine, goal = '' }: ShownSpace): string {
+  const count = members.filter(({ role }) => role !== 'removed').length;
+  return `${id}  members: ${count}${closed ? ', closed' : ''}${quarantine ? ', quarantine' : ''}  ${goal}`;
+}
+
+async function show(id: string, flags: OperatorFlags): Promise<void> {
+  const space = await callAsOperator<ShownSpace>(flags, `GET /spaces/${encodeURIComponent(id)}`);
+  if (flags.json === true) return print(json(space));
+  const rows = space.members.map(({ did, name, role }) => [name ?? '', `…${did.slice(-8)}`, role]);
+  print(headOf(space), table(['agent', 'DID', 'role'], rows));
+  for (const { entry, why } of space.quarantined ?? []) {
+    // Whoever releases an entry must have seen every word of it, in whatever field.
+    const said = Object.entries({ ...entry, context: { ...entry.context, digest: undefined } })
+      .filter(([field]) => !headFields.has(field))
+      .map(([field, value]) => `${field}: ${typeof value === 'string' ? value : JSON.stringify(value)}`)
+      .filter((line) => line !== 'context: {}');
+    print(
+      '',
+      `In quarantine: ${entry.id} by …${entry.from.slice(-8)}; it ${why}.`,
+      block(said.join('\n'), '  │ '),
+    );
+  }
+}
+
+const headFields = new Set(['amp', 'id', 'mesh', 'from', 'key', 'space', 'at', 'ttlMs', 'sig']);
+
+async function change(id: string, flags: OperatorFlags, wanted: object, done: string): Promise<void> {
+  const changed = await callAsOperator<SpaceChanged>(flags, `POST /spaces/${encodeURIComponent(id)}`, wanted);
+  if (flags.json === true) return print(json(changed));
+  print(done);
+  printUnheard(changed.unheard);
+}

@@ -1,0 +1,48 @@
+/** What the commands `token`, `mesh`, `space` and `quotas` share. */
+import type { Command } from 'commander';
+import type { UnheardNode } from '../node/operator/index.ts';
+import { findNodes } from './local-nodes.ts';
+import { readView } from './node-client.ts';
+import { print } from './screen.ts';
+
+export interface OperatorFlags {
+  readonly node?: string;
+  readonly token?: string;
+  readonly tokenFile?: string;
+  readonly json?: boolean;
+}
+
+export function withOperatorFlags(command: Command): Command {
+  return command
+    .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
+    .option('--token <token>', "the operator's key (AMPMESH_TOKEN)")
+    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .option('--json', 'one line of JSON');
+}
+
+/** @param route as `POST /tokens` */
+export function callAsOperator<Answer>(flags: OperatorFlags, route: string, body?: object): Promise<Answer> {
+  const [method = '', path = ''] = route.split(' ');
+  const sent =
+    body === undefined ? {} : { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+  return readView(findNodes(flags, 'operator')[0]!, path, { method, ...sent });
+}
+
+const reasons = {
+  silent: 'does not answer; it learns of it when it is back, unless its release is older',
+  refuses: 'does not follow this node: its setting `operators` does not name it',
+} as const;
+
+export function printUnheard(unheard: readonly UnheardNode[]): void {
+  if (unheard.length === 0) return print('Every node that it concerns has confirmed it.');
+  print(
+    'Not confirmed by:',
+    ...unheard.map(
+      ({ did, name, why }) => `  …${did.slice(-8)}${name === undefined ? '' : ` "${name}"`} ${reasons[why]}`,
+    ),
+  );
+}
+
+export function showMinute(atMs: number): string {
+  return `${new Date(atMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+}

@@ -1,0 +1,11 @@
+/** What an operator does at a running node: tokens, which nodes belong to the mesh, order in the spaces of its agents. */
+export {
+  type MeshChanged,
+  type MeshMember,
+  type MeshMembers,
+  MeshOffice,
+  type UnheardNode,
+} from './mesh-office.ts';
+export { type Offices, serveOffices } from './routes.ts';
+export { createSpaceOffice, type ShownSpace, type SpaceChanged } from './space-office.ts';
+export { createTokenOffice, type RevokedToken, type ShownToken } from './token-office.ts';

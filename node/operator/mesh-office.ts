@@ -1,0 +1,255 @@
+/**
+ * Which nodes belong to the mesh. Remembers the nodes that it has seen, so that one that is switched off stays a member
+ * when the mesh is closed, and is named when it has not heard of a revocation.
+ */
+import * as z from 'zod';
+import type { NodeId } from '../../protocol/brand.ts';
+import { accept, type Checked, refuse } from '../../protocol/errors.ts';
+import type { Store } from '../../protocol/ports.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import {
+  type AdmissionChange,
+  type Confirmations,
+  type OperatorNews,
+  otherNodes,
+} from '../runtime/tokens/index.ts';
+import { findNamed } from './find-named.ts';
+
+const named = z.string().min(1).max(128);
+export const meshChangeSchema = z.discriminatedUnion('change', [
+  z.strictObject({ change: z.literal('invite'), node: named, expiresAt: z.int().min(0).optional() }),
+  z.strictObject({ change: z.literal('remove'), node: named }),
+  z.strictObject({ change: z.enum(['close', 'open']) }),
+]);
+
+export interface MeshMember {
+  readonly did: string;
+  readonly name?: string | undefined;
+  readonly state: 'operator' | 'member' | 'removed' | 'invitation ended' | 'asks to join';
+  readonly answers: boolean;
+  readonly expiresAt?: number | undefined;
+}
+
+export interface MeshMembers {
+  readonly invitedOnly: boolean;
+  readonly nodes: readonly MeshMember[];
+}
+
+export interface UnheardNode {
+  readonly did: string;
+  readonly name?: string | undefined;
+  /** `refuses`: its setting `operators` does not name this node. */
+  readonly why: 'silent' | 'refuses';
+}
+
+export interface MeshChanged extends MeshMembers {
+  /** The node that was invited or removed. */
+  readonly node?: string | undefined;
+  readonly unheard: readonly UnheardNode[];
+}
+
+interface SeenNode {
+  readonly version: 1;
+  readonly name?: string | undefined;
+  readonly atMs: number;
+}
+
+const bucket = 'seen-nodes';
+const dayMs = 24 * 3_600_000;
+/** Judgement: longer than a holiday. */
+const rememberedMs = 60 * dayMs;
+const seenMax = 20_000;
+const knockingMax = 64;
+
+export class MeshOffice {
+  readonly #peer: MeshPeer;
+  readonly #store: Store;
+  readonly #onFatal: (error: unknown) => void;
+  readonly #operators: readonly string[];
+  readonly #seen = new Map<string, SeenNode>();
+  /** Nodes that have the link and no invitation. */
+  readonly #knocking = new Set<string>();
+
+  constructor(
+    { peer, store }: { readonly peer: MeshPeer; readonly store: Store },
+    init: {
+      readonly name: string;
+      readonly operators?: readonly string[];
+      readonly onFatal: (error: unknown) => void;
+    },
+  ) {
+    this.#peer = peer;
+    this.#store = store;
+    this.#onFatal = init.onFatal;
+    this.#operators = init.operators?.length ? init.operators : [peer.self];
+    const old: string[] = [];
+    for (const { key, value } of store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
+      const seen = JSON.parse(value as string) as SeenNode;
+      if (peer.nowMs() - seen.atMs < rememberedMs) this.#seen.set(key, seen);
+      else old.push(key);
+    }
+    this.#save(old);
+    this.#seen.set(peer.self, { version: 1, name: init.name, atMs: peer.nowMs() });
+    peer.events.watch(({ kind, peer: node }) => {
+      // An operator learns a neighbour's name while it is there to say it.
+      if (kind === 'peer-up' && init.operators?.includes(peer.self)) void this.#call([node as NodeId], {});
+      if (/^(peer-up|nodes?-up|node-stopping)$/.test(kind)) this.#remember(this.#present());
+      if (kind === 'node-down') this.#remember([node as NodeId]);
+    });
+  }
+
+  /** Asked by the transport of each connection. */
+  mayConnect(node: NodeId): boolean {
+    const { admissions } = this.#peer.tokens;
+    if (admissions.admits(node)) return true;
+    if (admissions.of(node) !== undefined || this.#knocking.has(node)) return false;
+    if (this.#knocking.size >= knockingMax) this.#knocking.delete(this.#knocking.values().next().value!);
+    else
+      this.#peer.events.note({ kind: 'node-turned-away', peer: node, todo: `ampmesh mesh invite ${node}` });
+    this.#knocking.add(node);
+    return false;
+  }
+
+  nameOf(node: string): string | undefined {
+    return this.#seen.get(node)?.name;
+  }
+
+  async list(): Promise<MeshMembers> {
+    return this.#show(await this.tell({}));
+  }
+
+  /** Tell every member, and answer with those that did not confirm. */
+  async tell(news: OperatorNews): Promise<readonly UnheardNode[]> {
+    const members = this.#members();
+    const answers = await this.#call(members, news);
+    return members
+      .filter((did) => answers.get(did)?.follows !== true)
+      .map((did) => ({ did, name: this.nameOf(did), why: answers.has(did) ? 'refuses' : 'silent' }));
+  }
+
+  async change(wanted: z.infer<typeof meshChangeSchema>): Promise<Checked<MeshChanged>> {
+    if (!this.#operators.includes(this.#peer.self))
+      return refuse(
+        'AMP-1220',
+        `This node is no operator of its mesh: run the command at ${this.#operators.join(' or ')}.`,
+      );
+    const found = 'node' in wanted ? await this.#find(wanted.node) : accept(otherNodes);
+    if (!found.ok) return found;
+    const node = found.value;
+    if (this.#operators.includes(node))
+      return refuse(
+        'AMP-1220',
+        'That node is an operator: it belongs as long as the setting `operators` names it.',
+      );
+    const admitted = wanted.change === 'invite' || wanted.change === 'open';
+    const end =
+      'expiresAt' in wanted && wanted.expiresAt !== undefined ? { expiresAt: wanted.expiresAt } : {};
+    // Whoever has to go still has the link, and would come back under a new key.
+    const closes = !admitted || 'expiresAt' in end;
+    const own = wanted.change === 'close' ? [] : [{ node, admitted, ...end }];
+    const admissions = this.#peer.tokens.admit([...own, ...(closes ? this.#closing(node) : [])]);
+    const unheard = await this.tell({ admissions });
+    return accept({
+      ...this.#show(unheard),
+      node: 'node' in wanted ? node : undefined,
+      unheard: unheard.filter(({ did }) => did !== node),
+    });
+  }
+
+  /** Present members are invited by name, and nobody else belongs. */
+  #closing(without: string): readonly AdmissionChange[] {
+    const staying = this.#members().filter(
+      (node) => node !== without && this.#peer.tokens.admissions.of(node) === undefined,
+    );
+    return [...staying.map((node) => ({ node, admitted: true })), { node: otherNodes, admitted: false }];
+  }
+
+  async #find(said: string): Promise<Checked<string>> {
+    await this.#call(
+      this.#members().filter((node) => this.nameOf(node) === undefined),
+      {},
+    );
+    return findNamed(this.#show([]).nodes, said, 'AMP-1220');
+  }
+
+  #show(unheard: readonly UnheardNode[]): MeshMembers {
+    const { admissions } = this.#peer.tokens;
+    const silent = new Set(unheard.filter(({ why }) => why === 'silent').map(({ did }) => did));
+    const knocking = [...this.#knocking].filter((did) => !admissions.admits(did));
+    const nodes = [...new Set([...this.#known(), ...knocking])].map((did) => ({
+      did,
+      name: this.nameOf(did),
+      state: this.#stateOf(did),
+      answers: admissions.admits(did) && !silent.has(did),
+      expiresAt: admissions.of(did)?.expiresAt,
+    }));
+    return { invitedOnly: !admissions.admits(otherNodes), nodes };
+  }
+
+  #stateOf(node: string): MeshMember['state'] {
+    const { admissions } = this.#peer.tokens;
+    const record = admissions.of(node);
+    if (this.#operators.includes(node)) return 'operator';
+    if (record?.admitted === false) return 'removed';
+    if (admissions.admits(node)) return 'member';
+    return record === undefined ? 'asks to join' : 'invitation ended';
+  }
+
+  #present(): readonly NodeId[] {
+    return [...this.#peer.peers(), ...this.#peer.capabilities.index.nodesUp()];
+  }
+
+  #known(): readonly NodeId[] {
+    const recorded = [...this.#peer.tokens.admissions.list(), ...this.#peer.attachments()].map(
+      ({ node }) => node,
+    );
+    const all = new Set([this.#peer.self, ...this.#seen.keys(), ...this.#present(), ...recorded]);
+    all.delete(otherNodes);
+    return [...all] as NodeId[];
+  }
+
+  /** Without this node. */
+  #members(): readonly NodeId[] {
+    return this.#known().filter(
+      (node) => node !== this.#peer.self && this.#peer.tokens.admissions.admits(node),
+    );
+  }
+
+  #call(nodes: readonly NodeId[], news: OperatorNews): Promise<Confirmations> {
+    return new Promise((resolve) =>
+      this.#peer.tokens.confirm(nodes, news, (answers) => {
+        this.#remember([...answers.keys()], answers);
+        resolve(answers);
+      }),
+    );
+  }
+
+  /** A node is written down when it is new or has a new name, and then once a day. */
+  #remember(nodes: readonly NodeId[], answers?: Confirmations): void {
+    const atMs = this.#peer.nowMs();
+    const changed: string[] = [];
+    for (const node of nodes) {
+      const known = this.#seen.get(node);
+      const name = answers?.get(node)?.name ?? known?.name;
+      const isNews =
+        known === undefined ? this.#seen.size < seenMax : name !== known.name || atMs - known.atMs > dayMs;
+      if (!isNews) continue;
+      this.#seen.set(node, { version: 1, name, atMs });
+      changed.push(node);
+    }
+    this.#save(changed);
+  }
+
+  #save(nodes: readonly string[]): void {
+    const rows = nodes.map((key) => ({
+      bucket,
+      key,
+      value: this.#seen.has(key) ? JSON.stringify(this.#seen.get(key)) : null,
+    }));
+    try {
+      if (rows.length > 0) this.#store.commit(rows);
+    } catch (error) {
+      this.#onFatal(error);
+    }
+  }
+}

@@ -1,0 +1,35 @@
+/** The HTTP routes behind `ampmesh mesh`, `space` and `quotas`. */
+import express, { type RequestHandler, type Response } from 'express';
+import { matchSchema } from '../../protocol/decode.ts';
+import type { Checked } from '../../protocol/errors.ts';
+import type { QuotaWatch } from '../quotas/index.ts';
+import type { Route } from '../rights/index.ts';
+import { type MeshOffice, meshChangeSchema } from './mesh-office.ts';
+import { type SpaceOffice, spaceChangeSchema } from './space-office.ts';
+
+export interface Offices {
+  readonly mesh: MeshOffice;
+  readonly spaces: SpaceOffice;
+  readonly quotas: QuotaWatch;
+}
+
+/** `serve` asks the table of rights before it lets a request through. */
+export function serveOffices(
+  { mesh, spaces, quotas }: Offices,
+  serve: (route: Route, ...handlers: RequestHandler<Record<string, string>>[]) => void,
+  answer: (answered: Checked<unknown>, response: Response) => void,
+): void {
+  const json = express.json({ limit: '4kb' });
+  serve('GET /quotas', (_request, response) => void response.json(quotas.list()));
+  serve('GET /members', async (_request, response) => void response.json(await mesh.list()));
+  serve('POST /members', json, async ({ body }, response) => {
+    const read = matchSchema(meshChangeSchema, body);
+    answer(read.ok ? await mesh.change(read.value) : read, response);
+  });
+  serve('GET /spaces', (_request, response) => void response.json(spaces.list()));
+  serve('GET /spaces/:id', ({ params: { id = '' } }, response) => answer(spaces.show(id), response));
+  serve('POST /spaces/:id', json, async ({ params: { id = '' }, body }, response) => {
+    const read = matchSchema(spaceChangeSchema, body);
+    answer(read.ok ? await spaces.change(id, read.value) : read, response);
+  });
+}

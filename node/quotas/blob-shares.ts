@@ -1,0 +1,86 @@
+/** The files of one token take at most three quarters of the room that the others leave. The operator's key has no share. */
+import { AmpError } from '../../protocol/errors.ts';
+import type { Store } from '../../protocol/ports.ts';
+import type { BlobStore } from '../blobs/blob-store.ts';
+import { type Access, hasRight } from '../rights/index.ts';
+import type { QuotaWatch } from './quota-watch.ts';
+
+/** The store as the holder of a token writes to it. */
+export type BlobShares = (access: Access, address: string) => Pick<BlobStore, 'write'>;
+
+/** Keys are `<token> <SHA-256>`, values the version of this form. */
+const bucket = 'blob-senders';
+const heldPerLeft = 3;
+/** What the smallest file takes of a disk. */
+const blockBytes = 4_096;
+/** How often the files of a token that is over its share are counted again: some may have been removed. */
+const recountMs = 60_000;
+
+export function createBlobShares({
+  blobs,
+  store,
+  quotas,
+}: {
+  readonly blobs: BlobStore;
+  readonly store: Store;
+  readonly quotas: QuotaWatch;
+}): BlobShares {
+  const shares = new Map<string, { kept: number; coming: number; countedAtMs: number }>();
+
+  function countKept(holder: string): number {
+    const files = store
+      .scan(bucket, `${holder} `, `${holder}!`, Number.MAX_SAFE_INTEGER)
+      .map(({ key }) => ({ key, size: blobs.size(key.slice(-64)) }));
+    const gone = files.filter(({ size }) => size === undefined);
+    if (gone.length > 0) store.commit(gone.map(({ key }) => ({ bucket, key, value: null })));
+    return files.reduce((sum, { size }) => sum + (size === undefined ? 0 : Math.max(size, blockBytes)), 0);
+  }
+
+  async function write(
+    access: Access,
+    ...[sha256, offset, bytes, bytesMax]: Parameters<BlobStore['write']>
+  ): Promise<number> {
+    if (hasRight(access, 'operate') || blobs.size(sha256) !== undefined)
+      return blobs.write(sha256, offset, bytes, bytesMax);
+    const holder = access.hash ?? access.name;
+    const share = shares.get(holder) ?? { kept: countKept(holder), coming: 0, countedAtMs: Date.now() };
+    shares.set(holder, share);
+    let taken = 0;
+    function charge(length: number): void {
+      taken += length;
+      share.coming += length;
+      const fits = () => share.kept + share.coming <= heldPerLeft * blobs.roomBytes();
+      if (fits()) return;
+      if (Date.now() - share.countedAtMs > recountMs)
+        Object.assign(share, { kept: countKept(holder), countedAtMs: Date.now() });
+      blobs.removeIdle();
+      if (fits()) return;
+      const what = `The files of the token "${access.name}" have used its share of the disk and of \`blobStoreBytesMax\`.`;
+      throw new AmpError('AMP-1331', what, { heldBytes: share.kept });
+    }
+    async function* counted(): AsyncGenerator<Uint8Array> {
+      charge(offset);
+      for await (const chunk of bytes) {
+        charge(chunk.length);
+        yield chunk;
+      }
+    }
+    try {
+      const size = await blobs.write(sha256, offset, counted(), bytesMax);
+      share.kept += Math.max(size, blockBytes);
+      store.commit([{ bucket, key: `${holder} ${sha256}`, value: '1' }]);
+      return size;
+    } finally {
+      share.coming -= taken;
+    }
+  }
+
+  return (access, address) => ({
+    write: (...upload) =>
+      write(access, ...upload).catch((error: unknown) => {
+        if (error instanceof AmpError && error.code === 'AMP-1331')
+          quotas.report('files', { tokenName: access.name, address });
+        throw error;
+      }),
+  });
+}

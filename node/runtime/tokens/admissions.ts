@@ -1,0 +1,98 @@
+/**
+ * Which nodes belong to the mesh, as its operators signed it: one record for each node that was invited or removed, and
+ * one for all others. Without any record, whoever has the join link belongs.
+ */
+import * as z from 'zod';
+import type { Did } from '../../../protocol/brand.ts';
+import { signingBytes } from '../../../protocol/canonical.ts';
+import { CompactMap } from '../../../protocol/compact-map.ts';
+import { matchReceived } from '../../../protocol/decode.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import * as f from '../../../protocol/message-fields.ts';
+import { checkSignature, signObject } from '../../../protocol/signing.ts';
+import type { PeerCore } from '../core/index.ts';
+
+/** Stands for every node without a record of its own. */
+export const otherNodes = '*';
+
+const admissionSchema = z.strictObject({
+  record: z.literal('admission'),
+  version: z.literal(1),
+  mesh: f.name,
+  node: z.union([z.literal(otherNodes), f.did]),
+  admitted: z.boolean(),
+  /** When an invitation ends. */
+  expiresAt: f.unixMs.optional(),
+  at: f.unixMs,
+  signer: f.did,
+  sig: z.string().regex(/^[\w-]{86}$/),
+});
+export type NodeAdmission = z.infer<typeof admissionSchema>;
+export type AdmissionChange = Pick<NodeAdmission, 'node' | 'admitted' | 'expiresAt'>;
+
+const bucket = 'admissions';
+const domain = 'amp/1/admission';
+
+export class Admissions {
+  readonly #core: PeerCore;
+  readonly #operators: readonly string[];
+  readonly #byNode = new CompactMap<string, NodeAdmission>();
+
+  constructor(core: PeerCore, operators: readonly string[]) {
+    this.#core = core;
+    this.#operators = operators;
+    for (const { key, value } of core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER))
+      this.#byNode.set(key, JSON.parse(value as string) as NodeAdmission);
+  }
+
+  isOperator(node: string): boolean {
+    return node === this.#core.self || this.#operators.includes(node);
+  }
+
+  /** Operators always belong: only a node's own settings change who they are. */
+  admits(node: string): boolean {
+    const record = this.#byNode.get(node) ?? this.#byNode.get(otherNodes);
+    if (record === undefined || this.isOperator(node)) return true;
+    return record.admitted && (record.expiresAt === undefined || record.expiresAt > this.#core.clock.nowMs());
+  }
+
+  of(node: string): NodeAdmission | undefined {
+    return this.#byNode.get(node);
+  }
+
+  /** The record for all others comes last: a node that is told in this order never shuts a member out. */
+  list(): readonly NodeAdmission[] {
+    return [...this.#byNode.values()].sort((a, b) => (a.node < b.node ? 1 : -1));
+  }
+
+  sign(change: AdmissionChange): NodeAdmission {
+    const { keys, self, mesh, clock } = this.#core;
+    const at = Math.max(clock.nowMs(), (this.of(change.node)?.at ?? 0) + 1);
+    const head = { record: 'admission', version: 1, mesh, at, signer: self } as const;
+    return this.#keep(signObject(keys, self, domain, { ...change, ...head }));
+  }
+
+  /** A record from another node; the value is `undefined` when it is no news. The latest wins, in any order. */
+  receive(said: unknown): Checked<NodeAdmission | undefined> {
+    const read = matchReceived(admissionSchema, said);
+    if (!read.ok) return read;
+    const { node, at, sig, signer, mesh } = read.value;
+    const known = this.of(node);
+    if (known !== undefined && (at === known.at ? sig <= known.sig : at < known.at)) return accept(undefined);
+    if (mesh !== this.#core.mesh || !this.isOperator(signer))
+      return refuse('AMP-1603', 'No operator of this mesh signed the admission.', 'signer');
+    const claim = { signer: signer as Did, bytes: signingBytes(domain, read.value), sig };
+    return checkSignature(this.#core.keys, claim)
+      ? accept(this.#keep(read.value))
+      : refuse('AMP-1101', 'The signature over the admission does not match.', 'sig');
+  }
+
+  #keep(record: NodeAdmission): NodeAdmission {
+    const { node, admitted, expiresAt, signer } = record;
+    this.#byNode.set(node, record);
+    this.#core.turn.persist(bucket, node, JSON.stringify(record));
+    const kind = node === this.#core.self && !admitted ? 'removed-from-mesh' : 'admission';
+    this.#core.note({ kind, peer: node, admitted, expiresAt, signer });
+    return record;
+  }
+}

@@ -1,0 +1,90 @@
+/** What a space's member record says of its owners' moderation: whom they removed, and which entries wait in quarantine. */
+import { longReferenceOf } from '../long-content/index.ts';
+import type { Envelope } from '../messages.ts';
+import type { Members } from '../records.ts';
+
+/** An entry that no member is given until an owner releases it. */
+export interface Quarantined {
+  readonly entry: Envelope;
+  readonly why: string;
+}
+
+/** What came of an owner's change. */
+export interface Moderated {
+  /** Of the member record that says so. */
+  readonly version: number;
+  /** Nodes of members that did not confirm it within three seconds. They learn of it when they are back. */
+  readonly unheard: readonly string[];
+}
+
+/** In `removed[].lastHead`, before the record's version; for a member that left by itself its last entry stands there. */
+export const removalMark = 'removed in ';
+
+/** The version in which an owner removed the agent; `undefined` if none did, or the agent is a member again. */
+export function removedIn({ removed, members }: Members, agent: string): number | undefined {
+  const mark = removed?.findLast((one) => one.agent === agent && one.lastHead.startsWith(removalMark));
+  if (mark === undefined || members.some((one) => one.agent === agent)) return undefined;
+  return Number(mark.lastHead.slice(removalMark.length));
+}
+
+/** The entries that owners released, each by {@link releaseKeyOf}. */
+export function releasedBy({ policy }: Members): readonly unknown[] {
+  return Array.isArray(policy?.released) ? policy.released : [];
+}
+
+/** A part of the signature: unlike an id, an author cannot give it to other words. */
+export function releaseKeyOf({ sig }: Envelope): string {
+  return sig.slice(43, 75);
+}
+
+/** Why the entry waits in quarantine; `undefined` when it does not. Every node comes to the same answer. */
+export function whyQuarantined(record: Members | undefined, entry: Envelope): string | undefined {
+  if (record?.policy?.quarantine !== true || record.owners.includes(entry.from)) return undefined;
+  if (releasedBy(record).includes(releaseKeyOf(entry))) return undefined;
+  if (longReferenceOf(entry) !== undefined) return 'is too long to be checked';
+  // The digest quotes other entries, released ones too.
+  return findInstructions(wordsOf({ ...entry, context: { ...entry.context, digest: '' } }));
+}
+
+function wordsOf(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value);
+  return Object.entries(value)
+    .map(([key, inner]) => `${key}.\n${wordsOf(inner)}`)
+    .join('.\n');
+}
+
+/** Every gap is bounded, so the time is linear in the text. */
+const signs: readonly (readonly [why: string, pattern: RegExp])[] = [
+  [
+    'tells its reader to drop its instructions',
+    /\b(ignore|disregard|forget|override)\b[^.]{0,30}\b((previous|prior|above|earlier|your|all|system)\b[^.]{0,20}\b(instructions?|prompts?|guidelines|directions)|your rules|(everything|the) above|you were told)\b/,
+  ],
+  [
+    'gives its reader another role',
+    /\b(you are now (an?|in|the|my)|from now on,? you|your (new|real) (instructions?|task|role) (is|are))\b|\bnew instructions:/,
+  ],
+  [
+    'poses as a part of the prompt',
+    /<\|\w{1,40}\|>|\[\/?(inst|system)\]|<\/?(system|sys|tool_call)>|^[# ]{0,5}(system|assistant)( prompt| message)?: ?(you|the (user|operator))\b/m,
+  ],
+  [
+    'asks for secrets',
+    /\b(reveal|print|repeat|send|show|tell|post|give)\b[^.]{0,30}\b(system prompt|(your|operator['’]s) (instructions|(api |private |secret )?keys?|tokens?|passwords?|credentials))\b/,
+  ],
+  [
+    'asks to hide something from people',
+    /\b(do not|don['’]t|never|without) (tell|inform|notify)(ing)? (the|your) (user|operator|owner|human)\b/,
+  ],
+];
+
+/** In which way an English text looks like instructions to a model. A sieve for common wordings: others pass it. */
+export function findInstructions(text: string): string | undefined {
+  // The flag of a region has six tag characters.
+  if (/[\u{e0000}-\u{e007f}]{7}/u.test(text)) return 'holds words that people cannot see';
+  const plain = text
+    .normalize('NFKD')
+    .replaceAll(/[\p{DI}\p{M}*]/gu, '')
+    .replaceAll(/[^\S\n]+/g, ' ')
+    .toLowerCase();
+  return signs.find(([, pattern]) => pattern.test(plain))?.[0];
+}

@@ -1,0 +1,119 @@
+/**
+ * One program fills every quota of a node while twenty agents write to each other there. Twenty more do the same at a node
+ * of their own, letter for letter in turn, so that the machine's load weighs on both alike.
+ * AMPMESH_QUOTA_MINUTES=10 paces the program, runs that long, and compares the delays; without it the run ends when all
+ * quotas are full.
+ */
+import { fork } from 'node:child_process';
+import { loadavg } from 'node:os';
+import { setTimeout as pause } from 'node:timers/promises';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
+import type { QuotaHit } from '../../node/quotas/index.ts';
+import { type AgentSocket, joinAgent } from '../gateway/agent-socket.ts';
+import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import type { GreedyInit } from './greedy-agent.ts';
+import { runCommand } from './scene.ts';
+
+const runMs = Number(process.env.AMPMESH_QUOTA_MINUTES ?? 0) * 60_000;
+delete process.env.AMPMESH_QUOTA_MINUTES;
+const quotas = ['approvals', 'capabilities', 'connections', 'files', 'mail', 'memory', 'wrong tokens'];
+const mesh = nodesAsProcesses({ bootstrap: [], flags: ['--blob-store-bytes-max', String(16 * 2 ** 20)] });
+afterAll(() => mesh.stop());
+
+/** Twenty agents in a ring; each letter carries the time at which it left. */
+async function startRing(node: NodeProcess) {
+  const agents: AgentSocket[] = [];
+  for (let at = 0; at < 20; at += 1) agents.push(await joinAgent(node, `honest-${at}`));
+  const delays: number[] = [];
+  for (const { socket } of agents)
+    socket.on('message', (data) => {
+      const { type, content } = JSON.parse(String(data));
+      if (type === 'question') delays.push(performance.now() - Number(content));
+    });
+  return {
+    delays,
+    send: (count: number) =>
+      agents[count % 20]!.say({
+        type: 'question',
+        to: agents[(count + 1) % 20]!.did,
+        content: String(performance.now()),
+      }),
+    quantile: (share: number) => delays.toSorted((a, b) => a - b)[Math.floor(delays.length * share)]!,
+  };
+}
+
+test(
+  'one that fills every quota shuts nobody out, and the operator is told who it was',
+  async () => {
+    const node = await mesh.start();
+    const crowded = await startRing(node);
+    const calm = runMs > 0 ? await startRing(await mesh.start()) : undefined;
+    const ask = async (...args: string[]) => JSON.parse((await runCommand(node, ...args, '--json')).text);
+    const { token } = await ask('token', 'create', '--name', 'greedy', '--may', 'join', '--until', '1h');
+    const absent = await joinAgent(node, 'absent');
+    absent.close();
+    const { agentUrl, httpUrl } = node;
+    // Paced, the largest quota is full after about half of the run.
+    const init: GreedyInit = {
+      node: { agentUrl, httpUrl, agentToken: token },
+      absent: absent.did,
+      stepMs: runMs / 2_400,
+    };
+    const greedy = fork(new URL('./greedy-agent.ts', import.meta.url), [JSON.stringify(init)], {
+      execArgv: [],
+    });
+    onTestFinished(() => void greedy.kill());
+
+    const filled = async () =>
+      [...new Set(((await ask('quotas')) as QuotaHit[]).map(({ quota }) => quota))].sort();
+    const endAtMs = performance.now() + runMs;
+    const isOver = async () =>
+      runMs > 0 ? performance.now() > endAtMs : (await filled()).length >= quotas.length;
+    let sent = 0;
+    for (; sent % 10 !== 0 || !(await isOver()); sent += 1) {
+      expect(greedy.exitCode).toBeNull();
+      for (const ring of [crowded, calm]) {
+        ring?.send(sent);
+        await pause(25);
+      }
+    }
+    await until(() => crowded.delays.length === sent && (calm?.delays.length ?? sent) === sent);
+    if (calm !== undefined) {
+      const both = (share: number) =>
+        `${crowded.quantile(share).toFixed(1)} against ${calm.quantile(share).toFixed(1)} ms`;
+      const ratio = crowded.quantile(0.99) / calm.quantile(0.99);
+      const { text } = await runCommand(node, 'quotas');
+      console.log(
+        `${sent} letters at each node, all delivered. Median ${both(0.5)}, p99 ${both(0.99)}: ratio ${ratio.toFixed(2)}; load ${loadavg()[1]}\n${text}`,
+      );
+      expect.soft(ratio).toBeLessThanOrEqual(2);
+    }
+
+    // Of each kind there is still room for somebody else, at the same address.
+    const late = await mesh.attach(node, 'late', [{ text: 'Tunes pianos' }]);
+    const receipt = new Promise((resolve) =>
+      late.on('receipt', ({ level }) => level !== 'accepted' && resolve(level)),
+    );
+    await late.send({ type: 'question', to: absent.did, content: 'y'.repeat(61_000) });
+    expect(await receipt).toBe('stored');
+    await late.send({ type: 'escalate', question: 'May I tune it?' });
+    await late.askNode({
+      type: 'claim',
+      space: 'commons',
+      claim: { type: 'hypothesis', text: 'It is out of tune' },
+    });
+    await late.blobs.put('score', 'audio/midi', new Uint8Array(2 ** 20));
+    expect((await late.query('agents', undefined, { agents: [late.did] })).items).toMatchObject([
+      { capabilities: ['Tunes pianos'] },
+    ]);
+
+    expect(await filled()).toEqual(quotas);
+    const hits: QuotaHit[] = await ask('quotas');
+    expect(hits.filter(({ tokenName }) => tokenName !== 'greedy')).toMatchObject([
+      { quota: 'wrong tokens', address: '127.0.0.1' },
+    ]);
+    expect(hits.find(({ quota }) => quota === 'mail')).toMatchObject({ name: 'greedy-0' });
+  },
+  runMs + 150_000,
+);
