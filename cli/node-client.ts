@@ -26,7 +26,7 @@ export async function request(node: NodeAccess, path: string, init: RequestInit 
   if (response.ok) return response;
   const refusal = readRefusal(node, response.status, await response.text());
   if (refusal.code === 'AMP-1212') throw sayWhichKey(node, refusal);
-  if (response.status === 401 || response.status === 403)
+  if ([401, 403, 429].includes(response.status))
     throw new AmpError('AMP-1202', `The node ${node.name} refuses the token.`, { node: node.name });
   throw refusal;
 }

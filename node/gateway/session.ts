@@ -260,7 +260,7 @@ export function runSession(
     const found = given ?? guard.accessOf(message.token, address);
     if (found === undefined)
       return refuse({ code: 'AMP-1202', message: 'The token is missing or wrong.', path: 'token' }, 1008);
-    const allowed = judgeJoin(found, message.name);
+    const allowed = judgeJoin(found, message.name, Boolean(message.capabilities?.length));
     if (!allowed.ok) return refuse(allowed.refusal, 1008);
     access = found;
     if (!init.seat(access)) {

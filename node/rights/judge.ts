@@ -43,9 +43,9 @@ function refuseUnknown(operation: string): Checked<never> {
 /** The agent through which whoever runs a node speaks: its word is heard as that person's. */
 export const operatorName = 'operator';
 
-/** May an agent of this name connect? */
-export function judgeJoin(access: Access, name: string | undefined): Checked<undefined> {
-  const allowed = judge(access, 'say join');
+/** May an agent of this name connect? One that comes to offer something and may not is told now, not left unfound. */
+export function judgeJoin(access: Access, name: string | undefined, offers = false): Checked<undefined> {
+  const allowed = judge(access, offers ? 'say announce' : 'say join');
   if (!allowed.ok || name !== operatorName || hasRight(access, 'operate')) return allowed;
   return refuse('AMP-1212', `The name "${operatorName}" is for whoever runs the node.`, 'name');
 }

@@ -18,10 +18,10 @@ process.once('disconnect', () => process.exit());
 const { node, absent, stepMs } = JSON.parse(process.argv[2]!) as GreedyInit;
 const filler = 'x'.repeat(30_000);
 
-async function repeat(step: (count: number) => Promise<unknown>, ms = stepMs): Promise<void> {
+async function repeat(step: (count: number) => Promise<unknown>): Promise<void> {
   for (let count = 0; ; count += 1) {
     await step(count);
-    await pause(ms);
+    await pause(stepMs);
   }
 }
 
@@ -39,7 +39,6 @@ function call(path: string, token: string, init: RequestInit = {}): Promise<unkn
 // Under many names, to get past what is counted for each agent.
 const selves: AgentSocket[] = [];
 for (let at = 0; at < 28; at += 1) selves.push(await joinAgent(node, `greedy-${at}`));
-const slowMs = Math.max(stepMs, 50);
 
 await Promise.all([
   repeat(() => say(selves[0]!, { type: 'question', to: absent, content: filler + filler })),
@@ -64,13 +63,13 @@ await Promise.all([
       capability: { capability: `c${count}`, text: `Sells thing ${count}` },
     }),
   ),
-  repeat((count) => joinAgent(node, `greedy-more-${count}`).catch(() => pause(slowMs))),
-  repeat(() => call('/agents', randomBytes(32).toString('hex')), slowMs),
+  repeat((count) => joinAgent(node, `greedy-more-${count}`).catch(() => undefined)),
+  repeat(() => call('/agents', randomBytes(32).toString('hex'))),
   repeat(() => {
     const body = randomBytes(256 * 1024);
     return call(`/blobs/${createHash('sha256').update(body).digest('hex')}`, node.agentToken, {
       method: 'PUT',
       body,
     });
-  }, slowMs),
+  }),
 ]);

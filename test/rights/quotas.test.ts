@@ -1,13 +1,12 @@
 /**
  * One program fills every quota of a node while twenty agents write to each other there. Twenty more do the same at a node
  * of their own, letter for letter in turn, so that the machine's load weighs on both alike.
- * AMPMESH_QUOTA_MINUTES=10 paces the program, runs that long, and compares the delays; without it the run ends when all
- * quotas are full.
+ * Runs with AMPMESH_QUOTA_MINUTES=10; `shares.test.ts` has the everyday checks.
  */
 import { fork } from 'node:child_process';
 import { loadavg } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
-import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
 import type { QuotaHit } from '../../node/quotas/index.ts';
 import { type AgentSocket, joinAgent } from '../gateway/agent-socket.ts';
@@ -18,8 +17,6 @@ import { runCommand } from './scene.ts';
 const runMs = Number(process.env.AMPMESH_QUOTA_MINUTES ?? 0) * 60_000;
 delete process.env.AMPMESH_QUOTA_MINUTES;
 const quotas = ['approvals', 'capabilities', 'connections', 'files', 'mail', 'memory', 'wrong tokens'];
-const mesh = nodesAsProcesses({ bootstrap: [], flags: ['--blob-store-bytes-max', String(16 * 2 ** 20)] });
-afterAll(() => mesh.stop());
 
 /** Twenty agents in a ring; each letter carries the time at which it left. */
 async function startRing(node: NodeProcess) {
@@ -43,12 +40,14 @@ async function startRing(node: NodeProcess) {
   };
 }
 
-test(
+test.runIf(runMs > 0)(
   'one that fills every quota shuts nobody out, and the operator is told who it was',
   async () => {
+    const mesh = nodesAsProcesses({ bootstrap: [], flags: ['--blob-store-bytes-max', String(16 * 2 ** 20)] });
+    onTestFinished(() => mesh.stop());
     const node = await mesh.start();
     const crowded = await startRing(node);
-    const calm = runMs > 0 ? await startRing(await mesh.start()) : undefined;
+    const calm = await startRing(await mesh.start());
     const ask = async (...args: string[]) => JSON.parse((await runCommand(node, ...args, '--json')).text);
     const { token } = await ask('token', 'create', '--name', 'greedy', '--may', 'join', '--until', '1h');
     const absent = await joinAgent(node, 'absent');
@@ -68,27 +67,24 @@ test(
     const filled = async () =>
       [...new Set(((await ask('quotas')) as QuotaHit[]).map(({ quota }) => quota))].sort();
     const endAtMs = performance.now() + runMs;
-    const isOver = async () =>
-      runMs > 0 ? performance.now() > endAtMs : (await filled()).length >= quotas.length;
     let sent = 0;
-    for (; sent % 10 !== 0 || !(await isOver()); sent += 1) {
+    for (; performance.now() < endAtMs; sent += 1) {
       expect(greedy.exitCode).toBeNull();
       for (const ring of [crowded, calm]) {
-        ring?.send(sent);
+        ring.send(sent);
         await pause(25);
       }
     }
-    await until(() => crowded.delays.length === sent && (calm?.delays.length ?? sent) === sent);
-    if (calm !== undefined) {
-      const both = (share: number) =>
-        `${crowded.quantile(share).toFixed(1)} against ${calm.quantile(share).toFixed(1)} ms`;
-      const ratio = crowded.quantile(0.99) / calm.quantile(0.99);
-      const { text } = await runCommand(node, 'quotas');
-      console.log(
-        `${sent} letters at each node, all delivered. Median ${both(0.5)}, p99 ${both(0.99)}: ratio ${ratio.toFixed(2)}; load ${loadavg()[1]}\n${text}`,
-      );
-      expect.soft(ratio).toBeLessThanOrEqual(2);
-    }
+    await until(() => crowded.delays.length === sent && calm.delays.length === sent);
+
+    const both = (share: number) =>
+      `${crowded.quantile(share).toFixed(1)} against ${calm.quantile(share).toFixed(1)} ms`;
+    const ratio = crowded.quantile(0.99) / calm.quantile(0.99);
+    const { text } = await runCommand(node, 'quotas');
+    console.log(
+      `${sent} letters at each node, all delivered. Median ${both(0.5)}, p99 ${both(0.99)}: ratio ${ratio.toFixed(2)}; load ${loadavg()[1]}\n${text}`,
+    );
+    expect.soft(ratio).toBeLessThanOrEqual(2);
 
     // Of each kind there is still room for somebody else, at the same address.
     const late = await mesh.attach(node, 'late', [{ text: 'Tunes pianos' }]);

@@ -102,7 +102,7 @@ test('signed votes for far rounds and for made-up agreements are not kept, and t
     const { sig: _, ...vote } = message.vote;
     const { transport, peer } = mesh.nodes[0]!;
     for (let at = 0; at < voteCount; at += 1) {
-      const far = encodeConsensusMessage({ type: 'vote', vote: sign({ ...vote, round: 9_000 - at }) });
+      const far = encodeConsensusMessage({ type: 'vote', vote: sign({ ...vote, round: 300 - at }) });
       for (const instance of [vote.instance, randomBytes(32).toString('hex')])
         transport.send(
           peer.nodeOf(to)!,
@@ -137,7 +137,7 @@ test('signed votes for far rounds and for made-up agreements are not kept, and t
   await until(() => outcomes.length === 3);
   expect(outcomes).toEqual(['yes', 'yes', 'yes']);
   const dropped = ({ peer }: RunningNode) =>
-    ['too-far-ahead', 'no-news', 'unknown-instance'].reduce(
+    ['beyond-round-limit', 'too-far-ahead', 'no-news', 'unknown-instance'].reduce(
       (sum, why) => sum + (peer.ignoredCounts.get(`consensus ${why}`) ?? 0),
       0,
     );
