@@ -274,7 +274,7 @@ function sendCheckpoint(state: ReplicaState, log: EpochLog, to: NodeId): undefin
   if (checkpoint !== undefined) state.effects.push({ type: 'send-checkpoint', checkpoint, to });
 }
 
-/** Ask a peer, unless the same is on its way already. */
+/** Ask a peer, unless the same is on its way already. When half of its time has passed, other peers are asked too. */
 export function requestRange(
   state: ReplicaState,
   to: NodeId,
@@ -286,9 +286,12 @@ export function requestRange(
   if (toSeq < fromSeq) return;
   const id = logId(author, epoch);
   const open = state.wanted.get(id);
-  if (open !== undefined && open.dueAtMs > state.atMs && open.fromSeq === fromSeq) return;
+  const { requestTimeoutMs } = state.settings;
+  const isOpen = open !== undefined && open.dueAtMs > state.atMs && open.fromSeq === fromSeq;
+  // A peer that is always the first to offer and never sends would else be the only one ever asked.
+  if (isOpen && (open.from === to || open.dueAtMs - state.atMs > requestTimeoutMs / 2)) return;
   if (open === undefined && state.wanted.size >= wantedMax) return state.ignore('too-many-requests');
-  state.wanted.set(id, { from: to, fromSeq, dueAtMs: state.atMs + state.settings.requestTimeoutMs });
+  if (!isOpen) state.wanted.set(id, { from: to, fromSeq, dueAtMs: state.atMs + requestTimeoutMs });
   const last = state.effects.at(-1);
   const range: RangeRequest = { author, epoch, fromSeq, toSeq };
   if (last?.type === 'request-range' && last.to === to && last.ranges.length < rangesMax) {

@@ -12,6 +12,7 @@ import { matchReceived } from '../../../protocol/decode.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { type Attachment, attachmentSchema, type Members } from '../../../protocol/records.ts';
+import { removedIn } from '../../../protocol/space/moderation.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, WhereaboutsRoom } from '../whereabouts/index.ts';
@@ -270,7 +271,9 @@ export class HandoverDesk {
   /** An agent that just came here, or just accepted an invitation into this space, may speak too early. */
   #heldFor(did: Did, space: SpaceId): HeldMessages | undefined {
     const one = this.#held.get(did);
-    return one?.isComing === true || one?.accepted.has(space) === true ? one : undefined;
+    if (one === undefined || one.accepted.has(space)) return one;
+    const record = this.#spaces.machine.members(space);
+    return one.isComing && (record === undefined || removedIn(record, did) === undefined) ? one : undefined;
   }
 
   #openHeld(did: Did, space: SpaceId | undefined): void {
@@ -349,6 +352,10 @@ export class HandoverDesk {
   }
 
   membersChanged(space: SpaceId): void {
+    const record = this.#spaces.machine.members(space);
+    // Whoever was removed just now waits for no admission, and is refused at once.
+    for (const [did, one] of this.#held)
+      if (record !== undefined && removedIn(record, did) === record.version) one.accepted.delete(space);
     for (const [did, one] of [...this.#waiting]) if (one.versions.has(space)) this.#settle(did, one);
     for (const [did, one] of [...this.#held]) if (one.bySpace.has(space)) this.#release(did);
   }
