@@ -91,7 +91,7 @@ export const errorTable = {
     todo: 'Give each token a name of its own, known rights and an end in the future; `ampmesh token list` shows them.',
   },
   'AMP-1214': { name: 'unknown-token', todo: 'Name a token that `ampmesh token list` shows.' },
-  'AMP-1220': { name: 'bad-admission', todo: '`ampmesh mesh members` lists the nodes and their DIDs.' },
+  'AMP-1220': { name: 'bad-admission', todo: 'See `ampmesh mesh members` for the nodes and their DIDs.' },
   'AMP-1221': {
     name: 'too-many-connections',
     todo: 'Close connections that are not needed, or attach to another node.',
@@ -175,7 +175,7 @@ export const errorTable = {
   },
   'AMP-1420': {
     name: 'bad-moderation',
-    todo: '`ampmesh space show` lists the members of a space and what waits in its quarantine.',
+    todo: 'See `ampmesh space show` for the members of a space and what waits in its quarantine.',
   },
   'AMP-1421': {
     name: 'quarantined',
