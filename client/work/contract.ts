@@ -66,6 +66,8 @@ const bidsMax = 64;
 
 /** Call for proposals, award the best bid, and wait for the end: a result, a failure, or `void`. */
 export async function callForProposals(agent: Agent, init: CallInit): Promise<ContractOutcome> {
+  // A node that cannot say how they did leaves all bidders strangers.
+  const reputations = await askReputations(agent, init).catch(() => ({}));
   const nowMs = Date.now();
   const cfp: Cfp = {
     task: makeId(),
@@ -79,7 +81,16 @@ export async function callForProposals(agent: Agent, init: CallInit): Promise<Co
     leaseMs: init.leaseMs,
     endsAt: nowMs + init.endMs,
   };
-  return runCall(agent, { cfp, to: init.to }, init, { type: 'open-call', atMs: nowMs });
+  return runCall(agent, { cfp, to: init.to, reputations }, init, { type: 'open-call', atMs: nowMs });
+}
+
+/** Of each who is called and known, the record in its weakest of the skills. */
+async function askReputations(agent: Agent, { to, skills }: CallInit): Promise<Record<string, number>> {
+  const reputations: Record<string, number> = {};
+  for (const { hits } of skills.length === 0 ? [] : await agent.discover(skills, { limit: bidsMax }))
+    for (const { agent: did, factors } of hits.filter((hit) => to.includes(hit.agent)))
+      reputations[did] = Math.min(reputations[did] ?? 1, factors.because.reputationMean ?? 0.5);
+  return reputations;
 }
 
 const callBucket = 'contract-call';
@@ -87,6 +98,7 @@ const callBucket = 'contract-call';
 interface SavedCall {
   readonly cfp: Cfp;
   readonly to: readonly Did[];
+  readonly reputations?: Readonly<Record<string, number>>;
   /** Those of them who bid in a plain message. */
   readonly plain?: readonly Did[];
 }
@@ -183,6 +195,7 @@ async function runCall(
       if (word?.isPlain === true)
         store.save(callBucket, cfp.task, JSON.stringify({ ...call, plain: plain.add(from) }));
       note({ kind: 'bid', from, offer: input.body.offer });
+      return step({ ...input, reputation: call.reputations?.[from] ?? 0.5 }, from);
     }
     if (input.type === 'refuse-received') note({ kind: 'refused', from, reason: input.body.reason });
     step(input, from);
