@@ -62,6 +62,8 @@ export async function buildCommand(folder: string): Promise<string> {
     minifySyntax: true,
     legalComments: 'none',
     external,
+    // Its default file loads its parts in a way that no bundler follows.
+    alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
     banner: { js: banner },
     plugins: [
       {

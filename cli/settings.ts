@@ -14,7 +14,10 @@ import { suggest } from './suggest.ts';
 /** What a node is started with, as far as people set it. */
 export interface NodeSettings
   extends Required<
-    Omit<NodeInit, 'attachmentLifetimeMs' | 'voteDelayMs' | 'voteFault' | 'onFatal' | 'onEvent' | 'time'>
+    Omit<
+      NodeInit,
+      'attachmentLifetimeMs' | 'voteDelayMs' | 'voteFault' | 'onFatal' | 'onEvent' | 'openDoors' | 'time'
+    >
   > {
   readonly voteDelayMs: number;
   readonly logLevel: string;
@@ -96,6 +99,11 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   },
   hosts: { kind: 'list', fallback: [], about: 'host names that agents may use in the URL, beside loopback' },
   origins: { kind: 'list', fallback: [], about: 'origins of web pages that may connect' },
+  webhooks: {
+    kind: 'list',
+    fallback: [],
+    about: 'hosts, or host:port, that A2A push notifications may go to',
+  },
   blobBytesMax: { kind: 'count', fallback: 2 * 2 ** 30, about: 'largest file, in bytes' },
   blobStoreBytesMax: { kind: 'count', fallback: 8 * 2 ** 30, about: 'all files together, in bytes' },
   messagesPerSecondMax: {

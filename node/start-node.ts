@@ -22,6 +22,7 @@ import { type BlobStore, createBlobStore } from './blobs/blob-store.ts';
 import { type ChannelDesk, createChannelDesk, createLibp2pCarrier } from './channels/index.ts';
 import { agentPath, createGateway, type Gateway } from './gateway/gateway.ts';
 import { createGuard } from './gateway/guards.ts';
+import { holdDoors, type OpenDoors } from './http/doors.ts';
 import { createNodeMetrics } from './http/metrics.ts';
 import { createHttpApp, listen } from './http/server.ts';
 import { createModelDesk, type ModelSettings, readModelSettings } from './models/index.ts';
@@ -88,6 +89,10 @@ export interface NodeInit extends ModelSettings {
   readonly onFatal: (error: unknown) => void;
   /** Hears each event of the node, also after it began anew. */
   readonly onEvent?: ((event: MeshEvent) => void) | undefined;
+  /** Hosts that A2A's push notifications may go to. @default none */
+  readonly webhooks?: readonly string[];
+  /** What answers at `/mcp` and `/a2a`. @default nothing */
+  readonly openDoors?: OpenDoors | undefined;
   /** Where the time comes from, for experiments. @default the machine */
   readonly time?: TimeSource | undefined;
 }
@@ -263,6 +268,7 @@ async function startOn(
     blobBytes: blobs.usedBytes,
   }));
   metrics.observe(peer, transport, () => gateway.connectionCount);
+  const doors = holdDoors(init, peer.events, (): readonly Server[] => servers);
   const app = createHttpApp(
     {
       guard,
@@ -293,6 +299,7 @@ async function startOn(
       tokens: createTokenOffice(peer.tokens, mesh),
       offices: { mesh, quotas, spaces: createSpaceOffice(peer, mesh) },
       blobShares,
+      door: doors.door,
     },
     { blobBytesMax: init.blobBytesMax },
   );
@@ -328,7 +335,7 @@ async function startOn(
     agentUrl: `ws://${host}:${port}${agentPath}`,
     httpUrl: `http://${host}:${port}`,
     ...tokens,
-    stop: () => (stopping ??= stopAll(parts, gateway, servers)),
+    stop: () => (stopping ??= doors.close().then(() => stopAll(parts, gateway, servers))),
   };
 }
 

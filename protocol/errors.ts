@@ -356,6 +356,17 @@ export const errorTable = {
     todo: 'Name a node that has it (`ampmesh node --has …`), or change `needs`.',
   },
   'AMP-2105': { name: 'bad-agent-data', todo: 'See `ampmesh agent --help`.' },
+  'AMP-2201': {
+    name: 'no-such-agent',
+    todo: 'Take a name or DID from the tool find_agents, or from `ampmesh agents`.',
+  },
+  'AMP-2202': { name: 'no-such-id', todo: 'The tools read_inbox and job show what there is.' },
+  'AMP-2203': { name: 'too-much-open', todo: 'Wait for some to end, or cancel them.' },
+  'AMP-2204': {
+    name: 'file-out-of-reach',
+    todo: 'Give its content as `text`, or have `ampmesh mcp` started with --files FOLDER.',
+  },
+  'AMP-2205': { name: 'member-not-usable', todo: 'See docs/members.md.' },
 } as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;
 
 export type ErrorCode = keyof typeof errorTable;

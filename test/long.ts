@@ -16,6 +16,7 @@ const longRuns: Readonly<Record<string, LongRun>> = {
   readme: { with: { AMPMESH_README: 'all' }, tests: ['test/cli/readme.test.ts'] },
   files: { with: { AMPMESH_BIG: '1' }, tests: ['test/collaboration/files.test.ts'] },
   models: { with: { AMPMESH_MODELS: 'slow' }, tests: ['test/models'] },
+  doors: { with: { AMPMESH_TEST_DOORS: 'all' }, tests: ['test/doors', 'test/python'] },
   pace: {
     with: { AMPMESH_BENCH_STRICT: '1' },
     tests: ['test/examples/mesh-pace.test.ts', 'test/examples/travel.test.ts'],

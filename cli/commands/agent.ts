@@ -6,6 +6,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import type { AgentKind, AgentWay } from '../agent-file/agent-kind.ts';
 import { runKind } from '../agent-file/run-kind.ts';
+import { memberWay } from '../doors/members/member-way.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes } from '../local-nodes.ts';
 import { type AgentsReport, runBehaviourAgents } from '../run-agents.ts';
@@ -26,7 +27,7 @@ interface RunFlags {
 }
 
 /** Kinds of agents that flags choose. */
-const ways: readonly AgentWay[] = [];
+const ways: readonly AgentWay[] = [memberWay];
 
 /** Agents of one command; judgement: each holds a socket. */
 const countMax = 1_000;

@@ -1,6 +1,7 @@
 /** `ampmesh node`: run one node until it is told to stop. */
 import type { Command } from 'commander';
 import type { RunningNode } from '../../node/start-node.ts';
+import { openDoors } from '../doors/index.ts';
 import { writeJoinLink } from '../join-link.ts';
 import { publishLocalNode } from '../local-nodes.ts';
 import { createNodeLog } from '../log.ts';
@@ -46,6 +47,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   const { startNode } = await import('../../node/start-node.ts');
   const node = await startNode({
     ...values,
+    openDoors,
     onEvent: (event) => log.event(event),
     onFatal(error) {
       log.fatal(

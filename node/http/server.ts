@@ -19,8 +19,10 @@ import { countPassed } from '../blobs/collect-buffers.ts';
 import { addressOf, type Guard, tooManyWrong } from '../gateway/guards.ts';
 import { type Offices, serveOffices } from '../operator/index.ts';
 import type { BlobShares } from '../quotas/index.ts';
+import { doorRoutes } from '../rights/door-operations.ts';
 import { type Access, judge, maySeeEvent, noAccess, type Route } from '../rights/index.ts';
 import type { MeshEvent } from '../runtime/core/index.ts';
+import type { Door, DoorName } from './doors.ts';
 
 const approvalRequest = z.strictObject({
   verdict: z.enum(['approve', 'deny']),
@@ -75,6 +77,7 @@ export interface HttpComponents {
     create(token: TokenRequest): Checked<unknown>;
     revoke(name: string): Promise<Checked<unknown>>;
   };
+  readonly door: (name: DoorName) => Door;
   /** A question to a shared space of this node. */
   readonly askMemory: (question: MemoryRequest) => Promise<Checked<unknown>>;
 }
@@ -156,6 +159,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     answer(await tokens.revoke(name), response),
   );
   serveOffices(components.offices, serve, answer);
+  for (const [route, { door }] of Object.entries(doorRoutes)) serve(route as Route, components.door(door));
   serve('HEAD /blobs/:sha256', ({ params: { sha256 = '' } }, response) => {
     const bytes = blobs.size(sha256);
     response.set('x-amp-partial-bytes', String(blobs.partialSize(sha256)));

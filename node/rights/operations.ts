@@ -4,6 +4,7 @@
  */
 import type { EdgeType, EnvelopeType } from '../../protocol/messages.ts';
 import type { Right } from './access.ts';
+import { a2aMethodRules, doorRoutes, mcpToolRules } from './door-operations.ts';
 
 export interface Rule {
   /** What the token must give; `everybody` needs none, and `nobody` is for what only nodes say. */
@@ -32,6 +33,7 @@ export const routes = {
   'GET /blobs/:sha256': ask,
   'PUT /blobs/:sha256': ask,
   'GET /resources': join,
+  ...doorRoutes,
   'GET /status': watch,
   'GET /peers': watch,
   'GET /metrics': watch,
@@ -192,6 +194,8 @@ export const operations = {
   ...named('space', inSpaces),
   ...named('query', queries),
   ...named('hear', topics),
+  ...named('tool', mcpToolRules),
+  ...named('a2a', a2aMethodRules),
 };
 export type Operation = keyof typeof operations;
 
@@ -203,6 +207,7 @@ export const commands = {
   discover: 'query discover',
   'decisions ask': 'say ballot',
   'agent run': 'say announce',
+  mcp: 'say join',
   status: 'GET /status',
   peers: 'GET /peers',
   approvals: 'GET /approvals',

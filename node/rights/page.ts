@@ -10,6 +10,8 @@ const groups: readonly { readonly title: string; readonly prefix: RegExp }[] = [
   { title: 'In a space', prefix: /^space / },
   { title: 'Questions: `query` with `what`', prefix: /^query / },
   { title: 'Subscriptions: `subscribe` with `filter.topic`', prefix: /^hear / },
+  { title: 'Tools of MCP', prefix: /^tool / },
+  { title: 'Methods of A2A', prefix: /^a2a / },
 ];
 
 /** The page with its tables in place, between `<!-- rights -->` and `<!-- /rights -->`. */

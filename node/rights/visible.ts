@@ -61,6 +61,7 @@ const audiences = {
   'blob-problem': 'operator',
   'blob-fetched': 'operator',
   'embedder-failed': 'operator',
+  'door-problem': 'operator',
   'clock-set-back': 'operator',
   token: 'operator',
   admission: 'operator',

@@ -9,6 +9,7 @@ import { commandModules } from '../../cli/commands/index.ts';
 import { commands, mayRole, type Operation, operations, type Role, roles } from '../../node/rights/index.ts';
 import { exampleOf, type messageTypes } from '../../protocol/message-types/index.ts';
 import { isEnvelopeType } from '../../protocol/messages.ts';
+import { isOpenAtDoor } from '../doors/knock.ts';
 import { type AgentSocket, joinAgent, type Message, openSocket } from '../gateway/agent-socket.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-rights-'));
@@ -85,7 +86,8 @@ async function isTaken(agent: AgentSocket, message: object, code = refusals): Pr
 }
 
 const routes = names.filter((name) => /^[A-Z]/.test(name));
-const rest = names.filter((name) => !routes.includes(name));
+const atDoors = names.filter((name) => /^(tool|a2a) /.test(name));
+const rest = names.filter((name) => !routes.includes(name) && !atDoors.includes(name));
 
 test.each(routes)('%s answers those whom the table names, and nobody else', async (route) => {
   const [method = '', path = ''] = route.split(' ');
@@ -96,6 +98,13 @@ test.each(routes)('%s answers those whom the table names, and nobody else', asyn
     await body?.cancel();
     const wanted = mayRole(role, route) ? 'taken' : role === 'nobody' ? 401 : 403;
     expect([role, [401, 403].includes(status) ? status : 'taken']).toEqual([role, wanted]);
+  }
+});
+
+test.each(atDoors)('%s is open to those whom the table names, and to nobody else', async (operation) => {
+  for (const role of everybody) {
+    const isOpen = await isOpenAtDoor(node.httpUrl, role === 'nobody' ? undefined : tokens[role], operation);
+    expect([role, isOpen]).toEqual([role, mayRole(role, operation)]);
   }
 });
 

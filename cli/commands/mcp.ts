@@ -1,0 +1,38 @@
+/** `ampmesh mcp`: the mesh as tools of an assistant. */
+import type { Command } from 'commander';
+import type { McpFlags } from '../doors/mcp/stdio.ts';
+
+export function addMcpCommand(program: Command): void {
+  const mcp = program
+    .command('mcp')
+    .summary('let your assistant (Claude Code, Cursor, VS Code, Codex, Gemini CLI) join the mesh')
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh mcp install                          add the mesh to the assistants that you have; asks first
+  ampmesh mcp install claude --name anna       to one of them, under a name of your choice
+  ampmesh mcp install --undo
+  claude mcp add ampmesh -- npx ampmesh mcp    by hand; "ampmesh mcp" speaks MCP on stdin and stdout
+
+Where no node runs, one is started and stays. More: docs/assistants.md
+`,
+    )
+    .option('--name <name>', "the assistant's name in the mesh (default: folder@machine)")
+    .option('--node <name|url>', 'node to join; several with commas (AMPMESH_NODE)')
+    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .option('--files <folder>', 'the only folder whose files may be attached (default: the current one)')
+    .action(async (flags: McpFlags) => (await import('../doors/mcp/stdio.ts')).serveAssistant(flags));
+  mcp
+    .command('install')
+    .summary("write the entry into the assistants' settings")
+    .argument('[assistant...]', 'claude, cursor, vscode, codex, gemini (default: all that have settings)')
+    .option('--yes', 'write without asking')
+    .option('--undo', 'take the entry out again')
+    .option('--home <folder>', 'where to look (default: your home folder)')
+    .configureHelp({ showGlobalOptions: true })
+    .action(async (named: string[], _flags, install: Command) => {
+      const { installInAssistants } = await import('../doors/install/install.ts');
+      await installInAssistants(named, install.optsWithGlobals());
+    });
+}

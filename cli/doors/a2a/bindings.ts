@@ -1,0 +1,109 @@
+/** A2A over JSON-RPC and over REST: the SDK's transports, with what they get wrong for a node mended around them. */
+import {
+  A2A_ERROR_CODE,
+  ContentTypeNotSupportedError,
+  RequestMalformedError,
+  toRestErrorBody,
+} from '@a2a-js/sdk/errors';
+import {
+  type A2ARequestHandler,
+  JsonRpcTransportHandler,
+  ServerCallContext,
+  validateVersion,
+} from '@a2a-js/sdk/server';
+import { restHandler, UserBuilder } from '@a2a-js/sdk/server/express';
+import express, { type Request, type Response } from 'express';
+
+const mediaTypes = ['application/json', 'application/a2a+json'];
+/** Files travel inside messages, as base64; the SDK's own reader stops at 100 kB. Judgement. */
+const bodyLimit = '24mb';
+const parseBody = express.json({ type: mediaTypes, limit: bodyLimit, strict: false });
+/** Proxies and clients drop a stream that is silent for minutes. */
+const heartbeatMs = 15_000;
+
+/** What is wrong with the request's body, with the status for it. */
+async function readBody(
+  request: Request,
+  response: Response,
+): Promise<{ status: number; error: Error } | undefined> {
+  if (request.get('content-type') !== undefined && request.is(mediaTypes) === false)
+    return { status: 415, error: new ContentTypeNotSupportedError(`Send ${mediaTypes.join(' or ')}.`) };
+  const failure = await new Promise<{ status?: number } | undefined>((done) =>
+    parseBody(request, response, done),
+  );
+  if (failure === undefined) return undefined;
+  const status = failure.status ?? 400;
+  return {
+    status,
+    error: new RequestMalformedError(
+      status === 413 ? `A request has ${bodyLimit} at most.` : 'The body is no JSON.',
+    ),
+  };
+}
+
+function keepStreamAlive(response: Response): void {
+  const timer = setInterval(
+    () => response.headersSent && !response.writableEnded && response.write(':\n\n'),
+    heartbeatMs,
+  );
+  if (response.closed) clearInterval(timer);
+  response.once('close', () => clearInterval(timer));
+  // A revoked token ends the stream between two writes.
+  response.on('error', () => response.destroy());
+}
+
+/** The SDK's route for Express would print each caller's mistake, in the caller's words, into the node's log. */
+export async function answerJsonRpc(
+  methods: A2ARequestHandler,
+  request: Request,
+  response: Response,
+): Promise<void> {
+  const fail = (error: unknown, more = {}) => ({
+    jsonrpc: '2.0',
+    id: request.body?.id ?? null,
+    error: { ...JsonRpcTransportHandler.mapToJSONRPCError(error), ...more },
+  });
+  const wrong = await readBody(request, response);
+  if (wrong?.status === 400)
+    return void response.json(fail(wrong.error, { code: A2A_ERROR_CODE.PARSE_ERROR }));
+  if (wrong !== undefined) return void response.status(wrong.status).json(fail(wrong.error));
+  const write = (event: unknown) => response.write(`data: ${JSON.stringify(event)}\n\n`);
+  try {
+    // No header means version 0.3, whose methods have other names: who calls one of these means 1.0.
+    const requestedVersion =
+      request.get('a2a-version') || (/^[A-Z]/.test(request.body?.method) ? '1.0' : '0.3');
+    validateVersion(requestedVersion, await methods.getAgentCard(), 'JSONRPC');
+    const answer = await new JsonRpcTransportHandler(methods).handle(
+      request.body,
+      new ServerCallContext({ requestedVersion }),
+    );
+    if (!(Symbol.asyncIterator in answer)) return void response.json(answer);
+    keepStreamAlive(response);
+    for await (const event of answer) {
+      if (!response.headersSent)
+        response.set({ 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
+      write(event);
+    }
+  } catch (error) {
+    if (!response.headersSent) return void response.json(fail(error));
+    write(fail(error));
+  }
+  response.end();
+}
+
+export async function answerRest(
+  methods: A2ARequestHandler,
+  request: Request,
+  response: Response,
+): Promise<void> {
+  const wrong = await readBody(request, response);
+  if (wrong !== undefined)
+    return void response.status(wrong.status).json(toRestErrorBody(wrong.error, wrong.status));
+  // Version 0.3 has other paths.
+  request.headers['a2a-version'] ||= '1.0';
+  // The SDK answers in the media type that came after 1.0; here only who asks for it gets it.
+  response.json = (body) => response.type(request.accepts(mediaTypes) || 'json').send(JSON.stringify(body));
+  keepStreamAlive(response);
+  const route = restHandler({ requestHandler: methods, userBuilder: UserBuilder.noAuthentication });
+  route(request, response, () => response.status(404).json({ error: 'A2A has nothing at this address.' }));
+}

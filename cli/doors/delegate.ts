@@ -1,0 +1,116 @@
+/** The agent that speaks in the mesh for a caller of another protocol. It outlives its connections. */
+import {
+  type Agent,
+  type AgentInit,
+  type AgentKey,
+  type AgentStore,
+  connectAgent,
+  type Delivered,
+  type NodeAddress,
+  type Receipt,
+} from '../../client/connection/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+
+/** Who a caller is in the mesh, and where its records lie. */
+export interface Caller {
+  readonly name: string;
+  readonly key: AgentKey;
+  readonly store: AgentStore;
+  /** Asked before each join. `isAwaited` is false for a retry that no call waits for. */
+  findNodes(isAwaited: boolean): Promise<readonly NodeAddress[]>;
+  /** Hears what fails while no call waits for it. */
+  onProblem(problem: unknown): void;
+}
+
+export interface DelegateInit {
+  readonly capabilities?: () => NonNullable<AgentInit['capabilities']>;
+  readonly onMessage: (message: Delivered) => void;
+  readonly onReceipt: (receipt: Receipt) => void;
+}
+
+export interface Delegate {
+  /** The attached agent; joins first where needed. @throws AmpError why it cannot join */
+  agent(): Promise<Agent>;
+  /** Do something that no call waits for; a failure goes to `onProblem`. */
+  meanwhile(act: (agent: Agent) => unknown): void;
+  close(): void;
+}
+
+/** How long a message waits for an agent that is away. Judgement: a holiday. */
+export const keptMs = 7 * 24 * 3_600_000;
+/** How long known nodes are tried, and the pause before nodes are looked for anew. Judgement: a call waits for it. */
+const retryMs = 5_000;
+
+export function openDelegate(caller: Caller, init: DelegateInit): Delegate {
+  let joining: Promise<Agent> | undefined;
+  let joined: Agent | undefined;
+  let retry: NodeJS.Timeout | undefined;
+  let isClosed = false;
+
+  async function join(isAwaited: boolean): Promise<Agent> {
+    try {
+      const { name, key } = caller;
+      const nodes = await caller.findNodes(isAwaited);
+      const capabilities = init.capabilities?.() ?? [];
+      joined = await connectAgent({ nodes, name, key, capabilities, reconnectMs: retryMs, hear });
+      joined.on('lost', joinLater);
+      if (isClosed) joined.close();
+      // Messages that waited leave the node with its next commit, so before its second answer.
+      for (let round = 0; round < 2; round += 1) await joined.listAgents([key.did]).catch(() => undefined);
+      return joined;
+    } catch (error) {
+      joinLater(error);
+      throw error;
+    }
+  }
+
+  /** An idle caller must be reachable again when its node is back. A refused token stays refused. */
+  function joinLater(why: unknown): void {
+    joining = undefined;
+    clearTimeout(retry);
+    if (isClosed || !(why instanceof AmpError) || why.code !== 'AMP-1503') return;
+    retry = setTimeout(() => {
+      joining ??= join(false);
+      // The next call tells its caller that there is no node.
+      joining.catch(() => undefined);
+    }, retryMs);
+  }
+
+  function hear(word: Readonly<Record<string, unknown>>): void {
+    if (isClosed) return;
+    try {
+      if (word.type === 'receipt') init.onReceipt(word as unknown as Receipt);
+      else if (typeof word.sig === 'string') init.onMessage(word as Delivered);
+    } catch (error) {
+      caller.onProblem(error);
+    }
+  }
+
+  async function agent(): Promise<Agent> {
+    for (;;) {
+      if (isClosed) throw new AmpError('AMP-1211', `${caller.name} has left the mesh.`);
+      joining ??= join(true);
+      const one = await joining;
+      if (one.isUp) return one;
+      if (isClosed) continue;
+      const changed = Promise.withResolvers<unknown>();
+      const endings = [one.on('up', changed.resolve), one.on('over', changed.resolve)];
+      await changed.promise;
+      for (const end of endings) end();
+    }
+  }
+
+  return {
+    agent,
+    meanwhile(act) {
+      agent()
+        .then(act)
+        .catch((error: unknown) => isClosed || caller.onProblem(error));
+    },
+    close() {
+      isClosed = true;
+      clearTimeout(retry);
+      joined?.close();
+    },
+  };
+}

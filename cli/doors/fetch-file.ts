@@ -1,0 +1,40 @@
+/** Files of other agents, streamed from the node. The size that a message states is checked, not believed. */
+import { createWriteStream, mkdirSync, renameSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import type { Agent } from '../../client/connection/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+
+interface NamedFile {
+  readonly sha256: string;
+  /** The agent that mentioned it. */
+  readonly from: string;
+}
+
+/** @throws AmpError AMP-1331 for more than `bytesMax`, AMP-1334 when no node has it */
+export async function readSmallFile(agent: Agent, file: NamedFile, bytesMax: number): Promise<Buffer> {
+  return buffer(await openFile(agent, file, bytesMax));
+}
+
+/** The file appears at `path` only when it is whole. @throws AmpError as {@link readSmallFile} */
+export async function saveFile(
+  agent: Agent,
+  file: NamedFile,
+  path: string,
+  bytesMax = Infinity,
+): Promise<void> {
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  const partial = `${dirname(path)}/${crypto.randomUUID()}.partial`;
+  await pipeline(await openFile(agent, file, bytesMax), createWriteStream(partial));
+  renameSync(partial, path);
+}
+
+async function openFile(agent: Agent, { sha256, from }: NamedFile, bytesMax: number) {
+  const { url, authorization } = agent.blobs.address(sha256);
+  const { ok, body, headers } = await fetch(`${url}?from=${from}`, { headers: { authorization } });
+  if (ok && body !== null && Number(headers.get('content-length')) <= bytesMax) return body;
+  await body?.cancel();
+  if (!ok) throw new AmpError('AMP-1334', `No node has the file ${sha256}.`);
+  throw new AmpError('AMP-1331', `The file has more than ${bytesMax} bytes; it lies at ${url}.`);
+}

@@ -1,0 +1,107 @@
+/** One change to one assistant's settings: planned, shown, written, and undone. */
+import { createHash } from 'node:crypto';
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import iconv from 'iconv-lite';
+import { type AssistantSettings, splitSettings, withEntry } from './assistant-settings.ts';
+
+export interface SettingsChange {
+  readonly before: object | undefined;
+  readonly after: object | undefined;
+  write(): void;
+}
+
+/** What `--undo` needs. */
+interface Undo {
+  readonly format: 1;
+  /** The entry that was there before the first install. */
+  readonly entry: object | undefined;
+  /** The whole file before, in base64; none if there was none. */
+  readonly bytes: string | undefined;
+  /** SHA-256 of the file as it was written; empty once others have changed it too. */
+  readonly written: string;
+}
+
+/**
+ * Plan to set the entry, or without one to undo that; `undefined` when all is as wanted.
+ * @throws Error why the file cannot be changed
+ */
+export function planChange(
+  settings: AssistantSettings,
+  home: string,
+  entry?: object,
+): SettingsChange | undefined {
+  const path = join(home, settings.file);
+  const undoPath = `${path}.before-ampmesh`;
+  const undo = existsSync(undoPath) ? (JSON.parse(readFileSync(undoPath, 'utf8')) as Undo) : undefined;
+  if (undo !== undefined && undo.format !== 1) throw new Error(`a newer release wrote ${undoPath}`);
+  const { text } = readSettings(path);
+  const before = splitSettings(settings, text).entry;
+  // What the user added to the entry, variables for example, stays.
+  const own = before?.command === undefined ? {} : before;
+  const after = entry === undefined ? undo?.entry : { ...own, ...settings.more, ...entry };
+  if (isDeepStrictEqual(before, after)) return undefined;
+  withEntry(settings, text, after);
+
+  function write(): void {
+    // A running assistant may have written the file while the user read the question.
+    const now = readSettings(path);
+    const changed = now.encode(withEntry(settings, now.text, after));
+    const isUntouched = undo?.written === hash(now.bytes);
+    if (entry !== undefined) {
+      const first = undo ?? { format: 1, entry: before, bytes: now.bytes?.toString('base64') };
+      const written = undo === undefined || isUntouched ? hash(changed) : '';
+      replaceFile(undoPath, JSON.stringify({ ...first, written }));
+      return replaceFile(path, changed);
+    }
+    if (!isUntouched) replaceFile(path, changed);
+    else if (undo.bytes === undefined) rmSync(path);
+    else replaceFile(path, Buffer.from(undo.bytes, 'base64'));
+    rmSync(undoPath, { force: true });
+  }
+  return { before, after, write };
+}
+
+const encodingByMark: Readonly<Record<string, string>> = {
+  fffe: 'utf-16le',
+  feff: 'utf-16be',
+  efbb: 'utf-8',
+};
+
+/** A file keeps its encoding and its byte order mark. */
+function readSettings(path: string) {
+  const bytes = existsSync(path) ? readFileSync(path) : undefined;
+  const marked = encodingByMark[bytes?.toString('hex', 0, 2) ?? ''];
+  const encoding = marked ?? 'utf-8';
+  const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  return {
+    bytes,
+    text,
+    encode: (next: string) => iconv.encode(next, encoding, { addBOM: marked !== undefined }),
+  };
+}
+
+function hash(bytes: Buffer | undefined): string {
+  return createHash('sha256')
+    .update(bytes ?? '')
+    .digest('hex');
+}
+
+/** All or nothing. A link into a folder of dotfiles stays a link, and the file keeps its mode. */
+function replaceFile(path: string, content: Buffer | string): void {
+  const target = existsSync(path) ? realpathSync(path) : path;
+  const mode = statSync(target, { throwIfNoEntry: false })?.mode ?? 0o600;
+  mkdirSync(dirname(target), { recursive: true });
+  writeFileSync(`${target}.${process.pid}`, content, { mode });
+  renameSync(`${target}.${process.pid}`, target);
+}

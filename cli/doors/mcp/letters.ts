@@ -1,0 +1,152 @@
+/** An assistant's mail: what came and is unread, what it sent, and how far that got. */
+import type { Agent, AgentStore, Delivered, Receipt } from '../../../client/connection/index.ts';
+import { newTaskId } from '../../../client/work/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { Draft, FileReference } from '../../../protocol/messages.ts';
+import { keptMs } from '../delegate.ts';
+import { openRows } from '../rows.ts';
+
+export interface InboxLetter {
+  readonly id: string;
+  readonly from: string;
+  readonly name: string | undefined;
+  /** Integer Unix ms. */
+  readonly at: number;
+  readonly text: string;
+  readonly files: readonly FileReference[];
+  readonly thread: string;
+  /** The own message that it answers. */
+  readonly answers: string | undefined;
+  /** Set for an award: the reply is the task's result. */
+  readonly task: { readonly id: string; readonly fencing: number; readonly endsAt: number } | undefined;
+  readonly isRead: boolean;
+}
+
+export interface SentLetter {
+  readonly id: string;
+  readonly to: string;
+  /** The node that took it. */
+  readonly node: string;
+  readonly level: Receipt['level'];
+  readonly reason?: string | undefined;
+  /** Whether the assistant has seen this level. */
+  readonly isShown: boolean;
+}
+
+const levels: readonly Receipt['level'][] = ['accepted', 'stored', 'dead', 'delivered', 'processed'];
+const letterTypes = new Set<string>([
+  'question',
+  'answer',
+  'proposal',
+  'build_on',
+  'concern',
+  'revise',
+  'award',
+]);
+/** Judgement: more than a model's window holds. */
+const textCharsMax = 1_000_000;
+const mailListedMax = 1_000;
+
+export type Letters = ReturnType<typeof openLetters>;
+
+export function openLetters(store: AgentStore, self: string) {
+  const inbox = openRows<InboxLetter>(store, 'mcp-inbox', (letter) => letter.isRead);
+  const sent = openRows<SentLetter>(store, 'mcp-sent', () => true);
+
+  function noteReceipt({ ids, level, reason }: Pick<SentLetter, 'level' | 'reason'> & Pick<Receipt, 'ids'>) {
+    for (const letter of ids.map(sent.get))
+      if (letter !== undefined && levels.indexOf(level) > levels.indexOf(letter.level))
+        sent.put({ ...letter, level, reason, isShown: false });
+  }
+
+  function find(id: string): InboxLetter {
+    const letter = inbox.get(id);
+    if (letter === undefined) throw new AmpError('AMP-2202', 'The inbox has no message of this id.');
+    return letter;
+  }
+
+  /** The sender hears `processed` only now that the model has the text. */
+  function markRead(agent: Agent, id: string): void {
+    const letter = find(id);
+    if (letter.isRead) return;
+    inbox.put({ ...letter, isRead: true });
+    agent.confirmProcessed(id);
+  }
+
+  async function send(agent: Agent, to: string, draft: Draft): Promise<string> {
+    const id = newTaskId();
+    // Receipts may come in the same moment as the node's acceptance.
+    const early: Receipt[] = [];
+    const stop = agent.on('receipt', (receipt) => early.push(receipt));
+    await agent.send({ ...draft, id, to, ttlMs: keptMs }).finally(stop);
+    sent.put({ id, to, node: agent.node, level: 'accepted', isShown: false });
+    early.forEach(noteReceipt);
+    return id;
+  }
+
+  /** Nobody waits for the task any more; it stays readable by its id. */
+  function endTask(from: string, task: string): void {
+    for (const letter of inbox.list())
+      if (letter.from === from && letter.task?.id === task)
+        inbox.put({ ...letter, task: { ...letter.task, endsAt: 0 }, isRead: true });
+  }
+
+  return {
+    inbox,
+    sent,
+    noteReceipt,
+    find,
+    markRead,
+    send,
+    endTask,
+    listUnread: () => inbox.list().filter((letter) => !letter.isRead),
+    /** The letter that a message is; `undefined` for other talk and for one that came before. */
+    read(message: Delivered): InboxLetter | undefined {
+      const isForMe = message.to === self || (typeof message.to === 'object' && 'capability' in message.to);
+      if (!isForMe || !letterTypes.has(message.type) || inbox.get(message.id) !== undefined) return undefined;
+      const { id, from, name, at, parent = '', thread = id, attachments: files = [] } = message;
+      const task =
+        message.type === 'award'
+          ? { id: message.task, fencing: message.fencing, endsAt: message.deadlineAt ?? at + keptMs }
+          : undefined;
+      const answers = sent.get(parent)?.to === from ? parent : undefined;
+      return { id, from, name, at, thread, files, task, answers, text: textOf(message), isRead: false };
+    },
+    async reply(
+      agent: Agent,
+      parent: string,
+      content: string,
+      attachments: FileReference[],
+    ): Promise<string> {
+      const { from, thread, task } = find(parent);
+      if (task !== undefined && task.endsAt < Date.now())
+        throw new AmpError('AMP-2202', `This task has ended. To say more, send a message to ${from}.`);
+      markRead(agent, parent);
+      const said = { parent, thread, content, attachments };
+      if (task === undefined) return send(agent, from, { type: 'answer', ...said });
+      const id = await send(agent, from, { type: 'result', task: task.id, fencing: task.fencing, ...said });
+      endTask(from, task.id);
+      return id;
+    },
+    /** Receipts reach only a connected sender. What has left the node's outbox since, and is not dead, was delivered. */
+    async catchUp(agent: Agent): Promise<void> {
+      const open = sent.list().filter(({ level, node }) => node === agent.node && levels.indexOf(level) < 2);
+      if (open.length === 0) return;
+      const found = await agent.askNode({ type: 'query', what: 'mail', limit: mailListedMax });
+      const mail = found.items as readonly { id: string; state: string; reason?: string }[];
+      for (const { id } of open) {
+        const { state, reason } = mail.find((one) => one.id === id) ?? {};
+        if (state === 'dead' || state === 'stored') noteReceipt({ ids: [id], level: state, reason });
+        if (state === undefined && mail.length < mailListedMax)
+          noteReceipt({ ids: [id], level: 'delivered' });
+      }
+    },
+  };
+}
+
+function textOf(message: Delivered): string {
+  const content = ('content' in message ? message.content : undefined) ?? '';
+  const text = typeof content === 'string' ? content : JSON.stringify(content, null, 1);
+  const lost = text.length - textCharsMax;
+  return lost > 0 ? `${text.slice(0, textCharsMax)}\n[${lost} more characters were not kept]` : text;
+}

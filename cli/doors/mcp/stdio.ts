@@ -1,0 +1,154 @@
+/** `ampmesh mcp`: the assistant starts this process and talks to it on stdin and stdout. */
+import { existsSync, realpathSync } from 'node:fs';
+import { homedir, hostname } from 'node:os';
+import { basename, isAbsolute, join, relative, resolve, sep } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { McpServer } from '@modelcontextprotocol/server';
+import { serveStdio } from '@modelcontextprotocol/server/stdio';
+import { fromStore, reasonOf } from '../../../client/connection/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { fenceText } from '../../../protocol/fence.ts';
+import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from '../../agent-file/agent-home.ts';
+import { checkAttachments, upload } from '../../ask/attachments.ts';
+import { findNodes, listLocalNodes, type NodeChoice } from '../../local-nodes.ts';
+import { note } from '../../screen.ts';
+import { saveFile } from '../fetch-file.ts';
+import { type Assistant, openAssistant } from './assistant.ts';
+import { originOf } from './describe.ts';
+import { startLastingNode } from './lasting-node.ts';
+import { type AssistantDisk, createAssistantServer } from './server.ts';
+
+export interface McpFlags extends NodeChoice {
+  readonly name?: string;
+  readonly files?: string;
+}
+
+/** Room for a number within the 64 characters of a name. */
+const nameLengthMax = 60;
+/** Of a message in a wake-up; `read_inbox` has the rest. */
+const previewChars = 500;
+/** Of a file that is fetched without being asked for. Judgement. */
+const savedBytesMax = 64 * 2 ** 20;
+
+/** Serve until stdin ends. The client is answered at once; tools wait for the node. */
+export async function serveAssistant(flags: McpFlags): Promise<void> {
+  const notices: string[] = [];
+  const tell = (line: string): void => {
+    note(line);
+    notices.push(line);
+  };
+  const home = await openFreeHome(flags.name ?? nameByPlace(), tell);
+  const assistant = openAssistant({
+    name: home.name,
+    key: await keepKey(home),
+    store: fromStore(home.store),
+    async findNodes(isAwaited) {
+      const isNamed = (flags.node ?? process.env.AMPMESH_NODE) !== undefined;
+      if (isAwaited && !isNamed && listLocalNodes().length === 0) tell(await startLastingNode());
+      return findNodes(flags, 'agent').map(({ agentUrl: url, token }) => ({ url, token }));
+    },
+    onProblem: (problem) => note(reasonOf(problem)),
+  });
+  if (process.stdin.isTTY)
+    note('This waits for an assistant on stdin. To add it to yours: ampmesh mcp install');
+  const disk = openDisk(flags.files, join(home.folder, 'files'));
+  let server: McpServer | undefined;
+  const wakeForUnread = wakeOnNews(assistant, () => server);
+  const served = serveStdio(({ era }) => {
+    const made = createAssistantServer({ assistant, disk, notices });
+    if (era === 'modern') server = made;
+    made.server.oninitialized = () => {
+      server = made;
+      wakeForUnread();
+    };
+    return made;
+  });
+  await new Promise((end) => {
+    process.stdin.once('close', end).once('end', end);
+    process.once('SIGTERM', end).once('SIGINT', end);
+  });
+  await served.close();
+  assistant.close();
+  home.store.close();
+  // A job that still runs must not hold the process: its client waits for it to end.
+  setTimeout(() => process.exit(), 200).unref();
+}
+
+function nameByPlace(): string {
+  const folder = basename(process.cwd()).replaceAll(/[^\p{L}\p{N}._-]+/gu, '-') || 'assistant';
+  return `${folder.slice(0, 30)}@${hostname().split('.')[0]}`.slice(0, nameLengthMax);
+}
+
+/** A client that restarts its server may start the new one first, so the name is waited for a moment. */
+async function openFreeHome(name: string, tell: (line: string) => void): Promise<AgentHome> {
+  if (name.length > nameLengthMax)
+    throw new AmpError('AMP-1502', `A name has ${nameLengthMax} characters at most.`);
+  const patientUntil = Date.now() + 1_500;
+  for (let number = 1; ; ) {
+    try {
+      const home = openAgentHome(number === 1 ? name : `${name}-${number}`);
+      if (number > 1) tell(`Another assistant on this machine is ${name}; you are ${home.name}.`);
+      return home;
+    } catch (error) {
+      if (!isRunningElsewhere(error)) throw error;
+      if (Date.now() < patientUntil) await pause(100);
+      else number += 1;
+    }
+  }
+}
+
+/**
+ * Tell the client of each message and finished job. One without channels ignores it, and none confirms it, so nothing
+ * counts as read here. The answer tells of what is unread already.
+ * @see https://code.claude.com/docs/en/channels-reference
+ */
+function wakeOnNews({ news, letters, jobs }: Assistant, current: () => McpServer | undefined): () => void {
+  function wake(content: string, meta: Readonly<Record<string, string>>): void {
+    current()
+      ?.server.notification({ method: 'notifications/claude/channel', params: { content, meta } })
+      .catch((error: unknown) => note(`The assistant could not be woken: ${reasonOf(error)}`));
+  }
+  news.on('letter', (letter) => {
+    // A flood costs the model a few turns, not one for each message.
+    if (letters.listUnread().length > 5) return;
+    const { id, from, name, text } = letter;
+    const preview = text.length > previewChars ? `${text.slice(0, previewChars).toWellFormed()}…` : text;
+    const fenced = fenceText({ text: preview, origin: originOf(letter), sender: { did: from, name } });
+    // The client wraps this in a tag, which the text must not close.
+    wake(`New in your inbox; call read_inbox.\n${fenced.replaceAll('<', '&lt;')}`, { id, from });
+  });
+  news.on('job', ({ id, state }) => {
+    // A call that waits for the job shows it first.
+    if (state !== 'running')
+      setImmediate(
+        () => jobs.find(id).isShown || wake(`Job ${id} has ended; call job with this id.`, { job: id }),
+      );
+  });
+  return () => {
+    const { length } = letters.listUnread();
+    if (length > 0) wake(`${length} unread in your inbox; call read_inbox.`, {});
+  };
+}
+
+/** A message may talk a model into sending a file, so only the project's visible files can go. */
+function openDisk(chosen: string | undefined, received: string): AssistantDisk {
+  const root = resolve(chosen ?? '.');
+  const stepsTo = (path: string) => relative(realpathSync(root), realpathSync(path));
+  const isOutside = (steps: string) =>
+    isAbsolute(steps) || steps.split(sep).some((step) => step.startsWith('.'));
+  return {
+    async attach(agent, path) {
+      if (chosen === undefined && !isOutside(relative(root, homedir())))
+        throw new AmpError('AMP-2204', `The assistant started ampmesh in ${root}, which is no project.`);
+      const file = checkAttachments([resolve(root, path)])[0]!;
+      if (isOutside(stepsTo(file.path)))
+        throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}.`);
+      return upload(agent, file);
+    },
+    async save(agent, { sha256, name }, from) {
+      const path = join(received, `${sha256.slice(0, 12)}-${name.replaceAll(/[^\w.-]+/g, '_').slice(-100)}`);
+      if (existsSync(path)) return path;
+      return saveFile(agent, { sha256, from }, path, savedBytesMax).then(() => path, reasonOf);
+    },
+  };
+}

@@ -1,0 +1,69 @@
+/** Any command as a worker: started for each task, which it reads on stdin; what it prints is the result. */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { delimiter, join, parse } from 'node:path';
+import type { TeamContent } from '../../../client/connection/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { OutsideTask, OutsideWorker } from './member-kind.ts';
+import { startMemberProcess } from './member-process.ts';
+
+/** Judgement: more belongs into a file. */
+const printedBytesMax = 16 * 2 ** 20;
+
+/** @throws AmpError AMP-2205 for a command that cannot be started */
+export function openCommandWorker(command: readonly string[]): OutsideWorker {
+  const [program = '', script = ''] = command;
+  const trouble = process.platform === 'win32' ? undefined : findStartTrouble(program);
+  if (trouble !== undefined) throw new AmpError('AMP-2205', `"${program}" ${trouble}.`);
+  const { name } = parse(!program.includes('./') && existsSync(script) ? script : program);
+  return { name, concurrencyMax: 4, work: (task) => runFor(command, task) };
+}
+
+function findStartTrouble(program: string): string | undefined {
+  const folders = program.includes('/') ? [''] : (process.env.PATH ?? '').split(delimiter);
+  const path = folders
+    .map((folder) => join(folder, program))
+    .find((one) => existsSync(one) && statSync(one).isFile());
+  if (path === undefined)
+    return existsSync(program) ? `is not on the PATH: write ./${program}` : 'was not found';
+  const { mode, size } = statSync(path);
+  if ((mode & 0o111) === 0) return `may not be executed: chmod +x ${program}`;
+  const isFromWindows = size < 2 ** 20 && /^(\ufeff#!|#!.*\r\n)/.test(readFileSync(path, 'utf8'));
+  return isFromWindows
+    ? 'cannot be started as it is saved: save it with LF line ends and without a BOM'
+    : undefined;
+}
+
+async function runFor(
+  command: readonly string[],
+  { work, text, files, out }: OutsideTask,
+): Promise<TeamContent> {
+  const { id, from, content, deadlineAt, isResumed, revise, signal } = work;
+  const running = startMemberProcess(command, { signal });
+  running.stdin.end(
+    `${JSON.stringify({ id, from, text, content, files, out, deadlineAt, isResumed, revise })}\n`,
+  );
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  running.stdout.on('data', (chunk: Buffer) => {
+    bytes += chunk.length;
+    if (bytes > printedBytesMax) running.stop();
+    else chunks.push(chunk);
+  });
+  const failure = await running.failure;
+  if (bytes > printedBytesMax)
+    throw new Error('it printed more than 16 MiB: write that into the folder `out`');
+  if (failure !== undefined) throw new Error(failure);
+  return readPrinted(Buffer.concat(chunks));
+}
+
+/** A JSON object is data; all else is text. */
+function readPrinted(bytes: Buffer): TeamContent {
+  const text = new TextDecoder(bytes.toString('hex', 0, 2) === 'fffe' ? 'utf-16le' : 'utf-8')
+    .decode(bytes)
+    .trimEnd();
+  try {
+    return text.trimStart().startsWith('{') ? (JSON.parse(text) as Record<string, unknown>) : text;
+  } catch {
+    return text;
+  }
+}

@@ -1,0 +1,45 @@
+/** The rows of the table of rights for callers of other protocols: their routes, MCP's tools and A2A's methods. */
+
+const ask = { right: 'ask' } as const;
+const join = { right: 'join' } as const;
+
+/** Each with the door that answers it. */
+export const doorRoutes = {
+  'POST /mcp': { ...ask, door: 'mcp' },
+  'GET /mcp': { ...ask, door: 'mcp' },
+  'DELETE /mcp': { ...ask, door: 'mcp' },
+  'GET /.well-known/agent-card.json': { ...ask, door: 'a2a' },
+  'POST /a2a': { ...ask, door: 'a2a' },
+  'GET /a2a/*path': { ...ask, door: 'a2a' },
+  'POST /a2a/*path': { ...ask, door: 'a2a' },
+  'DELETE /a2a/*path': { ...ask, door: 'a2a' },
+} as const;
+
+export const mcpToolRules = {
+  find_agents: ask,
+  ask,
+  job: ask,
+  send_message: ask,
+  read_inbox: ask,
+  announce: join,
+  search_memory: ask,
+  add_memory: ask,
+};
+export type McpToolName = keyof typeof mcpToolRules;
+
+/** By their names in JSON-RPC; REST asks the same rows. */
+export const a2aMethodRules = {
+  SendMessage: ask,
+  SendStreamingMessage: ask,
+  GetTask: ask,
+  ListTasks: ask,
+  CancelTask: ask,
+  SubscribeToTask: ask,
+  GetExtendedAgentCard: ask,
+  GetTaskPushNotificationConfig: ask,
+  ListTaskPushNotificationConfigs: ask,
+  DeleteTaskPushNotificationConfig: ask,
+  /** Makes the node post to another server: not for guests. */
+  CreateTaskPushNotificationConfig: join,
+};
+export type A2aMethodName = keyof typeof a2aMethodRules;

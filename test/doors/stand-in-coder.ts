@@ -1,0 +1,37 @@
+/** Stands in for a coding agent: speaks the Agent Client Protocol, and does what a few words in its task say. */
+import { rmSync, writeFileSync } from 'node:fs';
+import { Readable, Writable } from 'node:stream';
+import * as acp from '@agentclientprotocol/sdk';
+
+acp
+  .agent()
+  .onRequest('initialize', () => ({ protocolVersion: acp.PROTOCOL_VERSION }))
+  .onRequest('session/new', () => ({ sessionId: 'only' }))
+  .onRequest('session/prompt', async ({ params: { sessionId, prompt }, client }) => {
+    const text = prompt.map((block) => (block.type === 'text' ? block.text : '')).join('');
+    if (text.includes('too hard for the coder')) return { stopReason: 'refusal' };
+    for (const [title = '', file] of text.matchAll(/delete (\w+\.txt)/g)) {
+      const kinds = ['allow_always', 'allow_once', 'reject_once'] as const;
+      const options = kinds.map((kind) => ({ kind, name: kind, optionId: kind }));
+      const toolCall = { toolCallId: title, title };
+      const { outcome } = await client.request<acp.RequestPermissionResponse>('session/request_permission', {
+        sessionId,
+        toolCall,
+        options,
+      });
+      if (outcome.outcome === 'selected' && outcome.optionId === 'allow_once') rmSync(file!);
+    }
+    writeFileSync('prompt.md', text);
+    const content = { type: 'text', text: 'I wrote prompt.md.' } as const;
+    await client.notify('session/update', {
+      sessionId,
+      update: { sessionUpdate: 'agent_message_chunk', content },
+    });
+    return { stopReason: 'end_turn' };
+  })
+  .connect(
+    acp.ndJsonStream(
+      Writable.toWeb(process.stdout),
+      Readable.toWeb(process.stdin) as ReadableStream<Uint8Array>,
+    ),
+  );
