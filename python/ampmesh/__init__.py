@@ -1,0 +1,20 @@
+"""Agents for ampmesh.
+
+    agent = Agent("counter")
+
+    @agent.can("Counts the words of a text")
+    def count(task: Task) -> Content:
+        return {"words": len(task.text.split())}
+
+    agent.run()
+"""
+
+from .agent import Agent
+from .asking import Answer
+from .jobs import Job
+from .memory import Memory
+from .node import File
+from .tasks import Task
+from .wire import AmpError, Content, Message
+
+__all__ = ["Agent", "AmpError", "Answer", "Content", "File", "Job", "Memory", "Message", "Task"]

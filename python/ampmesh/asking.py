@@ -1,0 +1,69 @@
+"""Asking goes through the node's A2A door: the node runs the job, so none of its rules are repeated here."""
+
+import asyncio
+import base64
+import json
+import os
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Iterable
+from urllib.parse import quote
+
+from .node import File, Node, media_type_of
+from .wire import AmpError, Content, Message, as_text, new_id
+
+
+@dataclass(frozen=True)
+class Answer:
+    content: Content
+    text: str
+    authors: list[str]
+    files: list[File]
+    is_complete: bool
+    open: list[str]
+    """What is missing or doubted, a line each."""
+
+
+async def ask(node: Node, content: Content, to: str | None, files: Iterable[str | os.PathLike[str]]) -> Answer:
+    base = "/a2a" if to is None else f"/a2a/agents/{quote(to, safe='')}"
+
+    async def call(method: str, path: str, body: Message | None = None) -> Message:
+        data = None if body is None else json.dumps(body).encode()
+        return dict(json.loads(await asyncio.to_thread(node.fetch, method, path, data)))
+
+    parts: list[Message] = [{"text" if isinstance(content, str) else "data": content}]
+    for path in map(Path, files):
+        raw = base64.b64encode(path.read_bytes()).decode()
+        parts.append({"raw": raw, "filename": path.name, "mediaType": media_type_of(path.name)})
+    message = {"messageId": new_id(), "role": "ROLE_USER", "parts": parts}
+    request = {"message": message, "configuration": {"returnImmediately": True}}
+    sending = asyncio.create_task(call("POST", f"{base}/message:send", request))
+    pause = 0.02
+    try:
+        sent = await asyncio.shield(sending)
+        task = sent.get("task") or {"status": {"state": "TASK_STATE_COMPLETED", "message": sent["message"]}}
+        while task["status"]["state"] in ("TASK_STATE_SUBMITTED", "TASK_STATE_WORKING"):
+            await asyncio.sleep(pause := min(1, pause * 1.3))
+            task = await call("GET", f"/a2a/tasks/{task['id']}?historyLength=0")
+    except asyncio.CancelledError:
+        with suppress(AmpError, KeyError):  # It has ended, or never began.
+            await call("POST", f"/a2a/tasks/{(await sending)['task']['id']}:cancel", {})
+        raise
+    return _read_answer(node, task, "AMP-1406" if to is None else "AMP-1407")
+
+
+def _read_answer(node: Node, task: Message, code: str) -> Answer:
+    is_complete = task["status"]["state"] == "TASK_STATE_COMPLETED"
+    made = (task.get("artifacts") or [task["status"].get("message", {})])[0]
+    parts, facts = made.get("parts", [{"text": "The task was cancelled."}]), made.get("metadata", {})
+    content = parts[0].get("data", parts[0].get("text", ""))
+    if not is_complete and not task.get("artifacts"):
+        raise AmpError(code, as_text(content))
+    files = [
+        File(one["filename"], one["mediaType"], node, one["url"][one["url"].index("/blobs/") :])
+        for one in parts
+        if "url" in one
+    ]
+    authors = [one.get("name", one["did"]) for one in facts.get("authors", [])]
+    return Answer(content, as_text(content), authors, files, is_complete, facts.get("open", []))

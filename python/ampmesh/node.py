@@ -1,0 +1,123 @@
+"""The node to join, found as the command line finds it, and its HTTP side."""
+
+import hashlib
+import json
+import mimetypes
+import os
+import re
+import urllib.error
+import urllib.request
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from .wire import AmpError, Message
+
+
+def home() -> Path:
+    return Path(os.environ.get("AMPMESH_HOME") or Path.home() / ".ampmesh")
+
+
+def decode(data: bytes) -> str:
+    """Text however it was saved: UTF-8 or UTF-16, with a byte order mark, or in Windows' own encoding."""
+    try:
+        text = data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig")
+    except UnicodeDecodeError:
+        text = data.decode("cp1252", "replace")
+    return text.replace("\r\n", "\n")
+
+
+@dataclass(frozen=True)
+class Node:
+    origin: str
+    """Such as http://127.0.0.1:7700."""
+    token: str = field(repr=False)
+    place: str
+    """The same after a restart of the node, also on another port."""
+
+    def fetch(self, method: str, path: str, body: bytes | None = None, media_type: str = "application/json") -> bytes:
+        """Blocks."""
+        headers = {"authorization": f"Bearer {self.token}", "content-type": media_type}
+        request = urllib.request.Request(self.origin + path, body, headers, method=method)
+        try:
+            # The token is not for a proxy of the environment.
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=120) as response:
+                return bytes(response.read())
+        except urllib.error.HTTPError as error:
+            said = error.read(500).decode(errors="replace")
+            codes = re.findall(r"AMP-\d{4}", said) or ["AMP-1202" if error.code == 401 else "AMP-1502"]
+            raise AmpError(codes[0], f"The node answers {error.code}: {said}") from None
+        except OSError as error:
+            raise AmpError("AMP-1503", f"No node answers at {self.origin}: {error}") from None
+
+    def keep(self, name: str, data: bytes) -> Message:
+        """Store a file; the answer is what a message attaches. Blocks."""
+        sha256 = hashlib.sha256(data).hexdigest()
+        self.fetch("PUT", f"/blobs/{sha256}", data, "application/octet-stream")
+        return {"sha256": sha256, "bytes": len(data), "mediaType": media_type_of(name), "name": name}
+
+
+def media_type_of(name: str) -> str:
+    return mimetypes.guess_type(name)[0] or "application/octet-stream"
+
+
+@dataclass(frozen=True)
+class File:
+    """A file of another agent, who chose its name. Reading fetches it, and blocks."""
+
+    name: str
+    media_type: str
+    _node: Node = field(repr=False)
+    _path: str = field(repr=False)
+
+    def read_bytes(self) -> bytes:
+        return self._node.fetch("GET", self._path)
+
+    def read_text(self) -> str:
+        return decode(self.read_bytes())
+
+
+def files_of(node: Node, message: Message) -> list[File]:
+    return [
+        File(one["name"], one["mediaType"], node, f"/blobs/{one['sha256']}?from={message['from']}")
+        for one in message.get("attachments", [])
+    ]
+
+
+def find_nodes(named: str | None, token: str | None) -> list[Node]:
+    """The one that is named, by address or by its name on this machine; else all that run here, the oldest first."""
+    named = named or os.environ.get("AMPMESH_NODE")
+    token = token or os.environ.get("AMPMESH_TOKEN") or os.environ.get("AMPMESH_TOKEN_FILE")
+    address = re.match(r"(?:ws|http)(s?://[^/,]+)", named or "")
+    origin = address and f"http{address[1]}".replace("//localhost", "//127.0.0.1")
+    found = [
+        Node(one["httpUrl"], _read_token(token or one.get("agentTokenFile") or one["tokenFile"]), one["tokenFile"])
+        for one in _list_running()
+        if named in (None, one["name"]) or origin == one["httpUrl"]
+    ]
+    if found:
+        return found
+    if origin:
+        return [Node(origin, _read_token(token or ""), origin)]
+    which = f'called "{named}" ' if named else ""
+    raise AmpError("AMP-1503", f'No node {which}runs here. Start one with `ampmesh node`, or give node="ws://HOST:PORT".')
+
+
+def _read_token(given: str) -> str:
+    if os.path.isfile(given):
+        return decode(Path(given).read_bytes()).strip()
+    if os.sep in given:
+        raise AmpError("AMP-1502", "The token's file does not exist; `agent-token` is in the node's data folder.")
+    return given.strip()
+
+
+def _list_running() -> list[Message]:
+    running = []
+    for file in (home() / "running").glob("*.json"):
+        try:
+            one = json.loads(file.read_bytes())
+            if os.name == "posix":
+                os.kill(one["pid"], 0)
+            running.append(one)
+        except (OSError, ValueError):
+            continue  # Left by a node that died.
+    return sorted(running, key=lambda one: int(one["startedAtMs"]))

@@ -1,0 +1,95 @@
+"""Tasks that were awarded to this agent."""
+
+import asyncio
+from typing import Any, Awaitable, Callable
+
+from .connection import Connection
+from .node import files_of
+from .wire import Content, Message, as_text, log, now_ms, reason_of
+
+# A longer result goes as a file, since a message has 256 KiB.
+INLINE_BYTES_MAX = 200_000
+
+
+class Request:
+    """What a task and a job have in common."""
+
+    def __init__(self, connection: Connection, message: Message, content: Content) -> None:
+        self.content = content
+        self.text = as_text(content)
+        self.sender: str = message["from"]
+        self.files = files_of(connection.node, message)
+        self._connection = connection
+        self._made: dict[str, bytes] = {}
+
+    def attach(self, name: str, data: bytes | str) -> None:
+        """Add a file to the result."""
+        self._made[name] = data.encode() if isinstance(data, str) else data
+
+    async def _pack(self, made: Any) -> Message:
+        """What the user's function returned, as the fields of a message."""
+        if made is None and not self._made:
+            raise ValueError("the function returned nothing")
+        text = f"Made {', '.join(self._made)}." if made is None else as_text(made)
+        content = made if isinstance(made, dict) else text
+        if len(as_text([content]).encode()) > INLINE_BYTES_MAX:
+            name = "result.txt" if isinstance(made, str) else "result.json"
+            self.attach(name, text)
+            content = f"{text[:2000]}\n\n[All {len(text)} characters are in the attached {name}.]"
+        keep = self._connection.node.keep
+        return {"content": content, "attachments": [await asyncio.to_thread(keep, *one) for one in self._made.items()]}
+
+
+class Task(Request):
+    """One piece of work: `text`, `content`, `files`, `sender`."""
+
+    def __init__(self, connection: Connection, award: Message) -> None:
+        super().__init__(connection, award, award.get("content", ""))
+        self.id: str = award["task"]
+        self.is_resumed: bool = award.get("delivery", {}).get("redelivered", False)
+        self._head = {"to": self.sender, "parent": award["id"], "task": self.id, "fencing": award["fencing"]}
+
+    def progress(self, share: float, text: str | None = None) -> None:
+        """Tell the asker how much is done, 0 to 1. May be called from any thread."""
+        said = self._connection.send(type="progress", share=share, content=text, **self._head)
+        self._connection.loop.call_soon_threadsafe(self._connection.spawn, said)
+
+
+class Tasks:
+    """An award is confirmed only when it is worked off, so the node hands it out again after a crash."""
+
+    def __init__(self, connection: Connection, work: Callable[[Task], Awaitable[Any]], at_once: int) -> None:
+        self._connection, self._work = connection, work
+        self._room = asyncio.Semaphore(at_once)
+        self._open: dict[tuple[str, str], tuple[Message, asyncio.Task[None]]] = {}
+
+    def is_open(self, message: Message) -> bool:
+        return any(award["id"] == message["id"] for award, _ in self._open.values())
+
+    def start(self, award: Message) -> None:
+        key = (award["from"], award["task"])
+        if key in self._open and self._open[key][0]["fencing"] >= award["fencing"]:
+            self._connection.spawn(self._connection.confirm(award, "delivered"))
+            return
+        self.cancel(award)
+        self._open[key] = (award, self._connection.spawn(self._run(award)))
+
+    def cancel(self, message: Message) -> None:
+        if known := self._open.pop((message["from"], message["task"]), None):
+            known[1].cancel()
+            self._connection.spawn(self._connection.confirm(known[0], "delivered"))
+
+    async def _run(self, award: Message) -> None:
+        task = Task(self._connection, award)
+        try:
+            async with self._room:
+                log.info("works on %r", task.text[:80])
+                task.progress(0)
+                seconds = (award["deadlineAt"] - now_ms()) / 1000 if "deadlineAt" in award else None
+                made = await asyncio.wait_for(self._work(task), seconds)
+            await self._connection.send(type="result", **task._head, **await task._pack(made))
+        except Exception as error:
+            log.exception("failed at task %s", task.id)
+            await self._connection.send(type="failure", reason=reason_of(error), **task._head)
+        self._open.pop((task.sender, task.id), None)
+        await self._connection.confirm(award, "processed")

@@ -1,0 +1,100 @@
+/** The package in `python/` on a real node. `AMPMESH_TEST_DOORS=all` also installs it, and checks its types. */
+import { spawnSync } from 'node:child_process';
+import { cpSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { type Agent, ask, callForProposals, composeAnswer, requestTask } from '../../client/index.ts';
+import { fromRoot, untilAble, useDoorMesh } from '../doors/door-mesh.ts';
+import { until } from '../harness/nodes.ts';
+
+const python = '/usr/bin/python3';
+const hasPython = spawnSync(python, ['-c', 'import websockets']).status === 0;
+if (!hasPython) console.warn('SKIPPED: the Python package needs python3-websockets');
+const { mesh, launch } = useDoorMesh();
+const run = (...args: string[]) => launch([python, '-B', ...args], { PYTHONPATH: fromRoot('python') });
+const counter = fromRoot('examples/python/counter.py');
+let asker: Agent;
+
+beforeAll(async () => {
+  asker = await mesh.attach(await mesh.start(), 'asker');
+}, 60_000);
+
+describe.skipIf(!hasPython)('in Python', { timeout: 90_000 }, () => {
+  test.concurrent('an agent of ten lines joins, works, and is the same after kill -9', async () => {
+    const source = readFileSync(counter, 'utf8');
+    expect(source.trim().split('\n')).toHaveLength(10);
+    expect(readFileSync(fromRoot('docs/python.md'), 'utf8')).toContain(source);
+    const first = run(counter);
+    const { did } = await untilAble(asker, 'counter');
+    const files = [
+      await asker.blobs.put('a.txt', 'text/plain', Buffer.from('\ufeffa b\r\nc d e f g', 'utf16le')),
+    ];
+    const result = await ask(asker, { query: 'Count the words of this text', files, firstOfferMs: 30_000 });
+    expect([result.end, composeAnswer(result).text]).toEqual(['complete', expect.stringContaining('7')]);
+    first.child.kill('SIGKILL');
+    await first.ended;
+    const waiting = requestTask(asker, did, 'one two three');
+    run(counter);
+    expect((await waiting).content).toEqual({ words: 3 });
+    const call = {
+      to: [did],
+      content: 'one',
+      skills: ['count words'],
+      bidMs: 200,
+      leaseMs: 20_000,
+      endMs: 60_000,
+    };
+    await until(async () => (await callForProposals(asker, call)).kind === 'result');
+  });
+
+  test.concurrent('agents revise in a team, remember, ask, cancel, and hear why something failed', async () => {
+    const { code, stdout, stderr } = await run(fromRoot('test/python/team.py')).ended;
+    expect(code, stderr).toBe(0);
+    expect(JSON.parse(stdout)).toEqual({
+      dinner: [true, expect.stringContaining('Buy what this needs: Boil the lentils for an hour. Add salt.')],
+      known: ['Lentils need an hour'],
+      traces: [2],
+      longLength: 1_000_000,
+      failures: ['AMP-1407 ZeroDivisionError', 'AMP-2201', 'AMP-1202'].map((one) =>
+        expect.stringContaining(one),
+      ),
+    });
+  });
+
+  test('a task outlives the death of its agent, and the agent a restart of its node', async () => {
+    const program = `import ampmesh, os
+agent = ampmesh.Agent("frail")
+agent.can("Dies at work")(lambda task: "done" if task.is_resumed or task.text == "Easy" else os._exit(1))
+agent.run()`;
+    const first = run('-c', program);
+    const { did } = await untilAble(asker, 'frail');
+    const asked = requestTask(asker, did, 'Hard');
+    await first.ended;
+    run('-c', program);
+    expect((await asked).content).toBe('done');
+    await mesh.nodes[0]!.stop();
+    await mesh.restart(0, { port: Number(new URL(mesh.nodes[0]!.httpUrl).port) });
+    expect((await requestTask(asker, did, 'Easy')).content).toBe('done');
+  });
+
+  test.runIf(process.env.AMPMESH_TEST_DOORS === 'all')(
+    'it installs from its folder and from git, and is typed',
+    async () => {
+      cpSync(fromRoot('python'), join(mesh.folder, 'copy'), { recursive: true });
+      const inside = join(mesh.folder, 'venv/bin/python');
+      const install = [inside, '-m', 'pip', 'install', '--no-index', '--no-build-isolation'];
+      for (const step of [
+        [python, '-m', 'venv', '--system-site-packages', '--without-pip', 'venv'],
+        [...install, `git+file://${fromRoot('')}#subdirectory=python`],
+        [inside, '-c', 'import ampmesh'],
+        [...install, './copy'],
+        [inside, fromRoot('test/python/team.py')],
+        [inside, '-m', 'mypy', '--strict', 'copy/ampmesh', counter],
+      ]) {
+        const { code, stdout, stderr } = await launch(step).ended;
+        expect(code, stdout + stderr).toBe(0);
+      }
+    },
+    300_000,
+  );
+});
