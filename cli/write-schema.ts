@@ -1,8 +1,8 @@
 /** Writes `protocol/schema/` and the generated parts of `docs/protocol.md` and `docs/rights.md` anew: `npm run schema`. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fillRightsPage } from '../node/rights/page.ts';
-import { fillPage } from '../protocol/protocol-page.ts';
-import { renderSchemas } from '../protocol/schema-export.ts';
+import { fillPage } from './schema/protocol-page.ts';
+import { renderSchemas } from './schema/schema-export.ts';
 
 const folder = new URL('../protocol/schema/', import.meta.url);
 mkdirSync(folder, { recursive: true });

@@ -228,6 +228,14 @@ export const errorTable = {
     name: 'no-dht-index',
     todo: 'Start the node with `--index dht` or `--index both`, or search with --via gossip.',
   },
+  'AMP-1609': {
+    name: 'unfit-input',
+    todo: 'Send content that fits the `input` of the capability, or ask another agent.',
+  },
+  'AMP-1610': {
+    name: 'unfit-output',
+    todo: 'The result is delivered all the same: check it before you use it.',
+  },
   'AMP-1690': {
     name: 'embedder-failed',
     todo: 'Check the address, key and model of the chosen embedder; until then the built-in one answers.',

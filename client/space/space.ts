@@ -41,7 +41,7 @@ export interface Space {
 
 type DistributiveOmit<T, Key extends PropertyKey> = T extends unknown ? Omit<T, Key> : never;
 
-/** Follow a space that this agent belongs to, or is about to join; `known` is what was said before. */
+/** Follow a space that this agent belongs to, or is about to join; what was said before is `known`, or fetched. */
 export function followSpace(
   agent: Agent,
   id: string,
@@ -104,6 +104,19 @@ export function followSpace(
     );
   }
 
+  /** A member that restarted lacks what it heard before. A newcomer is sent the history once it is admitted. */
+  async function fetchHistory(): Promise<void> {
+    if ((await agent.query('spaces', id)).items.length === 0) return;
+    const { items, explain } = await agent.query('space', id);
+    record ??= explain?.members as Members | undefined;
+    for (const entry of items as Envelope[]) if (!entries.has(entry.id)) entries.set(entry.id, entry);
+    changed();
+  }
+
+  /** A refusal reaches `agent.on('error')`; without a connection it is tried again with the next one. */
+  const catchUp = () => void fetchHistory().catch(() => undefined);
+  if (known === undefined) catchUp();
+
   const endings = [
     agent.on('message', take),
     agent.on('sent', take),
@@ -115,6 +128,7 @@ export function followSpace(
     // A node that the agent attaches to anew learns of the space from its member record.
     agent.on('up', () => {
       if (record !== undefined) agent.showRecords([record]);
+      else catchUp();
     }),
   ];
 

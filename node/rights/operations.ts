@@ -149,6 +149,8 @@ export const queries = {
   /** What the agent heard, said or may hear of it. */
   thread: ask,
   peers: join,
+  /** The ids of its own. */
+  spaces: ask,
   space: member,
   quarantine: owner,
   graph: member,

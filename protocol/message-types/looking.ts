@@ -17,7 +17,7 @@ export const lookingTypes = {
     },
     example: { request: 'q1', what: 'discover', text: 'draw a chart', limit: 3 },
     effect:
-      'Answered by `found`. `what` is `agents`, `peers`, `discover`, `thread`, `space`, `mail`, `asks`, `experience`; or about the memory of `filter.space`: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
+      'Answered by `found`. `what` is `agents`, `peers`, `discover`, `thread`, `space`, `spaces` (the ids of your own), `mail`, `asks`, `experience`; or about the memory of `filter.space`: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
   }),
   found: withNode({
     fields: {
@@ -45,6 +45,6 @@ export const lookingTypes = {
     fields: { subscription: f.name, event: f.jsonObject },
     example: { subscription: 's1', event: { kind: 'message' } },
     effect:
-      'From the node. Unasked come `space:<id>` when the members of an own space change, and `decision:<id>` when a vote was taken or a decision ended.',
+      'From the node. Unasked come `space:<id>` when the members of an own space change, `unheard:<id>` when a message found nobody, and `decision:<id>` when a vote was taken or a decision ended.',
   }),
 };

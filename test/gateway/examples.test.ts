@@ -1,23 +1,22 @@
-/** What `docs/protocol.md` shows, said over bare sockets to a real node: each example has its effect. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
+import type { RunningNode } from '../../node/start-node.ts';
 import { shown } from '../../protocol/message-types/define.ts';
-import { exampleOf } from '../../protocol/message-types/index.ts';
+import { exampleOf, messageTypes } from '../../protocol/message-types/index.ts';
 import type { EdgeType, EnvelopeType } from '../../protocol/messages.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
 import { type AgentSocket, joinAgent, type Message } from './agent-socket.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'ampmesh-examples-'));
-let node: NodeProcess;
+const mesh = nodesInProcess();
+/** Types whose example was said. */
+const saidTypes = new Set<string>();
+let node: RunningNode;
 let asker: AgentSocket;
 let helper: AgentSocket;
 /** The message that the examples answer. */
 let heard = '';
 
 beforeAll(async () => {
-  node = await spawnNode({ name: 'node', data: folder, mesh: `examples-${process.pid}` });
+  node = await mesh.start();
   // A person's word is for whoever runs the node.
   asker = await joinAgent(node, 'asker', { token: node.token });
   const capabilities = [
@@ -28,13 +27,13 @@ beforeAll(async () => {
 }, 30_000);
 afterAll(async () => {
   for (const agent of [asker, helper]) agent.close();
-  await node.stop();
-  rmSync(folder, { recursive: true, force: true });
+  await mesh.stop();
 });
 
 /** The example as `speaker` writes it, with the names and times of this mesh. */
 function say(speaker: AgentSocket, type: EnvelopeType | EdgeType): void {
-  const other = speaker === asker ? helper : asker;
+  saidTypes.add(type);
+  const other = type === 'retract' ? speaker : speaker === asker ? helper : asker;
   const text = JSON.stringify(exampleOf(type))
     .replaceAll(shown.did, other.did)
     .replaceAll(shown.heard, heard || shown.heard)
@@ -82,21 +81,60 @@ test('a node answers what is for itself', async () => {
   await expectHeard(asker, 'escalate', 'receipt');
 });
 
-test('what is answered only when refused is not refused', async () => {
-  const before = helper.received.filter((message) => message.type === 'error').length;
-  const quiet = [
-    'announce',
-    'withdraw',
-    'records',
-    'subscribe',
-    'unsubscribe',
-    'deposit',
-    'attest',
-    'relate',
-  ] as const;
-  for (const type of quiet) say(helper, type);
+/** What the node says to a question of `helper`, as text. */
+async function look(what: string, filter: object = { space: shown.space }): Promise<string> {
+  const found = helper.next((message) => message.request === what || message.about === what);
+  helper.say({ type: 'query', request: what, what, filter });
+  return JSON.stringify((await found).items);
+}
+
+test('what is answered only when refused is not refused, and changes what it names', async () => {
+  const errors = () =>
+    [asker, helper].flatMap(({ received }) => received.filter(({ type }) => type === 'error'));
+  const before = errors();
+  for (const [speaker, type, what, sign] of [
+    [helper, 'announce', 'agents', 'Counts the words'],
+    [helper, 'withdraw', 'agents', 'Counts the words'],
+    [helper, 'deposit', 'traces', 'help-wanted'],
+    [helper, 'attest', 'graph', '"stance":"support"'],
+    [helper, 'relate', 'relations', 'supports'],
+    [helper, 'document', 'documents', 'report'],
+    [asker, 'retract', 'graph', 'retracted'],
+  ] as const) {
+    const isShown = async () => (await look(what)).includes(sign);
+    expect(await isShown(), type).toBe(type === 'withdraw');
+    say(speaker, type);
+    await expect.poll(isShown, { message: type, timeout: 10_000 }).toBe(type !== 'withdraw');
+  }
+  for (const type of ['records', 'pong', 'receipt'] as const) say(helper, type);
   await expectHeard(helper, 'ping', 'pong');
-  expect(helper.received.filter((message) => message.type === 'error').slice(before)).toEqual([]);
+  say(helper, 'judge');
+  await until(() =>
+    node.peer.events.since(-1, 10_000).some(({ kind, score }) => kind === 'outcome' && score === 0.9),
+  );
+  expect(errors()).toEqual(before);
+});
+
+test('a subscription brings events until it is ended', async () => {
+  for (const type of ['subscribe', 'unsubscribe'] as const) {
+    say(helper, type);
+    await expectHeard(helper, 'ping', 'pong');
+    const arrived = helper.next((message) => message.type === 'proposal');
+    asker.say({ type: 'proposal', space: shown.space, content: type });
+    await arrived;
+    expect(helper.received.filter(({ subscription }) => subscription === 's1')).toHaveLength(1);
+  }
+});
+
+test('a copy of the memory is answered; a slot is granted and given back; an agent joins', async () => {
+  const answered = helper.next((message) => message.type === 'sync');
+  say(helper, 'sync');
+  await answered;
+  expect(await expectHeard(helper, 'slot', 'event')).toMatchObject({ subscription: 'slot:call-1' });
+  say(helper, 'slot_end');
+  await until(() => JSON.stringify(node.peer.events.since(-1, 10_000)).includes('qwen3'));
+  (await joinAgent(node, 'counter', { ...exampleOf('join'), token: node.agentToken })).close();
+  saidTypes.add('join');
 });
 
 test('a channel opens from both ends, carries a word and ends', async () => {
@@ -109,4 +147,14 @@ test('a channel opens from both ends, carries a word and ends', async () => {
 test('a space is left, and closed by its owner', async () => {
   await expectHeard(helper, 'leave');
   await expectHeard(asker, 'dissolve', 'receipt');
+});
+
+test('no other example that an agent may say is refused', async () => {
+  // A signature cannot be copied from a page; each agent with a key of its own sends one.
+  const notSaid = 'welcome sign_request signature ballot decided found sensed event error'.split(' ');
+  const before = asker.received.length;
+  for (const type of Object.keys(messageTypes) as EdgeType[])
+    if (!saidTypes.has(type) && !notSaid.includes(type)) say(asker, type);
+  await expectHeard(asker, 'ping', 'pong');
+  expect(asker.received.slice(before).filter(({ type }) => type === 'error')).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /** What a mesh learns from how work ended, on the virtual shell: outcomes, reputation, calibration, restart. */
 import { describe, expect, test } from 'vitest';
-import { checkOutput } from '../../node/runtime/experience/output-check.ts';
+import { checkContent } from '../../node/runtime/experience/schema-check.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
 import { createSimMesh, type TestAgent } from './sim-mesh.ts';
 
@@ -207,7 +207,7 @@ describe('checking an output schema of a stranger', () => {
     ['not-checkable', { type: 'object', patternProperties: { '(a+)+$': {} } }, {}],
     ['not-checkable', { type: 'no such type' }, {}],
   ] as const)('%s: %j', (verdict, schema, content) => {
-    expect(checkOutput(schema, content)).toBe(verdict);
+    expect(checkContent(schema, content)).toBe(verdict);
   });
 });
 

@@ -31,8 +31,9 @@ import type { Verified } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, LocalAgents } from '../whereabouts/index.ts';
+import { sendError } from '../whereabouts/index.ts';
 import { type AwardedTask, createAwardedTasks, type TaskVerdict } from './awarded-tasks.ts';
-import { checkOutput } from './output-check.ts';
+import { checkContent } from './schema-check.ts';
 
 const publishMs = 1_000;
 /** Outcomes that one node publishes at a time, once a second; and that wait for it. Others count here only. */
@@ -102,7 +103,13 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
         id,
         text: typeof content === 'string' ? content : JSON.stringify(content),
       }),
-    onEnded: (task, verdict) => sign(task.rater, task.agent, { ...task, ...verdict, capability: undefined }),
+    onEnded(task, verdict) {
+      const asker = agents.get(task.rater);
+      const message = `The result of ${task.agent} does not fit the \`output\` of its capability.`;
+      if (verdict.isSchemaBreach && asker !== undefined)
+        sendError(asker, { code: 'AMP-1610', message, path: 'content' }, task.task);
+      sign(task.rater, task.agent, { ...task, ...verdict, capability: undefined });
+    },
   });
   /** What each agent said last about how sure it is. */
   const claims = new Map<string, number>();
@@ -153,7 +160,7 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
     const promised = chosenCapability(task.agent, task.text)?.output;
     // Only its beginning is here.
     if (promised !== undefined && longReferenceOf(result) !== undefined) return false;
-    const verdict = promised === undefined ? 'kept' : checkOutput(promised, content);
+    const verdict = promised === undefined ? 'kept' : checkContent(promised, content);
     if (verdict === 'not-checkable') core.countIgnored('outcome', 'schema-not-checkable');
     return verdict === 'broken';
   }

@@ -59,7 +59,7 @@ const graphShape = {
     .optional(),
 };
 
-const filters = {
+export const memoryFilters = {
   graph: z.strictObject({ ...graphShape, min: f.share.optional() }),
   relations: z.strictObject({ space: f.spaceId, kind: z.string().max(32).optional() }),
   conflicts: z.strictObject({ space: f.spaceId, status: z.enum(['open', 'resolved']).optional() }),
@@ -96,7 +96,7 @@ export const documentSubscriptionSchema = z.strictObject({
 
 /** Which space a question is about: checked before its answer is looked for. */
 export function spaceOfFilter(what: MemoryKind, filter: unknown): Checked<string> {
-  const read = matchSchema(filters[what] as z.ZodType<{ space: string }>, filter ?? {});
+  const read = matchSchema(memoryFilters[what] as z.ZodType<{ space: string }>, filter ?? {});
   return read.ok
     ? accept(read.value.space)
     : refuse(read.refusal.code, read.refusal.message, `filter.${read.refusal.path}`);
@@ -131,26 +131,26 @@ export function askMemory(space: MemorySpace, vectors: VectorSource, question: M
   });
   switch (what) {
     case 'graph': {
-      const { space: _space, min, ...rest } = question.filter as z.infer<typeof filters.graph>;
+      const { space: _space, min, ...rest } = question.filter as z.infer<typeof memoryFilters.graph>;
       const found = findEntities(space, vectors, rest as unknown as GraphFilter, { text, min, limit });
       return answer(found, { conflicts: conflictsOf(view.listConflicts(), found) });
     }
     case 'relations': {
-      const { kind } = question.filter as z.infer<typeof filters.relations>;
+      const { kind } = question.filter as z.infer<typeof memoryFilters.relations>;
       return answer(listRelations(view).filter((one) => kind === undefined || one.kind === kind));
     }
     case 'conflicts': {
-      const { status } = question.filter as z.infer<typeof filters.conflicts>;
+      const { status } = question.filter as z.infer<typeof memoryFilters.conflicts>;
       return answer(view.listConflicts().filter((one) => status === undefined || one.status === status));
     }
     case 'open':
       return answer(listOpen(view));
     case 'known': {
-      const { min } = question.filter as z.infer<typeof filters.known>;
+      const { min } = question.filter as z.infer<typeof memoryFilters.known>;
       return answer(isEntityKnown(view, space.graph.vectors!, vectors.embed(text ?? ''), min));
     }
     case 'path': {
-      const { from, to, kinds, hops } = question.filter as z.infer<typeof filters.path>;
+      const { from, to, kinds, hops } = question.filter as z.infer<typeof memoryFilters.path>;
       const options = {
         ...(kinds === undefined ? {} : { kinds }),
         ...(hops === undefined ? {} : { hops }),
@@ -159,24 +159,24 @@ export function askMemory(space: MemorySpace, vectors: VectorSource, question: M
       return answer(path ?? [], { isConnected: path !== undefined });
     }
     case 'belief': {
-      const { subject, predicate } = question.filter as z.infer<typeof filters.belief>;
+      const { subject, predicate } = question.filter as z.infer<typeof memoryFilters.belief>;
       const belief = askBelief(view, subject, predicate);
       return answer(belief === undefined ? [] : [belief]);
     }
     case 'traces': {
-      const { location, prefix } = question.filter as z.infer<typeof filters.traces>;
+      const { location, prefix } = question.filter as z.infer<typeof memoryFilters.traces>;
       return answer(space.traces.sense(location ?? '', nowMs, prefix ?? location === undefined));
     }
     case 'heads':
       return answer(space.replica.heads());
     case 'shared': {
-      const { kind, name } = question.filter as z.infer<typeof filters.shared>;
+      const { kind, name } = question.filter as z.infer<typeof memoryFilters.shared>;
       return answer(readShared(space.classic, kind, name, nowMs));
     }
     case 'documents':
       return answer(space.documents.list());
     case 'document': {
-      const { document, after } = question.filter as z.infer<typeof filters.document>;
+      const { document, after } = question.filter as z.infer<typeof memoryFilters.document>;
       const { items, next } = space.documents.page(document, after ?? '');
       return { items, explain: next === undefined ? {} : { next } };
     }

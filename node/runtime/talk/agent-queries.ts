@@ -47,6 +47,14 @@ export function answerQuery(
       return showSpace(components, query);
     case 'quarantine':
       return accept({ items: components.spaces.quarantined(query.filter?.space as SpaceId).slice(0, limit) });
+    case 'spaces': {
+      const { machine } = components.spaces;
+      return accept({
+        items: [...machine.spaces()].filter(
+          (id) => (query.text ?? id) === id && machine.isMember(id, agent.did),
+        ),
+      });
+    }
     case 'mail':
       return accept({ items: components.delivery.mail.machine.list(agent.did).slice(0, limit) });
     case 'asks':

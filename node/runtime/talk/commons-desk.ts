@@ -1,6 +1,7 @@
 /** What is said to the whole mesh: published, remembered, and brought to those of this node whom it concerns. */
 import { listWishes } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import type { EnvelopeOf } from '../../../protocol/messages.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
 import { OpenAsks } from '../experience/index.ts';
@@ -71,8 +72,40 @@ export class CommonsDesk {
       this.#beside.threads.hearBroadcast(envelope, did);
       this.#beside.arrivals.put(message, did, { similarity });
     }
+    if (silent.length === dids.length) this.#seekElsewhere(envelope, wishes);
     if (silent.length > 0)
       this.#core.note({ kind: 'agents-not-woken', message: envelope.id, agents: silent });
+  }
+
+  /** A broadcast woke nobody here. If it is from this node and fits no capability of the mesh either, its author is told. */
+  #seekElsewhere({ id, from, query }: EnvelopeOf<'broadcast'>, wishes: string[]): void {
+    const author = this.#parts.whereabouts.local.get(from as Did);
+    if (author === undefined) return;
+    const sought = {
+      text: query,
+      skills: wishes,
+      filter: { without: [from] },
+      limit: 1,
+      similarityMin: this.#wakeThreshold,
+    };
+    this.#parts.capabilities.find(sought, author.did, undefined, ({ agents }) => {
+      if (agents.length === 0)
+        this.#tellUnheard(
+          author,
+          id,
+          'No capability known here is near this query: use other words, or start an agent.',
+        );
+    });
+  }
+
+  /** An event, not a dead letter: a subscriber elsewhere, or an agent with a low threshold, may have heard it. */
+  #tellUnheard(author: LocalAgent, about: string, reason: string): void {
+    const text = JSON.stringify({
+      type: 'event',
+      subscription: `unheard:${about}`,
+      event: { kind: 'unheard', about, reason },
+    });
+    this.#core.turn.afterCommit(() => author.link?.send(text));
   }
 
   /** An agent of this node says it. */
@@ -82,6 +115,12 @@ export class CommonsDesk {
     this.openAsks.see(message.envelope, this.#core.clock.nowMs());
     if (message.envelope.type === 'broadcast')
       this.#core.note({ kind: 'broadcast-sent', ...describeMessage(message.envelope) });
+    else if (this.#beside.threads.isAlone(agent.did, threadOf(message.envelope)))
+      this.#tellUnheard(
+        agent,
+        message.envelope.id,
+        'Nobody else takes part in its thread: say `to`, `space` or `thread`.',
+      );
     this.#fanOut(message);
   }
 

@@ -1,4 +1,5 @@
 /** What this node's agents say and hear, from the socket to the right desk and back. */
 export type { AgentDesk } from './agent-desk.ts';
 export type { Moderation } from './moderation-desk.ts';
+export { subscriptionFilter } from './subscriptions.ts';
 export { TalkRoom } from './talk-room.ts';

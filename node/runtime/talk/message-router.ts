@@ -8,6 +8,7 @@ import type { Envelope } from '../../../protocol/messages.ts';
 import { whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { PeerCore } from '../core/index.ts';
 import { expiryOf, type SealedEnvelope, spaceTopicOf } from '../core/index.ts';
+import { findUnfitInput } from '../experience/index.ts';
 import type { LocalAgent } from '../whereabouts/index.ts';
 import { renderError, sendAccepted, sendError } from '../whereabouts/index.ts';
 import type { ArrivalDesk } from './arrival-desk.ts';
@@ -77,6 +78,13 @@ export class MessageRouter {
   }
 
   #sendTo(agent: LocalAgent, message: SealedEnvelope, receivers: readonly Did[]): void {
+    const { envelope } = message;
+    // Work under `terms` was bid for, or is considered first: its worker has seen the content.
+    if ((envelope.type === 'award' || envelope.type === 'handoff') && envelope.terms === undefined)
+      for (const receiver of receivers) {
+        const unfit = findUnfitInput(envelope, this.#parts.capabilities.capabilitiesOf(receiver));
+        if (unfit !== undefined) return sendError(agent, unfit, envelope.id);
+      }
     this.#beside.threads.speak(message, agent.did);
     // An award opens a task whose outcome is judged later, a cancel closes it.
     if (message.envelope.type === 'award' || message.envelope.type === 'cancel')

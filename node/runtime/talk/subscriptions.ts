@@ -13,7 +13,7 @@ import type { PermissionDesk } from './permission-desk.ts';
 import type { TalkComponents } from './talk-components.ts';
 import { threadOf } from './thread-memory.ts';
 
-const filterSchema = z.strictObject({
+export const subscriptionFilter = z.strictObject({
   /** What to hear: messages of the commons and of the agent's spaces, or the node's own events. */
   topic: z.enum(['messages', 'events']).optional(),
   types: z.array(f.name).max(64).optional(),
@@ -23,7 +23,7 @@ const filterSchema = z.strictObject({
   /** Kinds of events. */
   kinds: z.array(f.name).max(64).optional(),
 });
-type Filter = z.infer<typeof filterSchema>;
+type Filter = z.infer<typeof subscriptionFilter>;
 
 /** Subscriptions of one agent. Judgement. */
 const subscriptionsMax = 64;
@@ -71,7 +71,7 @@ export class Subscriptions {
   }
 
   add(agent: Did, subscription: string, filter: unknown): Checked<string> {
-    const read = matchSchema(filterSchema, filter);
+    const read = matchSchema(subscriptionFilter, filter);
     if (!read.ok) return refuse(read.refusal.code, read.refusal.message, `filter.${read.refusal.path}`);
     const known = this.#byAgent.get(agent) ?? new Map<string, Filter>();
     if (known.size >= subscriptionsMax && !known.has(subscription)) {

@@ -26,6 +26,16 @@ export class ThreadDesk {
     return this.#agentThreads.get(agent)?.has(thread) === true;
   }
 
+  /** Whether all that is known of a thread is what this agent said, and to nobody. */
+  isAlone(agent: Did, thread: string): boolean {
+    const isToNobody = ({ from, to, type }: Envelope) =>
+      from === agent && to === undefined && type !== 'broadcast';
+    // Its first message nearly always settles it, and spares reading the rest.
+    const first = this.memory.find(thread);
+    if (first !== undefined && !isToNobody(first)) return false;
+    return this.memory.thread(thread).every(({ envelope }) => isToNobody(envelope));
+  }
+
   #join(agent: Did, thread: string): void {
     const known = this.#agentThreads.get(agent) ?? new Set<string>();
     this.#agentThreads.set(agent, known);

@@ -1,9 +1,16 @@
 /** The published forms of the one schema source: JSON Schema 2020-12 and an AsyncAPI 3 document. */
 import * as z from 'zod';
-import { errorTable } from './errors.ts';
-import { exampleOf } from './message-types/index.ts';
-import { draftSchemas, edgeSchemas, edgeTypes, envelopeSchemas, envelopeTypes } from './messages.ts';
-import { attachmentSchema, membersSchema, receiptsSchema } from './records.ts';
+import { errorTable } from '../../protocol/errors.ts';
+import { exampleOf } from '../../protocol/message-types/index.ts';
+import {
+  draftSchemas,
+  edgeSchemas,
+  edgeTypes,
+  envelopeSchemas,
+  envelopeTypes,
+} from '../../protocol/messages.ts';
+import { attachmentSchema, membersSchema, receiptsSchema } from '../../protocol/records.ts';
+import { innerForms } from './inner-forms.ts';
 
 type JsonSchema = Record<string, unknown>;
 
@@ -16,7 +23,13 @@ export function renderSchemas(): ReadonlyMap<string, string> {
     envelopeTypes.map((type) => [type, { ...toSchema(draftSchemas[type]), examples: [exampleOf(type)] }]),
   );
   const edge = Object.fromEntries(
-    edgeTypes.map((type) => [type, { ...toSchema(edgeSchemas[type]), examples: [exampleOf(type)] }]),
+    edgeTypes.map((type) => [
+      type,
+      {
+        ...toSchema(z.strictObject({ ...edgeSchemas[type].shape, ...innerForms[type] })),
+        examples: [exampleOf(type)],
+      },
+    ]),
   );
   const records = {
     attachment: toOpenSchema(attachmentSchema),
@@ -61,9 +74,14 @@ function bundle(title: string, definitions: Record<string, JsonSchema>): JsonSch
 }
 
 function describeSocket(envelopes: Record<string, JsonSchema>, edge: Record<string, JsonSchema>): JsonSchema {
-  const messages = { ...envelopes, ...edge };
+  // What agents say lacks `id`, `mesh`, `at` and `sig`; what they hear has them.
+  const drafts = Object.fromEntries(
+    envelopeTypes.map((type) => [`${type}_draft`, { $ref: `drafts.json#/$defs/${type}` }]),
+  );
+  const messages: Record<string, JsonSchema> = { ...envelopes, ...drafts, ...edge };
   const names = Object.keys(messages);
-  const references = names.map((name) => ({ $ref: `#/channels/mesh/messages/${name}` }));
+  const refer = (some: object) =>
+    Object.keys({ ...some, ...edge }).map((name) => ({ $ref: `#/channels/mesh/messages/${name}` }));
   return {
     asyncapi: '3.0.0',
     info: { title: 'AMP, the Agent Mesh Protocol', version: '1.0.0', license: { name: 'Apache-2.0' } },
@@ -85,8 +103,8 @@ function describeSocket(envelopes: Record<string, JsonSchema>, edge: Record<stri
       },
     },
     operations: {
-      say: { action: 'receive', channel: { $ref: '#/channels/mesh' }, messages: references },
-      hear: { action: 'send', channel: { $ref: '#/channels/mesh' }, messages: references },
+      say: { action: 'receive', channel: { $ref: '#/channels/mesh' }, messages: refer(drafts) },
+      hear: { action: 'send', channel: { $ref: '#/channels/mesh' }, messages: refer(envelopes) },
     },
     components: {
       messages: Object.fromEntries(names.map((name) => [name, { name, payload: messages[name]! }])),

@@ -1,19 +1,31 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { readAgentMessage } from './decode.ts';
-import { errorTable } from './errors.ts';
-import { exampleOf, messageTopics } from './message-types/index.ts';
-import { edgeTypes, envelopeTypes } from './messages.ts';
+import * as z from 'zod';
+import { readAgentMessage } from '../../protocol/decode.ts';
+import { errorTable } from '../../protocol/errors.ts';
+import { exampleOf, messageTopics } from '../../protocol/message-types/index.ts';
+import { type EdgeType, edgeTypes, envelopeTypes } from '../../protocol/messages.ts';
 import { fillPage } from './protocol-page.ts';
 import { renderSchemas } from './schema-export.ts';
 
-const folder = new URL('./schema/', import.meta.url);
+const folder = new URL('../../protocol/schema/', import.meta.url);
 
 describe('the published schemas', () => {
   test('are what the source says now; run "npm run schema" after a change', () => {
     const rendered = renderSchemas();
     expect(readdirSync(folder).sort()).toEqual([...rendered.keys()].sort());
     for (const [name, text] of rendered) expect(readFileSync(new URL(name, folder), 'utf8'), name).toBe(text);
+  });
+
+  test('take each example, and say what a claim, an attestation, a question and a filter are', () => {
+    const { $defs } = JSON.parse(renderSchemas().get('edge.json')!);
+    const fits = (type: EdgeType, changed = {}) =>
+      z.fromJSONSchema($defs[type]).safeParse({ ...exampleOf(type), ...changed }).success;
+    expect(edgeTypes.filter((type) => !fits(type))).toEqual([]);
+    expect(fits('claim', { claim: { type: 'rumour', text: 'x' } })).toBe(false);
+    expect(fits('attest', { attestation: { target: 'x' } })).toBe(false);
+    expect(fits('query', { what: 'weather' })).toBe(false);
+    expect(fits('subscribe', { filter: { topic: 'graph' } })).toBe(false);
   });
 
   test('name every message type of the protocol', () => {
@@ -34,7 +46,7 @@ describe('the published schemas', () => {
 
 describe('the page for authors of agents', () => {
   test('says what the sources say; run "npm run schema" after a change', () => {
-    const page = readFileSync(new URL('../docs/protocol.md', import.meta.url), 'utf8');
+    const page = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8');
     expect(fillPage(page)).toBe(page);
   });
 

@@ -1,6 +1,6 @@
 /** What `docs/protocol.md` says of each message type and error, as Markdown, from the sources that the code uses. */
-import { errorTable } from './errors.ts';
-import { exampleOf, messageTopics, messageTypes } from './message-types/index.ts';
+import { errorTable } from '../../protocol/errors.ts';
+import { exampleOf, messageTopics, messageTypes } from '../../protocol/message-types/index.ts';
 
 type Type = keyof typeof messageTypes;
 
