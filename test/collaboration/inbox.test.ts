@@ -10,16 +10,16 @@ import {
   type Space,
 } from '../../client/index.ts';
 import { newTaskId } from '../../client/work/tasks.ts';
-import { type NodesInProcess, nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
-let mesh: NodesInProcess;
+let mesh: NodesAsProcesses;
 let asker: Agent;
 let cook: Agent;
 let space: Space;
 let mine: string;
 let inbox: ContextInbox;
 beforeAll(async () => {
-  mesh = await nodesInProcess().startSome(2);
+  mesh = await nodesAsProcesses().startSome(2);
   asker = await mesh.attach(0, 'asker');
   cook = await mesh.attach(1, 'cook', [{ text: 'cooks vegetable soup' }]);
   await untilKnown(asker, [cook]);
