@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeId } from '../protocol/brand.ts';
 import { createStandInKeys, fakeMesh, fakeNowMs, standInDid } from '../test/discovery/fakes.ts';
+import { leaseTimer, PresenceLeases } from './gossip/presence-leases.ts';
 import {
   type BeaconDraft,
   beaconIntervalMaxMs,
@@ -8,7 +9,6 @@ import {
   decodeBeacon,
   sealBeacon,
 } from './presence.ts';
-import { leaseTimer, PresenceLeases } from './presence-leases.ts';
 
 const keys = createStandInKeys();
 const node = standInDid(1, 'node') as NodeId;

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Did } from '../protocol/brand.ts';
 import { createWordVectors, fakeNowMs, sealedOf, standInDid } from '../test/discovery/fakes.ts';
 import type { CapabilityDraft } from './capability-record.ts';
-import type { HeldRecord } from './known-nodes.ts';
+import type { HeldRecord } from './gossip/known-nodes.ts';
 import { queryDefaults, type SearchQuery } from './query.ts';
 import { explainRank, scoreOf, weighCandidate } from './rank.ts';
 import { type AgentStanding, neutralStanding, type SearchRequest, searchRecords } from './search.ts';

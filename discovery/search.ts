@@ -1,7 +1,7 @@
 /** Exact search over held records: vectors, audience, filters, rank, and the form of the answer. */
 import type { Did, NodeId } from '../protocol/brand.ts';
 import type { CapabilityRecord } from './capability-record.ts';
-import type { HeldRecord } from './known-nodes.ts';
+import type { HeldRecord } from './gossip/known-nodes.ts';
 import {
   composeSearchAnswer,
   type Hit,
@@ -16,7 +16,7 @@ import {
   skillsOf,
 } from './query.ts';
 import { type CandidateFacts, explainRank, weighCandidate } from './rank.ts';
-import type { VectorHit, VectorIndex } from './vector-index.ts';
+import type { FlatVectorIndex, VectorHit } from './vector-index.ts';
 import type { VectorSource } from './vector-source.ts';
 import { chooseVersions, isShared } from './versions.ts';
 
@@ -54,7 +54,7 @@ export interface SearchRequest {
 
 export interface Searchable {
   readonly vectors: VectorSource;
-  indexOf(space: string): VectorIndex<HeldRecord> | undefined;
+  indexOf(space: string): FlatVectorIndex<HeldRecord> | undefined;
   loadOf(held: HeldRecord): number | undefined;
 }
 
@@ -87,7 +87,7 @@ export function searchRecords(
 
 function searchSkill(
   searchable: Searchable,
-  index: VectorIndex<HeldRecord>,
+  index: FlatVectorIndex<HeldRecord>,
   vector: Int8Array,
   request: SearchRequest,
 ): readonly Hit[] {

@@ -4,7 +4,7 @@
  * Two rows share one row of float64: `low + high × 2²⁶`. One multiply-add then advances two dot products, and
  * they come apart exactly: a dot product of n ≤ 2,000 int8 pairs stays below 2²⁵, and both parts below 2⁵³. On
  * V8 this scans 10,000 × 256 in 0.57 times the time of an unrolled float32 scan, int8 with `Math.imul` in 1.5
- * times (`cli/bench/discovery-index.ts` measures both again). Each row takes 4 bytes a dimension.
+ * times (`cli/bench/discovery/discovery-index.ts` measures both again). Each row takes 4 bytes a dimension.
  */
 
 export interface VectorHit<Payload> {
@@ -27,18 +27,6 @@ export interface VectorSearch<Payload> {
   weigh?(payload: Payload, similarity: number): number;
 }
 
-/** What an approximate index above this size would have to offer too. */
-export interface VectorIndex<Payload> {
-  readonly dimensions: number;
-  readonly size: number;
-  /** Add or replace. A vector without a direction (all zero) is kept and never found. */
-  set(key: string, vector: Int8Array, payload: Payload): void;
-  delete(key: string): boolean;
-  vectorOf(key: string): Int8Array | undefined;
-  /** Best score first; equal scores by key. */
-  search(query: Int8Array, search: VectorSearch<Payload>): readonly VectorHit<Payload>[];
-}
-
 /** Products of two int8 are at most 2¹⁴; 2,000 of them stay within the 26 bits that each half has. */
 const flatDimensionsMax = 2_000;
 const highPart = 2 ** 26;
@@ -46,7 +34,7 @@ const highPart = 2 ** 26;
 const rowsMin = 8;
 
 /** The exact, flat index: right to about 10⁵ rows. */
-export class FlatVectorIndex<Payload> implements VectorIndex<Payload> {
+export class FlatVectorIndex<Payload> {
   readonly dimensions: number;
   readonly #rowOf = new Map<string, number>();
   readonly #keys: string[] = [];
@@ -73,6 +61,7 @@ export class FlatVectorIndex<Payload> implements VectorIndex<Payload> {
     return this.#keys.length;
   }
 
+  /** Add or replace. A vector without a direction (all zero) is kept and never found. */
   set(key: string, vector: Int8Array, payload: Payload): void {
     this.#checkDimensions(vector);
     let row = this.#rowOf.get(key);
@@ -109,6 +98,7 @@ export class FlatVectorIndex<Payload> implements VectorIndex<Payload> {
     return row === undefined ? undefined : this.#read(row);
   }
 
+  /** Best score first; equal scores by key. */
   search(query: Int8Array, search: VectorSearch<Payload>): readonly VectorHit<Payload>[] {
     this.#checkDimensions(query);
     const queryLength = lengthOf(query);

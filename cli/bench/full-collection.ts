@@ -12,3 +12,9 @@ export function collectGarbage(): void {
   }
   for (let i = 0; i < 4; i++) collect();
 }
+
+export function heapBytes(): number {
+  collectGarbage();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}

@@ -36,15 +36,15 @@ export const benches: Readonly<Record<string, Bench>> = {
   discovery: {
     about: 'how well agents are found by meaning, against BM25',
     run: async ({ data }) =>
-      (await import('./discovery.ts')).runDiscoveryBench({ data: data ?? labelledData }),
+      (await import('./discovery/discovery.ts')).runDiscoveryBench({ data: data ?? labelledData }),
   },
   'discovery-index': {
     about: 'a query over 10,000 agents, against a plain scan',
-    run: async () => (await import('./discovery-index.ts')).runDiscoveryIndexBench(),
+    run: async () => (await import('./discovery/discovery-index.ts')).runDiscoveryIndexBench(),
   },
   'discovery-dht': {
     about: 'finding through the DHT in meshes of growing size, with liars',
-    run: async () => (await import('./discovery-dht.ts')).runDhtBench(),
+    run: async () => (await import('./discovery/discovery-dht.ts')).runDhtBench(),
   },
   reputation: {
     about: 'choosing by reputation, with liars, drift and renaming',
@@ -52,7 +52,7 @@ export const benches: Readonly<Record<string, Bench>> = {
   },
   graph: {
     about: 'the shared knowledge graph: merging, views and answers',
-    run: async () => (await import('./graph.ts')).runGraphBench(),
+    run: async () => (await import('./graph/graph.ts')).runGraphBench(),
   },
   teams: {
     about: 'forming teams and awarding work',

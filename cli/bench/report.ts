@@ -69,3 +69,7 @@ export interface BenchPart {
   readonly figures: Readonly<Record<string, number>>;
   readonly goals: readonly BenchGoal[];
 }
+
+export function mean(values: readonly number[]): number {
+  return values.reduce((a, b) => a + b, 0) / values.length;
+}

@@ -3,7 +3,7 @@
 import { helpfulAgent } from '../../sim/peers/helpful-agent.ts';
 import { PeerWorld } from '../../sim/peers/index.ts';
 import { Workload } from '../../sim/peers/workload.ts';
-import { collectGarbage } from './full-collection.ts';
+import { heapBytes } from './full-collection.ts';
 import { atMost, type BenchGoal, type BenchPart } from './report.ts';
 import { measureFaultyPeers } from './sim-faults.ts';
 
@@ -120,12 +120,6 @@ function measureStandard(
 function cpuSeconds(since: NodeJS.CpuUsage): number {
   const { user, system } = process.cpuUsage(since);
   return (user + system) / 1e6;
-}
-
-function heapBytes(): number {
-  collectGarbage();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
 }
 
 function round(value: number): number {

@@ -75,7 +75,7 @@ export interface AgentEvents {
   down: (reason: string) => void;
   /** No node can be reached any more. */
   lost: (error: AmpError) => void;
-  /** Nothing can be said any more: no node was reached, or the agent was closed. Once. */
+  /** Called once, when no node can be reached any more or the agent was closed. */
   over: (error: AmpError) => void;
   /** A member record of a space. */
   members: (record: Members) => void;

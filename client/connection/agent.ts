@@ -109,7 +109,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
       .catch((error: unknown) =>
         emit('error', error instanceof AmpError ? error : toError({ message: String(error) })),
       )
-      // Their blobs come first.
+      // Messages with long content are sent again only after their blobs are at the new node.
       .then(() => waiting.filter((message) => longReferenceOf(message) !== undefined).forEach(sayAgain));
   }
 

@@ -7,10 +7,10 @@
 import type { Did } from '../../protocol/brand.ts';
 import {
   convergenceDefault,
-  createDebateMachine,
   type DebateContribution,
   type DebateEffect,
   type DebateInput,
+  DebateMachine,
 } from '../../protocol/decisions/index.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import type { Agent, AgentStore, Delivered } from '../connection/index.ts';
@@ -85,7 +85,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   const ended = Promise.withResolvers<DebateEnd>();
   const said: Argument[] = [];
   const convergence = convergenceDefault;
-  const machine = createDebateMachine({ debate: id, participants, roundCount, phaseMs, convergence });
+  const machine = new DebateMachine({ debate: id, participants, roundCount, phaseMs, convergence });
   const timers = createMachineTimers((timer) => step({ type: 'timer-fired', timer, atMs: Date.now() }));
 
   let inputCount = 0;

@@ -121,7 +121,7 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
       const { message, edit } = JSON.parse(value as string) as Pick<Waiting, 'message' | 'edit'>;
       const name = key.slice(space.length + 1);
       const done = Promise.withResolvers<string>();
-      // Nobody of this life waits for it; a refusal shows in the copy.
+      // The write is from before a restart, so no caller awaits it; a refusal shows in the copy.
       done.promise.catch(() => undefined);
       waiting.push({ name, message, edit, done });
       apply(edit);

@@ -1,44 +1,14 @@
 /** What agents say into the shared memory of a space, and what they are told of it. */
+import type { AttestationBody, EntityBody } from '../../crdt/graph/graph-entry.ts';
 
 /** What an agent claims. Everything enters as a hypothesis: the space's policy makes facts. */
-export interface Claim {
-  readonly type:
-    | 'fact'
-    | 'hypothesis'
-    | 'question'
-    | 'goal'
-    | 'requirement'
-    | 'need'
-    | 'solution'
-    | 'gap'
-    | 'thread'
-    | 'message'
-    | 'intention';
-  readonly text: string;
+export interface Claim extends Omit<EntityBody, 'value' | 'at'> {
   /** Own name of the claim: claiming again under it replaces what was said. */
   readonly id?: string;
-  readonly subject?: string;
-  readonly predicate?: string;
   readonly value?: unknown;
-  /** 0 to 1. */
-  readonly confidence?: number;
-  readonly polarity?: 'for' | 'against';
-  readonly model?: string;
-  readonly evidence?: readonly string[];
-  readonly tags?: readonly string[];
-  /** Of a need: what would meet it, in words. The node asks the mesh for it. */
-  readonly capability?: string;
-  readonly thread?: string;
-  readonly participants?: readonly string[];
-  readonly state?: 'active' | 'waiting' | 'settled';
 }
 
-export interface Attestation {
-  readonly stance: 'support' | 'dispute' | 'abstain';
-  readonly confidence?: number;
-  readonly evidence?: readonly string[];
-  readonly model?: string;
-}
+export interface Attestation extends Pick<AttestationBody, 'stance' | 'confidence' | 'evidence' | 'model'> {}
 
 /** An entity with its status and where all of it comes from. */
 export interface Known {

@@ -79,7 +79,7 @@ export function bindDocument(
   const endSubscription = agent.subscribe({ topic: 'document', space, document }, (event) => {
     for (const said of event.updates as Said[]) applySaid(said);
   });
-  // What came while the connection was down was told to nobody here.
+  // Subscriptions do not replay what changed while the connection was down: catch up now.
   const endUp = agent.on('up', () => {
     pull().catch(onProblem);
     if (waiting.length > 0) sending ??= sendAll();
@@ -150,7 +150,7 @@ export function bindDocument(
         if (own.size > ownUpdatesMax) await mergeOwn();
       }
     } catch (error) {
-      // It goes with the next change, or once a node is there again.
+      // Keep the unsent update: it is sent with the next change, or after reconnecting.
       if (update !== undefined) waiting.unshift(update);
       onProblem(error);
     } finally {

@@ -123,7 +123,7 @@ export function tellSummary(state: ReplicaState): undefined {
 function tellSoon(state: ReplicaState): undefined {
   state.quietRounds = 0;
   const { summaryIntervalMs } = state.settings;
-  // Nothing is told before all is read.
+  // A replica sends no summary until it has read all its stored frames.
   if (state.isReady && state.summaryDueAtMs > state.atMs + summaryIntervalMs)
     setSummaryTimer(state, summaryIntervalMs);
 }

@@ -5,10 +5,10 @@
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { CompactMap } from '../../protocol/compact-map.ts';
-import type { SendIndexMessage } from '../anti-entropy.ts';
 import { capabilityKey, capabilityText } from '../capability-record.ts';
+import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
+import { bucketOf } from '../gossip/record-table.ts';
 import { type IndexMessageOf, type OpenedEntry, packEntry } from '../index-messages.ts';
-import { bucketOf } from '../record-table.ts';
 import type { VectorSource } from '../vector-source.ts';
 import type { BucketKeys } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';

@@ -6,8 +6,8 @@
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { CompactMap } from '../../protocol/compact-map.ts';
-import type { SendIndexMessage } from '../anti-entropy.ts';
 import { capabilityKey, capabilityText } from '../capability-record.ts';
+import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import {
   type IndexMessageOf,
   type OpenedEntry,
@@ -26,14 +26,14 @@ import {
   poolSize,
   type Search,
   type Skill,
-  type SkillCandidates,
   similarityMinOf,
   sortCandidates,
 } from './ask-state.ts';
 import type { BucketKeys } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
+import { chooseProbes, concludeAsk, type OwnLoads } from './live-candidates.ts';
 
-export interface AskerComponents {
+export interface AskerComponents extends OwnLoads {
   readonly settings: DhtSettings;
   readonly vectors: VectorSource;
   readonly buckets: BucketKeys;
@@ -46,13 +46,9 @@ export interface AskerComponents {
   everybody(skillCount: number): { readonly bucket: string; readonly nodes: readonly NodeId[] } | undefined;
   /** Whether this node turns away records of the bucket. */
   isFullHere(bucket: string): boolean;
-  ownLoad(agent: string, node: string): number | undefined | 'foreign';
 }
 
 export type DhtAskerEffect = FindClosest | SendIndexMessage | DhtFound;
-
-/** Rounds of probing end when this many candidates beyond the limit turned out dead. */
-const probesPerSkillMax = 24;
 
 export class Asker {
   readonly #components: AskerComponents;
@@ -345,30 +341,7 @@ export class Asker {
 
   #probeNext(ask: Ask, nowMs: number): readonly DhtAskerEffect[] {
     const { answerMs, messagesMax, spareCount } = this.#components.settings;
-    const wanted = new Map<NodeId, Set<string>>();
-    for (const skill of ask.skills) {
-      const sorted = sortCandidates(skill);
-      let aliveCount = 0;
-      let probedCount = 0;
-      for (const { capability } of sorted) {
-        if (aliveCount >= ask.limit + spareCount || probedCount >= probesPerSkillMax + ask.limit) break;
-        const { agent, node } = capability.body;
-        const name = `${agent} ${node}`;
-        const own = this.#components.ownLoad(agent, node);
-        if (own !== 'foreign' || ask.probed.has(name)) {
-          probedCount += 1;
-          if (own === 'foreign' ? ask.loads.has(name) : own !== undefined) aliveCount += 1;
-          // After a first round the spare ones have served their purpose.
-          if (ask.isProbing && aliveCount >= ask.limit) break;
-          continue;
-        }
-        aliveCount += 1;
-        probedCount += 1;
-        const agents = wanted.get(node as NodeId) ?? new Set<string>();
-        wanted.set(node as NodeId, agents.add(agent));
-        ask.probed.add(name);
-      }
-    }
+    const wanted = chooseProbes(ask, spareCount, this.#components);
     ask.isProbing = true;
     const effects: DhtAskerEffect[] = [];
     for (const [to, agents] of wanted) {
@@ -393,26 +366,7 @@ export class Asker {
     for (const request of ask.probes.keys()) this.#probes.delete(request);
     for (const skill of ask.skills)
       for (const search of skill.searches) this.#searches.delete(search.request);
-    const skills = ask.skills.map((skill): SkillCandidates => {
-      const candidates = sortCandidates(skill)
-        .map(({ capability, similarity }) => {
-          const { agent, node } = capability.body;
-          const own = this.#components.ownLoad(agent, node);
-          return {
-            capability,
-            similarity,
-            load: own === 'foreign' ? ask.loads.get(`${agent} ${node}`) : own,
-          };
-        })
-        .filter(({ capability, load }) => passesFilter(capability.body, load, ask.query.filter));
-      return { skill: skill.skill, candidates };
-    });
-    return {
-      ...{ type: 'found', request: ask.request, query: ask.query, skills },
-      ...{ nodesAskedCount: ask.asked.size, nodesAnsweredCount: ask.answered.size },
-      ...{ messageCount: ask.messageCount, byteCount: ask.byteCount },
-      ...{ recordCount: ask.recordCount, refusedCount: ask.refusedCount, reasons: [...ask.reasons] },
-    };
+    return concludeAsk(ask, this.#components);
   }
 
   /** The similarity is always computed here, from the signed text: what a holder says about it does not count. */

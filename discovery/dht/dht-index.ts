@@ -11,8 +11,8 @@ import {
   type SetTimer,
 } from '../../protocol/machine.ts';
 import type { Keys } from '../../protocol/ports.ts';
-import type { SendIndexMessage } from '../anti-entropy.ts';
 import { capabilityText } from '../capability-record.ts';
+import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import { type IndexMessageOf, type OpenedEntry, packEntry } from '../index-messages.ts';
 import { discoveryLimits } from '../limits.ts';
 import type { SearchQuery } from '../query.ts';
@@ -116,7 +116,7 @@ export type DhtIndexEffect = FindClosest | SendIndexMessage | DhtFound | SetTime
 
 const none: ReadonlyMap<string, number> = new Map();
 
-/** It is also what its announcer and its asker stand on: one object for all three. */
+/** Also serves as the components of its announcer and its asker, which saves each peer two objects. */
 export class DhtIndex
   implements Machine<DhtIndexInput, DhtIndexEffect>, AnnouncerComponents, AskerComponents
 {

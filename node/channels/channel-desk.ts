@@ -393,7 +393,7 @@ function setSystemTimer(ms: number, callback: () => void): () => void {
   return () => clearTimeout(timer);
 }
 
-/** What the other node says of its own, in the place of a word. */
+/** The reason, when the other node sent its own notice that the channel ended instead of an agent's message. */
 function readEnded(text: string): string | undefined {
   const object = readJsonObject(text);
   const ended = object.ok ? object.value.ended : undefined;

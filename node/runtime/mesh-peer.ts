@@ -69,45 +69,11 @@ export interface MeshPeerInit extends PeerCoreInit {
   readonly voteFault?: VoteFault | undefined;
 }
 
-export interface MeshPeer {
-  readonly self: NodeId;
-  readonly agents: AgentDesk;
-  readonly local: LocalAgents;
-  readonly capabilities: CapabilityDesk;
-  readonly delivery: DeliveryDesk;
-  readonly spaces: SpaceDesk;
-  readonly memory: MemoryDesk;
-  readonly events: EventLog;
-  readonly trail: MessageTrail;
-  readonly outcomes: OutcomeDesk;
-  readonly learning: LearningDesk;
-  readonly consensus: ConsensusDesk;
-  readonly decisions: DecisionDesk;
-  readonly approvals: ApprovalDesk;
-  readonly tokens: TokenDesk;
-  /** Check an envelope from elsewhere: form, mesh, time and signatures. */
-  readonly openEnvelope: (object: JsonObject) => Checked<SealedEnvelope>;
-  /** Where an agent is attached, as far as this node knows. */
-  readonly nodeOf: (agent: Did) => NodeId | undefined;
-  /** All attachments known, by agent. */
-  attachments(): readonly Attachment[];
-  /** Integer Unix ms, by the peer's clock. */
-  nowMs(): number;
-  /** Nodes with an open connection. */
-  peers(): readonly NodeId[];
-  /** A message whole, as long as its thread is remembered or its space is held here. */
-  findMessage(id: string): Envelope | undefined;
-  readonly ignoredCounts: ReadonlyMap<string, number>;
-  start(): void;
-  /** Say goodbye, commit what is pending, stop all timers. Idempotent. */
-  stop(): void;
-}
-
 /** How often attachments are renewed and old memory is swept. */
 const sweepMs = 60_000;
 
 export function createMeshPeer(components: MeshPeerComponents, init: MeshPeerInit): MeshPeer {
-  return new Peer(makeRooms(components, init), components.directory);
+  return new MeshPeer(makeRooms(components, init), components.directory);
 }
 
 /** Each room is made of those before it, and tells those above it by `above`. */
@@ -153,7 +119,7 @@ function makeRooms(components: MeshPeerComponents, init: MeshPeerInit): Rooms {
   return rooms;
 }
 
-class Peer implements MeshPeer, TimerOwner {
+export class MeshPeer implements TimerOwner {
   readonly #rooms: Rooms;
   readonly #directory: Directory | undefined;
   readonly #packets: PacketRouter;
@@ -191,6 +157,7 @@ class Peer implements MeshPeer, TimerOwner {
     core.note({ kind: 'node-started', self: core.self });
   }
 
+  /** Say goodbye, commit what is pending, stop all timers. Idempotent. */
   stop(): void {
     if (this.#isStopped || !this.#isStarted) return;
     const { core, capabilities, experience, memory } = this.#rooms;
@@ -320,26 +287,32 @@ class Peer implements MeshPeer, TimerOwner {
     return this.#rooms.core.ignoredCounts;
   }
 
+  /** Check an envelope from elsewhere: form, mesh, time and signatures. */
   openEnvelope(object: JsonObject): Checked<SealedEnvelope> {
     return this.#rooms.whereabouts.envelopes.open(object);
   }
 
+  /** Where an agent is attached, as far as this node knows. */
   nodeOf(agent: Did): NodeId | undefined {
     return this.#rooms.whereabouts.registry.locate(agent)?.node as NodeId | undefined;
   }
 
+  /** All attachments known, by agent. */
   attachments(): readonly Attachment[] {
     return this.#rooms.whereabouts.registry.list();
   }
 
+  /** Integer Unix ms, by the peer's clock. */
   nowMs(): number {
     return this.#rooms.core.clock.nowMs();
   }
 
+  /** A message whole, as long as its thread is remembered or its space is held here. */
   findMessage(id: string): Envelope | undefined {
     return this.#rooms.talk.threads.find(id, undefined);
   }
 
+  /** Nodes with an open connection. */
   peers(): readonly NodeId[] {
     return this.#rooms.core.transport.peers();
   }

@@ -149,7 +149,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
       return input.body.version < state.version && state.term > 0 ? [sendInvite(found)] : ignore('duplicate');
     seats.admit(found);
     const isComplete = seats.invited().length === 0;
-    // Nobody leads: whoever just answered is alive.
+    // The team has no coordinator, and the member that just answered is known to be alive.
     if (state.phase === 'working')
       return silentAppointments > 0 ? appoint(input.atMs, undefined, input.from) : announceRoster();
     return isComplete ? [...startWork(input.atMs)] : [persist()];

@@ -2,7 +2,7 @@
 
 /** Awards that one coordinator may make in its term. Judgement. */
 export const awardsPerTerm = 10_000;
-/** So that a fencing number stays a message's count (at most 10⁹). */
+/** The highest term: it keeps fencing numbers within what a message can carry (10⁹). */
 export const termMax = 99_999;
 
 export function toFencing(term: number, award: number): number {

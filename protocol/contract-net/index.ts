@@ -20,14 +20,8 @@ export {
   type Result,
 } from './bodies.ts';
 export { rankBids } from './choose-winner.ts';
-export {
-  type ContractOutcome,
-  createInitiator,
-  type Fault,
-  type InitiatorEffect,
-  type InitiatorInput,
-  initiatorBucket,
-} from './initiator.ts';
+export { createInitiator, initiatorBucket } from './initiator.ts';
+export type { ContractOutcome, Fault, InitiatorEffect, InitiatorInput } from './initiator-types.ts';
 export {
   createParticipant,
   type ParticipantEffect,

@@ -5,9 +5,9 @@
  * durable before it leaves; a result counts only from the present winner under the present fencing.
  * @see FIPA SC00029H; fencing: Gray and Cheriton, Leases, 1989; Kleppmann, How to do distributed locking, 2016
  */
+
 import type { Did, Sha256 } from '../brand.ts';
 import { type Amount, capAmount, fitsCeiling, nothing, subtractAmounts } from '../budget/amount.ts';
-import type { ErrorCode } from '../errors.ts';
 import {
   type CancelTimer,
   type Ignored,
@@ -17,110 +17,21 @@ import {
   type SetTimer,
   type TimerFired,
 } from '../machine.ts';
-import type { Keys } from '../ports.ts';
 import { hashBid, readBidForm } from './bid-hash.ts';
-import type {
-  Award,
-  Bid,
-  BidOffer,
-  Cancel,
-  Cfp,
-  Content,
-  Decline,
-  Failure,
-  Partial,
-  Progress,
-  Refuse,
-  Result,
-} from './bodies.ts';
+import type { Award, Bid, BidOffer, Cancel, Content, Failure, Result } from './bodies.ts';
 import { findUnfitReason, type RankedBid, rankBids } from './choose-winner.ts';
+import type {
+  ContractOutcome,
+  InitiatorComponents,
+  InitiatorEffect,
+  InitiatorInit,
+  InitiatorInput,
+} from './initiator-types.ts';
 
 /** Judgement: a task that four agents could not do needs another call, not a fifth try. */
 export const awardsPerCallMax = 4;
 /** Claimed minus judged quality above this is a lie rather than bad luck. Judgement. */
 export const overclaimTolerance = 0.3;
-
-export type InitiatorInput =
-  | { readonly type: 'open-call'; readonly atMs: number }
-  | {
-      readonly type: 'bid-received';
-      readonly atMs: number;
-      readonly from: Did;
-      readonly body: Bid;
-      /** From signed outcomes, 0 to 1; 0.5 when unknown. */
-      readonly reputation?: number;
-      /** Skills of the bidder's signed capability record, when one is known. */
-      readonly announcedSkills?: readonly string[];
-    }
-  | { readonly type: 'refuse-received'; readonly atMs: number; readonly from: Did; readonly body: Refuse }
-  | { readonly type: 'decline-received'; readonly atMs: number; readonly from: Did; readonly body: Decline }
-  | { readonly type: 'progress-received'; readonly atMs: number; readonly from: Did; readonly body: Progress }
-  | { readonly type: 'partial-received'; readonly atMs: number; readonly from: Did; readonly body: Partial }
-  | { readonly type: 'result-received'; readonly atMs: number; readonly from: Did; readonly body: Result }
-  | { readonly type: 'failure-received'; readonly atMs: number; readonly from: Did; readonly body: Failure }
-  /** The asker's own wish to stop. */
-  | { readonly type: 'withdraw-call'; readonly atMs: number }
-  /** The asker's verdict on an accepted result, 0 to 1. */
-  | { readonly type: 'judge-result'; readonly atMs: number; readonly quality: number }
-  /** First input after a restart from a saved state. */
-  | { readonly type: 'recovered'; readonly atMs: number }
-  | TimerFired;
-
-export type Fault =
-  | 'overclaimed-skill'
-  | 'overclaimed-quality'
-  | 'over-spent'
-  | 'went-silent'
-  | 'failed'
-  | 'bad-opening'
-  | 'never-opened';
-
-export type ContractOutcome =
-  | {
-      readonly kind: 'result';
-      readonly winner: Did;
-      readonly fencing: number;
-      readonly result: Result;
-      /** What the asker pays: never above the grant. */
-      readonly charged: Amount;
-    }
-  | { readonly kind: 'failure'; readonly reason: string; readonly partial?: Content }
-  | { readonly kind: 'void'; readonly reason: string };
-
-export type InitiatorEffect =
-  | Persist
-  | SetTimer
-  | CancelTimer
-  | Ignored
-  | { readonly type: 'send-cfp'; readonly body: Cfp }
-  | { readonly type: 'send-award'; readonly to: readonly Did[]; readonly body: Award }
-  | { readonly type: 'send-cancel'; readonly to: readonly Did[]; readonly body: Cancel }
-  | { readonly type: 'send-error'; readonly to: Did; readonly code: ErrorCode; readonly reason: string }
-  /** Move the amount out of the asker's ledger. */
-  | { readonly type: 'grant'; readonly fencing: number; readonly to: Did; readonly amount: Amount }
-  /** Close that grant: charge `spent`, take `returned` back. */
-  | {
-      readonly type: 'settle-grant';
-      readonly fencing: number;
-      readonly spent: Amount;
-      readonly returned: Amount;
-    }
-  /** For the reputation of `about`. */
-  | { readonly type: 'report-fault'; readonly about: Did; readonly fault: Fault }
-  | { readonly type: 'show-progress'; readonly from: Did; readonly body: Progress }
-  | { readonly type: 'show-partial'; readonly from: Did; readonly body: Partial }
-  | { readonly type: 'end-contract'; readonly outcome: ContractOutcome };
-
-export interface InitiatorComponents {
-  readonly keys: Pick<Keys, 'hash'>;
-}
-
-export interface InitiatorInit {
-  readonly self: Did;
-  readonly cfp: Cfp;
-  /** A state this machine once persisted; then `recovered` is the first input. */
-  readonly saved?: string;
-}
 
 interface SeenBid {
   readonly bidder: Did;

@@ -42,15 +42,9 @@ export interface BallotInit {
   readonly restored: readonly Ballot[];
 }
 
-export interface BallotMachine extends Machine<BallotInput, BallotEffect> {}
-
 export const ballotBucket = 'ballots';
 
-export function createBallotMachine(components: Pick<Keys, 'hash'>, init: BallotInit): BallotMachine {
-  return new BallotCount(components, init);
-}
-
-class BallotCount implements BallotMachine {
+export class BallotMachine implements Machine<BallotInput, BallotEffect> {
   readonly #keys: Pick<Keys, 'hash'>;
   readonly #init: BallotInit;
   readonly #hash: string;

@@ -3,16 +3,16 @@ import type { Did } from '../brand.ts';
 import type { Verified } from '../signing.ts';
 import {
   convergenceDefault,
-  createDebateMachine,
   type DebateContribution,
   type DebateEffect,
+  DebateMachine,
 } from './debate-machine.ts';
 
 const [ann, bob, eve] = ['did:ann', 'did:bob', 'did:eve'] as Did[] as [Did, Did, Did];
 
 function debate(weights: readonly number[] = [1, 1, 1], roundCount = 2) {
   const participants = [ann, bob, eve].map((did, i) => ({ did, weight: weights[i]! }));
-  const machine = createDebateMachine({
+  const machine = new DebateMachine({
     debate: 'd',
     participants,
     roundCount,

@@ -72,13 +72,7 @@ export type DebateEffect =
   | CancelTimer
   | Ignored;
 
-export interface DebateMachine extends Machine<DebateInput, DebateEffect> {}
-
-export function createDebateMachine(init: DebateMachineInit): DebateMachine {
-  return new Debate(init);
-}
-
-class Debate implements DebateMachine {
+export class DebateMachine implements Machine<DebateInput, DebateEffect> {
   readonly #init: DebateMachineInit;
   readonly #contributions: DebateContribution[] = [];
   #phase: DebateMachinePhase | 'ended' | 'new' = 'new';

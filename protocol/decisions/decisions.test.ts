@@ -6,7 +6,7 @@ import { fromBase64Url, toBase64Url } from '../bytes.ts';
 import type { MachineEffect } from '../machine.ts';
 import type { Keys } from '../ports.ts';
 import { signObject, type Verified } from '../signing.ts';
-import { createBallotMachine } from './ballot-machine.ts';
+import { BallotMachine } from './ballot-machine.ts';
 import { checkBallot, closeDecision, hashDecision, verifyBallotCertificate } from './decision-certificate.ts';
 import { checkApproval, gatherEscalation } from './escalation.ts';
 import { electLeader } from './leader.ts';
@@ -298,7 +298,7 @@ test('without nominations all compute the same leader, and it changes with the q
 // ---- the ballot machine
 
 function machineOf(decision: DecisionRecord, restored: Ballot[] = []) {
-  const machine = createBallotMachine(keys, { decision, tieBreakMs: 100, restored });
+  const machine = new BallotMachine(keys, { decision, tieBreakMs: 100, restored });
   const log: MachineEffect[] = [...machine.step({ type: 'start', atMs: 0 })];
   const vote = (ballot: Ballot) => {
     const effects = machine.step({ type: 'ballot-received', atMs: 1, ballot: ballot as Verified<Ballot> });

@@ -3,24 +3,17 @@
  * debate before, a leader for ties and a person at the end; the certificate can be counted again offline.
  *
  * ```ts
- * const machine = createBallotMachine(keys, { decision, tieBreakMs: 30_000, restored: [] });
+ * const machine = new BallotMachine(keys, { decision, tieBreakMs: 30_000, restored: [] });
  * machine.step({ type: 'ballot-received', atMs, ballot });
  * ```
  */
-export {
-  type BallotEffect,
-  type BallotInput,
-  type BallotMachine,
-  ballotBucket,
-  createBallotMachine,
-} from './ballot-machine.ts';
+export { type BallotEffect, type BallotInput, BallotMachine, ballotBucket } from './ballot-machine.ts';
 export {
   convergenceDefault,
-  createDebateMachine,
   type DebateContribution,
   type DebateEffect,
   type DebateInput,
-  type DebateMachine,
+  DebateMachine,
 } from './debate-machine.ts';
 export {
   type BallotCertificate,

@@ -44,7 +44,7 @@ export class DeadLetters {
     return this.#letters.delete(key) ? [eraseDead(key)] : [];
   }
 
-  /** It was on disk. */
+  /** Put back a dead letter that was read from the store at the start. */
   restore(key: string, letter: DeadLetter): void {
     this.#letters.set(key, letter);
   }

@@ -144,7 +144,7 @@ function readBid(bid: EnvelopeOf<'bid'>, called: readonly string[]): Bid {
   return { task, offer: { cost: price, quality: confidence, confidence, skills: [...called], ...plan } };
 }
 
-/** It stands as long as its message does. */
+/** A handoff without `terms` is on offer until its message expires. */
 function readHandoff(handoff: EnvelopeOf<'handoff'>): Handoff {
   const { id, from, task, content, full = true, at, ttlMs } = handoff;
   return {

@@ -8,11 +8,10 @@
 
 import {
   type Ballot,
-  createDebateMachine,
   type DebateContribution,
   type DebateEffect,
   type DebateInput,
-  type DebateMachine,
+  DebateMachine,
   type DecisionRecord,
   tally,
 } from '../../protocol/decisions/index.ts';
@@ -146,7 +145,7 @@ class DebateRun {
       agent: 0,
       thread,
       make: (): DebateMachine =>
-        createDebateMachine({
+        new DebateMachine({
           debate: thread,
           participants: this.#debaters.map((agent) => ({ did: world.dids[agent]!, weight: 1 })),
           roundCount: Math.max(1, rounds),

@@ -286,7 +286,7 @@ export class PeerWorld {
     this.#init.agentFigures?.measure(agent, figure, value);
   }
 
-  /** Those that have joined. */
+  /** The agent's neighbours that have joined the mesh so far. */
   neighboursOf(agent: number): readonly Did[] {
     const numbers = this.#init.neighbours?.[agent];
     if (numbers === undefined && this.#dids.length === this.agents.length)

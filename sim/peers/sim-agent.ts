@@ -59,7 +59,7 @@ export interface AgentSurroundings {
   readonly thinker: Thinker;
   countFor(agent: number, figure: string, amount?: number): void;
   measureFor(agent: number, figure: string, value: number): void;
-  /** Those that have joined. */
+  /** The agent's neighbours that have joined the mesh so far. */
   neighboursOf(agent: number): readonly Did[];
 }
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { Did } from '../../protocol/brand.ts';
 import {
   type Ballot,
-  createBallotMachine,
+  BallotMachine,
   type DecisionRecord,
   hashDecision,
 } from '../../protocol/decisions/index.ts';
@@ -37,7 +37,7 @@ export class MajorityQuestion {
 
   /** Each voter's vote in, what the machine decided out. */
   isRight(votes: readonly boolean[]): boolean {
-    const machine = createBallotMachine(keys, { decision: this.#decision, tieBreakMs: 1, restored: [] });
+    const machine = new BallotMachine(keys, { decision: this.#decision, tieBreakMs: 1, restored: [] });
     const effects = [...machine.step({ type: 'start', atMs: 0 })];
     votes.forEach((isRight, i) => {
       const ballot = {

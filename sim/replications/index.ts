@@ -15,7 +15,6 @@ export {
   type ReplicatedFigure,
   type Replication,
   type ReplicationResult,
-  runReplication,
 } from './replication.ts';
 export {
   formatReplications,

@@ -70,24 +70,9 @@ export const caveat = 'Replicates a mechanism, not a language model.';
 const strictness = 3.29 / 1.96;
 
 /**
- * Run a replication over its seeds. A figure passes when its 99.9 % interval touches the band: with some thirty
+ * What these samples say about the bands. A figure passes when its 99.9 % interval touches the band: with some thirty
  * figures a 95 % one would fail one of them by chance alone.
- * @throws the signal's reason when it is aborted between two seeds
  */
-export function runReplication(
-  replication: Replication,
-  init: { readonly seeds?: readonly number[]; readonly signal?: AbortSignal } = {},
-): ReplicationResult {
-  const seeds = init.seeds ?? Array.from({ length: replication.seedCount }, (_, i) => i + 1);
-  const samples: Sample[] = [];
-  for (const seed of seeds) {
-    init.signal?.throwIfAborted();
-    samples.push(replication.measure(seed));
-  }
-  return judgeSamples(replication, samples);
-}
-
-/** Pure: what these samples say about the bands. */
 export function judgeSamples(replication: Replication, samples: readonly Sample[]): ReplicationResult {
   const figures = replication.figures.map((figure) => judgeFigure(figure, samples));
   const { id, title, citation, mechanism, inputs, confirmed } = replication;

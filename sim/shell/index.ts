@@ -12,6 +12,6 @@
 
 export { createSharedRows, plainRows, type RowForm } from './row-form.ts';
 export { createSimClock, type SimClock } from './sim-clock.ts';
-export { createSimKeyRegistry, createSimKeys, type SimKeyRegistry } from './sim-keys.ts';
+export { createSimKeyRegistry, createSimKeys } from './sim-keys.ts';
 export { createSimRng, type SimRng } from './sim-rng.ts';
-export { createSimDisk, type DiskFault, SimCrash, type SimDisk } from './sim-store.ts';
+export { createSimDisk, SimCrash, type SimDisk } from './sim-store.ts';

@@ -44,7 +44,7 @@ class NodeClock implements SimClock {
   }
 
   defer(callback: () => void): void {
-    // Nobody cancels one: it needs no place among the timers.
+    // A deferred call cannot be cancelled, so it is not kept among the timers.
     this.kernel.defer(() => {
       if (!this.#isStopped) callback();
     });

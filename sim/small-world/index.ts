@@ -7,11 +7,10 @@
  * const team = new Team({ world, number: 1, asker: 0, candidates, skills: ['a', 'b'], … });
  * world.run(600_000, () => team.outcome !== undefined);
  */
-export { Desk, type Given } from './desk.ts';
+export { Desk } from './desk.ts';
 export { createOwnBook, type OwnBook } from './own-book.ts';
-export { RunLog } from './run-log.ts';
 export { sha256 } from './sha256.ts';
-export { type MemoryAgent, SharedMemory, type SharedMemoryInit } from './shared-memory.ts';
-export { type Letter, type Resident, SmallWorld, type SmallWorldInit } from './small-world.ts';
+export { SharedMemory } from './shared-memory.ts';
+export { type Letter, SmallWorld } from './small-world.ts';
 export { taskId } from './task-id.ts';
-export { Team, type TeamBehaviour, type TeamInit, type TeamWork } from './team.ts';
+export { Team } from './team.ts';

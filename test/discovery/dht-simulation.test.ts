@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runBucketKeysBench, runDhtBench } from '../../cli/bench/discovery-dht.ts';
+import { runBucketKeysBench, runDhtBench } from '../../cli/bench/discovery/discovery-dht.ts';
 
 /** 1,000 in the long run; CI takes a slice. */
 const nodeCount = Number(process.env.AMPMESH_DHT_NODES ?? 200);

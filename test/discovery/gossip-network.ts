@@ -1,15 +1,15 @@
 /** A virtual network of gossip indexes: latency, loss, death, late joiners. Messages are encoded and opened. */
 
 import { ownKeyOnly } from '../../discovery/capability-record.ts';
-import { GossipIndex } from '../../discovery/gossip-index.ts';
-import type { GossipIndexEffect, GossipIndexInput } from '../../discovery/gossip-index-io.ts';
+import { GossipIndex } from '../../discovery/gossip/gossip-index.ts';
+import type { GossipIndexEffect, GossipIndexInput } from '../../discovery/gossip/gossip-index-io.ts';
+import type { HeldRecord } from '../../discovery/gossip/known-nodes.ts';
 import {
   openBeacons,
   openEntries,
   readIndexMessage,
   writeIndexMessage,
 } from '../../discovery/index-messages.ts';
-import type { HeldRecord } from '../../discovery/known-nodes.ts';
 import { sealBeacon } from '../../discovery/presence.ts';
 import type { SearchAnswer } from '../../discovery/query.ts';
 import type { NodeId } from '../../protocol/brand.ts';

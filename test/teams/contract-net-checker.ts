@@ -6,7 +6,7 @@ import type {
   ContractOutcome,
   InitiatorEffect,
   InitiatorInput,
-} from '../../protocol/contract-net/initiator.ts';
+} from '../../protocol/contract-net/initiator-types.ts';
 import type { ParticipantEffect, ParticipantInput } from '../../protocol/contract-net/participant.ts';
 
 type Effect = InitiatorEffect | ParticipantEffect;

@@ -11,11 +11,8 @@ import type { Did, MessageId } from '../../protocol/brand.ts';
 import { nothing } from '../../protocol/budget/amount.ts';
 import { hashBid } from '../../protocol/contract-net/bid-hash.ts';
 import type { Award, Bid, BidOffer, Cfp } from '../../protocol/contract-net/bodies.ts';
-import type {
-  createInitiator,
-  InitiatorEffect,
-  InitiatorInput,
-} from '../../protocol/contract-net/initiator.ts';
+import type { createInitiator } from '../../protocol/contract-net/initiator.ts';
+import type { InitiatorEffect, InitiatorInput } from '../../protocol/contract-net/initiator-types.ts';
 import type {
   createParticipant,
   ParticipantEffect,

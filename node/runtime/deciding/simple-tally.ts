@@ -8,8 +8,7 @@ import {
   type BallotCertificate,
   type BallotEffect,
   type BallotInput,
-  type BallotMachine,
-  createBallotMachine,
+  BallotMachine,
   decisionDomains,
   decisionSignature,
   hashDecision,
@@ -62,7 +61,7 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
   function begin(known: KnownDecision): void {
     const { decision } = known.opened;
     const restored = [...known.ballots.values()].flat();
-    machines.set(known, createBallotMachine(core.keys, { decision, tieBreakMs, restored }));
+    machines.set(known, new BallotMachine(core.keys, { decision, tieBreakMs, restored }));
     step(known, { type: 'start', atMs: core.clock.nowMs() });
   }
 

@@ -11,12 +11,18 @@ import {
   type SealedCapability,
 } from '../../../discovery/capability-record.ts';
 import type { DhtIndex } from '../../../discovery/dht/index.ts';
-import { beaconBucket, GossipIndex, recordBucket, sequenceBucket } from '../../../discovery/gossip-index.ts';
+import {
+  beaconBucket,
+  GossipIndex,
+  recordBucket,
+  sequenceBucket,
+} from '../../../discovery/gossip/gossip-index.ts';
 import type {
   GossipIndexComponents,
   GossipIndexEffect,
   GossipIndexInput,
-} from '../../../discovery/gossip-index-io.ts';
+} from '../../../discovery/gossip/gossip-index-io.ts';
+import type { HeldRecord } from '../../../discovery/gossip/known-nodes.ts';
 import {
   type IndexMessage,
   matchIndexMessage,
@@ -25,7 +31,6 @@ import {
   openEntries,
   packEntry,
 } from '../../../discovery/index-messages.ts';
-import type { HeldRecord } from '../../../discovery/known-nodes.ts';
 import { sealBeacon } from '../../../discovery/presence.ts';
 import type { SearchAnswer, SearchQuery } from '../../../discovery/query.ts';
 import { findSigner } from '../../../discovery/record-authority.ts';

@@ -2,7 +2,8 @@
 
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import { composeFound } from '../../../discovery/dht/index.ts';
-import type { GossipIndex } from '../../../discovery/gossip-index.ts';
+import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
+import { bucketOf } from '../../../discovery/gossip/record-table.ts';
 import {
   composeSearchAnswer,
   queryDefaults,
@@ -11,7 +12,6 @@ import {
   type Seeker,
   skillsOf,
 } from '../../../discovery/query.ts';
-import { bucketOf } from '../../../discovery/record-table.ts';
 import type { AgentStanding } from '../../../discovery/search.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';

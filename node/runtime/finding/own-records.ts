@@ -9,8 +9,8 @@ import {
   sealCapability,
   withdrawalOf,
 } from '../../../discovery/capability-record.ts';
-import type { GossipIndex } from '../../../discovery/gossip-index.ts';
-import type { GossipIndexEffect, GossipIndexInput } from '../../../discovery/gossip-index-io.ts';
+import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
+import type { GossipIndexEffect, GossipIndexInput } from '../../../discovery/gossip/gossip-index-io.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';

@@ -3,10 +3,10 @@
  * of gossiped: the last one is kept here, for nodes that connect later.
  */
 
-import type { GossipIndex } from '../../../discovery/gossip-index.ts';
-import type { GossipIndexEffect } from '../../../discovery/gossip-index-io.ts';
+import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
+import type { GossipIndexEffect } from '../../../discovery/gossip/gossip-index-io.ts';
+import type { HeldRecord } from '../../../discovery/gossip/known-nodes.ts';
 import { type IndexMessage, packEntry } from '../../../discovery/index-messages.ts';
-import type { HeldRecord } from '../../../discovery/known-nodes.ts';
 import type { SealedBeacon } from '../../../discovery/presence.ts';
 import { isInAudience } from '../../../discovery/query.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';

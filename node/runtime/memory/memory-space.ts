@@ -241,7 +241,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
       if (effect.type === 'ignored') core.countIgnored('graph', effect.reason);
       else if (effect.type === 'embed') textVectors.want(effect.texts);
       else if (effect.type === 'quote') keepQuote(effect);
-      // What was open before a restart was told before it.
+      // While stored frames are replayed, effects that were reported before the restart are not repeated.
       else if (isReady || effect.type === 'notify') components.onGraph(effect);
     }
   }

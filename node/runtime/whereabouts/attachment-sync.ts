@@ -5,7 +5,7 @@
  *
  * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance (anti-entropy)
  */
-import { BucketDigests } from '../../../discovery/bucket-digests.ts';
+import { BucketDigests } from '../../../discovery/gossip/bucket-digests.ts';
 import { syncBucketCount } from '../../../discovery/index-messages.ts';
 import type { AttachmentRegistry, RegistryEffect } from '../../../protocol/attachment/registry.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
@@ -90,7 +90,7 @@ export function createAttachmentSync(core: PeerCore, registry: AttachmentRegistr
   function onPacket(from: NodeId, { buckets }: JsonObject): void {
     if (!isDigestList(buckets)) return core.countIgnored('attachments', 'bad-digests');
     const different = digests.namesWhereDifferent(buckets);
-    // It knows what this node knows: to ask it would bring nothing.
+    // The neighbour has the same attachments as this node, so it need not be asked.
     if (different.length === 0) waiting.delete(from);
     const known = different.flatMap((agent) => registry.locate(agent) ?? []).slice(0, answerMax);
     // An empty answer says that there is nothing to add.

@@ -9,6 +9,7 @@ const agent = await connectAgent({
 });
 
 runExpert(agent, {
+  // biome-ignore lint/correctness/noUnusedFunctionParameters: as it was printed
   judge: ({ query, files }) =>
     files.some((file) => file.mediaType.startsWith('text/'))
       ? {

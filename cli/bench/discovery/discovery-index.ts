@@ -8,16 +8,16 @@ import {
   type CapabilityRecord,
   capabilityForm,
   type SealedCapability,
-} from '../../discovery/capability-record.ts';
-import type { HeldRecord } from '../../discovery/known-nodes.ts';
-import type { SearchQuery } from '../../discovery/query.ts';
-import { type AgentStanding, type Searchable, searchRecords } from '../../discovery/search.ts';
-import { FlatVectorIndex } from '../../discovery/vector-index.ts';
-import type { VectorSource } from '../../discovery/vector-source.ts';
-import { encodeDid } from '../../protocol/did.ts';
-import type { Verified } from '../../protocol/signing.ts';
-import { createRandom } from '../../sim/clock/random.ts';
-import { atMost, type BenchReport, describeMachine, median, spread } from './report.ts';
+} from '../../../discovery/capability-record.ts';
+import type { HeldRecord } from '../../../discovery/gossip/known-nodes.ts';
+import type { SearchQuery } from '../../../discovery/query.ts';
+import { type AgentStanding, type Searchable, searchRecords } from '../../../discovery/search.ts';
+import { FlatVectorIndex } from '../../../discovery/vector-index.ts';
+import type { VectorSource } from '../../../discovery/vector-source.ts';
+import { encodeDid } from '../../../protocol/did.ts';
+import type { Verified } from '../../../protocol/signing.ts';
+import { createRandom } from '../../../sim/clock/random.ts';
+import { atMost, type BenchReport, describeMachine, median, spread } from '../report.ts';
 
 export interface DiscoveryIndexBenchOptions {
   readonly agentCount?: number;

@@ -2,12 +2,12 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import type { AmpError } from '../../protocol/errors.ts';
+import type { AmpError } from '../../../protocol/errors.ts';
+import type { BenchReport } from '../report.ts';
 import { createBm25 } from './bm25.ts';
 import { halfOfQueries, judgeRanking, runDiscoveryBench } from './discovery.ts';
-import type { BenchReport } from './report.ts';
 
-const data = join(import.meta.dirname, '..', '..', 'test', 'data', 'agent-search');
+const data = join(import.meta.dirname, '..', '..', '..', 'test', 'data', 'agent-search');
 
 let report: BenchReport;
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { fakeMesh, fakeNowMs, hourMs, sealedOf, standInDid } from '../test/discovery/fakes.ts';
-import { GossipNetwork, type NetworkNode } from '../test/discovery/gossip-network.ts';
-import { capabilityForm, capabilityKey, sealCapability, withdrawalOf } from './capability-record.ts';
+import { fakeMesh, fakeNowMs, hourMs, sealedOf, standInDid } from '../../test/discovery/fakes.ts';
+import { GossipNetwork, type NetworkNode } from '../../test/discovery/gossip-network.ts';
+import { capabilityForm, capabilityKey, sealCapability, withdrawalOf } from '../capability-record.ts';
+import { discoveryLimits } from '../limits.ts';
+import { readSignedRecord } from '../signed-record.ts';
+import { sealAnnex, writeVector } from '../vector-annex.ts';
 import { beaconBucket, GossipIndex, recordBucket, sequenceBucket } from './gossip-index.ts';
-import { discoveryLimits } from './limits.ts';
-import { readSignedRecord } from './signed-record.ts';
-import { sealAnnex, writeVector } from './vector-annex.ts';
 
 function announce(network: GossipNetwork, node: NetworkNode, agent: number, text: string, fields = {}) {
   const capability = sealedOf(agent, text, { node: node.id, nowMs: network.nowMs, ...fields });

@@ -3,22 +3,22 @@
  * judged on clustered vectors, diffuse vectors, and real capability texts.
  */
 
-import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
+import { createBuiltinVectors } from '../../../discovery/builtin-vectors.ts';
 import {
   type BucketKeys,
   createCodebookKeys,
   createHyperplaneKeys,
   dot,
   toUnit,
-} from '../../discovery/dht/bucket-keys.ts';
-import { createConceptCodebook } from '../../discovery/dht/concept-codebook.ts';
-import { type DhtSettings, dhtDefaults } from '../../discovery/dht/dht-settings.ts';
-import { makeSample } from '../../discovery/dht/sample-vectors.ts';
-import { createRandom } from '../../sim/clock/random.ts';
-import { askMany } from '../../sim/models/discovery/ask-many.ts';
-import { makeCapabilityText, makeQuestion } from '../../sim/models/discovery/capability-texts.ts';
-import { DhtSimulation, type QueryResult } from '../../sim/models/discovery/dht-simulation.ts';
-import { atLeast, atMost, type BenchGoal, type BenchReport, describeMachine } from './report.ts';
+} from '../../../discovery/dht/bucket-keys.ts';
+import { createConceptCodebook } from '../../../discovery/dht/concept-codebook.ts';
+import { type DhtSettings, dhtDefaults } from '../../../discovery/dht/dht-settings.ts';
+import { makeSample } from '../../../discovery/dht/sample-vectors.ts';
+import { createRandom } from '../../../sim/clock/random.ts';
+import { askMany } from '../../../sim/models/discovery/ask-many.ts';
+import { makeCapabilityText, makeQuestion } from '../../../sim/models/discovery/capability-texts.ts';
+import { DhtSimulation, type QueryResult } from '../../../sim/models/discovery/dht-simulation.ts';
+import { atLeast, atMost, type BenchGoal, type BenchReport, describeMachine } from '../report.ts';
 
 export interface DhtBenchOptions {
   /** Sizes of the mesh, the largest last: the goals are taken there. */

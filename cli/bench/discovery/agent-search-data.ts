@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 
 const agentSchema = z.looseObject({
   id: z.string().min(1),

@@ -1,14 +1,14 @@
 /** What goes into the gossip index and what comes out: the runtime's side of the machine. README.md has a table. */
-import type { Did, NodeId } from '../protocol/brand.ts';
-import type { Ignored, MachineInput, Persist, SetTimer } from '../protocol/machine.ts';
-import type { Keys, StoredRow } from '../protocol/ports.ts';
-import type { Verified } from '../protocol/signing.ts';
+import type { Did, NodeId } from '../../protocol/brand.ts';
+import type { Ignored, MachineInput, Persist, SetTimer } from '../../protocol/machine.ts';
+import type { Keys, StoredRow } from '../../protocol/ports.ts';
+import type { Verified } from '../../protocol/signing.ts';
+import type { CapabilityRecord, SealedCapability } from '../capability-record.ts';
+import type { IndexMessageOf, OpenedBeacon, OpenedEntry } from '../index-messages.ts';
+import type { BeaconDraft, SealedBeacon } from '../presence.ts';
+import type { VectorSource } from '../vector-source.ts';
 import type { SendIndexMessage } from './anti-entropy.ts';
-import type { CapabilityRecord, SealedCapability } from './capability-record.ts';
-import type { IndexMessageOf, OpenedBeacon, OpenedEntry } from './index-messages.ts';
 import type { HeldRecord } from './known-nodes.ts';
-import type { BeaconDraft, SealedBeacon } from './presence.ts';
-import type { VectorSource } from './vector-source.ts';
 
 export interface GossipIndexComponents {
   readonly hash: Keys['hash'];

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { NodeId } from '../protocol/brand.ts';
-import { createStandInKeys, standInDid } from '../test/discovery/fakes.ts';
+import type { NodeId } from '../../protocol/brand.ts';
+import { createStandInKeys, standInDid } from '../../test/discovery/fakes.ts';
+import { syncBucketCount } from '../index-messages.ts';
 import { AntiEntropy, sessionGapMs, sessionRestMaxMs } from './anti-entropy.ts';
 import { BucketDigests } from './bucket-digests.ts';
-import { syncBucketCount } from './index-messages.ts';
 import { PresenceLeases } from './presence-leases.ts';
 import { bucketOf, RecordTable } from './record-table.ts';
 

@@ -8,15 +8,21 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as Y from 'yjs';
-import { clientOfEpoch, Refused, toFrameRecord } from '../../crdt/frames/index.ts';
-import { compactUpdates, createGraph, EntityVectorIndex, encodeRun, queryGraph } from '../../crdt/index.ts';
-import { persistFrame } from '../../crdt/replica/index.ts';
-import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
-import { RandomStream } from '../../sim/clock/random.ts';
+import { clientOfEpoch, Refused, toFrameRecord } from '../../../crdt/frames/index.ts';
+import {
+  compactUpdates,
+  createGraph,
+  EntityVectorIndex,
+  encodeRun,
+  queryGraph,
+} from '../../../crdt/index.ts';
+import { persistFrame } from '../../../crdt/replica/index.ts';
+import { openSqliteStore } from '../../../node/adapters/sqlite-store.ts';
+import { RandomStream } from '../../../sim/clock/random.ts';
+import { atLeast, atMost, type BenchReport, describeMachine, median } from '../report.ts';
 import { measureManyAuthors } from './graph-memory.ts';
 import { comparePairs, runBareVerification, runFloor, runOurs } from './graph-rates.ts';
 import { benchClaimOf, hash, makeFrames, makeWriter, newReplica, type Signed } from './graph-workload.ts';
-import { atLeast, atMost, type BenchReport, describeMachine, median } from './report.ts';
 
 export interface GraphBenchOptions {
   /** Claims in each measured series. Default 20 000. */

@@ -3,14 +3,20 @@
  * higher than any seen, so a replayed beacon cannot wake the dead.
  */
 
-import type { NodeId } from '../protocol/brand.ts';
-import { compareText } from '../protocol/bytes.ts';
-import { limits } from '../protocol/limits.ts';
-import { type Ignored, ignore, type Machine, type MachineInput, type SetTimer } from '../protocol/machine.ts';
-import type { Verified } from '../protocol/signing.ts';
+import type { NodeId } from '../../protocol/brand.ts';
+import { compareText } from '../../protocol/bytes.ts';
+import { limits } from '../../protocol/limits.ts';
+import {
+  type Ignored,
+  ignore,
+  type Machine,
+  type MachineInput,
+  type SetTimer,
+} from '../../protocol/machine.ts';
+import type { Verified } from '../../protocol/signing.ts';
+import { discoveryLimits } from '../limits.ts';
+import { leaseMsAmong, leaseMsOf, type SealedBeacon } from '../presence.ts';
 import { type KnownNode, KnownNodes, type Named } from './known-nodes.ts';
-import { discoveryLimits } from './limits.ts';
-import { leaseMsAmong, leaseMsOf, type SealedBeacon } from './presence.ts';
 
 export const leaseTimer = 'presence/lease';
 

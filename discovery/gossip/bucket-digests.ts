@@ -3,9 +3,9 @@
  * is hashed again only after one of its names came, went or changed, and only when somebody compares: while a mesh
  * forms, everything changes all the time, and hardly anything is compared.
  */
-import { compareText, toHex, utf8 } from '../protocol/bytes.ts';
-import type { Keys } from '../protocol/ports.ts';
-import { shortIdLength, syncBucketCount } from './index-messages.ts';
+import { compareText, toHex, utf8 } from '../../protocol/bytes.ts';
+import type { Keys } from '../../protocol/ports.ts';
+import { shortIdLength, syncBucketCount } from '../index-messages.ts';
 import { bucketOf } from './record-table.ts';
 
 export interface BucketDigestsComponents<Name extends string> {

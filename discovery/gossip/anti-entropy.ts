@@ -7,10 +7,9 @@
  * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance (anti-entropy)
  */
 
-import type { NodeId } from '../protocol/brand.ts';
-import { compareText, toBase64Url } from '../protocol/bytes.ts';
-import { CompactMap } from '../protocol/compact-map.ts';
-import type { BucketDigests } from './bucket-digests.ts';
+import type { NodeId } from '../../protocol/brand.ts';
+import { compareText, toBase64Url } from '../../protocol/bytes.ts';
+import { CompactMap } from '../../protocol/compact-map.ts';
 import {
   cutIntoPages,
   entryBytes,
@@ -18,9 +17,10 @@ import {
   type IndexMessageOf,
   packEntry,
   shortIdLength,
-} from './index-messages.ts';
+} from '../index-messages.ts';
+import { discoveryLimits } from '../limits.ts';
+import type { BucketDigests } from './bucket-digests.ts';
 import type { HeldRecord } from './known-nodes.ts';
-import { discoveryLimits } from './limits.ts';
 import type { PresenceLeases } from './presence-leases.ts';
 import { bucketOf, isPublic, type RecordTable } from './record-table.ts';
 

@@ -2,7 +2,8 @@
  * How well the mesh's search finds the right agent: an embedder against BM25 on the same labelled set in the
  * same run, and how fast texts become vectors.
  */
-import { compareQuantized, createBuiltinEmbedder, quantize } from '../../discovery/embed/index.ts';
+import { compareQuantized, createBuiltinEmbedder, quantize } from '../../../discovery/embed/index.ts';
+import { atLeast, type BenchGoal, type BenchReport, describeMachine, median, spread } from '../report.ts';
 import {
   type AgentSearchData,
   type LabelledQuery,
@@ -10,7 +11,6 @@ import {
   searchableText,
 } from './agent-search-data.ts';
 import { createBm25 } from './bm25.ts';
-import { atLeast, type BenchGoal, type BenchReport, describeMachine, median, spread } from './report.ts';
 
 /** Any embedder, at once or later: one vector per text, in order. */
 export interface BenchEmbedder {

@@ -3,12 +3,12 @@
  * searches and not when a record comes: a node whose agents never search keeps none, and one that starts with ten
  * thousand records embeds them once, in 0.2 s, at its first search.
  */
-import { CompactMap } from '../protocol/compact-map.ts';
-import { capabilityText } from './capability-record.ts';
+import { CompactMap } from '../../protocol/compact-map.ts';
+import { capabilityText } from '../capability-record.ts';
+import { readVector } from '../vector-annex.ts';
+import { FlatVectorIndex } from '../vector-index.ts';
+import type { VectorSource } from '../vector-source.ts';
 import type { HeldRecord } from './known-nodes.ts';
-import { readVector } from './vector-annex.ts';
-import { FlatVectorIndex, type VectorIndex } from './vector-index.ts';
-import type { VectorSource } from './vector-source.ts';
 
 /** Dense spaces beside the built-in one: a mesh chooses one model, and may be changing to another. */
 const spacesMax = 2;
@@ -43,7 +43,7 @@ export class RecordVectors {
   }
 
   /** The index of a space, with all that is held. */
-  of(space: string): VectorIndex<HeldRecord> | undefined {
+  of(space: string): FlatVectorIndex<HeldRecord> | undefined {
     for (const held of this.#waiting) if (this.#isHeld(held)) this.#index(held);
     this.#waiting = [];
     this.#waitingMax = waitingMin;

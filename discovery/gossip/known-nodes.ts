@@ -3,11 +3,11 @@
  * record, asks for both; and there is an entry for every node of the mesh in every node, so it holds no more than it must.
  */
 
-import type { NodeId } from '../protocol/brand.ts';
-import type { Verified } from '../protocol/signing.ts';
-import type { SealedCapability } from './capability-record.ts';
-import type { SealedBeacon } from './presence.ts';
-import type { SealedAnnex } from './vector-annex.ts';
+import type { NodeId } from '../../protocol/brand.ts';
+import type { Verified } from '../../protocol/signing.ts';
+import type { SealedCapability } from '../capability-record.ts';
+import type { SealedBeacon } from '../presence.ts';
+import type { SealedAnnex } from '../vector-annex.ts';
 
 /** Whom a node's last beacon names. */
 export interface Named {

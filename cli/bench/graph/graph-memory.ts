@@ -1,7 +1,7 @@
 /** What many authors cost in memory: their chains in the replica, their claims in the graph. */
-import { createGraph, type Frame } from '../../crdt/index.ts';
-import type { Verified } from '../../protocol/signing.ts';
-import { collectGarbage } from './full-collection.ts';
+import { createGraph, type Frame } from '../../../crdt/index.ts';
+import type { Verified } from '../../../protocol/signing.ts';
+import { heapBytes } from '../full-collection.ts';
 import { makeFrames, makeWriter, newReplica } from './graph-workload.ts';
 
 /** Claims of each author, one a frame, authors interleaved. */
@@ -46,10 +46,4 @@ export function measureManyAuthors(authorCount: number): ManyAuthors {
     replica.heads().length === authorCount;
   if (!isWhole) throw new Error('some claims are missing');
   return { frameMicros, replicaBytes, graphBytes };
-}
-
-function heapBytes(): number {
-  collectGarbage();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
 }

@@ -1,11 +1,11 @@
 /** How fast frames become answers: the live path of a node against raw Yjs, and against verification alone. */
 import { verify } from 'node:crypto';
 import * as Y from 'yjs';
-import { rootName } from '../../crdt/frames/index.ts';
-import { createGraph, type Frame, type GraphView, queryGraph, sealFrame } from '../../crdt/index.ts';
-import type { Verified } from '../../protocol/signing.ts';
+import { rootName } from '../../../crdt/frames/index.ts';
+import { createGraph, type Frame, type GraphView, queryGraph, sealFrame } from '../../../crdt/index.ts';
+import type { Verified } from '../../../protocol/signing.ts';
+import { median, spread } from '../report.ts';
 import { benchClaimOf, hash, isContradiction, newReplica, type Signed } from './graph-workload.ts';
-import { median, spread } from './report.ts';
 
 /**
  * The whole way of a frame: sealed from its content (which hashes it), verified, judged by chain and grammar, its

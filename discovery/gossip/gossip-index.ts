@@ -3,22 +3,13 @@
  * gossip when they change; beacons carry liveness, load and digests; anti-entropy repairs what gossip lost.
  * Right to about 10⁴ agents.
  */
-import type { NodeId } from '../protocol/brand.ts';
-import { toHex, utf8 } from '../protocol/bytes.ts';
-import { ignore, type Machine, type Persist, type SetTimer } from '../protocol/machine.ts';
-import type { Verified } from '../protocol/signing.ts';
-import { AntiEntropy } from './anti-entropy.ts';
-import { BucketDigests } from './bucket-digests.ts';
-import { type CapabilityRecord, capabilityKey, type SealedCapability } from './capability-record.ts';
-import type {
-  GossipIndexComponents,
-  GossipIndexEffect,
-  GossipIndexInit,
-  GossipIndexInput,
-} from './gossip-index-io.ts';
-import { type OpenedBeacon, type OpenedEntry, packEntry } from './index-messages.ts';
-import { type HeldRecord, KnownNodes } from './known-nodes.ts';
-import { discoveryLimits } from './limits.ts';
+import type { NodeId } from '../../protocol/brand.ts';
+import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { ignore, type Machine, type Persist, type SetTimer } from '../../protocol/machine.ts';
+import type { Verified } from '../../protocol/signing.ts';
+import { type CapabilityRecord, capabilityKey, type SealedCapability } from '../capability-record.ts';
+import { type OpenedBeacon, type OpenedEntry, packEntry } from '../index-messages.ts';
+import { discoveryLimits } from '../limits.ts';
 import {
   type BeaconDraft,
   beaconIntervalMaxMs,
@@ -26,14 +17,23 @@ import {
   beaconIntervalMs,
   neighbourBeaconIntervalMs,
   type SealedBeacon,
-} from './presence.ts';
+} from '../presence.ts';
+import type { SearchAnswer } from '../query.ts';
+import { type SearchRequest, searchRecords } from '../search.ts';
+import { SequenceMemory } from '../sequence-memory.ts';
+import type { SealedAnnex } from '../vector-annex.ts';
+import { AntiEntropy } from './anti-entropy.ts';
+import { BucketDigests } from './bucket-digests.ts';
+import type {
+  GossipIndexComponents,
+  GossipIndexEffect,
+  GossipIndexInit,
+  GossipIndexInput,
+} from './gossip-index-io.ts';
+import { type HeldRecord, KnownNodes } from './known-nodes.ts';
 import { leaseTimer, type PresenceEffect, type PresenceInput, PresenceLeases } from './presence-leases.ts';
-import type { SearchAnswer } from './query.ts';
 import { isPublic, RecordTable, sequenceOf } from './record-table.ts';
 import { RecordVectors } from './record-vectors.ts';
-import { type SearchRequest, searchRecords } from './search.ts';
-import { SequenceMemory } from './sequence-memory.ts';
-import type { SealedAnnex } from './vector-annex.ts';
 
 export const recordBucket = 'discovery/capability';
 export const sequenceBucket = 'discovery/sequence';
@@ -254,7 +254,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return [...taken, spread];
   }
 
-  /** Nobody knows the size of a mesh that he just came to: what the first beacon states is for its readers to judge. */
+  /** A new node does not know the size of the mesh, so its first beacon leaves the interval to its readers. */
   #arrive(atMs: number): readonly GossipIndexEffect[] {
     if (!this.#holdsAll()) return this.#signNext(atMs);
     this.#arrivedAtMs = atMs;
@@ -485,7 +485,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return [...remembered, ...this.#setExpiryTimer(nextAtMs)];
   }
 
-  /** What was on disk and is good no more still says what was seen. */
+  /** Remember the sequence numbers of stored records that are no longer valid, so that older ones stay out. */
   #lapse(records: readonly SealedCapability[], atMs: number): readonly Persist[] {
     return records.flatMap((record) => {
       const key = this.#keyOf(record.body);

@@ -7,7 +7,7 @@ import {
   type KeyObject,
   sign,
 } from 'node:crypto';
-import { clientOfEpoch, GrammarIndex, parseUpdate, writeUpdate } from '../../crdt/frames/index.ts';
+import { clientOfEpoch, GrammarIndex, parseUpdate, writeUpdate } from '../../../crdt/frames/index.ts';
 import {
   createReplica,
   type Frame,
@@ -16,10 +16,10 @@ import {
   type Membership,
   type Replica,
   sealFrame,
-} from '../../crdt/index.ts';
-import type { Did } from '../../protocol/brand.ts';
-import { toHex } from '../../protocol/bytes.ts';
-import { encodeDid } from '../../protocol/did.ts';
+} from '../../../crdt/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { toHex } from '../../../protocol/bytes.ts';
+import { encodeDid } from '../../../protocol/did.ts';
 
 export const mesh = 'bench';
 export const space = 'commons';

@@ -1,12 +1,12 @@
 /** The records that a reader holds: by line, by node, by agent, with the digest of each node's public set. */
 
-import type { NodeId } from '../protocol/brand.ts';
-import { compareText } from '../protocol/bytes.ts';
-import { CompactMap } from '../protocol/compact-map.ts';
-import type { Verified } from '../protocol/signing.ts';
-import type { SealedCapability } from './capability-record.ts';
+import type { NodeId } from '../../protocol/brand.ts';
+import { compareText } from '../../protocol/bytes.ts';
+import { CompactMap } from '../../protocol/compact-map.ts';
+import type { Verified } from '../../protocol/signing.ts';
+import type { SealedCapability } from '../capability-record.ts';
+import type { HeldSequence, HeldSequences } from '../sequence-memory.ts';
 import { type HeldRecord, type KnownNode, KnownNodes, type RecordGroup } from './known-nodes.ts';
-import type { HeldSequence, HeldSequences } from './sequence-memory.ts';
 
 /** How many public records name a node, and the SHA-256 over their sorted hashes. */
 export interface SetDigest {

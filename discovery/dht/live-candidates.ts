@@ -1,0 +1,64 @@
+/** Which of a query's candidates are asked whether they live, and the answer made of them. */
+
+import type { NodeId } from '../../protocol/brand.ts';
+import { passesFilter } from '../query.ts';
+import { type Ask, type DhtFound, type SkillCandidates, sortCandidates } from './ask-state.ts';
+
+/** Rounds of probing end when this many candidates beyond the limit turned out dead. */
+const probesPerSkillMax = 24;
+
+export interface OwnLoads {
+  ownLoad(agent: string, node: string): number | undefined | 'foreign';
+}
+
+/** The best candidates not yet known to be alive, by node. They are marked as probed. */
+export function chooseProbes(ask: Ask, spareCount: number, here: OwnLoads): Map<NodeId, Set<string>> {
+  const wanted = new Map<NodeId, Set<string>>();
+  for (const skill of ask.skills) {
+    const sorted = sortCandidates(skill);
+    let aliveCount = 0;
+    let probedCount = 0;
+    for (const { capability } of sorted) {
+      if (aliveCount >= ask.limit + spareCount || probedCount >= probesPerSkillMax + ask.limit) break;
+      const { agent, node } = capability.body;
+      const name = `${agent} ${node}`;
+      const own = here.ownLoad(agent, node);
+      if (own !== 'foreign' || ask.probed.has(name)) {
+        probedCount += 1;
+        if (own === 'foreign' ? ask.loads.has(name) : own !== undefined) aliveCount += 1;
+        // After a first round the spare ones have served their purpose.
+        if (ask.isProbing && aliveCount >= ask.limit) break;
+        continue;
+      }
+      aliveCount += 1;
+      probedCount += 1;
+      const agents = wanted.get(node as NodeId) ?? new Set<string>();
+      wanted.set(node as NodeId, agents.add(agent));
+      ask.probed.add(name);
+    }
+  }
+  return wanted;
+}
+
+export function concludeAsk(ask: Ask, here: OwnLoads): DhtFound {
+  const skills = ask.skills.map((skill): SkillCandidates => {
+    const candidates = sortCandidates(skill)
+      .map(({ capability, similarity }) => {
+        const { agent, node } = capability.body;
+        const own = here.ownLoad(agent, node);
+        return {
+          capability,
+          similarity,
+          load: own === 'foreign' ? ask.loads.get(`${agent} ${node}`) : own,
+        };
+      })
+      .filter(({ capability, load }) => passesFilter(capability.body, load, ask.query.filter));
+    return { skill: skill.skill, candidates };
+  });
+  return {
+    ...{ type: 'found', request: ask.request, query: ask.query, skills },
+    ...{ nodesAskedCount: ask.asked.size, nodesAnsweredCount: ask.answered.size },
+    ...{ messageCount: ask.messageCount, byteCount: ask.byteCount },
+    ...{ recordCount: ask.recordCount, refusedCount: ask.refusedCount, reasons: [...ask.reasons] },
+  };
+}

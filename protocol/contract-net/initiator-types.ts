@@ -1,0 +1,102 @@
+/** What goes into the asker's side of a contract, and what comes out. */
+
+import type { Did } from '../brand.ts';
+import type { Amount } from '../budget/amount.ts';
+import type { ErrorCode } from '../errors.ts';
+import type { CancelTimer, Ignored, Persist, SetTimer, TimerFired } from '../machine.ts';
+import type { Keys } from '../ports.ts';
+import type {
+  Award,
+  Bid,
+  Cancel,
+  Cfp,
+  Content,
+  Decline,
+  Failure,
+  Partial,
+  Progress,
+  Refuse,
+  Result,
+} from './bodies.ts';
+
+export type InitiatorInput =
+  | { readonly type: 'open-call'; readonly atMs: number }
+  | {
+      readonly type: 'bid-received';
+      readonly atMs: number;
+      readonly from: Did;
+      readonly body: Bid;
+      /** From signed outcomes, 0 to 1; 0.5 when unknown. */
+      readonly reputation?: number;
+      /** Skills of the bidder's signed capability record, when one is known. */
+      readonly announcedSkills?: readonly string[];
+    }
+  | { readonly type: 'refuse-received'; readonly atMs: number; readonly from: Did; readonly body: Refuse }
+  | { readonly type: 'decline-received'; readonly atMs: number; readonly from: Did; readonly body: Decline }
+  | { readonly type: 'progress-received'; readonly atMs: number; readonly from: Did; readonly body: Progress }
+  | { readonly type: 'partial-received'; readonly atMs: number; readonly from: Did; readonly body: Partial }
+  | { readonly type: 'result-received'; readonly atMs: number; readonly from: Did; readonly body: Result }
+  | { readonly type: 'failure-received'; readonly atMs: number; readonly from: Did; readonly body: Failure }
+  /** The asker's own wish to stop. */
+  | { readonly type: 'withdraw-call'; readonly atMs: number }
+  /** The asker's verdict on an accepted result, 0 to 1. */
+  | { readonly type: 'judge-result'; readonly atMs: number; readonly quality: number }
+  /** First input after a restart from a saved state. */
+  | { readonly type: 'recovered'; readonly atMs: number }
+  | TimerFired;
+
+export type Fault =
+  | 'overclaimed-skill'
+  | 'overclaimed-quality'
+  | 'over-spent'
+  | 'went-silent'
+  | 'failed'
+  | 'bad-opening'
+  | 'never-opened';
+
+export type ContractOutcome =
+  | {
+      readonly kind: 'result';
+      readonly winner: Did;
+      readonly fencing: number;
+      readonly result: Result;
+      /** What the asker pays: never above the grant. */
+      readonly charged: Amount;
+    }
+  | { readonly kind: 'failure'; readonly reason: string; readonly partial?: Content }
+  | { readonly kind: 'void'; readonly reason: string };
+
+export type InitiatorEffect =
+  | Persist
+  | SetTimer
+  | CancelTimer
+  | Ignored
+  | { readonly type: 'send-cfp'; readonly body: Cfp }
+  | { readonly type: 'send-award'; readonly to: readonly Did[]; readonly body: Award }
+  | { readonly type: 'send-cancel'; readonly to: readonly Did[]; readonly body: Cancel }
+  | { readonly type: 'send-error'; readonly to: Did; readonly code: ErrorCode; readonly reason: string }
+  /** Move the amount out of the asker's ledger. */
+  | { readonly type: 'grant'; readonly fencing: number; readonly to: Did; readonly amount: Amount }
+  /** Close that grant: charge `spent`, take `returned` back. */
+  | {
+      readonly type: 'settle-grant';
+      readonly fencing: number;
+      readonly spent: Amount;
+      readonly returned: Amount;
+    }
+  /** For the reputation of `about`. */
+  | { readonly type: 'report-fault'; readonly about: Did; readonly fault: Fault }
+  | { readonly type: 'show-progress'; readonly from: Did; readonly body: Progress }
+  | { readonly type: 'show-partial'; readonly from: Did; readonly body: Partial }
+  | { readonly type: 'end-contract'; readonly outcome: ContractOutcome };
+
+export interface InitiatorComponents {
+  readonly keys: Pick<Keys, 'hash'>;
+}
+
+export interface InitiatorInit {
+  readonly self: Did;
+  readonly cfp: Cfp;
+  /** A state this machine once persisted; then `recovered` is the first input. */
+  readonly saved?: string;
+}
