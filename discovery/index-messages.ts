@@ -119,7 +119,7 @@ export function readIndexMessage(bytes: Uint8Array): Checked<IndexMessage> {
 
 /** The form of an index message, of parsed JSON. */
 export function matchIndexMessage(body: JsonObject): Checked<IndexMessage> {
-  return matchReceived(indexMessageSchema as unknown as z.ZodType<IndexMessage>, body);
+  return matchReceived(indexMessageSchema as z.ZodType<IndexMessage>, body);
 }
 
 /** What is read; what is written stays well below, because one large beacon may be alone in a message. */

@@ -38,12 +38,12 @@ export function readAgentObject(object: JsonObject): Checked<AgentMessage> {
   if (!head.ok) return head;
   const type = head.value;
   if (isEnvelopeType(type)) {
-    const draft = matchSchema(draftSchemas[type] as unknown as z.ZodType<Draft>, object);
+    const draft = matchSchema(draftSchemas[type] as z.ZodType<Draft>, object);
     return draft.ok ? checkSizes(draft.value, { kind: 'draft', draft: draft.value }) : draft;
   }
   if (!isEdgeType(type))
     return refuse('AMP-1006', `There is no message type "${type.slice(0, 64)}".`, 'type');
-  const message = matchSchema(edgeSchemas[type] as unknown as z.ZodType<EdgeMessage>, object);
+  const message = matchSchema(edgeSchemas[type] as z.ZodType<EdgeMessage>, object);
   return message.ok ? accept({ kind: 'edge', message: message.value }) : message;
 }
 
@@ -55,7 +55,7 @@ export function readEnvelope(object: JsonObject): Checked<Envelope> {
   const head = checkHead(object);
   if (!head.ok) return head;
   const schema = isEnvelopeType(head.value) ? envelopeSchemas[head.value] : laterEnvelopeSchema;
-  const envelope = matchReceived(schema as unknown as z.ZodType<Envelope>, object);
+  const envelope = matchReceived(schema as z.ZodType<Envelope>, object);
   return envelope.ok ? checkSizes(envelope.value, envelope.value) : envelope;
 }
 

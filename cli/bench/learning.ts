@@ -296,7 +296,7 @@ function play(
 /** Its signature is not what is measured. */
 function sealedOf(body: Play): Verified<SealedPlay> {
   const id = `${body.asker} ${body.coalition}`;
-  return { body, id, bytes: new Uint8Array() } as unknown as Verified<SealedPlay>;
+  return { body, id, bytes: new Uint8Array() } as Verified<SealedPlay>;
 }
 
 /** The median of three uniform draws is Beta(2, 2). */

@@ -277,7 +277,7 @@ function makeOutcome(
     ...{ confidence: bid.confidence, at, sig: '' },
   };
   // Signatures are checked before the book sees an outcome; here nothing is at stake in them.
-  return { body, bytes: new Uint8Array(), id: task } as unknown as Verified<SealedOutcome>;
+  return { body, bytes: new Uint8Array(), id: task } as Verified<SealedOutcome>;
 }
 
 function bestBy(bids: readonly Bid[], score: (bid: Bid) => number): Bid {

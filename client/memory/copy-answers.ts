@@ -54,7 +54,7 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
     return { index, vector };
   }
 
-  const say = (answers: readonly GraphAnswer[]) => answers as unknown as readonly Known[];
+  const say = (answers: readonly GraphAnswer[]) => answers as readonly Known[];
   return {
     query({ text, min, ...filter } = {}) {
       if (text === undefined) return say(queryGraph(graph, filter as object));

@@ -46,8 +46,8 @@ export type MemoryBody = z.infer<typeof bodySchema>;
 
 export function readMemoryBody(body: JsonObject): Checked<MemoryBody> {
   // Most bodies are summaries, and what is inside is checked by `crdt`.
-  if (isSummary(body)) return accept(body as unknown as MemoryBody);
-  return matchReceived(bodySchema as unknown as z.ZodType<MemoryBody>, body);
+  if (isSummary(body)) return accept(body as MemoryBody);
+  return matchReceived(bodySchema as z.ZodType<MemoryBody>, body);
 }
 
 /** Exactly what the schema lets pass as a summary; what is refused here, the schema itself explains. */

@@ -57,9 +57,7 @@ const shortTextLength = 20;
 
 type WithLatin1 = Uint8Array & { latin1Slice?: (from: number, to: number) => string };
 const latin1 =
-  typeof Buffer === 'undefined'
-    ? undefined
-    : (Buffer.prototype as unknown as Required<WithLatin1>).latin1Slice;
+  typeof Buffer === 'undefined' ? undefined : (Buffer.prototype as Required<WithLatin1>).latin1Slice;
 
 export class ByteReader {
   readonly bytes: Uint8Array;

@@ -144,7 +144,7 @@ export function readFrameRecord(value: unknown, hash: HashBytes): Checked<Frame>
   if (updateBytes === undefined) return bad('update', 'is no base64url');
   const sigBytes = typeof sig === 'string' && sig.length === 86 ? fromBase64Url(sig) : undefined;
   if (sigBytes === undefined) return bad('sig', 'is no base64url of 64 bytes');
-  const content = { ...rest, update: updateBytes } as unknown as FrameContent;
+  const content = { ...rest, update: updateBytes } as FrameContent;
   const wrong = findWrongField(content);
   return wrong === undefined ? accept(sealFrame(content, sigBytes, hash)) : bad(wrong, 'has a wrong form');
 }

@@ -262,7 +262,7 @@ export function attestEdit(body: unknown): Checked<Edit> {
 
 /** Keep what another author said, in one's own name: its author forked, and one's attestation rests on it. */
 export function quoteEdit(target: string, body: EntityBody): Checked<Edit> {
-  return keyed(`q/${target}`, { target, body: { ...body } } as unknown as EntryValue);
+  return keyed(`q/${target}`, { target, body: { ...body } } as EntryValue);
 }
 
 /** `key`: of the author's own entry. */

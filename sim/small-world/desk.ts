@@ -36,7 +36,7 @@ export class Desk<Input extends MachineInput, Effect extends AnyEffect> {
   give(input: Given<Input>): void {
     const { world, agent, watch } = this.#init;
     if (!world.isUp(agent)) return;
-    const effects = this.#machine.step({ ...input, atMs: world.nowMs } as unknown as Input);
+    const effects = this.#machine.step({ ...input, atMs: world.nowMs } as Input);
     for (const effect of effects) {
       watch?.(effect);
       this.#perform(effect);
@@ -46,7 +46,7 @@ export class Desk<Input extends MachineInput, Effect extends AnyEffect> {
   /** A machine of an agent that came back: what it had persisted, and the news that it is back. */
   restart(): void {
     this.#machine = this.#init.make(this.#saved);
-    if (this.#saved !== undefined) this.give({ type: 'recovered' } as unknown as Given<Input>);
+    if (this.#saved !== undefined) this.give({ type: 'recovered' } as Given<Input>);
   }
 
   #perform(effect: Effect): void {
@@ -66,7 +66,7 @@ export class Desk<Input extends MachineInput, Effect extends AnyEffect> {
     }
     if (type === 'cancel-timer')
       return world.cancelTimer(agent, (effect as unknown as { timer: string }).timer);
-    const { to, body } = effect as unknown as { to?: Did | readonly Did[]; body?: unknown };
+    const { to, body } = effect as { to?: Did | readonly Did[]; body?: unknown };
     if (!type.startsWith('send-') || to === undefined) return act(effect);
     for (const one of typeof to === 'string' ? [to] : to)
       world.send(agent, world.indexOf(one), type.slice('send-'.length), body, thread);

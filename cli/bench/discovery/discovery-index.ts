@@ -175,7 +175,7 @@ function makeCorpus(agentCount: number, dimensions: number, random: () => number
       body,
       bytes: new Uint8Array(),
       id: String(number),
-    } as unknown as Verified<SealedCapability>;
+    } as Verified<SealedCapability>;
     return { key: String(number), sealed };
   });
   return { matrix, held, loads };

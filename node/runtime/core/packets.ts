@@ -165,7 +165,7 @@ function withKnownParts(packet: JsonObject): JsonObject {
 
 function matchForm(object: object, kind: PacketKind): Checked<Packet> {
   if (!Object.hasOwn(packetSchemas, kind)) return refuse('AMP-1005', 'The packet names no kind.', 'packet');
-  return matchReceived(packetSchemas[kind] as unknown as z.ZodType<Packet>, object);
+  return matchReceived(packetSchemas[kind] as z.ZodType<Packet>, object);
 }
 
 /** A packet with attachments that are known: its form without them. `undefined` for none, or for a wrong form. */

@@ -224,9 +224,7 @@ export function createApprovalDesk(
       verdict,
       ...(option === undefined ? {} : { option }),
       ...(reason === undefined ? {} : { reason }),
-      ...(approval === undefined
-        ? {}
-        : { context: { approval: approval as unknown as Record<string, unknown> } }),
+      ...(approval === undefined ? {} : { context: { approval: approval as Record<string, unknown> } }),
     } as Draft);
     core.note({ kind: 'approval-given', id, verdict, option, reason });
     const asker = local.get(one.from);

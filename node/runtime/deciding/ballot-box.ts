@@ -105,7 +105,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
 
   function spread({ opened }: KnownDecision, ballot: Ballot): void {
     const body = { kind: 'ballot', decision: opened.decision.id, ballot };
-    for (const node of countersOf(opened)) send(node, body as unknown as JsonObject);
+    for (const node of countersOf(opened)) send(node, body as JsonObject);
   }
 
   /** The nodes that count: all of the roster, or the asker's. */

@@ -77,16 +77,15 @@ export function createDecisionDesk(
   const tally = createSimpleTally({
     ...{ core, local, nodeOf, send },
     onCounted: (known, certificate) =>
-      conclude(known, outcomeOf(known, certificate.outcome, certificate as unknown as JsonObject)),
+      conclude(known, outcomeOf(known, certificate.outcome, certificate as JsonObject)),
   });
   const agreement = createCountAgreement(
     {
       ...{ core, consensus, onLie },
-      onAgreed: (known, outcome, file) =>
-        conclude(known, outcomeOf(known, outcome, file as unknown as JsonObject)),
+      onAgreed: (known, outcome, file) => conclude(known, outcomeOf(known, outcome, file as JsonObject)),
       onUndecided(known, level, file) {
         const outcome = { type: 'undecided', reason: 'no-agreement' } as const;
-        conclude(known, { ...outcomeOf(known, outcome, file as unknown as JsonObject), level });
+        conclude(known, { ...outcomeOf(known, outcome, file as JsonObject), level });
       },
     },
     init,
@@ -121,7 +120,7 @@ export function createDecisionDesk(
       options,
       rule,
       deadlineAt,
-      record: opening.value as unknown as Record<string, unknown>,
+      record: opening.value as Record<string, unknown>,
     } as Draft);
     return accept(asked.decision);
   }
@@ -193,7 +192,7 @@ export function createDecisionDesk(
     const asker = locate(known.opened.decision.asker as Did);
     const attachments = [...opening.attachments, ...(asker === undefined ? [] : [asker])];
     const body = { kind: 'opening', envelope: JSON.parse(known.text) as JsonObject, attachments };
-    for (const { node } of witnesses) send(node as NodeId, body as unknown as JsonObject);
+    for (const { node } of witnesses) send(node as NodeId, body as JsonObject);
   }
 
   // Voting.
@@ -224,7 +223,7 @@ export function createDecisionDesk(
   function openAsWitness(body: JsonObject): void {
     const envelope = components.openEnvelope(
       body.envelope as JsonObject,
-      (body.attachments ?? []) as unknown as readonly Attachment[],
+      (body.attachments ?? []) as readonly Attachment[],
     );
     if (envelope?.type !== 'ballot') return core.countIgnored('decision', 'bad-opening');
     openDecision(envelope, true);

@@ -139,7 +139,7 @@ export function writeOpening(core: PeerCore, asked: DecideMessage, facts: Openin
   return accept({
     rule,
     decision,
-    ...(roster === undefined ? {} : { roster: roster.record as unknown as JsonObject }),
+    ...(roster === undefined ? {} : { roster: roster.record as JsonObject }),
     attachments: [...signers].flatMap((did) => {
       const one = facts.locate(did as Did);
       return one === undefined || one.sessionKey === one.agent ? [] : [one];

@@ -89,7 +89,7 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
 
   function askLeader(known: KnownDecision, leader: Did, options: readonly string[]): void {
     const tie = { kind: 'tie', decision: known.opened.decision.id, leader, options };
-    const body = tie as unknown as JsonObject;
+    const body = tie as JsonObject;
     if (local.get(leader) !== undefined) return answerTie(known, core.self, body);
     const node = nodeOf(leader);
     if (node !== undefined) core.turn.afterCommit(() => send(node, body));
@@ -125,7 +125,7 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
     else {
       const node = nodeOf(decision.asker as Did);
       const body = { kind: 'tie-break', decision: decision.id, tieBreak };
-      if (node !== undefined) core.turn.afterCommit(() => send(node, body as unknown as JsonObject));
+      if (node !== undefined) core.turn.afterCommit(() => send(node, body as JsonObject));
     }
     return accept(decision.id);
   }

@@ -215,7 +215,7 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
       encodePacket({
         packet: 'machine',
         machine: 'index',
-        body: message as unknown as Record<string, unknown>,
+        body: message as Record<string, unknown>,
       }),
     );
   }
@@ -260,10 +260,7 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
   judgePublished(machine: string, body: JsonObject): GossipVerdict {
     const atMs = this.#core.clock.nowMs();
     if (machine === 'beacon') return this.admitBeacon(body);
-    const { opened, refusals } = openEntries(
-      [body as unknown as ReturnType<typeof packEntry>],
-      this.context(),
-    );
+    const { opened, refusals } = openEntries([body as ReturnType<typeof packEntry>], this.context());
     if (opened[0] === undefined) return provable.has(refusals[0]!) ? 'reject' : 'ignore';
     this.step({ type: 'record-received', entry: opened[0], atMs });
     return 'accept';
