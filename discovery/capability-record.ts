@@ -12,13 +12,7 @@ import { attachmentSchema } from '../protocol/records.ts';
 import type { Verified } from '../protocol/signing.ts';
 import { discoveryLimits } from './limits.ts';
 import type { SealedBytes } from './sealed.ts';
-import {
-  isSignedBy,
-  type ReadContext,
-  type RecordForm,
-  readSignedRecord,
-  sealRecord,
-} from './signed-record.ts';
+import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from './signed-record.ts';
 
 const label = z.string().min(1).max(64);
 const labels = (countMax: number) => z.array(label).max(countMax);
@@ -85,9 +79,7 @@ export const capabilityForm: RecordForm<CapabilityRecord> = {
   bytesMax: discoveryLimits.capabilityBytesMax,
 };
 
-export interface CapabilityContext extends ReadContext {
-  readonly mesh: string;
-  readonly nowMs: number;
+export interface CapabilityContext extends CheckContext {
   /**
    * Whose key must have signed: the agent's own, or a session key that the agent attached with the scope
    * `records`. `undefined` means that nobody may sign this. {@link ownKeyOnly} is the strictest answer.
@@ -105,7 +97,7 @@ export function decodeCapability(
   bytes: Uint8Array,
   context: CapabilityContext,
 ): Checked<Verified<SealedCapability>> {
-  const sealed = readSignedRecord(capabilityForm, bytes, context.keys.hash);
+  const sealed = readSigned(capabilityForm, bytes, context.keys.hash);
   return sealed.ok ? checkSealedCapability(sealed.value, context) : sealed;
 }
 

@@ -13,9 +13,9 @@ import {
   type SealedCapability,
 } from './capability-record.ts';
 import { discoveryLimits } from './limits.ts';
-import { type BeaconContext, beaconForm, checkBeacon, type SealedBeacon } from './presence.ts';
+import { beaconForm, checkBeacon, type SealedBeacon } from './presence.ts';
 import { filterSchema } from './query.ts';
-import { readRecordText } from './signed-record.ts';
+import { type CheckContext, readRecordText } from './signed-record.ts';
 import { annexForm, checkAnnex, type SealedAnnex } from './vector-annex.ts';
 
 /** Nodes are spread over this many buckets, so that two nodes find out cheaply where they differ. */
@@ -177,7 +177,7 @@ export function openBeacons(
 }
 
 /** Read and check one beacon from base64url text. Total. */
-export function openBeacon(text: string, context: BeaconContext): Checked<Verified<SealedBeacon>> {
+export function openBeacon(text: string, context: CheckContext): Checked<Verified<SealedBeacon>> {
   const read = readRecordText(beaconForm, text, context);
   return read.ok ? checkBeacon(read.value, context) : read;
 }

@@ -8,13 +8,7 @@ import type { Keys } from '../protocol/ports.ts';
 import type { Verified } from '../protocol/signing.ts';
 import { discoveryLimits } from './limits.ts';
 import type { SealedBytes } from './sealed.ts';
-import {
-  isSignedBy,
-  type ReadContext,
-  type RecordForm,
-  readSignedRecord,
-  sealRecord,
-} from './signed-record.ts';
+import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from './signed-record.ts';
 
 /** The shortest interval between two beacons of a node. Judgement: a small mesh notices a death in 6 s. */
 export const beaconIntervalMinMs = 2_000;
@@ -74,19 +68,14 @@ export const beaconForm: RecordForm<Beacon> = {
   bytesMax: discoveryLimits.beaconBytesMax,
 };
 
-export interface BeaconContext extends ReadContext {
-  readonly mesh: string;
-  readonly nowMs: number;
-}
-
 /** Read and check a beacon from untrusted bytes. Total. A beacon is stale when its lease and a clock skew are over. */
-export function decodeBeacon(bytes: Uint8Array, context: BeaconContext): Checked<Verified<SealedBeacon>> {
-  const sealed = readSignedRecord(beaconForm, bytes, context.keys.hash);
+export function decodeBeacon(bytes: Uint8Array, context: CheckContext): Checked<Verified<SealedBeacon>> {
+  const sealed = readSigned(beaconForm, bytes, context.keys.hash);
   return sealed.ok ? checkBeacon(sealed.value, context) : sealed;
 }
 
 /** What the form alone cannot say: mesh, time and signature. */
-export function checkBeacon(sealed: SealedBeacon, context: BeaconContext): Checked<Verified<SealedBeacon>> {
+export function checkBeacon(sealed: SealedBeacon, context: CheckContext): Checked<Verified<SealedBeacon>> {
   const { body } = sealed;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The beacon is for mesh ${body.mesh}.`, 'mesh');
   if (body.at > context.nowMs + limits.clockSkewMs)

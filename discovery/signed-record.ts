@@ -22,7 +22,7 @@ export interface RecordForm<Body> {
  * Read the form of a record from untrusted bytes. The bytes must be exactly the canonical JSON of what they
  * say, so that a record has one hash. Signature, mesh and time are checked by the caller. Never throws.
  */
-export function readSignedRecord<Body>(
+export function readSigned<Body>(
   form: RecordForm<Body>,
   bytes: Uint8Array,
   hash: Keys['hash'],
@@ -59,7 +59,13 @@ export interface ReadContext {
   readonly memo?: RecordMemo | undefined;
 }
 
-/** Like {@link readSignedRecord}, from the base64url text in which records travel inside messages. */
+/** What checking a record needs beyond that. */
+export interface CheckContext extends ReadContext {
+  readonly mesh: string;
+  readonly nowMs: number;
+}
+
+/** Like {@link readSigned}, from the base64url text in which records travel inside messages. */
 export function readRecordText<Body>(
   form: RecordForm<Body>,
   text: string,
@@ -69,7 +75,7 @@ export function readRecordText<Body>(
   if (known !== undefined) return accept(known as SealedBytes<Body>);
   const bytes = fromBase64Url(text);
   if (bytes === undefined) return refuse('AMP-1601', 'The record is no base64url.');
-  const sealed = readSignedRecord(form, bytes, keys.hash);
+  const sealed = readSigned(form, bytes, keys.hash);
   return sealed.ok && memo !== undefined ? accept(memo.keep(form.domain, text, sealed.value)) : sealed;
 }
 

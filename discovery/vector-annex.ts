@@ -12,13 +12,7 @@ import type { Keys } from '../protocol/ports.ts';
 import type { Verified } from '../protocol/signing.ts';
 import { discoveryLimits } from './limits.ts';
 import type { SealedBytes } from './sealed.ts';
-import {
-  isSignedBy,
-  type ReadContext,
-  type RecordForm,
-  readSignedRecord,
-  sealRecord,
-} from './signed-record.ts';
+import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from './signed-record.ts';
 
 export const annexSchema = z.strictObject({
   record: z.literal('annex'),
@@ -46,19 +40,14 @@ export const annexForm: RecordForm<AnnexRecord> = {
   bytesMax: discoveryLimits.annexBytesMax,
 };
 
-export interface AnnexContext extends ReadContext {
-  readonly mesh: string;
-  readonly nowMs: number;
-}
-
 /** Read and check an annex from untrusted bytes. Total. */
-export function decodeAnnex(bytes: Uint8Array, context: AnnexContext): Checked<Verified<SealedAnnex>> {
-  const sealed = readSignedRecord(annexForm, bytes, context.keys.hash);
+export function decodeAnnex(bytes: Uint8Array, context: CheckContext): Checked<Verified<SealedAnnex>> {
+  const sealed = readSigned(annexForm, bytes, context.keys.hash);
   return sealed.ok ? checkAnnex(sealed.value, context) : sealed;
 }
 
 /** What the form alone cannot say: mesh, time and signature. */
-export function checkAnnex(sealed: SealedAnnex, context: AnnexContext): Checked<Verified<SealedAnnex>> {
+export function checkAnnex(sealed: SealedAnnex, context: CheckContext): Checked<Verified<SealedAnnex>> {
   const { body } = sealed;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The annex is for mesh ${body.mesh}.`, 'mesh');
   if (body.createdAt > context.nowMs + limits.clockSkewMs)

@@ -57,6 +57,9 @@ export interface Persist {
   readonly value: string | Uint8Array | null;
 }
 
+/** What any machine may ask of its shell. */
+export type ShellEffect = Persist | SetTimer | CancelTimer | Ignored;
+
 /** Build the answer of an input that changes nothing. */
 export function ignore(reason: string): readonly Ignored[] {
   return [{ type: 'ignored', reason }];

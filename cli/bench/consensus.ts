@@ -2,6 +2,7 @@
  * Byzantine agreement on one core: complete decisions of n members with real Ed25519, every message written to
  * JSON once and read, checked and verified by each receiver, against the bare cost of the same signatures.
  */
+
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { createSecureRng } from '../../node/adapters/secure-rng.ts';
 import type { Did, Sha256 } from '../../protocol/brand.ts';
@@ -21,8 +22,9 @@ import {
   selectRoster,
   timeoutsForDelay,
 } from '../../protocol/consensus/index.ts';
-import type { Keys, Store } from '../../protocol/ports.ts';
+import type { Keys } from '../../protocol/ports.ts';
 import { checkSignature, hashObject, type SignatureClaim, type Verified } from '../../protocol/signing.ts';
+import { createMapStore } from './map-store.ts';
 import { atLeast, type BenchReport, describeMachine, median, spread } from './report.ts';
 
 export interface ConsensusBenchOptions {
@@ -69,7 +71,7 @@ interface Measured {
 }
 
 function measure(n: number, pairCount: number, halfMs: number): Measured {
-  const keys = createEd25519Keys({ store: createMemoryStore(), rng: createSecureRng() });
+  const keys = createEd25519Keys({ store: createMapStore(), rng: createSecureRng() });
   const dids = Array.from({ length: n }, () => keys.create());
   let instanceCount = 0;
   const decide = () => decideOnce(keys, dids, `bench-${instanceCount++}`);
@@ -207,19 +209,4 @@ function readMessage(
     if (!checkSignature(keys, claim)) throw new Error('a signature is wrong');
   }
   return message as Verified<typeof message>;
-}
-
-function createMemoryStore(): Store {
-  const rows = new Map<string, string | Uint8Array>();
-  return {
-    get: (bucket, key) => rows.get(`${bucket}/${key}`),
-    scan: () => [],
-    commit(writes) {
-      for (const { bucket, key, value } of writes) {
-        if (value === null) rows.delete(`${bucket}/${key}`);
-        else rows.set(`${bucket}/${key}`, value);
-      }
-    },
-    close: () => rows.clear(),
-  };
 }

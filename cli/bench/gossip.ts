@@ -7,6 +7,7 @@
  * other nodes have verified it. To stay within minutes on two cores, a fifth of the nodes publishes at a time;
  * all nodes relay and verify, and the processor is saturated on both sides.
  */
+
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { createLibp2pTransport } from '../../node/adapters/libp2p-transport.ts';
 import type { Libp2pTransport } from '../../node/adapters/libp2p-transport-types.ts';
@@ -23,9 +24,10 @@ import {
 } from '../../node/runtime/core/index.ts';
 import { GossipDesk } from '../../node/runtime/delivery/index.ts';
 import { limits } from '../../protocol/limits.ts';
-import type { Store, StoreValue, TransportEvent } from '../../protocol/ports.ts';
+import type { TransportEvent } from '../../protocol/ports.ts';
 import { type Attachment, attachmentScopes, recordDomains } from '../../protocol/records.ts';
 import { signObject } from '../../protocol/signing.ts';
+import { createMapStore } from './map-store.ts';
 import { atLeast, atMost, type BenchReport, describeMachine, median, spread } from './report.ts';
 
 export interface GossipBenchOptions {
@@ -134,7 +136,7 @@ async function startNode(
   arrived: (receiver: number, id: string) => void,
   largest: { bytes: number },
 ): Promise<BenchNode> {
-  const store = createMemoryStore();
+  const store = createMapStore();
   const rng = createSecureRng();
   const keys = createEd25519Keys({ store, rng });
   const self = keys.create();
@@ -346,19 +348,5 @@ function toReport({ options, rates, waits, light, arrivals, largest }: Measured)
       atMost('largest batch, bytes', largest.bytes, limits.batchBytesMax),
       atMost('light load: p50, times that of one publication each', lightRatio, lightGoal),
     ],
-  };
-}
-
-function createMemoryStore(): Store {
-  const values = new Map<string, StoreValue>();
-  return {
-    get: (bucket, key) => values.get(`${bucket} ${key}`),
-    scan: () => [],
-    commit(writes) {
-      for (const { bucket, key, value } of writes)
-        if (value === null) values.delete(`${bucket} ${key}`);
-        else values.set(`${bucket} ${key}`, value);
-    },
-    close: () => undefined,
   };
 }

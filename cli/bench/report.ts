@@ -73,3 +73,12 @@ export interface BenchPart {
 export function mean(values: readonly number[]): number {
   return values.reduce((a, b) => a + b, 0) / values.length;
 }
+
+export function round(value: number): number {
+  return Number(value.toPrecision(4));
+}
+
+export function cpuSeconds(since: NodeJS.CpuUsage): number {
+  const { user, system } = process.cpuUsage(since);
+  return (user + system) / 1e6;
+}

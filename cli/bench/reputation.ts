@@ -16,7 +16,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { encodeDid } from '../../protocol/did.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { createRandom } from '../../sim/clock/random.ts';
-import { atLeast, type BenchReport, describeMachine, median, spread } from './report.ts';
+import { atLeast, type BenchReport, describeMachine, mean, median, spread } from './report.ts';
 
 export interface ReputationBenchOptions {
   /** Independent runs. Default 12. */
@@ -292,8 +292,4 @@ function bestBy(bids: readonly Bid[], score: (bid: Bid) => number): Bid {
 
 function didOf(name: string): Did {
   return encodeDid(new Uint8Array(createHash('sha256').update(name).digest()));
-}
-
-function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }

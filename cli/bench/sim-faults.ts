@@ -3,7 +3,7 @@
 import { type PeersScenario, runPeers } from '../../sim/peers/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { resolveScenario } from '../../sim/scenario/scenario-file.ts';
-import { atLeast, type BenchGoal, type BenchPart } from './report.ts';
+import { atLeast, type BenchGoal, type BenchPart, cpuSeconds, round } from './report.ts';
 
 /** A wall clock that may be read inside a run, where the ambient one is forbidden. */
 const readWallMs = performance.now.bind(performance);
@@ -107,13 +107,4 @@ function measureRun(scenario: PeersScenario): Run {
     whileFaultsLast: round(runMs / 1_000 / (spent.runMs![clock] - spent.bootMs![clock])),
   });
   return { cpu: speedBy('cpu'), wall: speedBy('wall') };
-}
-
-function cpuSeconds(since: NodeJS.CpuUsage): number {
-  const { user, system } = process.cpuUsage(since);
-  return (user + system) / 1e6;
-}
-
-function round(value: number): number {
-  return Number(value.toPrecision(4));
 }

@@ -4,7 +4,7 @@ import { helpfulAgent } from '../../sim/peers/helpful-agent.ts';
 import { PeerWorld } from '../../sim/peers/index.ts';
 import { Workload } from '../../sim/peers/workload.ts';
 import { heapBytes } from './full-collection.ts';
-import { atMost, type BenchGoal, type BenchPart } from './report.ts';
+import { atMost, type BenchGoal, type BenchPart, cpuSeconds, round } from './report.ts';
 import { measureFaultyPeers } from './sim-faults.ts';
 
 export interface FullPeersOptions {
@@ -115,13 +115,4 @@ function measureStandard(
     EventsPerVirtualSecond: Math.round(events / seconds),
     BytesPerPeer: Math.round((heapBytes() - before) / peerCount),
   };
-}
-
-function cpuSeconds(since: NodeJS.CpuUsage): number {
-  const { user, system } = process.cpuUsage(since);
-  return (user + system) / 1e6;
-}
-
-function round(value: number): number {
-  return Number(value.toPrecision(4));
 }

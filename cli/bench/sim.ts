@@ -15,6 +15,7 @@ import {
   type BenchReport,
   describeMachine,
   median,
+  round,
   skippedGoal,
   spread,
 } from './report.ts';
@@ -171,8 +172,4 @@ function measurePopulation(peerCount: number): BenchPart {
       atMost(`${peerCount} peers: GiB of the process`, round(gibibytes), 8),
     ],
   };
-}
-
-function round(value: number): number {
-  return Number(value.toPrecision(4));
 }

@@ -3,6 +3,7 @@
  * message, checks it against the same schema, canonicalises and signs it once, and nothing else; or, as `bare`,
  * one that hands on the text. Prints its port on stdout.
  */
+
 import { type WebSocket, WebSocketServer } from 'ws';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { createSecureRng } from '../../node/adapters/secure-rng.ts';
@@ -10,12 +11,12 @@ import { createSystemClock } from '../../node/adapters/system-clock.ts';
 import { EnvelopeDesk, type Signer } from '../../node/runtime/core/index.ts';
 import { readAgentMessage } from '../../protocol/decode.ts';
 import { limits } from '../../protocol/limits.ts';
-import type { Store, StoreValue } from '../../protocol/ports.ts';
+import { createMapStore } from './map-store.ts';
 
 const isBare = process.argv[2] === 'bare';
 const rng = createSecureRng();
 const clock = createSystemClock();
-const keys = createEd25519Keys({ store: createMemoryStore(), rng });
+const keys = createEd25519Keys({ store: createMapStore(), rng });
 const desk = new EnvelopeDesk({ clock, rng, keys, mesh: 'relay' }, { authorize: () => undefined });
 const sockets = new Map<string, WebSocket>();
 
@@ -51,16 +52,4 @@ function relay(signer: Signer, text: string): void {
 
 function handOn(from: string, text: string): void {
   for (const [did, socket] of sockets) if (did !== from) socket.send(text);
-}
-
-function createMemoryStore(): Store {
-  const values = new Map<string, StoreValue>();
-  return {
-    get: (bucket, key) => values.get(`${bucket} ${key}`),
-    scan: () => [],
-    commit(writes) {
-      for (const { bucket, key, value } of writes) if (value !== null) values.set(`${bucket} ${key}`, value);
-    },
-    close: () => undefined,
-  };
 }

@@ -3,7 +3,7 @@ import { fakeMesh, fakeNowMs, hourMs, sealedOf, standInDid } from '../../test/di
 import { GossipNetwork, type NetworkNode } from '../../test/discovery/gossip-network.ts';
 import { capabilityForm, capabilityKey, sealCapability, withdrawalOf } from '../capability-record.ts';
 import { discoveryLimits } from '../limits.ts';
-import { readSignedRecord } from '../signed-record.ts';
+import { readSigned } from '../signed-record.ts';
 import { sealAnnex, writeVector } from '../vector-annex.ts';
 import { beaconBucket, GossipIndex, recordBucket, sequenceBucket } from './gossip-index.ts';
 
@@ -363,7 +363,7 @@ function restart(
   const rowsOf = (bucket: string) => rows.filter((row) => row.bucket === bucket);
   const held = new Set(records.map((record) => capabilityKey(record.body)));
   const lapsed = rowsOf(recordBucket).flatMap(({ key, value }) => {
-    const read = readSignedRecord(capabilityForm, value as Uint8Array, network.keys.hash);
+    const read = readSigned(capabilityForm, value as Uint8Array, network.keys.hash);
     return read.ok && !held.has(key) ? [read.value] : [];
   });
   network.feed(fresh, {

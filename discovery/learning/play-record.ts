@@ -1,4 +1,5 @@
 /** The signed record of one team that did one task: what the playbook learns from, anywhere in the mesh. */
+
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
@@ -9,7 +10,7 @@ import { attachmentSchema } from '../../protocol/records.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { discoveryLimits } from '../limits.ts';
 import type { SealedBytes } from '../sealed.ts';
-import { isSignedBy, type RecordForm, readSignedRecord, sealRecord } from '../signed-record.ts';
+import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from '../signed-record.ts';
 
 /** Plays older than this say nothing any more: with a half-life of 7 days a weight of 1/20 is left. */
 export const playAgeMaxMs = 30 * 24 * 3_600_000;
@@ -51,17 +52,14 @@ export const playForm: RecordForm<Play> = {
   bytesMax: discoveryLimits.playBytesMax,
 };
 
-export interface PlayContext {
-  readonly mesh: string;
-  readonly nowMs: number;
-  readonly keys: Pick<Keys, 'verify' | 'hash'>;
+export interface PlayContext extends CheckContext {
   /** Whose key must have signed for the asker; `undefined` when nobody may. */
   checkAuthority(record: Play): Did | undefined;
 }
 
 /** Read and check a play from untrusted bytes. Total. */
 export function decodePlay(bytes: Uint8Array, context: PlayContext): Checked<Verified<SealedPlay>> {
-  const sealed = readSignedRecord(playForm, bytes, context.keys.hash);
+  const sealed = readSigned(playForm, bytes, context.keys.hash);
   if (!sealed.ok) return sealed;
   const { body } = sealed.value;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The play is for mesh ${body.mesh}.`, 'mesh');

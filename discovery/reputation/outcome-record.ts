@@ -1,4 +1,5 @@
 /** The signed record in which the agent that asked for work says how it went. Evidence for everybody. */
+
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
@@ -9,7 +10,7 @@ import { attachmentSchema } from '../../protocol/records.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { discoveryLimits } from '../limits.ts';
 import type { SealedBytes } from '../sealed.ts';
-import { isSignedBy, type RecordForm, readSignedRecord, sealRecord } from '../signed-record.ts';
+import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from '../signed-record.ts';
 
 /** Outcomes older than this say nothing any more: with a half-life of 7 days a weight of 1/20 is left. */
 export const outcomeAgeMaxMs = 30 * 24 * 3_600_000;
@@ -45,17 +46,14 @@ export const outcomeForm: RecordForm<OutcomeRecord> = {
   bytesMax: discoveryLimits.outcomeBytesMax,
 };
 
-export interface OutcomeContext {
-  readonly mesh: string;
-  readonly nowMs: number;
-  readonly keys: Pick<Keys, 'verify' | 'hash'>;
+export interface OutcomeContext extends CheckContext {
   /** Whose key must have signed for `rater`; `undefined` when nobody may. */
   checkAuthority(record: OutcomeRecord): Did | undefined;
 }
 
 /** Read and check an outcome from untrusted bytes. Total. */
 export function decodeOutcome(bytes: Uint8Array, context: OutcomeContext): Checked<Verified<SealedOutcome>> {
-  const sealed = readSignedRecord(outcomeForm, bytes, context.keys.hash);
+  const sealed = readSigned(outcomeForm, bytes, context.keys.hash);
   if (!sealed.ok) return sealed;
   const { body } = sealed.value;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The outcome is for mesh ${body.mesh}.`, 'mesh');

@@ -5,6 +5,7 @@
  * `AMPMESH_NODES`, a JSON list of `{ "url", "token" }` or `{ "url", "tokenFile" }`; `-` reads the list from stdin, for
  * agents that are started before their nodes are up.
  */
+
 import { readFileSync } from 'node:fs';
 import { text as readText } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
@@ -17,7 +18,7 @@ import {
   readAgentKey,
   runExpert,
 } from '../../client/index.ts';
-import { compareQuantized, createBuiltinEmbedder, quantize } from '../../discovery/embed/index.ts';
+import { createSimilarity } from '../../discovery/embed/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableJson } from '../../protocol/printable.ts';
 import { expertOf } from './expert-of.ts';
@@ -85,22 +86,6 @@ export async function startAgent(
       agent.close();
     },
   };
-}
-
-/** Texts whose vectors are kept (judgement: all phrases of all agents several times over). */
-const cacheMax = 2_000;
-
-/** Closeness in meaning by the built-in embedder; the vectors of texts seen before are kept. */
-export function createSimilarity(): Similarity {
-  const embedder = createBuiltinEmbedder();
-  const cache = new Map<string, Int8Array>();
-  const vectorOf = (text: string): Int8Array => {
-    const known = cache.get(text) ?? quantize(embedder.embed(text));
-    cache.set(text, known);
-    if (cache.size > cacheMax) cache.delete(cache.keys().next().value!);
-    return known;
-  };
-  return (left, right) => compareQuantized(vectorOf(left), vectorOf(right));
 }
 
 /** The whole program of an example agent: start, say so in one line of JSON, end on a signal or when no node is left. */

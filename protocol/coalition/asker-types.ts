@@ -2,7 +2,7 @@
 import type { Did, MessageId } from '../brand.ts';
 import type { Amount, Ceiling } from '../budget/amount.ts';
 import type { Award, Content, Decline, Failure, Progress, Result } from '../contract-net/bodies.ts';
-import type { CancelTimer, Ignored, Persist, SetTimer, TimerFired } from '../machine.ts';
+import type { ShellEffect, TimerFired } from '../machine.ts';
 import type { AcceptInvite, Dissolve, Invite, Review, UnsignedOutcome, WorkItem } from './bodies.ts';
 import type { TeamCandidate } from './choose-team.ts';
 
@@ -50,10 +50,7 @@ export type AskerInput =
   | TimerFired;
 
 export type AskerEffect =
-  | Persist
-  | SetTimer
-  | CancelTimer
-  | Ignored
+  | ShellEffect
   | { readonly type: 'open-grant'; readonly grant: Did; readonly amount: Amount }
   | { readonly type: 'settle-grant'; readonly grant: Did; readonly spent: Amount; readonly returned: Amount }
   | { readonly type: 'open-space'; readonly coalition: MessageId; readonly members: readonly Did[] }

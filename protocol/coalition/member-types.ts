@@ -2,7 +2,7 @@
 import type { Did, MessageId } from '../brand.ts';
 import type { Amount } from '../budget/amount.ts';
 import type { Award, Content, Decline, Failure, Progress, Result } from '../contract-net/bodies.ts';
-import type { CancelTimer, Ignored, Persist, SetTimer, TimerFired } from '../machine.ts';
+import type { ShellEffect, TimerFired } from '../machine.ts';
 import type { AcceptInvite, Dissolve, Invite, Review } from './bodies.ts';
 
 export type MemberInput =
@@ -37,10 +37,7 @@ export type MemberInput =
   | TimerFired;
 
 export type MemberEffect =
-  | Persist
-  | SetTimer
-  | CancelTimer
-  | Ignored
+  | ShellEffect
   | { readonly type: 'consider-invite'; readonly body: Invite }
   | { readonly type: 'send-accept'; readonly to: Did; readonly body: AcceptInvite }
   | { readonly type: 'send-decline'; readonly to: Did; readonly body: Decline }

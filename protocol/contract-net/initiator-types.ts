@@ -3,7 +3,7 @@
 import type { Did } from '../brand.ts';
 import type { Amount } from '../budget/amount.ts';
 import type { ErrorCode } from '../errors.ts';
-import type { CancelTimer, Ignored, Persist, SetTimer, TimerFired } from '../machine.ts';
+import type { ShellEffect, TimerFired } from '../machine.ts';
 import type { Keys } from '../ports.ts';
 import type {
   Award,
@@ -67,10 +67,7 @@ export type ContractOutcome =
   | { readonly kind: 'void'; readonly reason: string };
 
 export type InitiatorEffect =
-  | Persist
-  | SetTimer
-  | CancelTimer
-  | Ignored
+  | ShellEffect
   | { readonly type: 'send-cfp'; readonly body: Cfp }
   | { readonly type: 'send-award'; readonly to: readonly Did[]; readonly body: Award }
   | { readonly type: 'send-cancel'; readonly to: readonly Did[]; readonly body: Cancel }

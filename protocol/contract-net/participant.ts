@@ -5,6 +5,7 @@
  * What it promises (its bid, its acceptance, its result) is durable before it is said.
  * @see FIPA SC00029H, 2002
  */
+
 import type { Did, MessageId, Sha256 } from '../brand.ts';
 import { type Amount, fitsCeiling } from '../budget/amount.ts';
 import {
@@ -14,6 +15,7 @@ import {
   type Machine,
   type Persist,
   type SetTimer,
+  type ShellEffect,
   type TimerFired,
 } from '../machine.ts';
 import type { Keys } from '../ports.ts';
@@ -62,10 +64,7 @@ export type ParticipantInput =
   | TimerFired;
 
 export type ParticipantEffect =
-  | Persist
-  | SetTimer
-  | CancelTimer
-  | Ignored
+  | ShellEffect
   | { readonly type: 'consider-call'; readonly from: Did; readonly body: Cfp }
   | { readonly type: 'send-bid'; readonly to: Did; readonly body: Bid }
   | { readonly type: 'send-refuse'; readonly to: Did; readonly body: Refuse }

@@ -2,17 +2,9 @@
  * Collects the ballots of one decision: closes when all have voted or at the deadline; asks the elected leader
  * once when there is a tie.
  */
+
 import type { Did } from '../brand.ts';
-import {
-  type CancelTimer,
-  type Ignored,
-  ignore,
-  type Machine,
-  type MachineInput,
-  type Persist,
-  type SetTimer,
-  type TimerFired,
-} from '../machine.ts';
+import { ignore, type Machine, type MachineInput, type ShellEffect, type TimerFired } from '../machine.ts';
 import type { Keys } from '../ports.ts';
 import type { Verified } from '../signing.ts';
 import { type BallotCertificate, checkBallot, closeDecision, hashDecision } from './decision-certificate.ts';
@@ -26,13 +18,10 @@ export type BallotInput =
   | TimerFired;
 
 export type BallotEffect =
-  | Persist
-  | SetTimer
-  | CancelTimer
+  | ShellEffect
   /** Ask the leader to choose among the tied options. */
   | { readonly type: 'ask-leader'; readonly leader: Did; readonly options: readonly string[] }
-  | { readonly type: 'report-outcome'; readonly certificate: BallotCertificate }
-  | Ignored;
+  | { readonly type: 'report-outcome'; readonly certificate: BallotCertificate };
 
 export interface BallotInit {
   readonly decision: DecisionRecord;

@@ -1,6 +1,6 @@
 /** What the delivery machine hears and answers. */
 import type { Did, MessageId, NodeId } from '../brand.ts';
-import type { CancelTimer, Ignored, MachineInput, Persist, SetTimer, TimerFired } from '../machine.ts';
+import type { MachineInput, ShellEffect, TimerFired } from '../machine.ts';
 import type { ReceiptLevel } from '../records.ts';
 
 /** A signed message on its way to one receiver. */
@@ -74,10 +74,7 @@ export type DeliveryInput =
   | TimerFired;
 
 export type DeliveryEffect =
-  | Persist
-  | SetTimer
-  | CancelTimer
-  | Ignored
+  | ShellEffect
   /** Hand the message to a connected local agent. */
   | { readonly type: 'deliver'; readonly agent: Did; readonly mail: Mail; readonly isRedelivered: boolean }
   | { readonly type: 'send-mail'; readonly node: NodeId; readonly mail: Mail }

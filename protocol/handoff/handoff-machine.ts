@@ -6,14 +6,15 @@
  * crashes cannot both confirm and take the task back; the receiver answers a confirmation that came too late for it
  * with `rollback`, and only then does the sender resume.
  */
+
 import type { Did, MessageId } from '../brand.ts';
 import {
   type CancelTimer,
-  type Ignored,
   ignore,
   type Machine,
   type Persist,
   type SetTimer,
+  type ShellEffect,
   type TimerFired,
 } from '../machine.ts';
 import type { Handoff, HandoffResponse } from './bodies.ts';
@@ -42,10 +43,7 @@ export type HandoffInput =
   | TimerFired;
 
 export type HandoffEffect =
-  | Persist
-  | SetTimer
-  | CancelTimer
-  | Ignored
+  | ShellEffect
   | { readonly type: 'send-handoff'; readonly to: Did; readonly body: Handoff }
   | { readonly type: 'send-response'; readonly to: Did; readonly body: HandoffResponse }
   | { readonly type: 'consider-handoff'; readonly from: Did; readonly body: Handoff }

@@ -11,16 +11,11 @@
 export {
   type Behaviour,
   type BehaviourContext,
-  type BehaviourFactory,
   defineBehaviour,
   type Heard,
 } from '../../protocol/behaviour.ts';
-export { helpfulAgent } from './helpful-agent.ts';
-export { MailLedger } from './ledger.ts';
-export { loadBehaviour, type ReadBehaviour, readBehaviour } from './load-behaviour.ts';
 export { linkPeers, PeerWorld, type PeerWorldInit } from './peer-world.ts';
-export { type PeersRun, type PeersRunInit, peersModel, runPeers } from './peers-model.ts';
+export { peersModel, runPeers } from './peers-model.ts';
 export type { PeersScenario } from './peers-scenario.ts';
-export type { SimAgent, Witness } from './sim-agent.ts';
-export { createSpaceCheckers } from './space-checkers.ts';
-export { standardWorkload, Workload, type WorkloadSettings } from './workload.ts';
+export type { SimAgent } from './sim-agent.ts';
+export { Workload } from './workload.ts';

@@ -18,7 +18,7 @@ export class MajorityQuestion {
   readonly #hash: string;
 
   constructor(voterCount: number) {
-    const voters = Array.from({ length: voterCount }, (_, voter) => didOf(voter));
+    const voters = Array.from({ length: voterCount }, (_, voter) => numberedDid(voter));
     this.#decision = {
       record: 'decision',
       mesh: 'replication',
@@ -29,7 +29,7 @@ export class MajorityQuestion {
       rule: { method: 'majority' },
       voters: voters.map((did) => ({ did, key: did, weight: 1 })),
       closesAt: 1000,
-      asker: didOf(voterCount),
+      asker: numberedDid(voterCount),
       sig: '',
     } as DecisionRecord;
     this.#hash = hashDecision(keys, this.#decision);
@@ -57,7 +57,7 @@ export class MajorityQuestion {
   }
 }
 
-function didOf(number: number): Did {
+export function numberedDid(number: number): Did {
   const bytes = new Uint8Array(32);
   bytes[0] = number & 0xff;
   bytes[1] = number >> 8;

@@ -9,8 +9,8 @@ import {
   type InitiatorEffect,
   type ParticipantEffect,
 } from '../../protocol/contract-net/index.ts';
-import { encodeDid } from '../../protocol/did.ts';
 import { RandomStream } from '../clock/random.ts';
+import { numberedDid } from './ballots.ts';
 import { fitLine } from './kademlia-hops.ts';
 import { exactly, type Replication } from './replication.ts';
 
@@ -70,8 +70,8 @@ interface Letter {
 }
 
 function countMessages(bids: readonly boolean[], random: RandomStream): { standard: number; added: number } {
-  const asker = didOf(0);
-  const agents = bids.map((_, i) => didOf(i + 1));
+  const asker = numberedDid(0);
+  const agents = bids.map((_, i) => numberedDid(i + 1));
   const cfp: Cfp = {
     task,
     content: 'work',
@@ -136,10 +136,4 @@ function countMessages(bids: readonly boolean[], random: RandomStream): { standa
 
 function offerOf(tokens: number): BidOffer {
   return { cost: { tokens, moneyMicros: 0, timeMs: 10 }, quality: 0.8, confidence: 0.9, skills: [] };
-}
-
-function didOf(number: number): Did {
-  const bytes = new Uint8Array(32);
-  bytes[0] = number;
-  return encodeDid(bytes);
 }

@@ -91,7 +91,7 @@ function keyedHash(secret: string, bytes: Uint8Array): Uint8Array {
   return signature;
 }
 
-function sha256(bytes: Uint8Array): Uint8Array {
+export function sha256(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(nodeHash('sha256', bytes, 'buffer'));
 }
 

@@ -7,9 +7,10 @@
  * const team = new Team({ world, number: 1, asker: 0, candidates, skills: ['a', 'b'], … });
  * world.run(600_000, () => team.outcome !== undefined);
  */
+
+export { sha256 } from '../shell/sim-keys.ts';
 export { Desk } from './desk.ts';
 export { createOwnBook, type OwnBook } from './own-book.ts';
-export { sha256 } from './sha256.ts';
 export { SharedMemory } from './shared-memory.ts';
 export { type Letter, SmallWorld } from './small-world.ts';
 export { taskId } from './task-id.ts';

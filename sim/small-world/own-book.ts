@@ -1,7 +1,7 @@
 /** What one asker learns from the work that it judged: a play for each piece, sealed as a node seals it. */
 import { createPlaybook, sealPlay } from '../../discovery/learning/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { sha256 } from './sha256.ts';
+import { sha256 } from '../shell/sim-keys.ts';
 import type { SmallWorld } from './small-world.ts';
 import { taskId } from './task-id.ts';
 

@@ -27,8 +27,8 @@ import { utf8 } from '../../protocol/bytes.ts';
 import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import type { RandomStream } from '../clock/random.ts';
+import { sha256 } from '../shell/sim-keys.ts';
 import type { Given } from './desk.ts';
-import { sha256 } from './sha256.ts';
 import { envelopeBytes, type SmallWorld } from './small-world.ts';
 
 export interface SharedMemoryInit {

@@ -14,8 +14,8 @@ import { type FaultRule, FaultRules } from '../network/faults.ts';
 import { createLinkModel, type LinkModel, type LinkSettings, lost } from '../network/link-model.ts';
 import type { PeerPlaces } from '../network/places.ts';
 import type { RunResult, SeriesPoint } from '../scenario/model.ts';
+import { sha256 } from '../shell/sim-keys.ts';
 import { RunLog } from './run-log.ts';
-import { sha256 } from './sha256.ts';
 
 export interface SmallWorldInit {
   readonly seed: number;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { createSimilarity } from '../../discovery/embed/index.ts';
 import { catalog, teams } from '../../examples/agents/catalog.ts';
-import { createSimilarity } from '../../examples/agents/start-agent.ts';
 import type { AttachmentFact } from '../../examples/agents/work/index.ts';
 
 const similarity = createSimilarity();

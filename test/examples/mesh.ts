@@ -8,8 +8,9 @@ import {
   type JobResult,
   type NodeAddress,
 } from '../../client/index.ts';
+import { createSimilarity } from '../../discovery/embed/index.ts';
 import { catalog } from '../../examples/agents/catalog.ts';
-import { createSimilarity, type StartedAgent, startAgent } from '../../examples/agents/start-agent.ts';
+import { type StartedAgent, startAgent } from '../../examples/agents/start-agent.ts';
 import type { Attachment } from '../../examples/agents/work/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import type { Did } from '../../protocol/brand.ts';

@@ -1,6 +1,7 @@
 /** What this node's agents offer: whom a broadcast wakes, and how many tasks each takes on at once. */
 
 import { type CapabilityRecord, capabilityText } from '../../../discovery/capability-record.ts';
+import { dot } from '../../../discovery/dht/bucket-keys.ts';
 import { isInAudience, type Seeker } from '../../../discovery/query.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -55,10 +56,4 @@ export class LocalOffers {
       return { agent, similarity: Math.max(0, ...seen.map(({ vector }) => dot(query, vector))) };
     });
   }
-}
-
-function dot(a: Float32Array, b: Float32Array): number {
-  let sum = 0;
-  for (let i = 0; i < a.length; i++) sum += a[i]! * b[i]!;
-  return sum;
 }

@@ -1,4 +1,5 @@
 /** One shared space on one node: its replica, and the views that it feeds: graph, traces, shared values, documents. */
+
 import { createScopes, memoryPageBytesMax, type Scopes } from '../../../crdt/exchange/index.ts';
 import {
   type Checkpoint,
@@ -23,6 +24,7 @@ import {
   sealFrame,
   TraceView,
 } from '../../../crdt/index.ts';
+import { dot } from '../../../discovery/dht/bucket-keys.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
@@ -304,10 +306,4 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     },
   };
   return space;
-}
-
-function dot(a: Float32Array, b: Float32Array): number {
-  let sum = 0;
-  for (let i = 0; i < a.length; i++) sum += a[i]! * b[i]!;
-  return sum;
 }

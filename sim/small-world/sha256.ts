@@ -1,6 +1,0 @@
-/** SHA-256 as machines take it. */
-import { createHash } from 'node:crypto';
-
-export function sha256(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(createHash('sha256').update(bytes).digest());
-}
