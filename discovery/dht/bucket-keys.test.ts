@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { createRandom } from '../../sim/clock/random.ts';
 import { sha256 } from '../../test/discovery/fakes.ts';
+import { makeSample } from '../../test/discovery/sample-vectors.ts';
 import { createBuiltinVectors } from '../builtin-vectors.ts';
 import {
   type BucketKeys,
@@ -11,7 +12,6 @@ import {
   drawDirection,
 } from './bucket-keys.ts';
 import { createConceptCodebook } from './concept-codebook.ts';
-import { makeSample } from './sample-vectors.ts';
 
 const dimensions = 32;
 const codebook = Array.from({ length: 20 }, (_, at) => drawDirection(dimensions, createRandom(at)));

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { realEngine } from '../../sim/agreement/engine.ts';
 import type { Host } from '../../sim/agreement/host.ts';
-import { runSeed } from '../../sim/agreement/seeds.ts';
 import type { World } from '../../sim/agreement/world.ts';
+import { runSeed } from './harness/seeds.ts';
 
 /** Distinct members against which a host holds evidence. */
 function culprits(host: Host): Set<string> {

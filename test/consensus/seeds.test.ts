@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { realEngine } from '../../sim/agreement/engine.ts';
-import { percentile, runSeed } from '../../sim/agreement/seeds.ts';
+import { percentile, runSeed } from './harness/seeds.ts';
 
 const isLong = process.env.AMPMESH_CONSENSUS_SEEDS === 'long';
 const slices = [

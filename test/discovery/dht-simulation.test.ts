@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { runBucketKeysBench, runDhtBench } from '../../cli/bench/discovery/discovery-dht.ts';
+import { runDhtBench } from '../../cli/bench/discovery/discovery-dht.ts';
+import { runBucketKeysBench } from './compare-bucket-keys.ts';
 
 /** 1,000 in the long run; CI takes a slice. */
 const nodeCount = Number(process.env.AMPMESH_DHT_NODES ?? 200);

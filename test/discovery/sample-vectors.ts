@@ -3,7 +3,7 @@
  * (everybody is a little unlike everybody). The cosine of a query with its nearest neighbours says which kind
  * one's own data resembles.
  */
-import { dot, drawDirection, toUnit } from './bucket-keys.ts';
+import { dot, drawDirection, toUnit } from '../../discovery/dht/bucket-keys.ts';
 
 export interface SampleInit {
   readonly kind: 'clustered' | 'diffuse';
