@@ -207,6 +207,7 @@ export {
   type MergedResult,
   type MergePolicy,
   mergeResults,
+  offerForAsks,
   type Preferences,
   type RequestTaskInit,
   type ResumeInit,

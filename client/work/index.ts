@@ -62,6 +62,14 @@ export {
   settleOrAsk,
   stewardResource,
 } from './negotiate.ts';
+export {
+  findOwnSkills,
+  fitMin,
+  isFittingAsk,
+  offerForAsks,
+  offerPlainly,
+  plainConfidence,
+} from './own-fit.ts';
 export type { WorkCall } from './own-offer.ts';
 export { watchPresence } from './presence.ts';
 export type { WorkHand } from './run-work.ts';

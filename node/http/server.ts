@@ -23,6 +23,7 @@ import { doorRoutes } from '../rights/door-operations.ts';
 import { type Access, judge, maySeeEvent, noAccess, type Route } from '../rights/index.ts';
 import type { MeshEvent } from '../runtime/core/index.ts';
 import type { Door, DoorName } from './doors.ts';
+import { allowPageFiles } from './page-files.ts';
 
 const approvalRequest = z.strictObject({
   verdict: z.enum(['approve', 'deny']),
@@ -160,6 +161,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   );
   serveOffices(components.offices, serve, answer);
   for (const [route, { door }] of Object.entries(doorRoutes)) serve(route as Route, components.door(door));
+  app.use('/blobs', allowPageFiles);
   serve('HEAD /blobs/:sha256', ({ params: { sha256 = '' } }, response) => {
     const bytes = blobs.size(sha256);
     response.set('x-amp-partial-bytes', String(blobs.partialSize(sha256)));

@@ -67,5 +67,9 @@ function keepUnknown(error: unknown): AmpError {
 function sendCard(card: object, response: Response): void {
   const text = JSON.stringify(card);
   const etag = `"${createHash('sha256').update(text).digest('base64url')}"`;
-  response.set({ etag, 'cache-control': 'private, max-age=10' }).type('json').send(text);
+  // It is made anew for each request; the tag tells whether it has changed.
+  response
+    .set({ etag, 'last-modified': new Date().toUTCString(), 'cache-control': 'private, max-age=10' })
+    .type('json')
+    .send(text);
 }

@@ -1,9 +1,9 @@
 /** One assistant in the mesh: its address, mail, jobs and what it announced. MCP connections come and go around it. */
 import { EventEmitter } from 'node:events';
 import type { Agent, Delivered, DeliveredOf } from '../../../client/connection/index.ts';
+import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../../../client/work/index.ts';
 import type { AmpError } from '../../../protocol/errors.ts';
 import { type Caller, openDelegate } from '../delegate.ts';
-import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../own-fit.ts';
 import { openRows } from '../rows.ts';
 import { type AskedJob, openAskedJobs } from './asked-jobs.ts';
 import { type InboxLetter, openLetters } from './letters.ts';

@@ -3,14 +3,20 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { reasonOf, type TeamContent } from '../../../client/connection/index.ts';
-import { serveWork, type Work, type WorkHandler } from '../../../client/work/index.ts';
+import {
+  findOwnSkills,
+  offerForAsks,
+  plainConfidence,
+  serveWork,
+  type Work,
+  type WorkHandler,
+} from '../../../client/work/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { AgentKind, AgentSeat } from '../../agent-file/agent-kind.ts';
 import { upload } from '../../ask/attachments.ts';
 import { createFileNames } from '../../ask/file-names.ts';
 import { saveFile } from '../fetch-file.ts';
-import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../own-fit.ts';
 
 export interface OutsideWorker {
   readonly name: string;
@@ -49,10 +55,8 @@ export function kindOfMember(worker: OutsideWorker, can: readonly string[], thre
         work: (work) => doTask(worker, work, seat),
       };
       const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });
-      const stopOffering = agent.on('message', (message) => {
-        if (isFittingAsk(message, threshold))
-          offerPlainly(agent, message).catch((error) => warn(reasonOf(error)));
-      });
+      const stopOffering = offerForAsks(agent, threshold);
+      agent.on('error', (error) => error.code === 'AMP-1403' || warn(error.message));
       return () => {
         stopOffering();
         service.stop();

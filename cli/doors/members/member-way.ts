@@ -1,7 +1,8 @@
 /** The flags of `ampmesh agent run` that make a program of the user's a member. */
+
+import { fitMin } from '../../../client/work/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { AgentWay } from '../../agent-file/agent-kind.ts';
-import { fitMin } from '../own-fit.ts';
 import { kindOfMember, type OutsideWorker } from './member-kind.ts';
 
 interface MemberFlags {
