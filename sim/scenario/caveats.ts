@@ -9,7 +9,7 @@ export function listCaveats({ metrics }: ScenarioAbout, runs: readonly FinishedR
   const refusedCount = refused.reduce((sum, { count }) => sum + count, 0);
   return [
     unknown.length > 0 &&
-      `No agent counted or measured ${unknown.join(', ')} in any run: look at the spelling.`,
+      `No agent counted or measured ${unknown.join(', ')} in any run: look at the spelling, or count 0 at the start of what may never happen.`,
     refusedCount > 0 &&
       `Nodes refused ${refusedCount} messages of agents in ${refused.length} runs; the first: ${refused[0]!.first}`,
     ...metrics.flatMap((metric) => [describeCensored(runs, metric), describeUnmeasured(runs, metric)]),

@@ -16,7 +16,8 @@ export interface WorkerOrder {
 
 const post = (message: WorkerAnswer | FilmPart) => parentPort?.postMessage(message);
 
-parentPort?.on('message', (order: WorkerOrder) => post(answer(order)));
+// Node throws what a listener of an `AbortSignal` threw only after the run: it must end the thread before the answer leaves.
+parentPort?.on('message', (order: WorkerOrder) => setImmediate(post, answer(order)));
 
 function answer({ task, isFilmed }: WorkerOrder): WorkerAnswer {
   const models = isFilmed ? builtInModels.map((model) => filmModel(model, post)) : builtInModels;
