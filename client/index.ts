@@ -138,7 +138,16 @@ export {
   type SensedMark,
   type SharedSet,
 } from './memory/index.ts';
-export { createModelExpert, type Model, type ModelExpertInit } from './model/index.ts';
+export {
+  type AgentTool,
+  borrowTools,
+  createModelExpert,
+  type Model,
+  type ModelAgentInit,
+  type ModelExpertInit,
+  type ModelOption,
+  serveModel,
+} from './model/index.ts';
 export {
   type Connected,
   type ConnectInit,

@@ -364,6 +364,7 @@ export const errorTable = {
     todo: 'Name a node that has it (`ampmesh node --has …`), or change `needs`.',
   },
   'AMP-2105': { name: 'bad-agent-data', todo: 'See `ampmesh agent --help`.' },
+  'AMP-2106': { name: 'agent-runs', todo: 'Stop it first.' },
   'AMP-2201': {
     name: 'no-such-agent',
     todo: 'Take a name or DID from the tool find_agents, or from `ampmesh agents`.',

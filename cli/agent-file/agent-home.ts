@@ -19,25 +19,35 @@ export function folderOfAgents(): string {
   return join(process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), 'agents');
 }
 
-/** @throws AmpError AMP-1302 when the agent runs already, AMP-1502 for a name that is a path */
-export function openAgentHome(name: string): AgentHome {
+/** @throws AmpError AMP-1502 for a name that is a path */
+export function folderOfAgent(name: string): string {
   if (/[/\\\p{C}]|^\.*$/u.test(name))
     throw new AmpError(
       'AMP-1502',
       `"${name}" is no name for an agent: use letters, digits, ".", "_" and "-".`,
     );
-  const folder = join(folderOfAgents(), name);
+  return join(folderOfAgents(), name);
+}
+
+/** While this file is there, the agent is paused. */
+export const pauseFileOf = (folder: string) => join(folder, 'paused');
+/** The agent's file as it ran last, for `ampmesh agent export`. */
+export const lastFileOf = (folder: string) => join(folder, 'agent.yaml');
+
+/** @throws AmpError AMP-2106 when the agent runs already */
+export function openAgentHome(name: string): AgentHome {
+  const folder = folderOfAgent(name);
   try {
     return { name, folder, store: openSqliteStore({ file: join(folder, 'agent.db') }) };
   } catch (error) {
-    if (!isRunningElsewhere(error)) throw error;
+    if (!(error instanceof AmpError && error.code === 'AMP-1302')) throw error;
     const where = error.facts.pid === undefined ? '' : `, as process ${error.facts.pid}`;
-    throw new AmpError('AMP-1302', `The agent ${name} runs already${where}.`, error.facts, error);
+    throw new AmpError('AMP-2106', `The agent ${name} runs already${where}.`, error.facts, error);
   }
 }
 
 export function isRunningElsewhere(error: unknown): error is AmpError {
-  return error instanceof AmpError && error.code === 'AMP-1302';
+  return error instanceof AmpError && error.code === 'AMP-2106';
 }
 
 /** An agent keeps its key, and with it its reputation, from one run to the next. */

@@ -1,6 +1,7 @@
 /** What `ampmesh agent run` needs to know of a kind of agent. Keys, folders, joining and stopping are the same for all. */
 import type { Command } from 'commander';
 import type { Agent, AgentStore, CapabilityAnnouncement } from '../../client/connection/index.ts';
+import type { NodeAccess } from '../local-nodes.ts';
 
 export interface AgentKind {
   /** Agents are called `<name>-<number>`, unless `--name` says otherwise. */
@@ -8,6 +9,8 @@ export interface AgentKind {
   readonly capabilities: readonly CapabilityAnnouncement[];
   /** Least similarity at which a broadcast wakes the agent. @default the node's */
   readonly threshold?: number;
+  /** The nodes that fit, the best first: all its agents join that one. @default all nodes, in turn */
+  place?(nodes: readonly NodeAccess[]): Promise<readonly NodeAccess[]>;
   /** Put one joined agent to work; the answer stops it. Listen at once: messages that waited for it come next. */
   serve(seat: AgentSeat): () => void | Promise<void>;
   /** Release what all agents of the kind share, after the last has stopped. */

@@ -1,32 +1,86 @@
 /** The kind of agent that a file describes: it thinks with a language model. */
-import { runExpert } from '../../client/job/index.ts';
-import { createModelExpert } from '../../client/model/index.ts';
+import { existsSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { describeToolCapabilities, type ModelOption, serveModel } from '../../client/model/index.ts';
+import { createSimilarity } from '../../discovery/embed/index.ts';
+import { openFileTools } from '../agent-tools/file-tools.ts';
+import { runInSandbox } from '../agent-tools/sandbox.ts';
+import type { AgentFile, ModelChoice } from './agent-fields.ts';
+import { lastFileOf, pauseFileOf } from './agent-home.ts';
 import type { AgentKind } from './agent-kind.ts';
+import { openAuditLog } from './audit-log.ts';
 import { findTrouble, openModel } from './open-model.ts';
-import { readAgentFile, readModelKey } from './read-agent-file.ts';
+import { placeAgents } from './place-agents.ts';
+import { openSecrets, readAgentFile, readSaved } from './read-agent-file.ts';
 
-/** @throws AmpError AMP-1501 for a file that is wrong */
-export async function openModelKind(path: string, warn: (line: string) => void): Promise<AgentKind> {
-  const file = readAgentFile(path);
-  const { name, can, instructions } = file;
-  const model = await openModel(file.model, readModelKey(file.model, path));
-  void findTrouble(file.model).then((trouble) => {
-    if (trouble !== undefined) warn(`${name}: ${trouble}`);
-  });
+/**
+ * Check the file, and start the servers of its tools.
+ * @throws AmpError AMP-1501 for a file that is wrong, AMP-2103 for a server that does not start
+ */
+export async function openModelKind(path: string, tell: (line: string) => void): Promise<AgentKind> {
+  const text = readSaved(path, 'The agent’s file');
+  const file = readAgentFile(path, text);
+  const { name, can, requires = [], priority = 'normal' } = file;
+  const warn = (line: string) => tell(`${name}: ${line}`);
+  const secrets = openSecrets(path);
+  const models: ModelOption[] = [];
+  for (const choice of listModels(file)) {
+    const key = secrets.read(choice.key);
+    models.push({ ...choice, endpoint: choice.url, call: await openModel(choice, key) });
+    void findTrouble(choice, key).then((trouble) => trouble !== undefined && warn(trouble));
+    if (file.budget.cost !== undefined && choice.price === undefined)
+      warn(
+        `budget.cost counts ${choice.name} as free: it has no \`price\`, such as { in: 0.15, out: 0.60 }.`,
+      );
+  }
+  const tools = await openFileTools(file.tools ?? [], { folder: dirname(path), secrets, warn });
+  const similarity = createSimilarity();
+  const resources = { models: models.slice(0, 16).map((model) => model.name.slice(0, 64)) };
   return {
     name,
-    capabilities: [{ text: can }],
+    capabilities: [{ text: can, resources }, ...describeToolCapabilities(tools.own)],
     // It hears every request and judges for itself.
     threshold: 0,
-    serve({ agent, note: onNote, warn: onProblem }) {
-      const expert = createModelExpert(agent, {
-        can,
-        model,
-        windowTokens: file.model.window,
+    place: (nodes) => placeAgents(file, nodes),
+    serve({ agent, store, folder, note: onNote, warn: onProblem }) {
+      writeFileSync(lastFileOf(folder), text, { mode: 0o600 });
+      const log = openAuditLog(folder, agent, onProblem);
+      const isPaused = () => existsSync(pauseFileOf(folder));
+      if (isPaused()) onProblem(`is paused until: ampmesh agent resume ${agent.name}`);
+      const stop = serveModel(agent, {
+        ...file,
+        requires,
+        priority,
+        models,
+        store,
+        similarity,
+        isPaused,
+        onNote,
         onProblem,
-        ...(instructions === undefined ? {} : { instructions }),
+        tools: tools.own,
+        findTools: tools.borrowFor(agent),
+        sandbox: file.code === true ? runInSandbox : undefined,
+        audit: log.record,
       });
-      return runExpert(agent, expert, { callsAtOnce: file.budget.callsAtOnce, onNote, onProblem });
+      return async () => {
+        stop();
+        // Calls that end by the stop book what they used, before the store is closed.
+        await new Promise((resolve) => setImmediate(resolve));
+        await log.flush();
+      };
     },
+    close: tools.close,
   };
+}
+
+/** A fallback that is only a name is another model at the same server. */
+export function listModels({
+  model,
+  models = [],
+}: AgentFile): readonly (ModelChoice & { isFallback?: boolean })[] {
+  if (model === undefined) return models;
+  const fallbacks = (model.fallback ?? []).map((one) =>
+    typeof one === 'string' ? { ...model, name: one } : one,
+  );
+  return [model, ...models, ...fallbacks.map((one) => ({ ...one, isFallback: true }))];
 }

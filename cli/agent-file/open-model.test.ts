@@ -61,12 +61,9 @@ describe('a failure says what to do', () => {
   });
 
   test('no server at all', async () => {
-    const model = await openModel(
-      { url: 'http://127.0.0.1:1/v1', name: 'q', window: 8_192, silence: 5 },
-      undefined,
-    );
+    const model = await openModel({ url: server.deadUrl, name: 'q', window: 8_192, silence: 5 }, undefined);
     const request = { system: '', prompt: 'x', signal: new AbortController().signal };
-    await expect(model(request)).rejects.toThrow('http://127.0.0.1:1/v1 cannot be reached');
+    await expect(model(request)).rejects.toThrow(`${server.deadUrl} cannot be reached`);
   });
 
   test('an address without /v1, or with too much behind it', async () => {
@@ -81,7 +78,7 @@ describe('a failure says what to do', () => {
   test('before the first call: a server that is not there, or is elsewhere', async () => {
     expect(await findTrouble({ url: server.url })).toBeUndefined();
     expect(await findTrouble({ url: server.url.replace('/v1', '') })).toContain(`Is it ${server.url}?`);
-    expect(await findTrouble({ url: 'http://127.0.0.1:1/v1' })).toContain('no model server answers');
+    expect(await findTrouble({ url: server.deadUrl })).toContain('no model server answers');
   });
 
   test('whoever ends the call gets its own reason', async () => {

@@ -8,7 +8,7 @@ const folder = mkdtempSync(join(tmpdir(), 'ampmesh-agent-file-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const file = join(folder, 'writer.yaml');
-const read = (text: string) => {
+const read = (text: string | Buffer) => {
   writeFileSync(file, text);
   return readAgentFile(file);
 };
@@ -21,6 +21,14 @@ test('the smallest file says what the agent can do and names a model', () => {
     model: { url: 'http://127.0.0.1:11434/v1', name: 'qwen3', window: 8_192, silence: 120 },
     budget: { callsAtOnce: 1 },
   });
+});
+
+test('a file reads the same however an editor saved it', () => {
+  const text = `can: Grüßt\ninstructions: |\n  a\n  b\n${model}\n`;
+  const clean = read(text);
+  const marked = `\ufeff${text.replaceAll('\n', '\r\n')}`;
+  for (const saved of [marked, Buffer.from(marked, 'utf16le'), Buffer.from(text, 'latin1')])
+    expect(read(saved)).toEqual(clean);
 });
 
 describe('a wrong file is refused with line, column and advice', () => {
@@ -51,6 +59,26 @@ describe('a wrong file is refused with line, column and advice', () => {
       '',
     ],
     ['a number too many', `can: x\n${model}\nbudget: { callsAtOnce: 0 }`, '3:11: budget.callsAtOnce', '1'],
+    [
+      'a field of the second tool',
+      `can: x\n${model}\ntools:\n  - mcp: a\n  - mcp: b\n    aprove: all`,
+      '6:5: "tools.aprove" is no field',
+      'Did you mean "approve"?',
+    ],
+    [
+      'a permission',
+      `can: x\n${model}\ntools: { mcp: a, approve: yes }`,
+      '3:18: tools.approve must be one of writes, all, none',
+      '',
+    ],
+    [
+      'a fallback',
+      'can: x\nmodel:\n  provider: google\n  name: g\n  fallback: { name: q }',
+      '5:13: model.fallback.url must be',
+      '',
+    ],
+    ['a currency', `can: x\n${model}\nbudget: { cost: $2 }`, '3:11: budget.cost must be an amount', ''],
+    ['a colon in a text', `can: Writes: all\n${model}`, '1:6: ', 'between quotes'],
     ['broken YAML', 'can: [x', '1:8: ', ''],
     ['no fields', 'just a sentence', '1:1: An agent’s file is a list', ''],
     ['nothing', '', '1:1: An agent’s file is a list', ''],
@@ -66,7 +94,7 @@ describe('a wrong file is refused with line, column and advice', () => {
 
 describe('the key of a model', () => {
   const withKey = (key: string) =>
-    read(`can: x\nmodel: { url: http://127.0.0.1/v1, name: q, key: "${key}" }`).model;
+    read(`can: x\nmodel: { url: http://127.0.0.1/v1, name: q, key: "${key}" }`).model!;
 
   test('comes from a variable or from a file beside the agent’s', () => {
     process.env.MODEL_KEY_OF_A_TEST = ' secret-1\n';

@@ -1,134 +1,108 @@
-/** An agent's file: what it can do, how it works, and which model it thinks with. */
+/** Reads an agent's file, and the keys that it points to. */
 import { readFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { type Document, isMap, isNode, isScalar, LineCounter, parseDocument } from 'yaml';
-import * as z from 'zod';
+import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import type * as z from 'zod';
+import { errorTextOf } from '../../client/job/index.ts';
+import { decodeSavedText } from '../../client/model/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../suggest.ts';
-
-const text = (what: string) => z.string({ error: what }).trim().min(1, { error: what });
-const keyForm = /^(env|file):(.+)$/;
-
-const modelFields = z.strictObject(
-  {
-    url: z.url({
-      protocol: /^https?$/,
-      error: 'must be the address of a model server, such as http://127.0.0.1:11434/v1',
-    }),
-    name: text('must be the name of a model, such as qwen3'),
-    /** Where the key is; never the key itself. */
-    key: z
-      .string()
-      .regex(keyForm, {
-        error: 'must say where the key is, not the key itself: env:NAME_OF_A_VARIABLE or file:PATH',
-      })
-      .optional(),
-    /** Tokens that the model reads and writes in one call. */
-    window: z.int({ error: 'must be a number of tokens' }).min(1_024).max(10_000_000).default(8_192),
-    /** Seconds without a word after which a call is given up. */
-    silence: z.number({ error: 'must be a number of seconds' }).positive().max(86_400).default(120),
-  },
-  { error: 'must have url and name: { url: http://127.0.0.1:11434/v1, name: qwen3 }' },
-);
-
-const agentFields = z.strictObject({
-  name: z
-    .string()
-    .regex(/^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,55}$/u, {
-      error: 'must be a name of letters, digits, ".", "_", "-", at most 56 long',
-    })
-    .optional(),
-  can: text('must say in a sentence what the agent can do: by this it is found').max(1_000),
-  instructions: text('must say how the agent is to work').optional(),
-  model: modelFields,
-  budget: z
-    .strictObject({
-      /** Calls to the model at a time. */
-      callsAtOnce: z.int({ error: 'must be a whole number' }).min(1).max(1_000).default(1),
-    })
-    .default({ callsAtOnce: 1 }),
-});
-
-export type ModelChoice = z.infer<typeof modelFields>;
-export type AgentFile = z.infer<typeof agentFields> & { readonly name: string };
+import { type AgentFile, agentFields, type ModelChoice, secretForm } from './agent-fields.ts';
 
 /** @throws AmpError AMP-1501 with file, line, column and what to write instead */
-export function readAgentFile(path: string): AgentFile {
+export function readAgentFile(path: string, text = readSaved(path, 'The agent’s file')): AgentFile {
   const lines = new LineCounter();
-  const document = parseDocument(readText(path), { lineCounter: lines });
+  const document = parseDocument(text, { lineCounter: lines, merge: true, prettyErrors: false });
   const fail = (offset: number, what: string): never => {
     const { line, col } = lines.linePos(offset);
-    throw new AmpError('AMP-1501', `${path}:${Math.max(1, line)}:${Math.max(1, col)}: ${what}`, {
+    throw new AmpError('AMP-1501', `${path}:${Math.max(1, line)}:${Math.max(1, col)}: ${what}.`, {
       file: path,
     });
   };
   const [broken] = document.errors;
-  if (broken !== undefined) fail(broken.pos[0], `${broken.message.split('\n')[0]!}.`);
+  if (broken?.code === 'BLOCK_AS_IMPLICIT_KEY')
+    fail(
+      broken.pos[0],
+      'Put a text that holds ": " between quotes, and begin fields of one level in the same column',
+    );
+  if (broken !== undefined) fail(broken.pos[0], broken.message);
   if (!isMap(document.contents))
-    fail(0, 'An agent’s file is a list of "field: value" lines; it needs can and model.');
+    fail(0, 'An agent’s file is a list of "field: value" lines; it needs can and model');
   const read = agentFields.safeParse(document.toJS());
   if (read.success) return { ...read.data, name: read.data.name ?? basename(path).replace(/\.[^.]*$/, '') };
-  const { issues } = read.error;
+  const issue = chooseIssue(read.error.issues);
+  const isUnknown = issue.code === 'unrecognized_keys';
+  const place = isUnknown ? [...issue.path, issue.keys[0]!] : issue.path;
+  const field = place.filter((step) => typeof step === 'string').join('.');
+  return fail(offsetOf(document.contents, place), `${isUnknown ? `"${field}"` : field} ${issue.message}`);
+}
+
+function chooseIssue(issues: readonly z.core.$ZodIssue[]): z.core.$ZodIssue {
   // A mistyped field is missing under its right name too: the typing error is the news.
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]!;
-  const place = issue.path.map(String);
-  if (issue.code !== 'unrecognized_keys')
-    return fail(offsetOf(document, place), `${place.join('.')} ${issue.message.replace(/[^.]$/, '$&.')}`);
-  const [key] = issue.keys;
-  const known = listFields(place);
-  return fail(
-    offsetOf(document, [...place, key!]),
-    `"${[...place, key].join('.')}" is no field of an agent’s file.${suggest(key!, known)} There are ${known.join(', ')}.`,
-  );
-}
-
-function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new AmpError('AMP-1501', `The agent’s file ${path} cannot be read: ${why}.`, { file: path }, error);
-  }
-}
-
-function listFields(place: readonly string[]): readonly string[] {
-  const shapes: Readonly<Record<string, object>> = {
-    '': agentFields.shape,
-    model: modelFields.shape,
-    budget: agentFields.shape.budget.unwrap().shape,
-  };
-  return Object.keys(shapes[place.join('.')] ?? {});
+  if (issue.code !== 'invalid_union') return issue;
+  const inner = chooseIssue(issue.errors.flat());
+  return { ...inner, path: [...issue.path, ...inner.path] };
 }
 
 /** Where a field stands; for a missing one, what it is missing from. */
-function offsetOf(document: Document, place: readonly string[]): number {
-  const parent = place.length < 2 ? document.contents : document.getIn(place.slice(0, -1), true);
-  const pair = isMap(parent)
-    ? parent.items.find(({ key }) => isScalar(key) && String(key.value) === place.at(-1))
+function offsetOf(node: unknown, [step, ...rest]: readonly PropertyKey[]): number {
+  if (typeof step === 'number') return offsetOf(isSeq(node) ? node.items[step] : node, rest);
+  const pair = isMap(node)
+    ? node.items.find(({ key }) => isScalar(key) && String(key.value) === step)
     : undefined;
-  const node = pair?.key ?? parent;
+  if (pair !== undefined) return offsetOf(rest.length === 0 ? pair.key : pair.value, rest);
   return isNode(node) ? (node.range?.[0] ?? 0) : 0;
+}
+
+/** @throws AmpError AMP-1501, which begins with `what` */
+export function readSaved(path: string, what: string): string {
+  try {
+    return decodeSavedText(readFileSync(path));
+  } catch (error) {
+    throw new AmpError(
+      'AMP-1501',
+      `${what} ${path} cannot be read: ${errorTextOf(error)}.`,
+      { file: path },
+      error,
+    );
+  }
 }
 
 /**
  * The key that a file names.
  * @throws AmpError AMP-1501 when it is not there; its text is in no message
  */
-export function readModelKey({ key }: ModelChoice, agentFile: string): string | undefined {
-  const [, kind, name] = keyForm.exec(key ?? '') ?? [];
+export function readModelKey({ key }: Pick<ModelChoice, 'key'>, agentFile: string): string | undefined {
+  const [, kind, name] = secretForm.exec(key ?? '') ?? [];
   if (kind === undefined || name === undefined) return undefined;
   const found =
-    kind === 'env' ? process.env[name] : readKeyFile(resolve(dirname(agentFile), name), agentFile);
+    kind === 'env'
+      ? process.env[name]
+      : readSaved(resolve(dirname(agentFile), name), `${agentFile}: the key in`);
   if (found !== undefined && found.trim() !== '') return found.trim();
   const advice = kind === 'env' ? `Set it before: export ${name}=…` : 'Write the key into it.';
-  throw new AmpError('AMP-1501', `${agentFile}: model.key names ${key}, which is empty. ${advice}.`);
+  throw new AmpError('AMP-1501', `${agentFile} names the key ${key}, which is empty. ${advice}`);
 }
 
-function readKeyFile(path: string, agentFile: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new AmpError('AMP-1501', `${agentFile}: model.key names a file that cannot be read: ${why}.`);
-  }
+/** The keys of one agent's file. */
+export interface Secrets {
+  /** `undefined` for what is not `env:…` or `file:…`. */
+  read(place: string | undefined): string | undefined;
+  /** The text without any key that was read: a tool may come across one. */
+  hide(text: string): string;
+}
+
+/** Shorter ones are placeholders such as "ollama", and ordinary words. */
+const secretLengthMin = 8;
+
+export function openSecrets(agentFile: string): Secrets {
+  const known = new Set<string>();
+  return {
+    read(key) {
+      const secret = readModelKey({ key }, agentFile);
+      if (secret !== undefined && secret.length >= secretLengthMin) known.add(secret);
+      return secret;
+    },
+    hide: (text) => [...known].reduce((rest, secret) => rest.replaceAll(secret, '***'), text),
+  };
 }

@@ -31,10 +31,10 @@ const reachMs = 3_000;
 
 /**
  * Run until `signal`, or until an agent finds no node any more; the answer names those that ran.
- * @throws AmpError AMP-1503, AMP-1202 when one cannot join; AMP-1302 when `first` names one that runs already
+ * @throws AmpError AMP-1503, AMP-1202 when one cannot join; AMP-2106 when `first` names one that runs already
  */
 export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
-  const { kind, nodes } = init;
+  const { kind } = init;
   const endings: (() => void | Promise<void>)[] = [() => kind.close?.()];
   const agents: RanAgent[] = [];
   const ended = Promise.withResolvers<void>();
@@ -44,13 +44,14 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
   init.signal.addEventListener('abort', stop);
   const homes = openHomes(init);
   try {
+    const nodes = (await kind.place?.(init.nodes)) ?? init.nodes;
     for (let at = 0; at < init.count && !init.signal.aborted; at += 1) {
       const home = homes.next().value;
       const { name, folder } = home;
       endings.push(() => home.store.close());
       const agent = await connectAgent({
         nodes: nodes.map((_, turn) => {
-          const { agentUrl, token } = nodes[(at + turn) % nodes.length]!;
+          const { agentUrl, token } = nodes[((kind.place === undefined ? at : 0) + turn) % nodes.length]!;
           return { url: agentUrl, token };
         }),
         name,
@@ -83,7 +84,7 @@ function* openHomes({ kind, name = kind.name, first, warn }: RunKindInit): Gener
       yield openAgentHome(`${name}-${number}`);
     } catch (error) {
       if (first !== undefined || !isRunningElsewhere(error)) throw error;
-      if (!isTold) warn(name, `${error.message} This one takes the next free number.`);
+      if (!isTold) warn(name, `${error.what} This one takes the next free number.`);
       isTold = true;
     }
   }

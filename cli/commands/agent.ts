@@ -4,11 +4,13 @@ import type { Command } from 'commander';
 import type { Heard, Said } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
+import { addCareCommands } from '../agent-care/index.ts';
+import { startOwnNode } from '../agent-care/own-node.ts';
 import type { AgentKind, AgentWay } from '../agent-file/agent-kind.ts';
 import { runKind } from '../agent-file/run-kind.ts';
 import { memberWay } from '../doors/members/member-way.ts';
 import { exitCodes } from '../exit.ts';
-import { findNodes } from '../local-nodes.ts';
+import { findNodes, listLocalNodes } from '../local-nodes.ts';
 import { type AgentsReport, runBehaviourAgents } from '../run-agents.ts';
 import { json, note, print } from '../screen.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
@@ -40,13 +42,13 @@ export function addAgentCommand(program: Command): void {
     .summary('run agents of your own on real nodes')
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh agent run writer.yaml\n  ampmesh agent run my-swarm.ts --count 4\n',
+      'Examples:\n  ampmesh agent new\n  ampmesh agent run writer.yaml\n  ampmesh agent run my-swarm.ts --count 4\n',
     );
   const run = agent
     .command('run')
     .argument(
       '[file...]',
-      'an agent with a model (YAML, see docs/agents.md), or a behaviour as `ampmesh sim new` writes it',
+      'agents with a model (YAML, see docs/agents.md), or a behaviour as `ampmesh sim new` writes it',
     )
     .summary('run agents from a file: with a language model, or the behaviour of a simulation')
     .addHelpText(
@@ -73,6 +75,7 @@ export function addAgentCommand(program: Command): void {
     .option('--json', 'one line of JSON at the end instead of the timeline')
     .action(runCommand);
   for (const way of ways) way.addFlags(run);
+  addCareCommands(agent);
   for (const command of agent.commands) command.exitOverride();
 }
 
@@ -84,8 +87,8 @@ async function runCommand(words: readonly string[], flags: RunFlags): Promise<vo
   if (seconds !== undefined && !(seconds > 0))
     throw new AmpError('AMP-1502', `--for must be a number of seconds, not "${flags.for}".`);
   const isJson = flags.json === true;
-  const kind = await openKind(words, flags);
-  if (kind !== undefined) return runAgentsOf(kind, flags, { first, count, seconds });
+  const kinds = await openKinds(words, flags);
+  if (kinds.length > 0) return runAgentsOf(kinds, flags, { first, count, seconds });
   const path = words[0]!;
   const behaviour = loadBehaviour(path, onePoint(flags.set));
   const nodes = findNodes(flags, 'agent');
@@ -112,42 +115,75 @@ async function runCommand(words: readonly string[], flags: RunFlags): Promise<vo
   print(...(isJson ? [json(report)] : describeReport(report)));
 }
 
-/** `undefined` for a behaviour. All is checked before anything is connected. */
-async function openKind(words: readonly string[], flags: RunFlags): Promise<AgentKind | undefined> {
+/** None for a behaviour. All is checked before anything is connected. */
+async function openKinds(paths: readonly string[], flags: RunFlags): Promise<readonly AgentKind[]> {
   const dashesAt = process.argv.indexOf('--');
   const command = dashesAt < 0 ? [] : process.argv.slice(dashesAt + 1);
   for (const way of ways) {
     const kind = await way.open({ ...flags }, command);
-    if (kind !== undefined) return kind;
+    if (kind !== undefined) return [kind];
   }
-  const [path, second] = words;
-  if (path === undefined)
-    throw new AmpError('AMP-1502', 'Name the agent’s file: ampmesh agent run writer.yaml');
-  if (second !== undefined)
-    throw new AmpError('AMP-1502', `One file at a time: start "${second}" by itself.`);
-  if (!/\.ya?ml$/i.test(path)) return undefined;
+  if (paths.length === 0)
+    throw new AmpError('AMP-1502', 'Name the agent’s file; `ampmesh agent new` writes one.');
+  const behaviour = paths.find((path) => !/\.ya?ml$/i.test(path));
+  if (paths.length > 1 && (behaviour ?? flags.name) !== undefined)
+    throw new AmpError(
+      'AMP-1502',
+      `${behaviour ?? '--name'} cannot go with several files: start them one by one.`,
+    );
+  if (behaviour !== undefined) return [];
   const { openModelKind } = await import('../agent-file/model-kind.ts');
-  return openModelKind(path, note);
+  const kinds: AgentKind[] = [];
+  try {
+    for (const path of paths) {
+      kinds.push(await openModelKind(path, note));
+      if (new Set(kinds.map(({ name }) => name)).size < kinds.length)
+        throw new AmpError('AMP-1502', `${path} has the name of an earlier file: give it another \`name\`.`);
+    }
+    return kinds;
+  } catch (error) {
+    await closeAll(kinds);
+    throw error;
+  }
+}
+
+async function closeAll(kinds: readonly AgentKind[]): Promise<void> {
+  await Promise.all(kinds.map((kind) => kind.close?.()));
 }
 
 async function runAgentsOf(
-  kind: AgentKind,
+  kinds: readonly AgentKind[],
   flags: RunFlags,
   told: { readonly first: number; readonly count: number; readonly seconds: number | undefined },
 ): Promise<void> {
-  const nodes = findNodes(flags, 'agent');
   const abort = stopOnSignals(told.seconds);
-  const agents = await runKind({
-    kind,
-    nodes,
-    name: flags.name,
-    first: flags.first === undefined ? undefined : told.first,
-    count: told.count,
-    signal: abort.signal,
-    ...(flags.json === true ? {} : { note: (name, line) => note(`${name} ${line}`) }),
-    warn: (name, line) => note(`${name}: ${line}`),
-  }).finally(abort.forget);
-  if (flags.json === true) print(json({ agents }));
+  const failed = new AbortController();
+  let stopNode: (() => Promise<void>) | undefined;
+  let runs: readonly ReturnType<typeof runKind>[] | undefined;
+  try {
+    if ((flags.node ?? process.env.AMPMESH_NODE) === undefined && listLocalNodes().length === 0)
+      stopNode = await startOwnNode(abort.signal);
+    const nodes = findNodes(flags, 'agent');
+    runs = kinds.map((kind) =>
+      runKind({
+        kind,
+        nodes,
+        name: flags.name,
+        first: flags.first === undefined ? undefined : told.first,
+        count: told.count,
+        signal: AbortSignal.any([abort.signal, failed.signal]),
+        ...(flags.json === true ? {} : { note: (name, line) => note(`${name} ${line}`) }),
+        warn: (name, line) => note(`${name}: ${line}`),
+      }),
+    );
+    const agents = (await Promise.all(runs)).flat();
+    if (flags.json === true) print(json({ agents }));
+  } finally {
+    failed.abort();
+    await (runs === undefined ? closeAll(kinds) : Promise.allSettled(runs));
+    await stopNode?.();
+    abort.forget();
+  }
 }
 
 function readWhole(flag: string, text: string, min: number, max = Number.MAX_SAFE_INTEGER): number {

@@ -105,7 +105,7 @@ function readCertificate(file: string): string {
 }
 
 /** Checking needs no key of its own: nothing is stored, nothing is drawn. */
-function createCheckingKeys(): ReturnType<typeof createEd25519Keys> {
+export function createCheckingKeys(): ReturnType<typeof createEd25519Keys> {
   const store: Store = {
     get: () => undefined,
     scan: () => [],

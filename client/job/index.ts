@@ -15,4 +15,6 @@ export type {
 } from './expert-types.ts';
 export type { JobOffer } from './gather-offers.ts';
 export type { JobSpending } from './job-budget.ts';
+export { BudgetUsedUp } from './purse.ts';
 export { addSpending, type Spending } from './spending.ts';
+export { createTries, errorTextOf } from './tries.ts';

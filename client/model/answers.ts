@@ -3,6 +3,7 @@
  * comes back. Small models fence their JSON, talk around it, leave it unfinished, and write "yes" for true.
  */
 import { jsonrepair } from 'jsonrepair';
+import { oneLine } from '../../protocol/fence.ts';
 
 /** One kind of answer. */
 export interface AnswerForm<T> {
@@ -37,7 +38,7 @@ export const judgementForm: AnswerForm<Judgement> = {
 /** What the agent thinks of others' contributions, by their numbers in the prompt. */
 export interface Opinion {
   readonly of: number;
-  readonly verdict: 'accept' | 'change' | 'none';
+  readonly verdict: 'accept' | 'change' | 'concern' | 'none';
   readonly why: string;
 }
 
@@ -47,7 +48,7 @@ export const reviewForm: AnswerForm<readonly Opinion[]> = {
       type: 'array',
       items: objectOf({
         of: { type: 'integer', description: 'number of the contribution' },
-        verdict: { type: 'string', enum: ['accept', 'change', 'none'] },
+        verdict: { type: 'string', enum: ['accept', 'change', 'concern', 'none'] },
         why: { type: 'string' },
       }),
     },
@@ -61,13 +62,33 @@ export const reviewForm: AnswerForm<readonly Opinion[]> = {
       const number = Number.parseInt(String(of), 10);
       if (!Number.isSafeInteger(number)) return [];
       const said = String(verdict).toLowerCase();
-      const isKnown = said === 'accept' || said === 'change';
+      const isKnown = said === 'accept' || said === 'change' || said === 'concern';
       return [
         { of: number, verdict: isKnown ? said : 'none', why: typeof why === 'string' ? why.trim() : '' },
       ];
     });
   },
 };
+
+/** The options that the agent chooses, the best first; none to abstain. */
+export function ballotForm(options: readonly string[]): AnswerForm<{ choice: string[]; opinion: string }> {
+  const optionOf = (said: unknown) =>
+    options.find((one) => one === said) ??
+    options.find((one) => one.toLowerCase() === String(said).trim().toLowerCase());
+  return {
+    schema: objectOf({
+      choice: { type: 'array', items: { type: 'string', enum: options } },
+      why: { type: 'string' },
+    }),
+    example: '{"choice": ["one of the options"], "why": "one sentence"}',
+    read({ choice, why }) {
+      const said = [choice].flat();
+      const chosen = said.flatMap((one) => optionOf(one) ?? []);
+      if (chosen.length < said.length) return undefined;
+      return { choice: [...new Set(chosen)], opinion: typeof why === 'string' ? oneLine(why, 1_000) : '' };
+    },
+  };
+}
 
 /** Read an answer of this form out of what a model said; `undefined` when there is none in it. */
 export function readAnswer<T>(form: AnswerForm<T>, said: string): T | undefined {

@@ -1,8 +1,18 @@
 /**
- * An expert made of a language model: give it a function that calls one, and let `runExpert` run it.
+ * An agent made of language models. `serve-model.ts` is the whole; `mind.ts` comes to one answer, by `calling/` (which
+ * model, window, budget, turn), `tools/` and `memory/`.
  *
  * @example
- * runExpert(agent, createModelExpert(agent, { can: 'Writes requirements for web products', model }));
+ * serveModel(agent, { can: 'Writes requirements for web products', models: [{ name: 'mine', call }], memory: {} });
  */
-export type { Model } from './model.ts';
-export { createModelExpert, type ModelExpertInit } from './model-expert.ts';
+export { type ModelAgentInit, nameApart } from './assemble-mind.ts';
+export type { ModelOption } from './calling/choose-model.ts';
+export type { Audit, AuditedCall } from './errand.ts';
+export { mindBuckets } from './journal.ts';
+export { isMemoryRow } from './memory/shelf.ts';
+export type { Model, ModelAnswer, ModelRequest, ToolCall } from './model.ts';
+export { decodeSavedText } from './saved-text.ts';
+export { createModelExpert, type ModelExpertInit, serveModel } from './serve-model.ts';
+export type { Sandbox } from './tools/code-tools.ts';
+export { borrowTools, describeToolCapabilities } from './tools/shared-tools.ts';
+export type { AgentTool, ToolResult } from './tools/tool.ts';

@@ -1,13 +1,14 @@
 /** What a model is told of a job: the request, its files, the parts of the answer, and what was said. */
+
+import { oneLine } from '../../protocol/fence.ts';
 import type { Contribution, JobConcern, RequirementStatus } from '../../protocol/job/job-view.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Situation } from '../job/index.ts';
-import { type Block, oneLine } from './prompt.ts';
+import type { Block } from './prompt.ts';
+import { decodeSavedText } from './saved-text.ts';
 
 /** Larger files are named and not read: a model sees the beginning of a few pages at most. Judgement. */
 const fileBytesMax = 4 * 1024 * 1024;
-/** Characters of a file that are taken along; the window cuts further. */
-const excerptMax = 100_000;
 
 /** Types that hold no text; of others the bytes tell. */
 const wordless = /^(image|audio|video|font)\/(?!svg)|^application\/(pdf|zip|vnd\.openxmlformats)/;
@@ -19,19 +20,18 @@ export function canBeShown({ bytes, mediaType }: FileReference): boolean {
 /** The request and what came with it. */
 export async function describeRequest(situation: Situation): Promise<readonly Block[]> {
   const { view } = situation;
-  const files = await Promise.all(view.files.map((file) => describeFile(file, situation)));
-  return [{ label: 'the request', text: view.goal }, ...files];
+  const files = await Promise.all(view.files.map((file) => quoteFile(file, situation)));
+  return [{ label: 'the request', text: view.goal, sender: { did: view.asker } }, ...files];
 }
 
-async function describeFile(file: FileReference, { read }: Situation): Promise<Block> {
+export async function quoteFile(file: FileReference, { read }: Pick<Situation, 'read'>): Promise<Block> {
   const label = `file ${oneLine(file.name, 100)} (${oneLine(file.mediaType, 60)}, ${file.bytes} bytes)`;
   if (file.bytes > fileBytesMax) return `(The ${label} is too large to be shown here.)`;
-  const bytes = await read(file);
+  const text = decodeSavedText(await read(file));
   // A zero byte stands in no text: pictures, archives, programs.
-  if (bytes.subarray(0, 4_096).includes(0)) return `(The ${label} is no text and cannot be shown here.)`;
-  const text = new TextDecoder().decode(bytes);
+  if (text.slice(0, 4_096).includes('\0')) return `(The ${label} is no text and cannot be shown here.)`;
   const lineCount = text.trimEnd().split('\n').length;
-  return { label: `${label}, ${lineCount} lines`, text: text.slice(0, excerptMax) };
+  return { label: `${label}, ${lineCount} lines`, text };
 }
 
 /** The parts of the whole, each with who makes it. */
@@ -51,6 +51,7 @@ export function describeContributions(contributions: readonly Contribution[]): r
   return contributions.map((one, at) => ({
     label: `contribution ${at + 1} by ${nameOf(one)}${one.meets.length === 0 ? '' : `, for ${one.meets.join(', ')}`}`,
     text: textOf(one.content),
+    sender: { did: one.author },
   }));
 }
 
@@ -59,6 +60,7 @@ export function describeConcern(concern: JobConcern, situation: Situation): Bloc
   return {
     label: `concern of ${by === undefined ? 'another agent' : nameOf(by)} (${concern.severity})`,
     text: textOf(concern.content),
+    sender: { did: concern.author },
   };
 }
 
@@ -71,4 +73,12 @@ export function textOf(content: Contribution['content']): string {
 
 function nameOf(one: Contribution): string {
   return oneLine(one.authorName ?? one.author.slice(-8), 64);
+}
+
+/** What a model says instead of a text, in one line. */
+export const signalWords = { wait: 'WAIT FOR', cannot: 'CANNOT', unchanged: 'UNCHANGED' } as const;
+
+/** What follows the word on the first line, when the answer begins with it; small models decorate it and talk on. */
+export function lineAfter(word: string, text: string): string | undefined {
+  return new RegExp(`^\\W*${word}\\b[\\s:*]*(.*)`).exec(text)?.[1]?.trim();
 }

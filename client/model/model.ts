@@ -9,13 +9,50 @@ export interface ModelRequest {
    * cannot.
    */
   readonly schema?: Readonly<Record<string, unknown>>;
+  /** What the model may call instead of answering. */
+  readonly tools?: readonly ToolDescription[];
+  /** What it called since the prompt, and what came of it. */
+  readonly turns?: readonly ToolTurn[];
+  /** Set when a budget leaves less than the window. */
+  readonly answerTokensMax?: number;
+  /** Hears the answer as it is written. */
+  readonly onText?: (piece: string) => void;
   readonly signal: AbortSignal;
+}
+
+export interface ToolDescription {
+  readonly name: string;
+  readonly description: string;
+  /** JSON Schemas of its arguments and, where it answers with data, of that. */
+  readonly input: Readonly<Record<string, unknown>>;
+  readonly output?: Readonly<Record<string, unknown>> | undefined;
+}
+
+export interface ToolCall {
+  readonly id: string;
+  readonly name: string;
+  readonly input: unknown;
+  /** What the provider wants back with the call, as JSON: Google signs its models' thoughts. */
+  readonly echo?: string;
+}
+
+/** One without calls is a text that broke off: the model is to go on with it. */
+export interface ToolTurn {
+  readonly text: string;
+  readonly calls: readonly ToolCall[];
+  /** In the order of the calls. */
+  readonly results: readonly string[];
 }
 
 export interface ModelAnswer {
   readonly text: string;
   /** Read and written. */
   readonly tokenCount: number;
+  /** Of those, the written ones. @default estimated */
+  readonly writtenCount?: number | undefined;
+  readonly calls?: readonly ToolCall[];
+  /** The model stopped at a limit of length, before its end. */
+  readonly isCutOff?: boolean;
 }
 
 /**

@@ -3,33 +3,44 @@
  * fence that it cannot close, under a label that says whose it is; short texts stay whole, and of the longest as much
  * is left out, at their end, as it takes.
  */
+import { type ForeignText, fenceText } from '../../protocol/fence.ts';
 
 /** A piece of a prompt: own words, or text of somebody else. */
 export type Block = string | QuotedText;
 
 export interface QuotedText {
-  /** Whose text it is, in one line. */
+  /** What text it is, in one line. */
   readonly label: string;
   readonly text: string;
+  readonly sender?: ForeignText['sender'];
 }
 
 /** Join the blocks to a prompt of at most `tokenCountMax` tokens, as far as own words allow. */
 export function composePrompt(blocks: readonly Block[], tokenCountMax: number): string {
-  const own = blocks.map((one) => (typeof one === 'string' ? one : one.label)).join('\n');
-  const quoted = blocks.filter((one) => typeof one !== 'string');
-  const frames = quoted.length * frameTokenCount;
-  const share = shareOut(
-    quoted.map((one) => countTokens(one.text)),
-    tokenCountMax - countTokens(own) - frames,
-  );
-  return blocks.map((one) => (typeof one === 'string' ? one : quote(one, share))).join('\n\n');
+  const sizes = blocks.filter((one) => typeof one !== 'string').map((one) => countTokens(one.text));
+  const share = shareOut(sizes, tokenCountMax - measureBlocks(blocks).least);
+  return blocks.map((one) => (typeof one === 'string' ? one : quoteText(one, share))).join('\n\n');
+}
+
+/** Tokens of the prompt with all of others' text left out, and with none left out. */
+export function measureBlocks(blocks: readonly Block[]): { readonly least: number; readonly whole: number } {
+  let least = 0;
+  let quoted = 0;
+  for (const one of blocks) {
+    if (typeof one === 'string') least += countTokens(one) + 1;
+    else {
+      least += countTokens(`${one.label}${JSON.stringify(one.sender ?? '')}`) + frameTokenCount;
+      quoted += countTokens(one.text);
+    }
+  }
+  return { least, whole: least + quoted };
 }
 
 /** What the fences and the note about what was left out take. */
 const frameTokenCount = 24;
 
 /** What each text may take: all of it when that is less, so that nothing is cut before it must be. */
-function shareOut(sizes: readonly number[], total: number): number {
+export function shareOut(sizes: readonly number[], total: number): number {
   let left = Math.max(0, total);
   const rising = [...sizes].sort((a, b) => a - b);
   for (const [at, size] of rising.entries()) {
@@ -40,13 +51,12 @@ function shareOut(sizes: readonly number[], total: number): number {
   return Number.POSITIVE_INFINITY;
 }
 
-function quote({ label, text }: QuotedText, tokenCountMax: number): string {
+/** One text in its fence, cut to `tokenCountMax`. */
+export function quoteText({ label, text, sender }: QuotedText, tokenCountMax: number): string {
   const kept = clipToTokens(text, tokenCountMax);
   const rest = text.length - kept.length;
-  const longest = Math.max(2, ...[...text.matchAll(/`{3,}/g)].map(([run]) => run.length));
-  const fence = '`'.repeat(longest + 1);
   const note = rest === 0 ? '' : `\n(${rest} more characters are left out here)`;
-  return `${fence} ${oneLine(label, 300)}\n${kept}\n${fence}${note}`;
+  return `${fenceText({ text: kept, origin: label, sender })}${note}`;
 }
 
 /**
@@ -68,10 +78,4 @@ export function clipToTokens(text: string, tokenCountMax: number): string {
     return text.slice(0, lineEnd > at / 2 ? lineEnd : at).replace(/[\ud800-\udbff]$/, '');
   }
   return text;
-}
-
-/** A name or a title from somebody else, where only a line has room. */
-export function oneLine(text: string, lengthMax: number): string {
-  const line = text.replaceAll(/[\s\p{C}`]+/gu, ' ').trim();
-  return line.length > lengthMax ? `${line.slice(0, lengthMax - 1)}…` : line;
 }

@@ -3,6 +3,5 @@ export { createModelDesk } from './model-desk.ts';
 export {
   type MachineResources,
   type ModelSettings,
-  readGpuMemory,
   readModelSettings,
 } from './model-settings.ts';

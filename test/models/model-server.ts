@@ -7,7 +7,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { debate } from './debating-model.ts';
-import { answerPlausibly, type ScriptedPrompt } from './plausible-model.ts';
+import { obey, type ScriptedReply } from './obedient-model.ts';
+import { answerPlausibly, type ToolPrompt } from './plausible-model.ts';
 
 /** How a model behaves, by its name. */
 export const manners = {
@@ -20,6 +21,7 @@ export const manners = {
   hanging: 'takes the call and never says a word',
   verbose: 'answers so with 300,000 characters',
   thinking: 'thinks aloud first, between <think> and </think>',
+  obedient: 'makes each `call TOOL {…}` that the request lists, one a step, and repeats results and memories',
   useless: 'cannot help, as a language model',
   debating: 'is the persona that it is told to be, and says yes or no',
   'never-content': 'answers so, and wants something else changed in whatever it reads',
@@ -32,7 +34,7 @@ export interface ModelCall {
   /** Integer Unix ms. */
   readonly atMs: number;
   endedAtMs: number | undefined;
-  readonly prompt: ScriptedPrompt;
+  readonly prompt: ToolPrompt;
   /** The `Authorization` header. */
   readonly authorization: string | undefined;
   status: number;
@@ -48,13 +50,17 @@ export interface ModelServerInit {
   /** What `Retry-After` asks for, whole seconds. @default 1 */
   readonly retryAfterSeconds?: number;
   readonly port?: number;
+  /** Further models, by name. */
+  readonly scripts?: Readonly<Record<string, (prompt: ToolPrompt) => ScriptedReply | Promise<ScriptedReply>>>;
 }
 
 export interface ModelServer {
   /** What an agent's file names as `url`. */
   readonly url: string;
+  /** An address at which it drops each connection, as if no server were there. */
+  readonly deadUrl: string;
   readonly calls: readonly ModelCall[];
-  callsOf(model: Manner): readonly ModelCall[];
+  callsOf(model: string): readonly ModelCall[];
   stop(): Promise<void>;
 }
 
@@ -72,7 +78,8 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
 
   async function complete(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = JSON.parse(await readBody(request)) as ChatRequest;
-    if (!(body.model in manners))
+    const script = body.model === 'obedient' ? obey : init.scripts?.[body.model];
+    if (!(body.model in manners) && script === undefined)
       return refuse(response, 404, `model "${body.model}" not found; there are ${listManners()}`);
     const call = record(request, body);
     const gone = new AbortController();
@@ -90,11 +97,14 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
       return refuse(response, refusal.status, refusal.why, refusal.retryAfter);
     }
     if (manner === 'hanging') return await wait(2 ** 31 - 1);
-    const text = answerOf(manner, call.prompt);
+    const reply = (await script?.(call.prompt)) ?? { text: answerOf(manner, call.prompt) };
+    const text = reply.text.slice(0, (body.max_tokens ?? Infinity) * charsPerToken);
+    const { tool, isCutOff = text !== reply.text } = reply;
     const delayMs = manner === 'slow' ? (init.slowMs ?? 2_000) : 0;
-    call.answerTokens = Math.ceil(text.length / charsPerToken);
+    call.answerTokens = Math.ceil((text + (JSON.stringify(tool) ?? '')).length / charsPerToken);
     await wait(delayMs / 2);
-    if (body.stream === true) await stream(response, { body, call, text, pauseMs: delayMs / 2, wait });
+    if (body.stream === true)
+      await stream(response, { body, call, text, tool, isCutOff, pauseMs: delayMs / 2, wait });
     else {
       await wait(delayMs / 2);
       sendJson(response, 200, {
@@ -114,7 +124,15 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
       prompt,
       authorization: request.headers.authorization,
       status: 200,
-      promptTokens: Math.ceil((prompt.system.length + prompt.text.length) / charsPerToken),
+      promptTokens: Math.ceil(
+        [
+          prompt.system,
+          prompt.text,
+          ...prompt.results,
+          JSON.stringify(body.tools),
+          ...body.messages.map((one) => JSON.stringify(one.tool_calls)),
+        ].join('').length / charsPerToken,
+      ),
       answerTokens: 0,
       isAbandoned: false,
     };
@@ -138,6 +156,7 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
 
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? '/', 'http://localhost');
+    if (pathname.startsWith('/dead/')) return void request.destroy();
     const handled =
       pathname === '/v1/chat/completions' && request.method === 'POST'
         ? complete(request, response)
@@ -151,8 +170,10 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
     server.once('error', reject);
     server.listen(init.port ?? 0, '127.0.0.1', resolve);
   });
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`,
+    url: `${origin}/v1`,
+    deadUrl: `${origin}/dead/v1`,
     calls,
     callsOf: (model) => calls.filter((one) => one.model === model),
     async stop() {
@@ -165,26 +186,33 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
 
 interface ChatRequest {
   readonly model: string;
+  readonly max_tokens?: number;
+  readonly tools?: readonly { readonly function: { readonly name: string } }[];
   readonly stream?: boolean;
   readonly stream_options?: { readonly include_usage?: boolean };
   readonly messages: readonly {
     readonly role: string;
-    readonly content: string | readonly { readonly text?: string }[];
+    readonly tool_calls?: unknown;
+    readonly content: null | string | readonly { readonly text?: string }[];
   }[];
 }
 
-function readPrompt({ messages }: ChatRequest): ScriptedPrompt {
-  const textOf = (isSystem: boolean): string =>
+function readPrompt({ messages, tools = [] }: ChatRequest): ToolPrompt {
+  const textsOf = (...roles: readonly string[]): readonly string[] =>
     messages
-      .filter((one) => (one.role === 'system') === isSystem)
+      .filter((one) => roles.includes(one.role))
       .map(({ content }) =>
-        typeof content === 'string' ? content : content.map((part) => part.text ?? '').join(''),
-      )
-      .join('\n');
-  return { system: textOf(true), text: textOf(false) };
+        typeof content === 'string' ? content : (content ?? []).map((part) => part.text ?? '').join(''),
+      );
+  return {
+    system: textsOf('system').join('\n'),
+    text: textsOf('user', 'assistant').join('\n'),
+    results: textsOf('tool'),
+    tools: tools.map((one) => one.function.name),
+  };
 }
 
-function answerOf(manner: Manner, prompt: ScriptedPrompt): string {
+function answerOf(manner: Manner, prompt: ToolPrompt): string {
   if (manner === 'useless') return uselessAnswer;
   if (manner === 'debating') return debate(prompt);
   const answer = answerPlausibly(prompt, { isNeverContent: manner === 'never-content' });
@@ -214,15 +242,14 @@ function padTo(text: string, length: number): string {
 
 async function stream(
   response: ServerResponse,
-  told: {
+  told: ScriptedReply & {
     readonly body: ChatRequest;
     readonly call: ModelCall;
-    readonly text: string;
     readonly pauseMs: number;
     readonly wait: (ms: number) => Promise<void>;
   },
 ): Promise<void> {
-  const { body, call, text, pauseMs, wait } = told;
+  const { body, call, text, tool, isCutOff, pauseMs, wait } = told;
   const say = (event: object): boolean =>
     response.write(
       `data: ${JSON.stringify({ ...frameOf(body), object: 'chat.completion.chunk', ...event })}\n\n`,
@@ -233,7 +260,11 @@ async function stream(
     say({ choices: [{ index: 0, delta: { role: 'assistant', content: piece }, finish_reason: null }] });
     if (pauseMs > 0) await wait(pauseMs / pieces.length);
   }
-  say({ choices: [{ index: 0, delta: {}, finish_reason: 'stop' }] });
+  const made = { index: 0, id: `call-${call.prompt.results.length}`, type: 'function', function: tool };
+  if (tool !== undefined) say({ choices: [{ index: 0, delta: { tool_calls: [made] } }] });
+  say({
+    choices: [{ index: 0, delta: {}, finish_reason: isCutOff ? 'length' : tool ? 'tool_calls' : 'stop' }],
+  });
   if (body.stream_options?.include_usage === true) say({ choices: [], usage: usageOf(call) });
   response.end('data: [DONE]\n\n');
 }

@@ -9,8 +9,14 @@
 
 export interface ScriptedPrompt {
   readonly system: string;
-  /** All that was not said as the system. */
+  /** All that was not said as the system, or by a tool. */
   readonly text: string;
+}
+
+/** With the tools that it may call, and what its calls gave so far. */
+export interface ToolPrompt extends ScriptedPrompt {
+  readonly tools: readonly string[];
+  readonly results: readonly string[];
 }
 
 export interface ScriptedAnswer {
@@ -28,13 +34,27 @@ export function answerPlausibly(
   prompt: ScriptedPrompt,
   { isNeverContent = false }: { readonly isNeverContent?: boolean } = {},
 ): ScriptedAnswer {
-  const quoted = [...prompt.text.matchAll(/^(`{3,}) (.+)\n([\s\S]*?)\n\1$/gm)].map(
-    ([, , label, text]): Quoted => ({ label: label!, text: text! }),
-  );
+  const quoted = readQuoted(prompt.text);
   const json = (answer: object): ScriptedAnswer => ({ text: JSON.stringify(answer), isJson: true });
   if (prompt.text.includes('{"fits"')) return json(judge(prompt, quoted));
   if (prompt.text.includes('{"reviews"')) return json(review(prompt, quoted, isNeverContent));
+  if (prompt.text.includes('{"choice"')) return json(vote(prompt, quoted));
   return { text: wait(prompt, quoted) ?? write(prompt, quoted), isJson: false };
+}
+
+export function readQuoted(prompt: string): readonly Quoted[] {
+  return [...prompt.matchAll(/^(`{3,}) (.+?)(?:, from did:.*)?\n([\s\S]*?)\n\1$/gm)].map(
+    ([, , label, text]) => ({ label: label!, text: text! }),
+  );
+}
+
+/** For the option that it insists on, else for the first. */
+function vote({ system }: ScriptedPrompt, quoted: readonly Quoted[]): object {
+  const options = textUnder(quoted, 'its options').split('\n');
+  return {
+    choice: [options.find((one) => quotedWords(system, 'Insist on').includes(one)) ?? options[0]],
+    why: 'It fits.',
+  };
 }
 
 function judge({ system }: ScriptedPrompt, quoted: readonly Quoted[]): object {

@@ -1,0 +1,67 @@
+/**
+ * Makes a call fit a model's window. Instructions, own words, tools and the calls made so far are never cut. Of the room
+ * that is left, the prompt's quoted texts get half, or more when results need less. Results of tools get the rest, the
+ * newest first.
+ */
+import { AmpError } from '../../../protocol/errors.ts';
+import type { ToolDescription, ToolTurn } from '../model.ts';
+import { type Block, composePrompt, countTokens, measureBlocks, quoteText, shareOut } from '../prompt.ts';
+
+export interface CallContext {
+  readonly system: string;
+  readonly blocks: readonly Block[];
+  readonly tools?: readonly ToolDescription[];
+  readonly turns?: readonly ToolTurn[];
+}
+
+/** This share of the window is the prompt's; the rest is for the answer. */
+export const promptShare = 0.7;
+export const windowTokensDefault = 8_192;
+/** With less room for others' text the model would not even see what was asked. Judgement. */
+const quotedTokensMin = 100;
+
+/** Of what the model said earlier it sees the end. Judgement: a page. */
+const endOf = (text: string) => text.slice(-2_000).toWellFormed();
+const resultOf = (tool: string, text: string) => ({ label: `result of the tool ${tool}`, text });
+
+/** Tokens that are never cut, and those that may be. */
+export function measureContext({ system, blocks, tools = [], turns = [] }: CallContext) {
+  const prompt = measureBlocks(blocks);
+  const results = measureBlocks(
+    turns.flatMap((turn) => turn.results.map((text, at) => resultOf(turn.calls[at]!.name, text))),
+  );
+  const said = turns.map(({ text, calls }) => [endOf(text), calls.map(({ name, input }) => [name, input])]);
+  const offered = tools.map(({ name, description, input }) => ({ name, description, input }));
+  const own = countTokens(system) + countTokens(JSON.stringify([offered, said]));
+  return { least: own + prompt.least + results.least, whole: own + prompt.whole + results.whole, prompt };
+}
+
+/** @throws AmpError AMP-2101 when it cannot fit: then nothing is sent */
+export function fitWindow(context: CallContext, windowTokens: number) {
+  const { least, whole, prompt } = measureContext(context);
+  const room = Math.floor(windowTokens * promptShare);
+  const needed = Math.min(whole, least + quotedTokensMin);
+  if (needed > room) {
+    const what = `The prompt needs at least ${needed} tokens, and a window of ${windowTokens} leaves it ${room}: it was not sent.`;
+    throw new AmpError('AMP-2101', what, { isFinal: true });
+  }
+  const free = room - least;
+  const quoted = prompt.whole - prompt.least;
+  const forPrompt = Math.min(quoted, shareOut([quoted, whole - least - quoted], free));
+  let left = free - forPrompt;
+  const newestFirst = (context.turns ?? []).toReversed().map((turn) => {
+    const sizes = turn.results.map(countTokens);
+    const share = shareOut(sizes, left);
+    for (const size of sizes) left -= Math.min(size, share);
+    return {
+      ...turn,
+      text: endOf(turn.text),
+      results: turn.results.map((text, at) => quoteText(resultOf(turn.calls[at]!.name, text), share)),
+    };
+  });
+  return {
+    prompt: composePrompt(context.blocks, prompt.least + forPrompt),
+    turns: newestFirst.reverse(),
+    tokenCount: Math.min(whole, room),
+  };
+}

@@ -1,0 +1,57 @@
+/** What calls to models and tools are made for, and how they are accounted. */
+import type { Spending } from '../job/index.ts';
+
+/** A job, a task or a ballot, as far as calls need to know it. */
+export interface Errand {
+  /** The space of a job; the id of a task, an ask or a decision. */
+  readonly id: string;
+  readonly asker: string;
+  /** What was asked, in its words. */
+  readonly request: string;
+  readonly space?: string | undefined;
+  readonly trace?: string | undefined;
+  readonly signal: AbortSignal;
+  /** What the asker still allows. */
+  left?(): Spending;
+  /** Charge the asker. */
+  spend?(used: Spending): void;
+  /** Tell whoever waits what the agent is at, in a line. */
+  onDoing?(line: string): void;
+}
+
+/** One call, without its words. */
+export interface AuditedCall {
+  readonly kind: 'model' | 'tool';
+  readonly name: string;
+  /** `unknown`: the agent was stopped while the call ran. */
+  readonly outcome: 'done' | 'failed' | 'refused' | 'denied' | 'unknown';
+  readonly tookMs: number;
+  readonly cost: number;
+  readonly tokens?: number;
+  /** SHA-256 of a tool's arguments as canonical JSON. */
+  readonly digest?: string;
+  readonly resultBytes?: number;
+  /** The id under which a person was asked. */
+  readonly approval?: string | undefined;
+}
+
+/** Resolves once the call is written down; never rejects. */
+export type Audit = (call: AuditedCall, errand: Pick<Errand, 'id' | 'asker' | 'trace'>) => Promise<void>;
+
+/** Wait for what `start` resolves, unless `signal` ends first. What `start` returns is called in either case. */
+export async function waitUnlessAborted<T>(
+  signal: AbortSignal,
+  start: (resolve: (value: T) => void) => () => void,
+): Promise<T> {
+  signal.throwIfAborted();
+  const { promise, resolve, reject } = Promise.withResolvers<T>();
+  const abort = (): void => reject(signal.reason);
+  signal.addEventListener('abort', abort);
+  const stop = start(resolve);
+  try {
+    return await promise;
+  } finally {
+    signal.removeEventListener('abort', abort);
+    stop();
+  }
+}

@@ -1,0 +1,19 @@
+/** Finds what is near a question among an agent's own texts. */
+import { type TextSimilarity, wordSimilarity } from '../../../protocol/attention/index.ts';
+
+/** Unrelated texts stay below this with the built-in embedder. Judgement. */
+export const recallMin = 0.2;
+
+/** The nearest first, by meaning or by shared words: names and numbers have no meaning to an embedder. */
+export function recall<Item extends { readonly text: string }>(
+  question: string,
+  items: readonly Item[],
+  similarity: TextSimilarity,
+): readonly (Item & { readonly nearness: number })[] {
+  const asked = question.slice(0, 1_000);
+  const nearnessOf = (text: string) => similarity(asked, text) + wordSimilarity(asked, text) / 2;
+  return items
+    .map((item) => ({ ...item, nearness: nearnessOf(item.text) }))
+    .filter((item) => item.nearness >= recallMin)
+    .sort((a, b) => b.nearness - a.nearness);
+}

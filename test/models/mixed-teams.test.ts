@@ -1,0 +1,99 @@
+/** The two example jobs, with agents from files beside the offline ones. They run with `AMPMESH_MODELS=slow`. */
+import { readFileSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { composeAnswer } from '../../client/index.ts';
+import { teams } from '../../examples/agents/catalog.ts';
+import { readHeard } from '../../examples/agents/wire.ts';
+import type { Attachment } from '../../examples/agents/work/index.ts';
+import { startMesh } from '../examples/mesh.ts';
+import { runApp } from '../examples/run-app.ts';
+import { acceptApp } from '../examples/saas-acceptance.ts';
+import { isLongRun, openWorkshop } from './workshop.ts';
+
+const limit = { timeout: 280_000 };
+
+/** Each agent with a model must build on the part of the agent named `after`, found by the meaning of `requires`. */
+async function askMixedTeam(
+  offline: readonly string[],
+  thinking: readonly { name: string; can: string; requires: string; after: string }[],
+  query: string,
+  files: readonly Attachment[] = [],
+) {
+  const shop = await openWorkshop([{}]);
+  const mesh = await startMesh({ nodes: 3, agents: offline, offerWindowMs: 5_000 });
+  onTestFinished(() => shop.stop().then(mesh.stop));
+  for (const [at, { name, can, requires }] of thinking.entries())
+    await shop.start(
+      name,
+      { can, requires, model: shop.model('plausible') },
+      { nodes: [mesh.nodes[at + 1]!] },
+    );
+  const result = await mesh.ask(query, files, { deadlineMs: 200_000 });
+  const authors = new Set(result.contributions.map((one) => one.authorName));
+  console.log(`${result.end}: ${[...authors].join(', ')}; ${shop.server.calls.length} calls`);
+  expect(result.end).toBe('complete');
+  const { text } = composeAnswer(result);
+  for (const { name, after } of thinking) {
+    const part = result.contributions.find((one) => one.authorName === `${name}-0`)!;
+    expect(
+      result.view.contributions
+        .filter((one) => part.references.includes(one.id))
+        .map((one) => one.authorName),
+    ).toContain(after);
+  }
+  return { mesh, result, text };
+}
+
+test.runIf(isLongRun)('the data job', limit, async () => {
+  const bytes = new Uint8Array(readFileSync(new URL('../../examples/data/sales.csv', import.meta.url)));
+  const thinking = [
+    {
+      name: 'explainer',
+      can: 'Explains what stands out in data',
+      requires: 'anomalies and unusual values',
+      after: 'outliers',
+    },
+    {
+      name: 'adviser',
+      can: 'Advises what to do about findings in data',
+      requires: 'the development over time',
+      after: 'trends',
+    },
+  ];
+  const { text } = await askMixedTeam(teams.data, thinking, 'what stands out in this data?', [
+    { name: 'sales.csv', mediaType: 'text/csv', bytes },
+  ]);
+  expect(text).toContain('277 in row 702');
+  expect(text).toContain('Part explains-what');
+});
+
+test.runIf(isLongRun)('the SaaS job, whose app runs', limit, async () => {
+  const thinking = [
+    {
+      name: 'manual',
+      can: 'Writes the manual of a SaaS app',
+      requires: 'the user interface',
+      after: 'frontend',
+    },
+    {
+      name: 'privacy',
+      can: 'Writes the privacy notice of a SaaS app',
+      requires: 'database tables',
+      after: 'database',
+    },
+  ];
+  const { mesh, result, text } = await askMixedTeam(
+    teams.saas,
+    thinking,
+    'Build me a SaaS app for task management',
+  );
+  expect(text).toContain('Part writes-the-manual');
+  const made = result.contributions.findLast((one) => one.authorName === 'deployment')!;
+  const app = await runApp(
+    (await readHeard(made, { read: (file) => mesh.asker.blobs.get(file) }, true)).files,
+  );
+  onTestFinished(() => app.stop());
+  expect(
+    (await acceptApp(app.url, { paths: ['tasks', 'projects'], page: true })).filter((check) => !check.ok),
+  ).toEqual([]);
+});

@@ -1,0 +1,24 @@
+/** A scripted model that uses tools: the request tells it which, a line each, as in `call read_text_file {"path":"a.md"}`. */
+import { answerPlausibly, readQuoted, type ToolPrompt } from './plausible-model.ts';
+
+export interface ScriptedReply {
+  readonly text: string;
+  readonly tool?: { readonly name: string; readonly arguments: string } | undefined;
+  readonly isCutOff?: boolean;
+}
+
+export const callLine = (tool: string, input: object) => `call ${tool} ${JSON.stringify(input)}\n`;
+
+/** It answers with all that it was shown but the request: what is in the answer came from a tool or from memory. */
+export function obey(prompt: ToolPrompt): ScriptedReply {
+  const plausible = answerPlausibly(prompt);
+  if (plausible.isJson) return plausible;
+  const quoted = readQuoted([prompt.text, ...prompt.results].join('\n'));
+  const request = quoted.find(({ label }) => label === 'the request');
+  const next = [...(request?.text ?? '').matchAll(/\bcall (\w+) (\{.*)$/gm)][prompt.results.length];
+  if (next !== undefined) return { text: '', tool: { name: next[1]!, arguments: next[2]! } };
+  const shown = quoted.filter((one) => one !== request && !/^(your recent|parts of)/.test(one.label));
+  return {
+    text: ['Here is what I have.', ...shown.map(({ label, text }) => `${label}: ${text}`)].join('\n'),
+  };
+}
