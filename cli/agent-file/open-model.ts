@@ -29,6 +29,8 @@ export async function openModel(
   sampling: Sampling = {},
 ): Promise<Model> {
   const ai = await import('ai');
+  // Its warnings come with each call, and name options that an agent's file does not have.
+  globalThis.AI_SDK_LOG_WARNINGS = false;
   // What a model thinks aloud is no part of its answer.
   const model = ai.wrapLanguageModel({
     model: await openProvider(choice, key),

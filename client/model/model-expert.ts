@@ -92,7 +92,7 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
       return await use(errand);
     } catch (error) {
       if (error instanceof AmpError && error.facts.isAskers === true) throw askForMore(situation);
-      if (!isBusy(error) && !situation.signal.aborted) countDetour(situation);
+      if (!isBusy(error)) countDetour(situation);
       throw error;
     }
   }

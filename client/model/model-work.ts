@@ -147,7 +147,9 @@ export async function voteByModel(mind: Mind, asked: Question, stopped: AbortSig
 }
 
 export async function argueByModel(mind: Mind, turn: DebateTurn, signal: AbortSignal): Promise<DebateAnswer> {
-  const { debate, from, question, options, phase, round } = turn;
+  const { debate, from, question, phase, round } = turn;
+  // Later phases are about what was proposed.
+  const options = phase === 'propose' ? turn.options : [...new Set(turn.arguments.map((one) => one.option))];
   const blocks = [
     { label: 'the question', text: question, sender: { did: from } },
     { label: 'its options', text: options.join('\n'), sender: { did: from } },

@@ -17,7 +17,7 @@ import {
 import { until } from '../harness/nodes.ts';
 import { callLine, obey } from './obedient-model.ts';
 import { answerPlausibly } from './plausible-model.ts';
-import { asOperator, auditOf, openWorkshop, type Workshop } from './workshop.ts';
+import { asOperator, auditOf, isLongRun, openWorkshop, type Workshop } from './workshop.ts';
 
 vi.setConfig({ testTimeout: 90_000, hookTimeout: 90_000 });
 let shop: Workshop;
@@ -181,8 +181,8 @@ describe('memory', () => {
 
   test('a shared block is read by others, and written by those who may', async () => {
     const block = { name: 'style', space: 'commons' };
-    const closed = (await connectSpace(shop.asker, [], { goal: 'Alone' })).space.id;
     const editor = await shop.start('editor', { memory: { shared: block } });
+    const closed = (await connectSpace(shop.asker, [editor.did], { goal: 'Plan' })).space.id;
     const reader = await shop.start('reader', {
       memory: {
         shared: [
@@ -256,10 +256,11 @@ describe('among others', () => {
       can: 'Finds cheap airfares',
       instructions: 'Insist on "train".',
     });
-    const { space } = await connectSpace(shop.asker, [did], { goal: 'Travel' });
+    const chair = await shop.mesh.host(0, 'chair', []);
+    const { space } = await connectSpace(chair, [did], { goal: 'Travel' });
     const asked = { question: 'How?', options: ['plane', 'train'] };
     expect(
-      await decide(shop.asker, space.id, { ...asked, rule: 'majority', voters: [did], deadlineMs: 60_000 }),
+      await decide(chair, space.id, { ...asked, rule: 'majority', voters: [did], deadlineMs: 60_000 }),
     ).toMatchObject({ outcome: 'train' });
     const other = await shop.start('seconder', { instructions: 'Insist on "train".' });
     const both = await connectSpace(shop.asker, [did, other.did], { goal: 'Travel' });
@@ -267,11 +268,13 @@ describe('among others', () => {
     expect(
       await debate(shop.asker, both.space.id, { ...asked, participants, roundCount: 1, phaseMs: 30_000 }),
     ).toMatchObject({ converged: 'train' });
+    // Bids are taken for all of their time.
+    if (!isLongRun) return;
     const call = {
       to: [did, other.did],
       content: 'To Rome',
       skills: ['book a flight'],
-      bidMs: 30_000,
+      bidMs: 10_000,
       leaseMs: 30_000,
       endMs: 80_000,
     };

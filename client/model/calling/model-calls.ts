@@ -126,7 +126,9 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       if (!signal.aborted) restsUntilMs.set(model, Date.now() + restMs);
       throw error;
     } finally {
-      const used = measureUse(model, readCount, answer ?? { text: streamed, tokenCount: 0 });
+      // A call that this side ended has been read, and is billed.
+      const tokenCount = signal.aborted ? readCount + countTokens(streamed) : 0;
+      const used = measureUse(model, readCount, answer ?? { text: streamed, tokenCount });
       endSlot?.({ model: name, ...used, isFailed, work, trace });
       const outcome = isFailed ? 'failed' : 'done';
       void parts.audit({ kind: 'model', name, outcome, tookMs: Date.now() - startedAtMs, ...used }, errand);

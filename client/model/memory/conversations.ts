@@ -92,7 +92,7 @@ export function openConversations(shelfOf: (errand: Errand) => MemoryShelf, summ
   };
 }
 
-/** The texts with most of the query's words; a word counts the more, the fewer texts have it. */
+/** The texts with most of the query's words; a word counts the more, the fewer texts have it. Of equals the shorter. */
 function findWords(query: string, texts: readonly string[]): readonly string[] {
   const scored = texts.map((text) => ({ text, lower: text.toLowerCase(), score: 0 }));
   for (const word of new Set(
@@ -106,7 +106,7 @@ function findWords(query: string, texts: readonly string[]): readonly string[] {
   }
   return scored
     .filter((one) => one.score > 0)
-    .sort((a, b) => b.score - a.score)
+    .sort((a, b) => b.score - a.score || a.text.length - b.text.length)
     .slice(0, foundMax)
     .map((one) => one.text);
 }

@@ -11,7 +11,9 @@ export function recall<Item extends { readonly text: string }>(
   similarity: TextSimilarity,
 ): readonly (Item & { readonly nearness: number })[] {
   const asked = question.slice(0, 1_000);
-  const nearnessOf = (text: string) => similarity(asked, text) + wordSimilarity(asked, text) / 2;
+  // Short words such as "the" stand in any text.
+  const telling = asked.replaceAll(/(?<![\p{L}\p{N}])\p{L}\p{Ll}{2}(?![\p{L}\p{N}])/gu, '');
+  const nearnessOf = (text: string) => similarity(asked, text) + wordSimilarity(telling, text) / 2;
   return items
     .map((item) => ({ ...item, nearness: nearnessOf(item.text) }))
     .filter((item) => item.nearness >= recallMin)
