@@ -1,10 +1,13 @@
 /** Reads an agent's socket, and stops reading for a while when the agent is too fast or keeps running into a quota. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
 import { renderError } from '../runtime/whereabouts/index.ts';
 import { createReadBudget, type ReadBudgetInit } from './read-budget.ts';
 
 export interface PacedReaderInit extends ReadBudgetInit {
   readonly onMessage: (data: Buffer, isBinary: boolean) => void;
+  /** @see SlowLanes.turnOf */
+  readonly turn: () => Promise<void> | undefined;
   readonly onTooFast: () => void;
 }
 
@@ -14,45 +17,68 @@ export interface PacedReader {
   /** For another reason to stop reading; the socket is read again when neither holds. */
   pause(): void;
   resume(): void;
-  /** The socket has closed: hand on what had come. */
-  finish(): void;
+  /** Do this now, or when it is the turn of a slowed token; nothing is read meanwhile. */
+  inTurn(work: () => void): void;
 }
 
 export function createPacedReader(socket: WebSocket, init: PacedReaderInit): PacedReader {
   const budget = createReadBudget(init);
   /** A paused socket still gives the messages of the bytes that it has read. */
   const waiting: [data: Buffer, isBinary: boolean][] = [];
-  let timer: NodeJS.Timeout | undefined;
+  let isHeld = false;
   let isPaused = false;
 
-  function wait(ms: number, message: string): void {
-    if (timer !== undefined || socket.readyState !== socket.OPEN) return;
-    if (budget.shouldTell())
-      socket.send(
-        renderError({ code: 'AMP-1203', message, path: '' }, undefined, { retryAfterMs: Math.ceil(ms) }),
-      );
+  function hold(until: Promise<unknown>, then?: () => void): void {
+    isHeld = true;
     socket.pause();
-    timer = setTimeout(goOn, ms);
+    void until.then(() => {
+      isHeld = false;
+      then?.();
+      goOn();
+    });
   }
 
-  function handOn(data: Buffer, isBinary: boolean): void {
-    const waitMs = budget.spend(data.length);
-    init.onMessage(data, isBinary);
+  function tell(message: string, ms: number): void {
+    const facts = { retryAfterMs: Math.ceil(ms) };
+    if (budget.shouldTell())
+      socket.send(renderError({ code: 'AMP-1203', message, path: '' }, undefined, facts));
+  }
+
+  function wait(ms: number, why: string): void {
+    if (isHeld) return;
+    tell(why, ms);
+    hold(sleep(ms, undefined, { ref: false }));
+  }
+
+  function inTurn(work: () => void): void {
+    const turn = init.turn();
+    if (turn === undefined) return work();
+    tell('Your token keeps running into quotas, and is read slowly for a while.', 60_000);
+    hold(turn, work);
+  }
+
+  function handOn(): void {
+    const next = waiting.shift();
+    if (next === undefined) return;
+    const waitMs = budget.spend(next[0].length);
+    init.onMessage(...next);
     if (waitMs === 0) return;
     init.onTooFast();
     wait(waitMs, 'You send faster than this node reads.');
   }
 
   function goOn(): void {
-    clearTimeout(timer);
-    timer = undefined;
-    while (timer === undefined && waiting.length > 0) handOn(...waiting.shift()!);
-    if (timer === undefined && !isPaused) socket.resume();
+    while (!isHeld && waiting.length > 0) inTurn(handOn);
+    if (!isHeld && !isPaused && socket.isPaused) socket.resume();
   }
 
   socket.on('message', (data, isBinary) => {
-    if (timer === undefined) handOn(data as Buffer, isBinary);
-    else waiting.push([data as Buffer, isBinary]);
+    waiting.push([data as Buffer, isBinary]);
+    goOn();
+  });
+  // What came before the close still counts.
+  socket.on('close', () => {
+    while (waiting.length > 0) handOn();
   });
 
   return {
@@ -63,8 +89,8 @@ export function createPacedReader(socket: WebSocket, init: PacedReaderInit): Pac
     },
     resume() {
       isPaused = false;
-      if (timer === undefined) socket.resume();
+      if (!isHeld) socket.resume();
     },
-    finish: goOn,
+    inTurn,
   };
 }

@@ -2,6 +2,7 @@
  * One agent's WebSocket: join, then messages both ways. Deliveries are acknowledged by the agent's receipts if it
  * asked for that, and else by the pong to a ping sent after them.
  */
+
 import type { WebSocket } from 'ws';
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
@@ -21,6 +22,7 @@ import { aboutOf, attachmentBytes, renderError } from '../runtime/whereabouts/in
 import type { Guard } from './guards.ts';
 import { createLongTalk } from './long-talk.ts';
 import { createPacedReader } from './paced-reader.ts';
+import { readSignature } from './read-signature.ts';
 
 export interface SessionComponents {
   readonly socket: WebSocket;
@@ -95,7 +97,12 @@ export function runSession(
   let pings: { readonly nonce: string; readonly ids: readonly string[] }[] = [];
   let pingNumber = 0;
   let isPingDue = false;
-  const reader = createPacedReader(socket, { ...init, onMessage, onTooFast: () => reportQuota('messages') });
+  const reader = createPacedReader(socket, {
+    ...init,
+    onMessage,
+    turn: () => quotas.lanes.turnOf(access),
+    onTooFast: () => reportQuota('messages'),
+  });
   const joinTimer = setTimeout(
     () => refuse({ code: 'AMP-1204', message: `No join within ${init.joinTimeoutMs} ms.`, path: '' }, 1008),
     init.joinTimeoutMs,
@@ -242,7 +249,7 @@ export function runSession(
   }
 
   function reportQuota(quota: Quota): boolean {
-    return quotas.report(quota, { tokenName: access.name, address, agent: agent?.did, name: agent?.name });
+    return quotas.report(quota, { address, agent: agent?.did, name: agent?.name }, access);
   }
 
   function takeHandshake(text: string): void {
@@ -263,6 +270,11 @@ export function runSession(
     const allowed = judgeJoin(found, message.name, Boolean(message.capabilities?.length));
     if (!allowed.ok) return refuse(allowed.refusal, 1008);
     access = found;
+    reader.inTurn(() => attach(message));
+  }
+
+  function attach(message: EdgeMessageOf<'join'>): void {
+    if (isClosed) return;
     if (!init.seat(access)) {
       reportQuota('connections');
       return refuse({ code: 'AMP-1221', message: 'This token has all its connections.', path: '' }, 1013);
@@ -376,19 +388,10 @@ export function runSession(
     });
   }
 
-  socket.on('close', reader.finish);
   socket.on('pong', (data) => onPong(data.toString()));
   socket.on('close', (code) => end(code === normalClosure));
   // A protocol error closes the socket by itself, with the right code; here it only must not go unheard.
   socket.on('error', (error) =>
     peer.events.note({ kind: 'socket-error', reason: error.message.slice(0, 200), agent: agent?.did }),
   );
-}
-
-/** The signature that answers this request; `undefined` for any other message. */
-function readSignature(text: string, request: string): string | undefined {
-  if (!text.includes('"signature"')) return undefined;
-  const read = readAgentMessage(text);
-  const message = read.ok && read.value.kind === 'edge' ? read.value.message : undefined;
-  return message?.type === 'signature' && message.request === request ? message.signature : undefined;
 }

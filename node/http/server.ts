@@ -349,6 +349,8 @@ const statuses: Readonly<Record<string, number>> = {
 
 function sendError(error: unknown, response: Response): void {
   if (response.headersSent) return void response.destroy();
+  // Nobody reads the rest of a refused upload: the next request on this connection would wait behind it.
+  if (!response.req.complete) response.set('connection', 'close');
   if (error instanceof AmpError)
     response
       .status(statuses[error.code] ?? 500)

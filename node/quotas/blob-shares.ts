@@ -61,6 +61,7 @@ export function createBlobShares({
     async function* counted(): AsyncGenerator<Uint8Array> {
       charge(offset);
       for await (const chunk of bytes) {
+        await quotas.lanes.turnOf(access);
         charge(chunk.length);
         yield chunk;
       }
@@ -79,7 +80,7 @@ export function createBlobShares({
     write: (...upload) =>
       write(access, ...upload).catch((error: unknown) => {
         if (error instanceof AmpError && error.code === 'AMP-1331')
-          quotas.report('files', { tokenName: access.name, address });
+          quotas.report('files', { address }, access);
         throw error;
       }),
   });

@@ -1,6 +1,9 @@
 /** Counts who was refused by which quota, tells the operator, and says when somebody keeps trying. */
+
 import { TokenBucket } from '../adapters/token-bucket.ts';
+import type { Access } from '../rights/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import { SlowLanes } from './slow-lane.ts';
 
 export type Quota =
   | 'mail'
@@ -29,7 +32,7 @@ export interface QuotaHit extends Caller {
 
 /** Judgement, all four: what a person reads, and more refusals than a program collects before it notices. */
 const rowsMax = 1_000;
-const agentsPerTokenMax = 20;
+const agentsPerTokenMax = 5;
 const tellEveryMs = 60_000;
 const patience = { perSecond: 2, burst: 100 };
 
@@ -41,6 +44,7 @@ interface Tally {
 }
 
 export class QuotaWatch {
+  readonly lanes = new SlowLanes(() => this.#peer.nowMs());
   readonly #peer: Pick<MeshPeer, 'events' | 'nowMs'>;
   /** By quota, token and address, since names of agents cost nothing. The latest comes last. */
   readonly #tallies = new Map<string, Tally>();
@@ -50,7 +54,11 @@ export class QuotaWatch {
   }
 
   /** Note a refusal. True when this token keeps running into the quota, and the caller should be made to wait. */
-  report(quota: Quota, caller: Caller): boolean {
+  report(quota: Quota, from: Caller, access?: Access): boolean {
+    const caller = { tokenName: access?.name, ...from };
+    // Sending too fast is answered by reading more slowly already.
+    const forMs = access === undefined || quota === 'messages' ? undefined : this.lanes.strike(access);
+    if (forMs !== undefined) this.#peer.events.note({ kind: 'token-slowed', ...caller, quota, forMs });
     const nowMs = this.#peer.nowMs();
     const { tokenName, address } = caller;
     const key = `${quota} ${address} ${tokenName}`;

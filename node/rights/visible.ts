@@ -68,6 +68,7 @@ const audiences = {
   'removed-from-mesh': 'operator',
   'node-turned-away': 'operator',
   quota: 'operator',
+  'token-slowed': 'operator',
 } as const satisfies Record<string, Audience>;
 
 /** What a node writes into its log; a kind that is not here does not compile. */

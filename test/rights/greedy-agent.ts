@@ -1,5 +1,5 @@
 /**
- * A program gone wrong, for `quotas.test.ts`: with one token it takes all that its node gives, of every kind at once, and
+ * A program gone wrong, for `quotas.test.ts`: it takes all that its node gives, of every kind at once, and
  * goes on asking when it is refused. It ends with the test that forked it.
  */
 import { createHash, randomBytes } from 'node:crypto';
@@ -8,6 +8,8 @@ import { type AgentSocket, joinAgent } from '../gateway/agent-socket.ts';
 
 export interface GreedyInit {
   readonly node: { readonly agentUrl: string; readonly httpUrl: string; readonly agentToken: string };
+  /** For mail, claims, approvals, capabilities, connections and files, in turn; one may serve all. */
+  readonly tokens: readonly string[];
   /** An agent that does not fetch its mail. */
   readonly absent: string;
   /** Between an answer and the next request of the same kind. */
@@ -15,7 +17,8 @@ export interface GreedyInit {
 }
 
 process.once('disconnect', () => process.exit());
-const { node, absent, stepMs } = JSON.parse(process.argv[2]!) as GreedyInit;
+const { node, tokens, absent, stepMs } = JSON.parse(process.argv[2]!) as GreedyInit;
+const tokenOf = (kind: number) => tokens[kind % tokens.length]!;
 const filler = 'x'.repeat(30_000);
 
 async function repeat(step: (count: number) => Promise<unknown>): Promise<void> {
@@ -38,7 +41,8 @@ function call(path: string, token: string, init: RequestInit = {}): Promise<unkn
 
 // Under many names, to get past what is counted for each agent.
 const selves: AgentSocket[] = [];
-for (let at = 0; at < 28; at += 1) selves.push(await joinAgent(node, `greedy-${at}`));
+for (let at = 0; at < 28; at += 1)
+  selves.push(await joinAgent(node, `greedy-${at}`, { token: tokenOf(at < 8 ? Math.min(at, 2) : 3) }));
 
 await Promise.all([
   repeat(() => say(selves[0]!, { type: 'question', to: absent, content: filler + filler })),
@@ -63,11 +67,11 @@ await Promise.all([
       capability: { capability: `c${count}`, text: `Sells thing ${count}` },
     }),
   ),
-  repeat((count) => joinAgent(node, `greedy-more-${count}`).catch(() => undefined)),
+  repeat((count) => joinAgent(node, `greedy-more-${count}`, { token: tokenOf(4) }).catch(() => undefined)),
   repeat(() => call('/agents', randomBytes(32).toString('hex'))),
   repeat(() => {
     const body = randomBytes(256 * 1024);
-    return call(`/blobs/${createHash('sha256').update(body).digest('hex')}`, node.agentToken, {
+    return call(`/blobs/${createHash('sha256').update(body).digest('hex')}`, tokenOf(5), {
       method: 'PUT',
       body,
     });

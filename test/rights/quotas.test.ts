@@ -1,5 +1,5 @@
 /**
- * One program fills every quota of a node while twenty agents write to each other there. Twenty more do the same at a node
+ * One program goes for every quota of a node while twenty agents write to each other there. Twenty more do the same at a node
  * of their own, letter for letter in turn, so that the machine's load weighs on both alike.
  * Runs with AMPMESH_QUOTA_MINUTES=10; `shares.test.ts` has the everyday checks.
  */
@@ -16,7 +16,7 @@ import { runCommand } from './scene.ts';
 
 const runMs = Number(process.env.AMPMESH_QUOTA_MINUTES ?? 0) * 60_000;
 delete process.env.AMPMESH_QUOTA_MINUTES;
-const quotas = ['approvals', 'capabilities', 'connections', 'files', 'mail', 'memory', 'wrong tokens'];
+const quotas = ['mail', 'memory', 'approvals', 'capabilities', 'connections', 'files'];
 
 /** Twenty agents in a ring; each letter carries the time at which it left. */
 async function startRing(node: NodeProcess) {
@@ -40,52 +40,76 @@ async function startRing(node: NodeProcess) {
   };
 }
 
-test.runIf(runMs > 0)(
-  'one that fills every quota shuts nobody out, and the operator is told who it was',
-  async () => {
-    const mesh = nodesAsProcesses({ bootstrap: [], flags: ['--blob-store-bytes-max', String(16 * 2 ** 20)] });
-    onTestFinished(() => mesh.stop());
-    const node = await mesh.start();
-    const crowded = await startRing(node);
-    const calm = await startRing(await mesh.start());
-    const ask = async (...args: string[]) => JSON.parse((await runCommand(node, ...args, '--json')).text);
-    const { token } = await ask('token', 'create', '--name', 'greedy', '--may', 'join', '--until', '1h');
-    const absent = await joinAgent(node, 'absent');
-    absent.close();
-    const { agentUrl, httpUrl } = node;
-    // Paced, the largest quota is full after about half of the run.
-    const init: GreedyInit = {
-      node: { agentUrl, httpUrl, agentToken: token },
-      absent: absent.did,
-      stepMs: runMs / 2_400,
-    };
-    const greedy = fork(new URL('./greedy-agent.ts', import.meta.url), [JSON.stringify(init)], {
-      execArgv: [],
-    });
-    onTestFinished(() => void greedy.kill());
+/** Set the greedy program to work at a node, with tokens of these names. */
+async function startCrowding(node: NodeProcess, names: readonly string[], stepMs: number) {
+  const ask = async (...args: string[]) => JSON.parse((await runCommand(node, ...args, '--json')).text);
+  const tokens: string[] = [];
+  for (const name of names)
+    tokens.push((await ask('token', 'create', '--name', name, '--may', 'join', '--until', '1h')).token);
+  const absent = await joinAgent(node, 'absent');
+  absent.close();
+  const { agentUrl, httpUrl } = node;
+  const init: GreedyInit = {
+    node: { agentUrl, httpUrl, agentToken: '' },
+    tokens,
+    absent: absent.did,
+    stepMs,
+  };
+  const greedy = fork(new URL('./greedy-agent.ts', import.meta.url), [JSON.stringify(init)], {
+    execArgv: [],
+  });
+  onTestFinished(() => void greedy.kill());
+  const culprits = async () => {
+    expect(greedy.exitCode).toBeNull();
+    const hits: QuotaHit[] = await ask('quotas');
+    return Object.fromEntries(hits.map(({ quota, tokenName, address }) => [quota, tokenName ?? address]));
+  };
+  return { absent, culprits };
+}
 
-    const filled = async () =>
-      [...new Set(((await ask('quotas')) as QuotaHit[]).map(({ quota }) => quota))].sort();
+function createNodes() {
+  const mesh = nodesAsProcesses({ bootstrap: [], flags: ['--blob-store-bytes-max', String(16 * 2 ** 20)] });
+  onTestFinished(() => mesh.stop());
+  return mesh;
+}
+
+test.runIf(runMs > 0)(
+  'beside one that goes for every quota, the others keep their delivery and their pace',
+  async () => {
+    const mesh = createNodes();
+    const node = await mesh.start();
+    const [crowded, calm] = [await startRing(node), await startRing(await mesh.start())];
+    // A pace at which, unhindered, it fills the largest quota in five minutes.
+    const { culprits } = await startCrowding(node, ['greedy'], 250);
     const endAtMs = performance.now() + runMs;
     let sent = 0;
-    for (; performance.now() < endAtMs; sent += 1) {
-      expect(greedy.exitCode).toBeNull();
+    for (; performance.now() < endAtMs; sent += 1)
       for (const ring of [crowded, calm]) {
         ring.send(sent);
         await pause(25);
       }
-    }
     await until(() => crowded.delays.length === sent && calm.delays.length === sent);
-
     const both = (share: number) =>
       `${crowded.quantile(share).toFixed(1)} against ${calm.quantile(share).toFixed(1)} ms`;
     const ratio = crowded.quantile(0.99) / calm.quantile(0.99);
-    const { text } = await runCommand(node, 'quotas');
     console.log(
-      `${sent} letters at each node, all delivered. Median ${both(0.5)}, p99 ${both(0.99)}: ratio ${ratio.toFixed(2)}; load ${loadavg()[1]}\n${text}`,
+      `${sent} letters at each node, all delivered. Median ${both(0.5)}, p99 ${both(0.99)}:`,
+      `ratio ${ratio.toFixed(2)}; load ${loadavg()[1]}\n${(await runCommand(node, 'quotas')).text}`,
     );
-    expect.soft(ratio).toBeLessThanOrEqual(2);
+    expect(new Set(Object.values(await culprits()))).toEqual(new Set(['greedy', '127.0.0.1']));
+    expect(ratio).toBeLessThanOrEqual(2);
+  },
+  runMs + 150_000,
+);
 
+// One token is slowed before it has filled them all, so here each quota has a token to fill it.
+test.runIf(runMs > 0)(
+  'when every quota is full there is room for another, and the operator knows who filled which',
+  async () => {
+    const mesh = createNodes();
+    const node = await mesh.start();
+    const { absent, culprits } = await startCrowding(node, quotas, 10);
+    while (Object.keys(await culprits()).length <= quotas.length) await pause(500);
     // Of each kind there is still room for somebody else, at the same address.
     const late = await mesh.attach(node, 'late', [{ text: 'Tunes pianos' }]);
     const receipt = new Promise((resolve) =>
@@ -104,12 +128,10 @@ test.runIf(runMs > 0)(
       { capabilities: ['Tunes pianos'] },
     ]);
 
-    expect(await filled()).toEqual(quotas);
-    const hits: QuotaHit[] = await ask('quotas');
-    expect(hits.filter(({ tokenName }) => tokenName !== 'greedy')).toMatchObject([
-      { quota: 'wrong tokens', address: '127.0.0.1' },
-    ]);
-    expect(hits.find(({ quota }) => quota === 'mail')).toMatchObject({ name: 'greedy-0' });
+    expect(await culprits()).toEqual({
+      ...Object.fromEntries(quotas.map((quota) => [quota, quota])),
+      'wrong tokens': '127.0.0.1',
+    });
   },
-  runMs + 150_000,
+  280_000,
 );

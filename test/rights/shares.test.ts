@@ -76,12 +76,15 @@ test('a new name gets a token no more approvals; who keeps trying is read slowly
   const countOf = (code: string) => second.received.filter((one) => one.code === code).length;
   let sent = 0;
   while (countOf('AMP-1203') === 0) {
-    for (let at = 0; at < 4; at += 1) second.say(question);
-    sent += 4;
+    second.say(question);
+    sent += 1;
     await until(() => countOf('AMP-1861') === sent);
   }
   await (await mesh.attach(0, 'honest')).send(question);
   expect(await report()).toMatch(new RegExp(`approvals.*${sent}.*batch.*second`));
   const told = mesh.nodes[0]!.peer.events.since(0, 10_000).filter(({ quota }) => quota === 'approvals');
-  expect(told).toMatchObject([{ kind: 'quota', tokenName: 'batch', agent: second.did }]);
+  expect(told).toMatchObject([
+    { kind: 'quota', tokenName: 'batch', agent: second.did },
+    { kind: 'token-slowed', forMs: 60_000 },
+  ]);
 });
