@@ -53,7 +53,9 @@ export function createPacedReader(socket: WebSocket, init: PacedReaderInit): Pac
   function inTurn(work: () => void): void {
     const turn = init.turn();
     if (turn === undefined) return work();
-    tell('Your token keeps running into quotas, and is read slowly for a while.', 60_000);
+    // Not before the welcome, where an error reads as a refusal and makes clients connect again.
+    if (work === handOn)
+      tell('Your token keeps running into quotas, and is read slowly for a while.', 60_000);
     hold(turn, work);
   }
 

@@ -44,7 +44,10 @@ export class SlowLanes {
       last: Promise.resolve(),
     };
     this.#lanes.set(access.hash, lane);
-    if (lane.patience.take(1, nowMs) || nowMs < lane.untilMs) return undefined;
+    const isSlowed = nowMs < lane.untilMs;
+    // A term counts from the last refusal.
+    if (isSlowed) lane.untilMs = nowMs + termsMs[lane.termCount - 1]!;
+    if (lane.patience.take(1, nowMs) || isSlowed) return undefined;
     lane.termCount = nowMs - lane.untilMs > forgivenMs ? 1 : Math.min(lane.termCount + 1, termsMs.length);
     const termMs = termsMs[lane.termCount - 1]!;
     lane.untilMs = nowMs + termMs;

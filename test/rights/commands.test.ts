@@ -36,8 +36,9 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => mesh.stop());
 
+// `mcp` serves its stdin with any token and refuses tool by tool; `table.test.ts` asks for each tool.
 const talking = Object.entries(commands).flatMap(([name, operation]) =>
-  operation === undefined ? [] : [{ name, operation }],
+  operation === undefined || name === 'mcp' ? [] : [{ name, operation }],
 );
 
 test.each(talking)(

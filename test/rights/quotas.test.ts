@@ -36,7 +36,8 @@ async function startRing(node: NodeProcess) {
         to: agents[(count + 1) % 20]!.did,
         content: String(performance.now()),
       }),
-    quantile: (share: number) => delays.toSorted((a, b) => a - b)[Math.floor(delays.length * share)]!,
+    quantile: (share: number, from = 0, to = delays.length) =>
+      delays.slice(from, to).sort((a, b) => a - b)[Math.floor((to - from) * share)]!,
   };
 }
 
@@ -91,6 +92,9 @@ test.runIf(runMs > 0)(
     await until(() => crowded.delays.length === sent && calm.delays.length === sent);
     const both = (share: number) =>
       `${crowded.quantile(share).toFixed(1)} against ${calm.quantile(share).toFixed(1)} ms`;
+    const tenths = Array.from({ length: 10 }, (_, at) => [(at * sent) / 10, ((at + 1) * sent) / 10] as const);
+    const ratios = tenths.map((part) => crowded.quantile(0.99, ...part) / calm.quantile(0.99, ...part));
+    console.log(`Ratio of p99 in each tenth of the run: ${ratios.map((one) => one.toFixed(1)).join(', ')}`);
     const ratio = crowded.quantile(0.99) / calm.quantile(0.99);
     console.log(
       `${sent} letters at each node, all delivered. Median ${both(0.5)}, p99 ${both(0.99)}:`,
