@@ -97,6 +97,11 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: [],
     about: 'DIDs of nodes whose tokens (ampmesh token) are good here too',
   },
+  keepers: {
+    kind: 'list',
+    fallback: [],
+    about: 'DIDs of the nodes that may keep jobs and queues, the same on every node; none: any node',
+  },
   hosts: { kind: 'list', fallback: [], about: 'host names that agents may use in the URL, beside loopback' },
   origins: { kind: 'list', fallback: [], about: 'origins of web pages that may connect' },
   webhooks: {

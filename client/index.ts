@@ -20,6 +20,13 @@ export type { Did, MessageId, NodeId, SpaceId } from '../protocol/brand.ts';
 export { AmpError } from '../protocol/errors.ts';
 export { type ForeignText, fenceRule, fenceText } from '../protocol/fence.ts';
 export { printable, printableLine } from '../protocol/printable.ts';
+export type {
+  QueuedState,
+  QueueSettings,
+  QueueStats,
+  TaskRecord,
+  TaskShown,
+} from '../protocol/queue/task-record.ts';
 export type { Moderated, Quarantined } from '../protocol/space/moderation.ts';
 export type { EnvironmentContext, ObserverContext, ProgramContext } from '../protocol/study.ts';
 export {
@@ -86,6 +93,14 @@ export {
   type TierOutcome,
   type TierReport,
 } from './deciding/index.ts';
+export {
+  type CarryJobsInit,
+  carryJobs,
+  type JobLine,
+  type Jobs,
+  openJobs,
+  type StartJobInit,
+} from './detached/index.ts';
 export type {
   AskInit,
   JobOffer,
@@ -106,6 +121,7 @@ export {
   runExpert,
   type Situation,
   type Verdict,
+  withCheckpoints,
 } from './job/index.ts';
 export {
   type Attestation,
@@ -148,6 +164,15 @@ export {
   type ModelOption,
   serveModel,
 } from './model/index.ts';
+export type {
+  AddTaskInit,
+  KeptState,
+  Queue,
+  QueuedTask,
+  QueueInit,
+  QueueWorker,
+  ServeQueueInit,
+} from './queue/index.ts';
 export {
   type Connected,
   type ConnectInit,

@@ -61,6 +61,8 @@ export interface NodeInit extends ModelSettings {
   readonly swarmKey: string;
   /** DIDs of nodes whose tokens are good here too. @default none */
   readonly operators?: readonly string[];
+  /** DIDs of the nodes that may keep jobs and queues. @default any node */
+  readonly keepers?: readonly string[];
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
   readonly blobBytesMax: number;
@@ -211,12 +213,18 @@ async function startOn(
       onFatal: init.onFatal,
       wakeThreshold: init.wakeThreshold,
       gates: init.gates,
-      operators: readOperators(init.operators),
+      operators: readNodes('operators', init.operators),
+      keepers: readNodes('keepers', init.keepers),
       voteDelayMs: init.voteDelayMs,
       voteFault: init.voteFault,
       index: init.index,
       trailMax: trailMessagesMax,
       attachmentLifetimeMs: init.attachmentLifetimeMs,
+      fetchKeptFile: (sha256, from, done) =>
+        void exchange.fetch(sha256, from).then(
+          () => done(),
+          (error: Error) => done(error.message),
+        ),
       onLongContent: (sha256, from) => fetchLong?.(sha256, from),
     },
   );
@@ -399,10 +407,9 @@ function readSwarmKey(text: string): Uint8Array | undefined {
   return Uint8Array.from(Buffer.from(text, 'hex'));
 }
 
-function readOperators(named: readonly string[] = []): readonly Did[] {
+function readNodes(name: string, named: readonly string[] = []): readonly Did[] {
   const stranger = named.find((one) => !isDid(one));
-  if (stranger !== undefined)
-    throw new AmpError('AMP-1501', `"${stranger}" is no DID of a node.`, { name: 'operators' });
+  if (stranger !== undefined) throw new AmpError('AMP-1501', `"${stranger}" is no DID of a node.`, { name });
   return named.filter(isDid);
 }
 

@@ -353,6 +353,20 @@ export const errorTable = {
     name: 'behaviour-failed',
     todo: 'Correct the behaviour at the named place: an agent whose behaviour throws has stopped.',
   },
+  'AMP-2001': {
+    name: 'no-majority',
+    todo: 'Start the missing nodes. If they are lost for good: `ampmesh queue keepers --recover`.',
+  },
+  'AMP-2002': {
+    name: 'no-such-task',
+    todo: 'Check the id. Ended ones are kept for 7 days unless set otherwise; a job is shown to the key that asked, the file `key` in AMPMESH_HOME.',
+  },
+  'AMP-2003': { name: 'no-result', todo: '`show` lists each attempt with its error; `retry` begins again.' },
+  'AMP-2004': { name: 'wrong-task-state', todo: '`show` tells its state and its checkpoints.' },
+  'AMP-2005': { name: 'queues-full', todo: 'Wait until tasks have ended, or start more workers.' },
+  'AMP-2006': { name: 'bad-schedule', todo: 'Give a pattern like "0 6 * * MON", a zone like Europe/Berlin.' },
+  'AMP-2007': { name: 'keepers-busy', todo: 'Say it again, with the same ticket.' },
+  'AMP-2008': { name: 'lease-ended', todo: 'Stop working on it: nothing more of this attempt is accepted.' },
   'AMP-2101': {
     name: 'prompt-too-long',
     todo: 'Raise `model.window`, or give the agent fewer tools or shorter instructions.',

@@ -22,6 +22,8 @@ export const durationMs = z
 export const text = z.string().max(limits.stringLengthMax);
 export const line = z.string().max(1_000);
 export const name = z.string().min(1).max(limits.nameLengthMax);
+/** Names a request that may be repeated. */
+export const ticket = z.string().regex(/^[\w-]{1,64}$/, 'is no word of up to 64 letters, digits, "_", "-"');
 export const share = z.number().min(0).max(1);
 export const count = z.int().min(0).max(1_000_000_000);
 

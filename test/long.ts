@@ -30,6 +30,7 @@ const longRuns: Readonly<Record<string, LongRun>> = {
     with: { AMPMESH_SEEDS: '50000' },
     tests: ['test/teams/contract-net-seeds.test.ts', 'test/teams/coalition-seeds.test.ts'],
   },
+  'queue-seeds': { with: { AMPMESH_SEEDS: '1000' }, tests: ['test/work/seeds.test.ts'] },
   claims: { with: { AMPMESH_SEEDS: '50000' }, tests: ['protocol/job/claims.test.ts'] },
   schedules: { with: { AMPMESH_SEEDS: '100000' }, tests: ['test/crdt/schedules.test.ts'] },
   mutants: {

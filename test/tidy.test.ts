@@ -100,9 +100,21 @@ const rooms: Record<string, readonly string[]> = {
     'experience',
     'deciding',
     'memory',
+    'keeping',
     'talk',
   ],
-  client: ['connection', 'memory', 'space', 'deciding', 'work', 'answer', 'job', 'model'],
+  client: [
+    'queue',
+    'connection',
+    'memory',
+    'space',
+    'deciding',
+    'work',
+    'answer',
+    'job',
+    'detached',
+    'model',
+  ],
 };
 
 describe('rooms', () => {

@@ -17,7 +17,9 @@ interface AskFlags {
   readonly node?: string;
   readonly token?: string;
   readonly tokenFile?: string;
-  readonly timeout: string;
+  readonly timeout?: string;
+  readonly detach?: boolean;
+  readonly priority?: string;
   readonly review?: boolean;
   readonly budget?: string;
   readonly json?: boolean;
@@ -33,6 +35,7 @@ export function addAskCommand(program: Command): void {
       `Examples:
   ampmesh ask "what stands out in this data?" --attach sales.csv
   ampmesh ask "summarise these notes" --attach a.txt b.txt --out notes
+  ampmesh ask "build a booking app" --detach
   ampmesh ask - --attach t.csv < question.txt
   ampmesh ask "profile this table" --attach t.csv --json | jq -r .answer
 
@@ -47,9 +50,10 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
     .option(
       '--timeout <seconds>',
-      'when to stop with what there is; a job ends by itself when nobody is at work any more',
-      '900',
+      'when to stop with what there is; a job ends by itself when nobody is at work any more (default: 900; a day with --detach)',
     )
+    .option('--detach', 'leave the job to the mesh and print its id; see ampmesh jobs')
+    .option('--priority <number>', 'of a detached job: higher ones begin first')
     .option('--review', 'each part must be judged by another agent of the trade')
     .option('--budget <limits>', 'what models may use: tokens=200000,cost=0.50,calls=40, or some of them')
     .option('--json', 'one line of JSON at the end instead of the timeline')
@@ -57,12 +61,16 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
 }
 
 async function runCommand(said: string | undefined, flags: AskFlags): Promise<void> {
-  const seconds = Number(flags.timeout);
+  const seconds = Number(flags.timeout ?? (flags.detach === true ? 86_400 : 900));
   if (!(seconds > 0))
     throw new AmpError('AMP-1502', `--timeout must be a number of seconds, not "${flags.timeout}".`);
   const { intent, attach } = await readIntent(said, flags.attach ?? []);
   const budget = flags.budget === undefined ? {} : { budget: parseBudget(flags.budget) };
   const isJson = flags.json === true;
+  if (flags.detach === true) {
+    const order = { query: intent, deadlineMs: seconds * 1_000, review: flags.review === true, ...budget };
+    return (await import('../jobs/detach.ts')).detachJob(order, attach, flags);
+  }
   const stop = new AbortController();
   const interrupt = (): void => {
     note('Stopping with what there is; Ctrl-C again ends at once.');
@@ -83,14 +91,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       review: flags.review === true,
       ...budget,
     });
-    const { result, answer, files } = outcome;
-    if (isJson) print(json({ ...summariseJob(result, intent, answer), files }));
-    else {
-      note('');
-      print(block(showMarkdown(answer.text, process.stdout)));
-      note('', ...describeEnd(outcome));
-    }
-    for (const gap of listBudgetGaps(result.spent, budget.budget)) note(gap);
+    printOutcome(outcome, intent, isJson);
+    for (const gap of listBudgetGaps(outcome.result.spent, budget.budget)) note(gap);
     process.exitCode = stop.signal.aborted ? exitCodes.interrupted : exitCodeOfJob(outcome);
   } catch (error) {
     if (!stop.signal.aborted) throw attach.length === 0 ? adviseFile(error) : error;
@@ -98,6 +100,16 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     process.exitCode = exitCodes.interrupted;
   } finally {
     process.off('SIGINT', interrupt);
+  }
+}
+
+export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolean): void {
+  const { result, answer, files } = outcome;
+  if (isJson) print(json({ ...summariseJob(result, intent, answer), files }));
+  else {
+    note('');
+    print(block(showMarkdown(answer.text, process.stdout)));
+    note('', ...describeEnd(outcome));
   }
 }
 

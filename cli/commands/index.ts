@@ -16,6 +16,8 @@ export const commandModules: readonly CommandModule[] = [
   { names: ['init'], load: async () => (await import('./init.ts')).addInitCommand },
   { names: ['config'], load: async () => (await import('./config.ts')).addConfigCommand },
   { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
+  { names: ['jobs'], load: async () => (await import('./jobs.ts')).addJobsCommand },
+  { names: ['queue'], load: async () => (await import('./queue.ts')).addQueueCommand },
   { names: ['demo'], load: async () => (await import('./demo.ts')).addDemoCommand },
   {
     names: ['status', 'peers', 'agents', 'mail', 'events', 'discover'],

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { RunningNode } from '../../node/start-node.ts';
 import { openDoors } from '../doors/index.ts';
+import { carryJobsAt } from '../jobs/carry-at-node.ts';
 import { writeJoinLink } from '../join-link.ts';
 import { publishLocalNode } from '../local-nodes.ts';
 import { createNodeLog } from '../log.ts';
@@ -58,6 +59,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     },
   });
   remember();
+  const stopCarrying = carryJobsAt(node, values.name, (error) => log.info({ error }, 'could not carry jobs'));
   const forget = publishLocalNode({
     name: values.name,
     pid: process.pid,
@@ -99,6 +101,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     isStopping = true;
     log.info({ signal }, 'stopping');
     forget();
+    await stopCarrying();
     await node.stop();
     process.exitCode = signal === 'SIGINT' ? 130 : 0;
   };

@@ -4,6 +4,7 @@ import type { ChannelEnvelope } from '../../protocol/channel/index.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import type { Draft, Envelope, EnvelopeOf, EnvelopeType } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
+import type { Queue, QueueInit } from '../queue/index.ts';
 import type { AgentKey } from './agent-key.ts';
 import type { AgentStore } from './agent-store.ts';
 import type { BlobClient } from './blobs.ts';
@@ -132,6 +133,8 @@ export interface Agent extends Queries {
    */
   askNode(message: { readonly type: string } & Record<string, unknown>): Promise<Record<string, unknown>>;
   subscribe(filter: Record<string, unknown>, listener: (event: Record<string, unknown>) => void): () => void;
+  /** A queue that the mesh keeps, by name. */
+  queue<Value = unknown, Result = unknown>(name: string, init?: QueueInit): Queue<Value, Result>;
   /** Tell the sender that its message was worked off. */
   confirmProcessed(id: string): void;
   /** Send a member record along, so that a node learns of a space. */

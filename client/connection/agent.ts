@@ -11,6 +11,7 @@ import {
 } from '../../protocol/long-content/index.ts';
 import type { Draft, Envelope } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
+import { openQueue } from '../queue/index.ts';
 import type { Agent, AgentEvents, AgentInit, Delivered, Receipt, Saying } from './agent-types.ts';
 import { createAnnouncements } from './announcements.ts';
 import { createBlobClient } from './blobs.ts';
@@ -317,6 +318,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
         connection.send({ type: 'unsubscribe', subscription });
       };
     },
+    queue: (name, queueInit) => openQueue(agent, name, queueInit),
     confirmProcessed: (id) => void connection.send({ type: 'receipt', level: 'processed', ids: [id] }),
     showRecords: (records) => void tellNode({ type: 'records', records }),
     sign: async (bytes) => init.key?.sign(bytes),

@@ -12,7 +12,7 @@ import { newTaskId } from '../work/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 import { chooseOffers, gatherOffers, type JobOffer } from './gather-offers.ts';
 import { hire, isPlain } from './hire.ts';
-import { createJobBudget } from './job-budget.ts';
+import { createJobBudget, type JobSpending } from './job-budget.ts';
 import { findUnread } from './unread-files.ts';
 import { watchJob } from './watch-job.ts';
 
@@ -21,29 +21,54 @@ export const askDeadlineMs = 900_000;
 /** How often to look for experts that came later. */
 const latecomersMs = 2_000;
 
-/** Where the merging of equal asks looks in. */
+export interface RunningJob {
+  readonly id: string;
+  readonly space: Space;
+  offers(): readonly JobOffer[];
+  spent(): JobSpending;
+}
+
+/** Where the merging of equal asks looks in, and whoever carries a detached job. */
 export interface JobHooks {
   /** The ask has an id now, and the mesh is about to hear it. */
-  onAsked(id: string): void;
+  onAsked?(id: string): void;
   /** Asked before the team is brought together: true when this ask gives way to an earlier equal one. */
-  givesWay(id: string): Promise<boolean>;
+  givesWay?(id: string): Promise<boolean>;
+  onRunning?(job: RunningJob): void;
+  /** By earlier attempts. */
+  readonly spent?: JobSpending | undefined;
+  /** The team is at work already. */
+  readonly resumed?:
+    | (Pick<RunningJob, 'id' | 'space'> & { readonly offers: readonly JobOffer[] })
+    | undefined;
+  /** What a new team gets from an earlier one. */
+  readonly inherited?:
+    | { owed(team: readonly JobOffer[]): readonly Requirement[]; bring(space: Space): Promise<void> }
+    | undefined;
 }
 
 /**
  * Run a job to its end; `undefined` when it gave way to an equal one.
  * @throws AmpError AMP-1406 when nobody offers.
  */
-export async function runJob(agent: Agent, init: AskInit, hooks?: JobHooks): Promise<JobResult | undefined> {
+export async function runJob(
+  agent: Agent,
+  init: AskInit,
+  hooks: JobHooks = {},
+): Promise<JobResult | undefined> {
+  const { resumed, inherited } = hooks;
   const startedAtMs = Date.now();
   const deadlineAtMs = startedAtMs + (init.deadlineMs ?? askDeadlineMs);
-  let id = '';
+  const id = resumed?.id ?? newTaskId();
   let onLateOffer: ((offer: JobOffer) => void) | undefined;
   const asked = new Set<Did>();
   const budget = createJobBudget(agent, init.budget, (problem) => init.onProblem?.(problem));
+  for (const { agent: by, ...spent } of hooks.spent?.by ?? []) budget.noteSpent(by, spent);
   const gathered = gatherOffers(agent, {
     ...init,
     onSpent: budget.noteSpent,
     id: () => id,
+    known: resumed?.offers,
     deadlineAtMs,
     onOffer(offer) {
       init.onOffer?.(offer);
@@ -52,34 +77,23 @@ export async function runJob(agent: Agent, init: AskInit, hooks?: JobHooks): Pro
   });
   const { offers } = gathered;
   try {
-    id = newTaskId();
-    hooks?.onAsked(id);
-    await agent.broadcast(init.query, { ...broadcastRest(init), id, ttlMs: askTtlMs(init) });
-    await gathered.untilReady();
-    if ((await hooks?.givesWay(id)) === true) return undefined;
+    hooks.onAsked?.(id);
+    if (resumed === undefined) {
+      await agent.broadcast(init.query, { ...broadcastRest(init), id, ttlMs: askTtlMs(init) });
+      await gathered.untilReady();
+    }
+    if ((await hooks.givesWay?.(id)) === true) return undefined;
     if (offers.size === 0) throw await nobodyOffered(agent, init, gathered.listTroubles());
     const made = [...offers.values()];
     const unread = findUnread(init.files ?? [], made);
     if (unread !== undefined) init.onProblem?.(unread);
     const first = chooseOffers(made);
-    const early = first.filter((offer) => !isPlain(offer));
     for (const offer of first) asked.add(offer.agent);
-    const requirements = mergeRequirements(early);
-    const members = first.map((offer) => offer.agent);
-    const { space } = await connectSpace(agent, members, {
-      awaited: early.map((offer) => offer.agent),
-      goal: init.query,
-      requirements,
-      thread: id,
-      providers: providersOf(early),
-      isWitness: true,
-      isReviewRequired: init.review === true,
-      isBudgeted: init.budget !== undefined,
-      ...(init.context === undefined ? {} : { context: init.context }),
-      ...(init.files === undefined ? {} : { attachments: [...init.files] }),
-    });
+    const requirements = mergeRequirements(first);
+    const space = resumed?.space ?? (await openSpace(agent, init, { id, team: first, inherited }));
     const stopServing = budget.serve(space.id);
     init.onSpace?.(space);
+    hooks.onRunning?.({ id, space, offers: () => [...offers.values()], spent: budget.spent });
     /** Somebody offered after the goal was stated: it is invited, and what it adds is added to the goal. */
     const takeLateOffer = async (offer: JobOffer): Promise<void> => {
       asked.add(offer.agent);
@@ -112,7 +126,9 @@ export async function runJob(agent: Agent, init: AskInit, hooks?: JobHooks): Pro
       }).finally(() => hiring.delete(offer.agent));
     };
     const onProblem = (error: unknown): void => init.onProblem?.(error);
-    for (const offer of first) if (isPlain(offer)) hirePlain(offer).catch(onProblem);
+    const authors = new Set(space.view().contributions.map(({ author }) => author));
+    for (const offer of first)
+      if (isPlain(offer) && !authors.has(offer.agent)) hirePlain(offer).catch(onProblem);
     onLateOffer = (offer) => {
       hiring.add(offer.agent);
       void takeLateOffer(offer)
@@ -132,6 +148,31 @@ export async function runJob(agent: Agent, init: AskInit, hooks?: JobHooks): Pro
   } finally {
     gathered.stop();
   }
+}
+
+/** Invite the team, and state the goal. */
+async function openSpace(
+  agent: Agent,
+  init: AskInit,
+  { id, team, inherited }: { id: string; team: readonly JobOffer[] } & Pick<JobHooks, 'inherited'>,
+): Promise<Space> {
+  const early = team.filter((offer) => !isPlain(offer));
+  const requirements = mergeRequirements([...early, { provides: [], requires: inherited?.owed(team) ?? [] }]);
+  const members = team.map((offer) => offer.agent);
+  const { space } = await connectSpace(agent, members, {
+    awaited: early.map((offer) => offer.agent),
+    goal: init.query,
+    requirements,
+    thread: id,
+    providers: providersOf(early),
+    isWitness: true,
+    prepare: inherited?.bring,
+    isReviewRequired: init.review === true,
+    isBudgeted: init.budget !== undefined,
+    ...(init.context === undefined ? {} : { context: init.context }),
+    ...(init.files === undefined ? {} : { attachments: [...init.files] }),
+  });
+  return space;
 }
 
 function broadcastRest(init: AskInit) {
@@ -164,7 +205,9 @@ function restateGoal(
 }
 
 /** What a good result contains: all that somebody offers to make, and all that somebody says is needed. */
-export function mergeRequirements(offers: readonly JobOffer[]): readonly Requirement[] {
+export function mergeRequirements(
+  offers: readonly Pick<JobOffer, 'provides' | 'requires'>[],
+): readonly Requirement[] {
   const merged = new Map<string, Requirement>();
   for (const offer of offers)
     for (const requirement of [...offer.provides, ...offer.requires])

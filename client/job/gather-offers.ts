@@ -31,6 +31,8 @@ export interface JobOffer {
 export interface GatherInit {
   /** The ask's id. */
   readonly id: () => string;
+  /** Offers that were made before this asker took over. */
+  readonly known?: readonly JobOffer[] | undefined;
   readonly files?: readonly FileReference[];
   readonly confidenceMin?: number;
   readonly offerWindowMs?: number;
@@ -69,8 +71,8 @@ const patienceShare = 0.25;
 const troublesMax = 8;
 
 export function gatherOffers(agent: Agent, init: GatherInit): Offers {
-  const offers = new Map<Did, JobOffer>();
-  const names = new Map<Did, string>();
+  const offers = new Map<Did, JobOffer>(init.known?.map((offer) => [offer.agent, offer]));
+  const names = new Map<Did, string>(init.known?.map((offer) => [offer.agent, offer.name]));
   /** Until when each is known to be judging, integer Unix ms. */
   const judging = new Map<Did, number>();
   const troubles: string[] = [];

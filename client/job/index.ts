@@ -1,4 +1,6 @@
 /** Open teams on an intention: the asker's side, and an expert's. */
+
+export { type RunningJob, runJob } from './ask.ts';
 export type { AskInit, JobResult, JoinedJob } from './ask-types.ts';
 export type { OpenWork, VolunteerInit } from './attention.ts';
 export { createCalls } from './calls.ts';
@@ -16,5 +18,6 @@ export type {
 export type { JobOffer } from './gather-offers.ts';
 export type { JobSpending } from './job-budget.ts';
 export { BudgetUsedUp } from './purse.ts';
+export { listSavedParts, type SavedPart, withCheckpoints } from './saved-parts.ts';
 export { addSpending, type Spending } from './spending.ts';
 export { createTries, errorTextOf } from './tries.ts';

@@ -42,6 +42,8 @@ export function createJobBudget(
   /** What the last call of each used: the next one will be like it. */
   const lastCalls = new Map<string, Amount>();
   const waiting: DeliveredOf<'progress'>[] = [];
+  /** Requests for a grant: a member repeats one, since the asker may have moved. */
+  const heard = new Set<string>();
   /** Of each open grant: when it counts as spent. */
   const timers = new Map<string, ReturnType<typeof setTimeout>>();
 
@@ -113,8 +115,10 @@ export function createJobBudget(
         if (message.type !== 'progress' || message.to !== agent.did || message.space !== space) return;
         const said = typeof message.content === 'object' ? message.content : {};
         if (said.spent !== undefined) settle(message.from as Did, message.parent ?? '', said.spent);
-        if (said.wantsGrant !== true) return;
-        waiting.push(message);
+        const id = said.wantsGrant === true ? message.id : said.stillWants;
+        if (typeof id !== 'string' || heard.has(id)) return;
+        heard.add(id);
+        waiting.push({ ...message, id });
         grantNext();
       });
       return () => {

@@ -26,6 +26,9 @@ export interface PurseComponents {
   readonly onProblem: (problem: unknown) => void;
 }
 
+/** The asker of a detached job may move to another node, and forget who waits. Judgement. */
+const repeatMs = 10_000;
+
 /** @throws BudgetUsedUp by `open`, when nothing is left. */
 export function createPurse({ agent, space, job, onProblem }: PurseComponents): { open(): Promise<Grant> } {
   function tell(content: Record<string, unknown>, parent?: string): Promise<string> {
@@ -48,6 +51,9 @@ export function createPurse({ agent, space, job, onProblem }: PurseComponents): 
     });
     const leave = (): void => answered.reject(job.reason);
     job.addEventListener('abort', leave, { once: true });
+    const timer = setInterval(() => {
+      if (request !== '') tell({ stillWants: request }).catch(onProblem);
+    }, repeatMs);
     try {
       request = await tell({ wantsGrant: true });
       // The answer may come before the node says that it has the question.
@@ -55,6 +61,7 @@ export function createPurse({ agent, space, job, onProblem }: PurseComponents): 
       if (grant === false) throw new BudgetUsedUp();
       return { request, budget: readSpending(grant) };
     } finally {
+      clearInterval(timer);
       stop();
       job.removeEventListener('abort', leave);
     }

@@ -209,6 +209,8 @@ export interface ConnectInit {
   readonly isReviewRequired?: boolean;
   /** Members ask for a grant before each call to their expert. @default false */
   readonly isBudgeted?: boolean;
+  /** Write what the team is to find there when it hears the goal. */
+  readonly prepare?: ((space: Space) => Promise<void>) | undefined;
 }
 
 export interface Connected {
@@ -252,6 +254,7 @@ export async function connectSpace(
   clearTimeout(timer);
   ending();
   for (const did of invited) if (!accepted.has(did) && !refused.has(did)) refused.set(did, 'no-answer');
+  await init.prepare?.(space);
   await space.post({
     type: 'broadcast',
     query: init.goal,

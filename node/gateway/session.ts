@@ -61,6 +61,7 @@ export const features = [
   'channels',
   'memory',
   'decisions',
+  'queues',
   'slots',
   'moderation',
   longFeature,

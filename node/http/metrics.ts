@@ -2,6 +2,7 @@
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import { observeQueues } from './queue-metrics.ts';
 
 export interface NodeMetrics {
   readonly registry: Registry;
@@ -45,6 +46,7 @@ export function createNodeMetrics(): NodeMetrics {
         'Capability records in the index.',
         () => peer.capabilities.index.sizes().recordCount,
       );
+      observeQueues(registry, () => peer.keeping.listStats());
       const ignored = new Gauge({
         name: 'ampmesh_ignored_inputs',
         help: 'Inputs that a machine ignored, by machine and reason.',

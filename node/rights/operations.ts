@@ -107,6 +107,8 @@ const edge: Record<EdgeType, Rule> = {
   query: ask,
   subscribe: ask,
   unsubscribe: ask,
+  /** Who may do what to whose task: `protocol/queue/queue-call.ts`. */
+  queue: ask,
   announce: join,
   withdraw: join,
   slot: join,
@@ -204,6 +206,8 @@ export type Operation = keyof typeof operations;
 /** Commands of `ampmesh`, each with what it asks of a node; `undefined` for those that work on own files. */
 export const commands = {
   ask: 'say broadcast',
+  jobs: 'say queue',
+  queue: 'say queue',
   agents: 'GET /agents',
   events: 'GET /events',
   discover: 'query discover',

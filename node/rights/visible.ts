@@ -25,6 +25,7 @@ const audiences = {
   'node-down': 'everybody',
   'nodes-up': 'everybody',
   'nodes-down': 'everybody',
+  keepers: 'everybody',
   'agent-joined': 'everybody',
   'agent-left': 'everybody',
   'broadcast-sent': 'everybody',

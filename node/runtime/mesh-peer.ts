@@ -26,6 +26,7 @@ import { DecidingRoom } from './deciding/index.ts';
 import { type DeliveryDesk, DeliveryRoom } from './delivery/index.ts';
 import { ExperienceRoom, type LearningDesk, type OutcomeDesk } from './experience/index.ts';
 import { CapabilityDesk, type DenseEmbedder, type IndexChoice } from './finding/index.ts';
+import { type KeepingInit, KeepingRoom } from './keeping/index.ts';
 import { type MemoryDesk, MemoryRoom } from './memory/index.ts';
 import { PacketRouter } from './packet-router.ts';
 import type { Rooms } from './rooms.ts';
@@ -45,7 +46,7 @@ export interface MeshPeerComponents extends PeerCoreComponents {
   readonly decoding?: Decoding | undefined;
 }
 
-export interface MeshPeerInit extends PeerCoreInit {
+export interface MeshPeerInit extends PeerCoreInit, KeepingInit {
   /** Least similarity at which a broadcast wakes an agent that states none. @default 0.2 */
   readonly wakeThreshold?: number;
   /** Types of messages, and named actions, of this node's agents that wait for a person. @default none */
@@ -99,8 +100,9 @@ function makeRooms(components: MeshPeerComponents, init: MeshPeerInit): Rooms {
   });
   const deciding = new DecidingRoom({ core, whereabouts, spaces, speaker: above, heldListener: above }, init);
   const memory = new MemoryRoom({ core, whereabouts, spaces, handover, vectors, speaker: above }, init);
+  const keeping = new KeepingRoom(core, init);
   const talk = new TalkRoom(
-    { core, whereabouts, delivery, spaces, handover, capabilities, experience, deciding, memory },
+    { core, whereabouts, delivery, spaces, handover, capabilities, experience, deciding, memory, keeping },
     init,
   );
   const rooms = {
@@ -113,6 +115,7 @@ function makeRooms(components: MeshPeerComponents, init: MeshPeerInit): Rooms {
     experience,
     deciding,
     memory,
+    keeping,
     talk,
   };
   above.join(rooms);
@@ -152,6 +155,7 @@ export class MeshPeer implements TimerOwner {
     const { machine } = spaces.desk;
     for (const space of machine.spaces()) spaces.topics.look(space, machine.members(space));
     memory.start();
+    this.keeping.start();
     for (const outcome of deciding.concluded()) memory.desk.learnDecision(outcome);
     this.onTimer();
     core.note({ kind: 'node-started', self: core.self });
@@ -165,6 +169,7 @@ export class MeshPeer implements TimerOwner {
     experience.stop();
     capabilities.stop();
     memory.made?.stop();
+    this.keeping.made?.stop();
     core.turn.flush();
     this.#isStopped = true;
     core.timers.cancelAll();
@@ -191,6 +196,7 @@ export class MeshPeer implements TimerOwner {
       case 'peer-down':
         core.note({ kind: 'peer-down', peer: event.node });
         whereabouts.attachments.sync?.forget(event.node);
+        this.keeping.made?.peerChanged('peer-down', event.node);
         return capabilities.peerChanged('peer-down', event.node);
       case 'direct':
         if (!tokens.admissions.admits(event.from)) return core.countIgnored('packet', 'not-admitted');
@@ -216,6 +222,7 @@ export class MeshPeer implements TimerOwner {
     (attachments.lookup ?? attachments.sync)?.greet(node);
     capabilities.peerChanged('peer-up', node);
     memory.made?.greetNode(node);
+    this.keeping.made?.peerChanged('peer-up', node);
     experience.evidence.greet(node);
     delivery.mail.step({ type: 'peer-up', node, atMs: core.clock.nowMs() });
     for (const space of spaces.desk.machine.spaces()) spaces.desk.greet(space, node);
@@ -249,6 +256,10 @@ export class MeshPeer implements TimerOwner {
 
   get memory(): MemoryDesk {
     return this.#rooms.memory.desk;
+  }
+
+  get keeping(): KeepingRoom {
+    return this.#rooms.keeping;
   }
 
   get events(): EventLog {

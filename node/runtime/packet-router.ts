@@ -2,6 +2,7 @@
 
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
+import { isKeeperPacket } from '../../protocol/keepers/index.ts';
 import type { GossipVerdict } from '../../protocol/ports.ts';
 import { receiptsSignature } from '../../protocol/records.ts';
 import { checkSignature } from '../../protocol/signing.ts';
@@ -21,6 +22,7 @@ export class PacketRouter {
 
   /** Bytes that a node sent to this one. */
   receive(from: NodeId, bytes: Uint8Array): void {
+    if (isKeeperPacket(bytes)) return this.#rooms.keeping.onPacket(from, bytes);
     const read = this.#core.decoding.readPacket(bytes);
     if (!read.ok) return this.#core.countIgnored('packet', read.refusal.code);
     const packet = read.value;

@@ -4,6 +4,7 @@ import type { DecidingRoom } from './deciding/index.ts';
 import type { DeliveryRoom } from './delivery/index.ts';
 import type { ExperienceRoom } from './experience/index.ts';
 import type { CapabilityDesk } from './finding/index.ts';
+import type { KeepingRoom } from './keeping/index.ts';
 import type { MemoryRoom } from './memory/index.ts';
 import type { SpacesRoom } from './spaces/index.ts';
 import type { TalkRoom } from './talk/index.ts';
@@ -20,5 +21,6 @@ export interface Rooms {
   readonly experience: ExperienceRoom;
   readonly deciding: DecidingRoom;
   readonly memory: MemoryRoom;
+  readonly keeping: KeepingRoom;
   readonly talk: TalkRoom;
 }

@@ -122,6 +122,22 @@ export const workingTypes = {
     example: { to: did, task, accepted: true },
     effect: 'Takes the work over, or leaves it with the sender.',
   }),
+  queue: withNode({
+    fields: {
+      request: f.name,
+      /** A verb of `protocol/queue/requests.ts`, which also says what goes `with` it. */
+      do: f.name,
+      queue: f.name.optional(),
+      with: f.jsonObject.optional(),
+      /** Unique. Said again with the same ticket, after a lost answer, nothing happens twice. */
+      ticket: f.ticket.optional(),
+      /** Act for another key, which has signed a permit for this agent. */
+      owner: z.strictObject({ did: f.did, sig: f.base64url.max(86) }).optional(),
+    },
+    example: { request: 'w1', do: 'add', queue: 'thumbnails', with: { tasks: [{ value: 'a.png' }] } },
+    effect:
+      'Adds, claims or finishes tasks of a [queue](queues.md); `found` answers once a majority has stored it.',
+  }),
   /** An asker says how well another agent did a task: its node signs that as an outcome. */
   judge: withNode({
     fields: { task: f.messageId, agent: f.did, score: f.share, capability: f.name.optional() },

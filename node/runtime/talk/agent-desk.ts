@@ -106,6 +106,7 @@ export class AgentDesk {
     this.#parts.handover.disconnected(agent.did);
     this.#beside.subscriptions.forget(agent.did);
     this.#parts.memory.made?.forget(agent.did);
+    this.#parts.keeping.made?.forget(agent.did);
     this.#channelService?.gone(agent.did, hasLeft);
     this.#slots?.gone(agent.did);
     this.#parts.delivery.mail.step({

@@ -70,6 +70,8 @@ export class EdgeDesk {
         return void this.#beside.subscriptions.remove(agent.did, message.subscription);
       case 'query':
         return this.#answer(agent, message);
+      case 'queue':
+        return this.#parts.keeping.desk.ask(agent, message);
       case 'decide':
         return this.#confirmDecision(
           agent,

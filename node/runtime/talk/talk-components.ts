@@ -5,6 +5,7 @@ import type { DecidingRoom } from '../deciding/index.ts';
 import type { DeliveryRoom } from '../delivery/index.ts';
 import type { ExperienceRoom } from '../experience/index.ts';
 import type { CapabilityDesk } from '../finding/index.ts';
+import type { KeepingRoom } from '../keeping/index.ts';
 import type { MemoryRoom } from '../memory/index.ts';
 import type { HandoverDesk, SpaceDesk } from '../spaces/index.ts';
 import type { WhereaboutsRoom } from '../whereabouts/index.ts';
@@ -19,6 +20,7 @@ export interface TalkComponents {
   readonly experience: ExperienceRoom;
   readonly deciding: DecidingRoom;
   readonly memory: MemoryRoom;
+  readonly keeping: KeepingRoom;
 }
 
 export interface TalkInit {

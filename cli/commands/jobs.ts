@@ -1,0 +1,98 @@
+/** `ampmesh jobs`: what was asked with `--detach`, from any node. */
+import type { Command } from 'commander';
+import type { Agent } from '../../client/connection/index.ts';
+import {
+  type DetachedProgress,
+  deliveryMs,
+  type JobOrder,
+  type Jobs,
+  openJobs,
+} from '../../client/detached/index.ts';
+import type { TaskShown } from '../../protocol/queue/task-record.ts';
+import { deliver } from '../ask/deliver.ts';
+import { exitCodes } from '../exit.ts';
+import { addPersonCommand, asPerson, type PersonFlags, readWhole } from '../jobs/as-person.ts';
+import { describeTaskState, printTask, printTasks, showMoment } from '../jobs/show-task.ts';
+import { command, json, note, print } from '../screen.ts';
+import { exitCodeOfJob, printOutcome } from './ask.ts';
+
+interface JobsFlags extends PersonFlags {
+  readonly out: string;
+  readonly to: string;
+}
+
+export function addJobsCommand(program: Command): void {
+  const parent = program
+    .command('jobs')
+    .summary('jobs that live on the mesh: list, show, follow, result, cancel, retry, rollback')
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh ask "build a booking app" --detach     prints the job's id
+  ampmesh jobs
+  ampmesh jobs follow ID
+  ampmesh jobs result ID --out app               waits for it; exit codes as for ask
+  ampmesh jobs rollback ID --to 2                show lists the checkpoints
+
+Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them from another machine.
+`,
+    );
+  const add = (
+    usage: string,
+    summary: string,
+    act: (jobs: Jobs, id: string, flags: JobsFlags, agent: Agent) => Promise<void>,
+  ) =>
+    addPersonCommand(parent, `${usage} <id>`, summary).action((id: string, flags: JobsFlags) =>
+      asPerson(flags, (agent, init) => act(openJobs(agent, init), id, flags, agent)),
+    );
+  addPersonCommand(parent, 'list', 'your jobs').action((flags: JobsFlags) =>
+    asPerson(flags, async (agent, init) => printTasks(await openJobs(agent, init).list(), flags)),
+  );
+  add('show', 'its state, attempts and checkpoints', async (jobs, id, flags) =>
+    printJob(await jobs.show(id), flags),
+  );
+  add('follow', 'what happens, until it ends', follow);
+  add('result', 'wait for the answer and its files', fetchResult).option(
+    '--out <folder>',
+    'where they go',
+    'ampmesh-out',
+  );
+  add('cancel', 'end it', async (jobs, id, flags) => printTasks([await jobs.cancel(id)], flags));
+  add('retry', 'go on with a dead, cancelled or degraded job', async (jobs, id, flags) =>
+    printTasks([await jobs.retry(id)], flags),
+  );
+  add('rollback', 'go back to a checkpoint, and on from there', async (jobs, id, flags) =>
+    printJob(await jobs.rollback(id, readWhole('--to', flags.to)!), flags),
+  ).requiredOption('--to <number>', 'the checkpoint; 0 is the beginning');
+}
+
+function printJob(job: TaskShown, flags: JobsFlags): void {
+  const order = job.input.value as JobOrder | undefined;
+  const { by, ...spent } = (job.progress as DetachedProgress | undefined)?.spent ?? { by: [] };
+  printTask(job, flags, {
+    deadline: job.deadlineAt && showMoment(job.deadlineAt - deliveryMs),
+    asked: order?.query ?? job.label,
+    budget: order?.budget,
+    spent: by.length === 0 ? undefined : spent,
+  });
+}
+
+async function follow(jobs: Jobs, id: string, flags: JobsFlags): Promise<void> {
+  const isJson = flags.json === true;
+  const job = await jobs.follow(id, (line) =>
+    print(isJson ? json(line) : `${showMoment(line.at).slice(11)}  ${line.who.padEnd(18)} ${line.text}`),
+  );
+  note(describeTaskState(job), command('ampmesh', 'jobs', job.state === 'done' ? 'result' : 'retry', id));
+  if (job.state !== 'done' || job.isDegraded === true) process.exitCode = exitCodes.failure;
+}
+
+async function fetchResult(jobs: Jobs, id: string, flags: JobsFlags, agent: Agent): Promise<void> {
+  const job = await jobs.show(id);
+  if (job.endedAt === undefined)
+    note(`The job is ${describeTaskState(job)}. Waiting; it goes on if you stop here.`);
+  const result = await jobs.result(id);
+  const intent = result.view.goal;
+  const outcome = { result, ...(await deliver(agent, result, { intent, out: flags.out })) };
+  printOutcome(outcome, intent, flags.json === true);
+  process.exitCode = exitCodeOfJob(outcome);
+}

@@ -1,0 +1,227 @@
+/** `ampmesh queue`: add tasks, serve them, and see how a queue does. */
+import { type Command, Option } from 'commander';
+import type { Agent } from '../../client/connection/index.ts';
+import { type Queue, QueueLink } from '../../client/queue/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { taskStates } from '../../protocol/queue/requests.ts';
+import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
+import { addTasks, printResult } from '../jobs/add-tasks.ts';
+import {
+  addPersonCommand,
+  asPerson,
+  type PersonFlags,
+  readSpanMs,
+  readWhole,
+  showSpan,
+} from '../jobs/as-person.ts';
+import { saveFiles, serveCommand } from '../jobs/serve-command.ts';
+import { describeKeeping, printTask, printTasks, showMoment } from '../jobs/show-task.ts';
+import { json, note, print, table } from '../screen.ts';
+
+interface QueueFlags
+  extends PersonFlags,
+    Readonly<Partial<Record<'to' | 'lease' | 'tries' | 'pause' | 'keep' | 'concurrency', string>>> {
+  readonly out: string;
+  readonly state?: QueuedState;
+  readonly dead?: boolean;
+  readonly paused?: boolean;
+  readonly recover?: boolean;
+}
+
+interface Asked {
+  readonly agent: Agent;
+  readonly queue: Queue;
+  /** Empty where the command names none. */
+  readonly id: string;
+  readonly flags: QueueFlags;
+}
+
+/** Rows of a table for people; `--json` lists all. */
+const shownMax = 200;
+
+export function addQueueCommand(program: Command): void {
+  const parent = program
+    .command('queue')
+    .summary('queues of tasks that the mesh keeps: add, serve, list, dead letters')
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh queue add thumbnails a.png b.png             prints an id for each
+  ampmesh queue serve thumbnails -- ./thumb.sh {}      on each machine that is to work
+  ampmesh queue                                        backlog, rate and errors
+  ampmesh queue result thumbnails ID
+  ampmesh queue tasks thumbnails --state dead
+  ampmesh queue retry thumbnails --dead
+`,
+    );
+  const add = (usage: string, summary: string, act: (asked: Asked) => Promise<void>) =>
+    addPersonCommand(parent, usage, summary).action(function (this: Command) {
+      const [name = '', id = ''] = this.args;
+      const flags = this.opts<QueueFlags>();
+      return asPerson(flags, (agent, init) => act({ agent, queue: agent.queue(name, init), id, flags }));
+    });
+  addPersonCommand(parent, 'list', 'all queues').action(listQueues);
+  addPersonCommand(parent, 'add <queue> [values...]', 'one task for each value')
+    .option('--from <file>', 'one value in each line; - for stdin')
+    .option('--parse', 'the values are JSON, not text')
+    .option('--attach <file...>', 'files that go with each task')
+    .option('--id <id>', 'added once, however often it is said; the name of a schedule')
+    .option('--priority <number>', 'higher ones begin first; -1000 to 1000')
+    .option('--delay <time>', 'begin no earlier: 30s, 5m, 2h')
+    .option('--key <key>', 'tasks of one key run in order')
+    .option('--limit <count>', 'how many of that key at once (default: 1)')
+    .option('--tries <count>', "(default: the queue's)")
+    .option('--timeout <time>', 'an attempt fails after so long')
+    .option('--cron <pattern>', 'add it at these times: "0 6 * * MON"')
+    .option('--timezone <zone>', 'of the pattern', Intl.DateTimeFormat().resolvedOptions().timeZone)
+    .option('--wait', 'print the results instead of the ids')
+    .action(addTasks);
+  addPersonCommand(parent, 'serve <queue> <program...>', 'run a program for each task')
+    .description(
+      'The value comes on stdin, and in place of a word {}. What the program prints is the result; an exit code other than 0 fails the attempt. Put -- before the program.',
+    )
+    .option('--concurrency <count>', 'tasks at once (default: 1)')
+    .option('--checkpoint <time>', 'how often the file $TASK_STATE is saved (default: 60s)')
+    .action(serveCommand);
+  add('tasks <queue>', 'its tasks', listTasks).addOption(
+    new Option('--state <state>', 'only these').choices(taskStates),
+  );
+  add('show <queue> <id>', 'a task with each attempt and its error', async ({ queue, id, flags }) =>
+    printTask(await queue.show(id), flags),
+  );
+  add('result <queue> [id]', 'wait for one result; without an id, all that there are', printResults).option(
+    '--out <folder>',
+    'where files go',
+    'ampmesh-out',
+  );
+  add('cancel <queue> <id>', 'end a task', async ({ queue, id, flags }) =>
+    printTasks([await queue.cancel(id)], flags),
+  );
+  add('retry <queue> [id]', 'send a task again', retry).option('--dead', 'all dead letters');
+  add('rollback <queue> <id>', 'go back to a checkpoint', async ({ queue, id, flags }) =>
+    printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
+  ).requiredOption('--to <number>', 'the checkpoint; 0 is the beginning');
+  add('unschedule <queue> <id>', 'end a schedule', async ({ queue, id }) => {
+    if (!(await queue.unschedule(id))) throw new AmpError('AMP-1502', `${queue.name} has no schedule ${id}.`);
+  });
+  add('set <queue>', 'show or change its settings', configure)
+    .option('--lease <time>', "when a silent worker's task returns (30s)")
+    .option('--tries <count>', 'before a task is a dead letter (3)')
+    .option('--pause <time>', 'after the first failure; it doubles (1s)')
+    .option('--keep <time>', 'how long ended tasks stay (7d)')
+    .option('--concurrency <count>', 'tasks at work over all workers (0: any number)')
+    .option('--paused', 'let no task begin')
+    .option('--no-paused', 'go on');
+  addPersonCommand(parent, 'keepers', 'the nodes that keep jobs and queues')
+    .option('--recover', 'their majority is lost for good: go on with what this node has')
+    .action(listKeepers);
+}
+
+function listQueues(flags: QueueFlags): Promise<void> {
+  return asPerson(flags, async (agent, init) => {
+    const all = await Array.fromAsync(new QueueLink(agent, undefined, init).page<QueueStats>('stats', {}));
+    if (flags.json === true) return void all.map((stats) => print(json(stats)));
+    if (all.length === 0) return print('none');
+    const rows = all.map((one) => [
+      `${one.queue}${one.settings.isPaused ? ' (paused)' : ''}`,
+      ...[
+        one.waiting,
+        showSpan(one.oldestMs),
+        one.working,
+        one.done,
+        one.donePerSecond,
+        one.totals.errors,
+        one.dead,
+        one.workers,
+      ].map(String),
+    ]);
+    print(
+      table(['queue', 'waiting', 'oldest', 'working', 'done', 'a second', 'errors', 'dead', 'workers'], rows),
+    );
+    for (const { queue, schedules } of all)
+      for (const { name, cron, timezone, nextAt } of schedules)
+        print(`${queue}: schedule ${name}, "${cron}" in ${timezone}, next at ${showMoment(nextAt)}`);
+  });
+}
+
+async function listTasks({ queue, flags }: Asked): Promise<void> {
+  const tasks: TaskRecord[] = [];
+  for (const state of flags.state === undefined ? taskStates : [flags.state]) {
+    let count = 0;
+    for await (const task of queue.list(state)) {
+      if (flags.json === true) print(json(task));
+      else if (++count > shownMax) break;
+      else tasks.push(task);
+    }
+    if (count > shownMax)
+      note(`Of those that are ${state} the first ${shownMax} are shown; --json lists all.`);
+  }
+  printTasks(tasks, flags);
+}
+
+async function printResults({ agent, queue, id, flags }: Asked): Promise<void> {
+  const ids = id === '' ? await Array.fromAsync(queue.list('done'), (task) => task.id) : [id];
+  while (ids.length > 0) {
+    const some = ids
+      .splice(0, shownMax)
+      .map(async (one) => ({ result: await queue.result(one), task: await queue.show(one) }));
+    for (const { result, task } of await Promise.all(some)) {
+      const files = await saveFiles(agent, task.result?.files ?? [], flags.out);
+      printResult({ id: task.id, value: task.input.value, result, files }, flags);
+      if (files.length > 0 && flags.json !== true) note(...files);
+      if (task.isDegraded === true) note(`${task.id} is degraded: a part of its result is missing.`);
+    }
+  }
+}
+
+async function retry({ queue, id, flags }: Asked): Promise<void> {
+  if ((id === '') !== (flags.dead === true))
+    throw new AmpError('AMP-1502', 'Name one task, or say --dead for all dead letters.');
+  const ids = id === '' ? await Array.fromAsync(queue.list('dead'), (task) => task.id) : [id];
+  do printTasks(await Promise.all(ids.splice(0, shownMax).map(queue.retry)), flags);
+  while (ids.length > 0);
+}
+
+async function configure({ queue, flags }: Asked): Promise<void> {
+  const set = await queue.configure({
+    leaseMs: readSpanMs('--lease', flags.lease),
+    tries: readWhole('--tries', flags.tries),
+    pauseMs: readSpanMs('--pause', flags.pause),
+    keepMs: readSpanMs('--keep', flags.keep),
+    concurrency: readWhole('--concurrency', flags.concurrency),
+    isPaused: flags.paused,
+  });
+  const row = [
+    showSpan(set.leaseMs),
+    set.tries,
+    showSpan(set.pauseMs),
+    showSpan(set.keepMs),
+    set.concurrency || 'any',
+    set.isPaused,
+  ];
+  print(
+    flags.json === true
+      ? json(set)
+      : table(['lease', 'tries', 'pause', 'keep', 'concurrency', 'paused'], [row.map(String)]),
+  );
+}
+
+function listKeepers(flags: QueueFlags): Promise<void> {
+  const verb = flags.recover === true ? 'recover' : 'keepers';
+  return asPerson({ ...flags, operator: verb === 'recover' }, async (agent, init) => {
+    const { items, explain } = await new QueueLink(agent, undefined, init).call<{
+      node: string;
+      isHeard: boolean;
+    }>(verb, {});
+    if (flags.json === true) return print(json({ keepers: items, leader: explain.leader }));
+    const describe = (node: string) =>
+      `${node === explain.leader ? 'leads' : 'answers'}${node === agent.node ? ' (this node)' : ''}`;
+    print(
+      table(
+        ['keeper', 'state'],
+        items.map(({ node, isHeard }) => [node, isHeard ? describe(node) : 'silent']),
+      ),
+    );
+    note(describeKeeping(items.length));
+  });
+}

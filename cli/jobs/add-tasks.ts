@@ -1,0 +1,112 @@
+/** `ampmesh queue add`: tasks from the command line, from the lines of a file, or by a schedule. */
+import { createReadStream } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
+import { AmpError } from '../../protocol/errors.ts';
+import { checkAttachments, upload } from '../ask/attachments.ts';
+import { exitCodes, reportError } from '../exit.ts';
+import { block, json, note, print } from '../screen.ts';
+import { asPerson, type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
+import { showMoment } from './show-task.ts';
+
+type Worded =
+  | 'from'
+  | 'id'
+  | 'priority'
+  | 'delay'
+  | 'key'
+  | 'limit'
+  | 'tries'
+  | 'timeout'
+  | 'cron'
+  | 'timezone';
+export interface AddFlags extends PersonFlags, Readonly<Partial<Record<Worded, string>>> {
+  readonly attach?: readonly string[];
+  readonly parse?: boolean;
+  readonly wait?: boolean;
+}
+
+/** Their ids are printed before the next are sent: after a failure it is known which are in the queue. */
+const addedAtOnce = 2_000;
+
+export async function addTasks(name: string, said: readonly string[], flags: AddFlags): Promise<void> {
+  const texts = [...said, ...(flags.from === undefined ? [] : await readLines(flags.from))];
+  const { id, key, cron, timezone } = flags;
+  if (texts.length === 0)
+    throw new AmpError('AMP-1502', 'There is nothing to add: give values, or lines by --from FILE.');
+  if (texts.length > 1 && (id ?? cron) !== undefined)
+    throw new AmpError('AMP-1502', '--id and --cron take one value.');
+  if (cron !== undefined && id === undefined) throw new AmpError('AMP-1502', 'Name the schedule with --id.');
+  const tasks = texts.map((text) => ({
+    value: flags.parse === true ? parse(text) : text,
+    label: text.slice(0, 80).toWellFormed(),
+  }));
+  const attached = checkAttachments(flags.attach ?? []);
+  const delayMs = readSpanMs('--delay', flags.delay);
+  const terms = {
+    key,
+    priority: readWhole('--priority', flags.priority),
+    limit: readWhole('--limit', flags.limit),
+    tries: readWhole('--tries', flags.tries),
+    timeoutMs: readSpanMs('--timeout', flags.timeout),
+  };
+  await asPerson(flags, async (agent, init) => {
+    const queue = agent.queue(name, init);
+    const files = await Promise.all(attached.map((file) => upload(agent, file)));
+    if (cron !== undefined) {
+      const { value, label } = tasks[0]!;
+      const set = await queue.schedule(id!, { cron, timezone }, value, { ...terms, files, label });
+      return print(flags.json === true ? json(set) : `${set.name}: next at ${showMoment(set.nextAt)}`);
+    }
+    const batches: string[][] = [];
+    while (tasks.length > 0) {
+      const some = tasks.splice(0, addedAtOnce);
+      const ids = await Promise.all(
+        some.map(({ value, label }) => queue.add(value, { ...terms, id, delayMs, files, label })),
+      );
+      if (flags.wait === true) batches.push(ids);
+      else print(...ids.map((one) => (flags.json === true ? json({ id: one }) : one)));
+    }
+    if (flags.wait === true)
+      note(`Added ${texts.length}; waiting for workers. They stay in the queue if you stop here.`);
+    for (const ids of batches)
+      for (const [at, ended] of (await Promise.allSettled(ids.map((one) => queue.result(one)))).entries()) {
+        if (ended.status === 'fulfilled') printResult({ id: ids[at]!, result: ended.value }, flags);
+        else {
+          reportError(ended.reason, flags.json === true);
+          process.exitCode = exitCodes.failure;
+        }
+      }
+  });
+}
+
+export function printResult(
+  ended: { id: string; value?: unknown; result: unknown; files?: readonly string[] },
+  flags: PersonFlags,
+): void {
+  if (flags.json === true) print(json(ended));
+  else print(typeof ended.result === 'string' ? block(ended.result) : json(ended.result ?? null));
+}
+
+async function readLines(file: string): Promise<readonly string[]> {
+  try {
+    const bytes = await buffer(file === '-' ? process.stdin : createReadStream(file));
+    const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)] ?? 'utf-8';
+    const lines = new TextDecoder(encoding, { fatal: true }).decode(bytes).split(/\r\n?|\n/);
+    return lines.filter((line) => line.trim() !== '');
+  } catch (cause) {
+    throw new AmpError(
+      'AMP-1502',
+      `${file} cannot be read as lines of text: ${(cause as Error).message}.`,
+      { file },
+      cause,
+    );
+  }
+}
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    throw new AmpError('AMP-1502', `Nothing was added: ${text.slice(0, 80)} is no JSON.`, {}, cause);
+  }
+}

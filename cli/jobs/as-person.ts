@@ -1,0 +1,65 @@
+/** What the commands for jobs and queues share: their flags, and an agent that acts for the person's key. */
+import type { Command } from 'commander';
+import { type Agent, connectAgent, createAgentKey } from '../../client/connection/index.ts';
+import type { QueueInit } from '../../client/queue/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { findNodes, type NodeChoice } from '../local-nodes.ts';
+import { openPersonKey } from '../person-key.ts';
+
+export interface PersonFlags extends NodeChoice {
+  readonly json?: boolean;
+  /** Speak with the operator's key. */
+  readonly operator?: boolean;
+}
+
+export function addPersonCommand(parent: Command, usage: string, summary: string): Command {
+  return parent
+    .command(usage, { isDefault: usage === 'list' })
+    .summary(summary)
+    .option('--node <name|url>', 'node to go through; several with commas (AMPMESH_NODE)')
+    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .option('--operator', "with the operator's key: also what belongs to others")
+    .option('--json', 'JSON, one line for each');
+}
+
+export async function asPerson(
+  flags: PersonFlags,
+  act: (agent: Agent, init: QueueInit) => Promise<void>,
+): Promise<void> {
+  const nodes = findNodes(flags, flags.operator === true ? 'operator' : 'agent');
+  const owner = await openPersonKey();
+  const agent = await connectAgent({
+    nodes: nodes.map((node) => ({ url: node.agentUrl, token: node.token })),
+    name: 'asker',
+    key: await createAgentKey(),
+    reachMs: 5_000,
+  });
+  try {
+    await act(agent, { owner, patienceMs: 20_000 });
+  } finally {
+    agent.close();
+  }
+}
+
+/** @throws AmpError AMP-1502 */
+export function readWhole(flag: string, text: string | undefined): number | undefined {
+  if (text === undefined || /^-?\d{1,15}$/.test(text)) return text === undefined ? undefined : Number(text);
+  throw new AmpError('AMP-1502', `${flag} must be a whole number, not "${text}".`);
+}
+
+const unitsMs = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 } as const;
+
+/** A number alone is seconds. @throws AmpError AMP-1502 */
+export function readSpanMs(flag: string, text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const [, amount, unit = 's'] = /^(\d+(?:\.\d+)?) ?(ms|s|m|h|d)?$/.exec(text) ?? [];
+  if (amount === undefined)
+    throw new AmpError('AMP-1502', `${flag} must be a time like 30s, 5m, 2h or 7d, not "${text}".`);
+  return Math.round(Number(amount) * unitsMs[unit as keyof typeof unitsMs]);
+}
+
+export function showSpan(ms: number): string {
+  const [unit, size] = Object.entries(unitsMs).find(([, one]) => ms >= one) ?? ['s', 1_000];
+  return `${Number((ms / size).toFixed(1))}${unit}`;
+}

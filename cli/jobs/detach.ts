@@ -1,0 +1,25 @@
+/** `ampmesh ask --detach`: leave a job to the mesh. */
+import { openJobs, type StartJobInit } from '../../client/detached/index.ts';
+import { checkAttachments, upload } from '../ask/attachments.ts';
+import { command, json, note, print } from '../screen.ts';
+import { asPerson, type PersonFlags, readWhole } from './as-person.ts';
+import { describeKeeping } from './show-task.ts';
+
+export async function detachJob(
+  order: StartJobInit,
+  attach: readonly string[],
+  flags: PersonFlags & { readonly priority?: string },
+): Promise<void> {
+  const attached = checkAttachments(attach);
+  const priority = readWhole('--priority', flags.priority);
+  await asPerson(flags, async (agent, init) => {
+    const files = await Promise.all(attached.map((file) => upload(agent, file)));
+    const started = await openJobs(agent, init).start({ ...order, files, priority });
+    if (flags.json === true) return print(json(started));
+    print(started.id);
+    note(
+      describeKeeping(started.keeperCount),
+      ...['follow', 'result'].map((verb) => command('ampmesh', 'jobs', verb, started.id)),
+    );
+  });
+}

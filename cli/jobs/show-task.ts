@@ -1,0 +1,85 @@
+/** Tasks and jobs for people. */
+import type { TaskPayload } from '../../protocol/queue/requests.ts';
+import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
+import { json, print, table } from '../screen.ts';
+import { type PersonFlags, showSpan } from './as-person.ts';
+
+export function describeKeeping(keeperCount: number): string {
+  const spare = Math.floor((keeperCount - 1) / 2);
+  return spare === 0
+    ? 'Kept without a spare node: work waits while its keeper is down, and is lost with its disk. Three nodes bear the loss of one.'
+    : `Kept by ${keeperCount} nodes: work goes on if any ${spare} of them ${spare === 1 ? 'is' : 'are'} lost.`;
+}
+
+/** In the machine's time zone. */
+export function showMoment(atMs: number): string {
+  return new Date(atMs).toLocaleString('sv');
+}
+
+export function describeTaskState({ state, isDegraded, lease, dueAt, reason }: TaskRecord): string {
+  if (lease !== undefined) return `working at ${lease.name}`;
+  if (state === 'waiting' && dueAt > Date.now()) return `waiting until ${showMoment(dueAt)}`;
+  if (isDegraded === true) return 'done, degraded: a part is missing';
+  return reason === undefined ? state : `${state}: ${reason}`;
+}
+
+export function printTasks(tasks: readonly TaskRecord[], flags: PersonFlags): void {
+  if (flags.json === true) for (const task of tasks) print(json(task));
+  else if (tasks.length === 0) print('none');
+  else {
+    const rows = tasks.map((task) => [
+      task.id,
+      showMoment(task.addedAt),
+      describeTaskState(task),
+      task.label ?? '',
+    ]);
+    print(table(['id', 'added', 'state', 'what'], rows));
+  }
+}
+
+/** `facts` stand in place of its value and its result. */
+export function printTask(
+  task: TaskShown,
+  flags: PersonFlags,
+  facts?: Readonly<Record<string, unknown>>,
+): void {
+  if (flags.json === true) return print(json(task));
+  const names = (payload: TaskPayload | undefined) => payload?.files?.map(({ name }) => name).join(', ');
+  const all = {
+    id: task.id,
+    state: describeTaskState(task),
+    owner: task.owner,
+    priority: task.priority ?? 0,
+    key: task.key,
+    added: showMoment(task.addedAt),
+    deadline: task.deadlineAt && showMoment(task.deadlineAt),
+    ended: task.endedAt && showMoment(task.endedAt),
+    'kept until': task.keptUntil && showMoment(task.keptUntil),
+    files: names(task.input),
+    ...(facts ?? {
+      value: showValue(task.input),
+      progress: task.progress,
+      result: task.result && showValue(task.result),
+    }),
+    made: names(task.result),
+  };
+  for (const [name, value] of Object.entries(all))
+    if (value !== undefined)
+      print(`${name.padEnd(11)}${typeof value === 'string' ? value : JSON.stringify(value)}`);
+  const mark = (one: { isSuperseded?: boolean }) => (one.isSuperseded === true ? ' (superseded)' : '');
+  const attempts = task.attempts.map((one) => [
+    ...[String(one.fencing), one.name, showMoment(one.startedAt), showSpan(one.endedAt - one.startedAt)],
+    `${one.error ?? one.end}${mark(one)}`,
+  ]);
+  if (attempts.length > 0) print('', table(['attempt', 'by', 'began', 'took', 'end'], attempts));
+  const saved = task.checkpoints.map((one) => [
+    String(one.number),
+    showMoment(one.at),
+    `${one.label ?? ''}${mark(one)}`,
+  ]);
+  if (saved.length > 0) print('', table(['checkpoint', 'at', 'holds'], saved));
+}
+
+function showValue({ value, long }: TaskPayload): unknown {
+  return long === undefined ? value : `${long.bytes} bytes of JSON`;
+}

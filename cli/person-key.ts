@@ -1,0 +1,29 @@
+/** The key of whoever sits at this machine. Jobs belong to it; copied to another machine, it opens them there. */
+import { existsSync, linkSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { type AgentKey, createAgentKey, readAgentKey } from '../client/connection/index.ts';
+import { AmpError } from '../protocol/errors.ts';
+
+/** Made at its first use. @throws AmpError AMP-1502 for a file that holds no key. */
+export async function openPersonKey(): Promise<AgentKey> {
+  const home = process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh');
+  const file = join(home, 'key');
+  if (!existsSync(file)) {
+    mkdirSync(home, { recursive: true, mode: 0o700 });
+    const draft = `${file}.${crypto.randomUUID()}`;
+    writeFileSync(draft, `${await (await createAgentKey()).export()}\n`, { mode: 0o600, flush: true });
+    try {
+      // Of two commands that begin at once, the first makes the key, and it is never half written.
+      linkSync(draft, file);
+    } catch (error) {
+      if (!existsSync(file)) throw error;
+    } finally {
+      rmSync(draft);
+    }
+  }
+  return readAgentKey(readFileSync(file, 'utf8')).catch((cause: unknown) => {
+    const what = `${file} holds no key. Copy it again from where you asked, or remove it to get a new one.`;
+    throw new AmpError('AMP-1502', what, { file }, cause);
+  });
+}

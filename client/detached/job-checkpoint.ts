@@ -1,0 +1,77 @@
+/** What a carrier saves of a job, and the two ways on from there: back into the team's space, or into a new one. */
+import type { Contribution } from '../../protocol/job/job-view.ts';
+import { standing } from '../../protocol/job/roles.ts';
+import type { Envelope, Requirement } from '../../protocol/messages.ts';
+import type { Members } from '../../protocol/records.ts';
+import type { Agent } from '../connection/index.ts';
+import { type JobOffer, listSavedParts, type SavedPart } from '../job/index.ts';
+import { followSpace, type Space } from '../space/index.ts';
+
+export interface JobCheckpoint {
+  readonly format: number;
+  /** The asker's key, made for this team alone: whoever has it is the asker. */
+  readonly key: string;
+  readonly ask: string;
+  readonly members: Members;
+  readonly offers: readonly JobOffer[];
+  readonly requirements: readonly Requirement[];
+  readonly parts: readonly Contribution[];
+  readonly saved: readonly SavedPart[];
+}
+
+/** How long the members' nodes have to bring the space to the asker's new node. Judgement. */
+const rejoinMs = 10_000;
+const lookMs = 250;
+
+export function readWorkOf(space: Space): Pick<JobCheckpoint, 'requirements' | 'parts' | 'saved'> {
+  const view = space.view();
+  const requirements = view.requirements.map(({ id, text }) => ({ id, text }));
+  return { requirements, parts: standing(view), saved: listSavedParts(space) };
+}
+
+/** The team's space, if it is still open and whole: its members then notice nothing of the move. */
+export async function rejoinSpace(asker: Agent, from: JobCheckpoint): Promise<Space | undefined> {
+  const id = from.members.space;
+  // Hears what comes while the node's answer is on its way.
+  const meanwhile = followSpace(asker, id);
+  asker.showRecords([from.members]);
+  try {
+    for (const untilMs = Date.now() + rejoinMs; Date.now() < untilMs; ) {
+      await new Promise((resolve) => setTimeout(resolve, lookMs));
+      const { items, explain } = await asker.query('space', id);
+      const entries = [...(items as Envelope[]), ...meanwhile.entries()];
+      const members = explain?.members as Members | undefined;
+      if (members?.closed === true || entries.some(({ type }) => type === 'dissolve')) return undefined;
+      const hasParts = from.parts.every((part) => entries.some((entry) => entry.id === part.id));
+      if (hasParts && entries.some(({ type }) => type === 'broadcast'))
+        return followSpace(asker, id, { entries, members });
+    }
+    return undefined;
+  } finally {
+    meanwhile.forget();
+  }
+}
+
+/** Put what was made into a new space, each part in its author's name. */
+export async function bringAlong(space: Space, from: JobCheckpoint): Promise<void> {
+  const newIds = new Map<string, string>();
+  for (const { id, author, authorName, content, meets, references, attachments, confidence } of from.parts) {
+    const said = { content, confidence, meets: [...meets], attachments: [...attachments] };
+    const ext = { for: { agent: author, name: authorName ?? author.slice(-8) } };
+    const known = references.flatMap((one) => newIds.get(one) ?? []);
+    newIds.set(id, await space.post({ type: 'proposal', ...said, references: known, ext }));
+  }
+  for (const saved of from.saved)
+    await space.post({ type: 'progress', task: space.id, fencing: 0, content: { saved } });
+}
+
+/** What a new team still owes: all that was made, and all that was promised by somebody who does not offer again. */
+export function listOwed(from: JobCheckpoint, offers: readonly JobOffer[]): readonly Requirement[] {
+  const again = from.offers.filter(({ name }) => offers.some((offer) => offer.name === name));
+  const renamed = new Set(
+    again.flatMap(({ provides, requires }) => [...provides, ...requires].map(({ id }) => id)),
+  );
+  return from.requirements.filter(
+    ({ id }) => !renamed.has(id) || from.parts.some(({ meets }) => meets.includes(id)),
+  );
+}

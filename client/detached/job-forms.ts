@@ -1,0 +1,78 @@
+/** A detached job as the keepers hold it: its order, its progress and its result, each as JSON. */
+import type { Did } from '../../protocol/brand.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { JobView } from '../../protocol/job/job-view.ts';
+import type { AskInit, JobResult, JobSpending } from '../job/index.ts';
+
+export const jobFormat = 1;
+/** The keepers give a job up so long after its deadline: time to deliver what there is. Judgement. */
+export const deliveryMs = 120_000;
+
+export interface JobOrder extends Pick<AskInit, 'query' | 'context' | 'budget' | 'review'> {
+  readonly format: number;
+}
+
+/** A line of a job's timeline. */
+export interface JobLine {
+  /** Counts from 1, over all attempts. */
+  readonly number: number;
+  readonly at: number;
+  readonly who: string;
+  readonly text: string;
+}
+
+export interface DetachedProgress {
+  /** The latest. */
+  readonly lines: readonly JobLine[];
+  readonly spent?: JobSpending | undefined;
+}
+
+export interface StoredJobResult extends Omit<JobResult, 'names' | 'view' | 'contributions' | 'deliverable'> {
+  readonly format: number;
+  readonly names: readonly [Did, string][];
+  readonly view: Omit<JobView, 'providers'> & { readonly providers: readonly [string, readonly Did[]][] };
+  /** Ids of the view's contributions. */
+  readonly contributions: readonly string[];
+  readonly deliverable: string | undefined;
+}
+
+export function storeJobResult({
+  names,
+  view,
+  contributions,
+  deliverable,
+  ...rest
+}: JobResult): StoredJobResult {
+  return {
+    format: jobFormat,
+    ...rest,
+    names: [...names],
+    view: { ...view, intentions: [], providers: [...view.providers] },
+    contributions: contributions.map(({ id }) => id),
+    deliverable: deliverable?.id,
+  };
+}
+
+export function restoreJobResult({
+  format,
+  names,
+  view,
+  contributions,
+  deliverable,
+  ...rest
+}: StoredJobResult): JobResult {
+  checkJobFormat(format);
+  const find = (id: string | undefined) => view.contributions.find((one) => one.id === id);
+  return {
+    ...rest,
+    names: new Map(names),
+    view: { ...view, providers: new Map(view.providers) },
+    contributions: contributions.flatMap((id) => find(id) ?? []),
+    deliverable: find(deliverable),
+  };
+}
+
+export function checkJobFormat(format: unknown): void {
+  if (format !== jobFormat)
+    throw new AmpError('AMP-1007', `The job has format ${String(format)}; this release reads ${jobFormat}.`);
+}

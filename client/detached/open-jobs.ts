@@ -1,0 +1,78 @@
+/** The owner's side of jobs that live on the mesh: start one here, and fetch its result anywhere, days later. */
+import { jobsQueue, taskStates } from '../../protocol/queue/requests.ts';
+import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
+import type { Agent } from '../connection/index.ts';
+import type { AskInit, JobResult } from '../job/index.ts';
+import { type AddTaskInit, openQueue, type Queue, type QueueInit, QueueLink } from '../queue/index.ts';
+import {
+  type DetachedProgress,
+  deliveryMs,
+  type JobLine,
+  type JobOrder,
+  jobFormat,
+  restoreJobResult,
+  type StoredJobResult,
+} from './job-forms.ts';
+
+export interface StartJobInit
+  extends Omit<JobOrder, 'format'>,
+    Pick<AskInit, 'files'>,
+    Pick<AddTaskInit, 'id' | 'priority'> {
+  /** From now; what there is then is the answer. @default a day */
+  readonly deadlineMs?: number | undefined;
+}
+
+interface Stoppable {
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface Jobs extends Pick<Queue, 'show' | 'cancel' | 'retry' | 'rollback'> {
+  /** Resolves once the job and its files lie on a majority of `keeperCount` nodes. */
+  start(init: StartJobInit): Promise<{ readonly id: string; readonly keeperCount: number }>;
+  /** The oldest first. */
+  list(): Promise<readonly TaskRecord[]>;
+  /** Hear the job's timeline; resolves when it has ended. */
+  follow(id: string, onLine: (line: JobLine) => void, init?: Stoppable): Promise<TaskShown>;
+  /** Wait for it. @throws AmpError AMP-2003 when the job is dead or cancelled, AMP-2002 when there is none. */
+  result(id: string, init?: Stoppable): Promise<JobResult>;
+}
+
+const followMs = 500;
+const labelLength = 200;
+
+export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
+  const queue = openQueue<JobOrder, StoredJobResult>(agent, jobsQueue, init);
+  const { show, cancel, retry, rollback } = queue;
+  return {
+    ...{ show, cancel, retry, rollback },
+    async start({ files, id, priority, deadlineMs = 86_400_000, ...order }) {
+      const { explain } = await new QueueLink(agent, undefined, init).call('keepers', {});
+      const label = order.query.slice(0, labelLength).toWellFormed();
+      const terms = { id, label, files, priority, deadlineMs: Math.ceil(deadlineMs) + deliveryMs };
+      return {
+        id: await queue.add({ format: jobFormat, ...order }, terms),
+        keeperCount: explain.keeperCount,
+      };
+    },
+    async list() {
+      // A job that moves on while it is listed comes twice; the later word holds.
+      const jobs = new Map<string, TaskRecord>();
+      for (const state of taskStates) for await (const job of queue.list(state)) jobs.set(job.id, job);
+      return [...jobs.values()].sort((a, b) => a.addedAt - b.addedAt);
+    },
+    async follow(id, onLine, { signal } = {}) {
+      for (let told = 0; ; await new Promise((resolve) => setTimeout(resolve, followMs))) {
+        signal?.throwIfAborted();
+        const job = await show(id);
+        for (const line of (job.progress as DetachedProgress | undefined)?.lines ?? []) {
+          const missed = line.number - told - 1;
+          if (missed > 0) onLine({ ...line, who: '…', text: `${missed} earlier lines are not kept` });
+          if (missed >= 0) onLine(line);
+          told = Math.max(told, line.number);
+        }
+        if (job.endedAt !== undefined) return job;
+      }
+    },
+    result: async (id, waiting) => restoreJobResult(await queue.result(id, waiting)),
+  };
+}

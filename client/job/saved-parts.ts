@@ -1,0 +1,45 @@
+/** An expert's half-made part, saved in the job's space: after a crash it, or another of its kind, goes on from there. */
+import { AmpError } from '../../protocol/errors.ts';
+import { type KeptState, whileKeepingState } from '../queue/index.ts';
+import type { Space } from '../space/index.ts';
+import type { Action, Situation } from './expert-types.ts';
+import { errorTextOf } from './tries.ts';
+
+export interface SavedPart {
+  /** The id of a requirement. */
+  readonly part: string;
+  readonly state: unknown;
+}
+
+/** The latest of each part. */
+export function listSavedParts(space: Space): readonly SavedPart[] {
+  const latest = new Map<string, SavedPart>();
+  for (const entry of space.entries()) {
+    const content = entry.type === 'progress' && typeof entry.content === 'object' ? entry.content : {};
+    const { part, state } = (content.saved ?? {}) as Partial<SavedPart>;
+    if (typeof part === 'string') latest.set(part, { part, state });
+  }
+  return [...latest.values()];
+}
+
+/** Work on a part with a state that is kept. All members of the job can read it, and write it. */
+export function withCheckpoints<State, Result = readonly Action[]>(
+  { space, agent }: Situation,
+  part: string,
+  work: (kept: KeptState<State>) => Result | Promise<Result>,
+): Promise<Result> {
+  if (space === undefined)
+    throw new AmpError('AMP-1502', 'Checkpoints need the situation that `runExpert` gives.');
+  return whileKeepingState<State, Result>(
+    {
+      first: structuredClone(listSavedParts(space).find((one) => one.part === part)?.state) as
+        | State
+        | undefined,
+      save: (state) =>
+        space.post({ type: 'progress', task: space.id, fencing: 0, content: { saved: { part, state } } }),
+      onProblem: (problem) =>
+        agent.report(new AmpError('AMP-1502', `No checkpoint: ${errorTextOf(problem)}`)),
+    },
+    work,
+  );
+}

@@ -1,0 +1,188 @@
+/** One attempt at its worker: runs the work, keeps the lease alive meanwhile, and reports how it ended. */
+import { AmpError } from '../../protocol/errors.ts';
+import { readJsonObject } from '../../protocol/json.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import { type QueueWith, queueLimits, readQueueRequest } from '../../protocol/queue/requests.ts';
+import type { ReportAnswer, TaskClaimed } from '../../protocol/queue/task-record.ts';
+import { type CheckpointInit, whileKeepingState } from './kept-state.ts';
+import type { QueueLink } from './queue-link.ts';
+import type { QueuedTask, ServeQueueInit } from './queue-types.ts';
+
+export type ReportVerb = 'renew' | 'checkpoint' | 'finish' | 'fail' | 'release';
+export type TaskReport<Verb extends ReportVerb = ReportVerb> = QueueWith<Verb>['tasks'][number];
+
+export interface AttemptParts<Value, State> extends Omit<ServeQueueInit, 'onProblem'> {
+  readonly link: QueueLink;
+  readonly work: (task: QueuedTask<Value, State>) => unknown;
+  readonly report: <Verb extends ReportVerb>(verb: Verb, said: TaskReport<Verb>) => Promise<ReportAnswer>;
+  /** The work has ended; its report may still be on its way. */
+  readonly onWorked: () => void;
+  readonly onProblem: (problem: unknown) => void;
+}
+
+class GivenBack extends Error {
+  delayMs = 0;
+}
+class GivenUp extends Error {}
+
+/** A worker hears of a cancellation when it renews, so it does at least this often. Judgement. */
+const renewMsMax = 3_000;
+const progressMs = 500;
+
+export class Attempt<Value, State> {
+  readonly #parts: AttemptParts<Value, State>;
+  readonly #claimed: TaskClaimed;
+  readonly #fenced: { readonly id: string; readonly fencing: number };
+  readonly #abort = new AbortController();
+  readonly #outcome = Promise.withResolvers<unknown>();
+  readonly #files: FileReference[] = [];
+  readonly #startedAtMs = Date.now();
+  #renewedAtMs = this.#startedAtMs;
+  #isRenewing = false;
+  #isOver = false;
+  #isDegraded: true | undefined;
+  #progress: unknown;
+  #step = 0;
+  /** Resolves when the keepers know how it ended. Never rejects. */
+  readonly reported: Promise<void>;
+
+  constructor(parts: AttemptParts<Value, State>, claimed: TaskClaimed) {
+    this.#parts = parts;
+    this.#claimed = claimed;
+    this.#fenced = { id: claimed.id, fencing: claimed.fencing };
+    this.#work().then(this.#outcome.resolve, this.#outcome.reject);
+    this.reported = this.#reportEnd().catch(parts.onProblem);
+  }
+
+  /** Called several times a second. */
+  look(nowMs: number): void {
+    const { leaseMs, leftMs = Number.POSITIVE_INFINITY } = this.#claimed;
+    if (nowMs - this.#startedAtMs > leftMs) this.#interrupt(new Error('its time was up'));
+    const everyMs = Math.min(leaseMs / 3, this.#progress === undefined ? renewMsMax : progressMs);
+    if (!this.#isRenewing && nowMs - this.#renewedAtMs >= everyMs) this.#renew().catch(this.#parts.onProblem);
+  }
+
+  giveBack(): void {
+    this.#interrupt(new GivenBack('its worker stops'));
+  }
+
+  /** Work that does not heed its signal is not waited for. */
+  #interrupt(reason: Error): void {
+    if (this.#isOver) return;
+    this.#outcome.reject(reason);
+    this.#abort.abort(reason);
+  }
+
+  #heed({ refused }: ReportAnswer): void {
+    if (refused !== undefined) this.#interrupt(this.#explain(refused));
+  }
+
+  #explain(refused: ReportAnswer['refused']): AmpError {
+    const why =
+      refused === 'stopped'
+        ? 'was cancelled, rolled back or past its deadline'
+        : 'is leased to this worker no more';
+    return new AmpError('AMP-2008', `Task ${this.#fenced.id} ${why}.`, { ...this.#fenced, refused });
+  }
+
+  async #renew(): Promise<void> {
+    const progress = this.#progress;
+    this.#progress = undefined;
+    this.#renewedAtMs = Date.now();
+    this.#isRenewing = true;
+    try {
+      this.#heed(await this.#parts.report('renew', { ...this.#fenced, progress }));
+    } finally {
+      this.#isRenewing = false;
+    }
+  }
+
+  async #work(): Promise<unknown> {
+    const { link, work, checkpointMs: everyMs, onProblem } = this.#parts;
+    const {
+      id,
+      owner,
+      addedAt,
+      isLastTry,
+      leftMs,
+      after,
+      fencing,
+      files = [],
+      checkpoint,
+      progress,
+    } = this.#claimed;
+    const value = await link.unpack<Value>(this.#claimed);
+    const first = checkpoint === undefined ? undefined : await link.unpack<State>(checkpoint);
+    const { signal } = this.#abort;
+    signal.throwIfAborted();
+    const task: Omit<QueuedTask<Value>, 'state' | 'checkpoint'> = {
+      ...{ id, owner, addedAt, isLastTry, leftMs, after, value, files, signal },
+      attempt: fencing,
+      lastProgress: progress,
+      progress: (told) => {
+        this.#progress = checkedPart('renew', { ...this.#fenced, progress: told }).progress;
+      },
+      attach: (...attached) => void this.#files.push(...attached),
+      degrade: () => {
+        this.#isDegraded = true;
+      },
+      giveBack(delayMs = 0) {
+        throw Object.assign(new GivenBack('given back'), { delayMs: Math.max(0, Math.round(delayMs)) });
+      },
+      giveUp(reason) {
+        throw new GivenUp(reason);
+      },
+    };
+    const save = (state: State, init: CheckpointInit) => this.#save(state, init);
+    return whileKeepingState({ first, save, everyMs, onProblem }, (kept) =>
+      Promise.race([work(Object.assign(kept, task)), this.#outcome.promise]),
+    );
+  }
+
+  async #save(state: State, { label, files }: CheckpointInit): Promise<void> {
+    const said = {
+      ...this.#fenced,
+      step: ++this.#step,
+      label,
+      ...(await this.#parts.link.pack(state, files)),
+    };
+    this.#heed(await this.#parts.report('checkpoint', checkedPart('checkpoint', said)));
+    this.#abort.signal.throwIfAborted();
+  }
+
+  async #reportEnd(): Promise<void> {
+    const { link, report, onWorked, onAccepted } = this.#parts;
+    let answer: ReportAnswer;
+    try {
+      const result = await this.#outcome.promise.finally(() => {
+        this.#isOver = true;
+        onWorked();
+        return this.#progress === undefined ? undefined : this.#renew();
+      });
+      const payload = await link.pack(result, this.#files);
+      answer = await report('finish', { ...this.#fenced, isDegraded: this.#isDegraded, ...payload });
+    } catch (error) {
+      if (error instanceof GivenBack)
+        return void (await report('release', { ...this.#fenced, delayMs: error.delayMs }));
+      const text = (error instanceof Error ? error.message : String(error)).slice(
+        0,
+        queueLimits.errorLengthMax + 1,
+      );
+      return void (await report('fail', {
+        ...this.#fenced,
+        error: text.toWellFormed(),
+        isFinal: error instanceof GivenUp,
+      }));
+    }
+    if (answer.refused !== undefined) throw this.#explain(answer.refused);
+    onAccepted?.({ id: answer.id, attempt: this.#fenced.fencing });
+  }
+}
+
+/** A wrong part would cost all that travel with it their request. @throws AmpError what the node would answer. */
+export function checkedPart<Part>(verb: ReportVerb | 'add', part: Part): Part {
+  const said = readJsonObject(JSON.stringify({ with: { tasks: [part] } }));
+  const read = said.ok ? readQueueRequest({ do: verb, queue: 'any', ...said.value }) : said;
+  if (!read.ok) throw new AmpError(read.refusal.code, read.refusal.message, { path: read.refusal.path });
+  return part;
+}

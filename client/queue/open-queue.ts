@@ -1,0 +1,73 @@
+/** One queue of the mesh, by name. It exists as soon as somebody uses it. */
+import { AmpError } from '../../protocol/errors.ts';
+import { createMessageId } from '../../protocol/message-id.ts';
+import type { QueueVerb, QueueWith } from '../../protocol/queue/requests.ts';
+import { checkedPart } from './attempt.ts';
+import { createEndWaiter } from './await-ends.ts';
+import { createBatches } from './batches.ts';
+import { type QueueAgent, type QueueInit, QueueLink } from './queue-link.ts';
+import type { AddTaskInit, Queue } from './queue-types.ts';
+import { serveQueue } from './serve-queue.ts';
+
+const rng = { bytes: (count: number) => crypto.getRandomValues(new Uint8Array(count)) };
+/** Of a long list, so many are in memory and on their way at once. */
+const addedAtOnce = 2_000;
+
+export function openQueue<Value, Result>(
+  agent: QueueAgent,
+  name: string,
+  init?: QueueInit,
+): Queue<Value, Result> {
+  const link = new QueueLink(agent, name, init);
+  const send = createBatches((tasks: QueueWith<'add'>['tasks']) => link.call('add', { tasks }));
+  const awaitEnd = createEndWaiter(link);
+  let packing: Promise<unknown> = Promise.resolve();
+
+  async function ask<Item>(verb: QueueVerb, said: QueueWith<QueueVerb>): Promise<Item> {
+    return (await link.call<Item>(verb, said)).items[0]!;
+  }
+
+  async function add(value: Value, init: AddTaskInit = {}): Promise<string> {
+    const { files, id = createMessageId(Date.now(), rng), ...terms } = init;
+    // A long value is uploaded first; tasks that are added after it wait for that.
+    const packed = link.pack(value, files);
+    packing = Promise.allSettled([packing, packed]).then(() => undefined);
+    await packing;
+    await send(checkedPart('add', { id, ...terms, ...(await packed) }));
+    return id;
+  }
+
+  return {
+    name,
+    add,
+    async addAll(values, terms) {
+      const ids: string[] = [];
+      const some: Promise<string>[] = [];
+      for (const value of values)
+        if (some.push(add(value, terms)) === addedAtOnce) ids.push(...(await Promise.all(some.splice(0))));
+      return [...ids, ...(await Promise.all(some))];
+    },
+    serve: (work, serveInit) => serveQueue(link, work, serveInit),
+    async result(id, { signal } = {}) {
+      const ended = await awaitEnd(checkedPart('add', { id }).id, signal);
+      const { state, reason } = ended;
+      if (state === 'done') return link.unpack(ended);
+      if (state === 'unknown') throw new AmpError('AMP-2002', `There is no ${id} in ${name}.`, { id });
+      throw new AmpError('AMP-2003', `${id} is ${state}${reason ? ` (${reason})` : ''}.`, {
+        id,
+        state,
+        reason,
+      });
+    },
+    show: (id) => ask('show', { id }),
+    list: (state) => link.page('list', { state }),
+    cancel: (id) => ask('cancel', { id }),
+    retry: (id) => ask('retry', { id }),
+    rollback: (id, to) => ask('rollback', { id, to }),
+    schedule: async (schedule, when, value, { files, ...terms } = {}) =>
+      ask('schedule', { name: schedule, ...when, task: { ...terms, ...(await link.pack(value, files)) } }),
+    unschedule: (schedule) => ask('unschedule', { name: schedule }),
+    configure: (settings) => ask('configure', settings),
+    stats: () => ask('stats', {}),
+  };
+}

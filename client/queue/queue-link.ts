@@ -1,0 +1,133 @@
+/** The way from an agent to one queue: each request is repeated with its ticket until it is answered, at whichever node. */
+import { readUtf8, toBase64Url, utf8 } from '../../protocol/bytes.ts';
+import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import { checkJson } from '../../protocol/json.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import {
+  permitBytes,
+  type QueueVerb,
+  type QueueWith,
+  type TaskPayload,
+} from '../../protocol/queue/requests.ts';
+
+/** What queues need of an agent. */
+export interface QueueAgent {
+  readonly did: string;
+  readonly mesh: string;
+  readonly blobs: {
+    put(name: string, mediaType: string, bytes: Uint8Array): Promise<FileReference>;
+    get(file: FileReference): Promise<Uint8Array>;
+  };
+  askNode(message: { readonly type: string } & Record<string, unknown>): Promise<Record<string, unknown>>;
+  on(name: 'down', listener: () => void): () => void;
+  report(error: AmpError): void;
+}
+
+export interface QueueInit {
+  /** The key whose tasks these are. Any number of agents may act for one key at once. @default the agent's own */
+  readonly owner?: { readonly did: string; sign(bytes: Uint8Array): Promise<Uint8Array> } | undefined;
+  /** How long a request is repeated while no majority answers, ms. Workers wait without end. @default 60,000 */
+  readonly patienceMs?: number | undefined;
+}
+
+export interface QueueFound<Item> {
+  readonly items: readonly Item[];
+  readonly explain: { readonly keeperCount: number; readonly next?: string; readonly leader?: string };
+}
+
+const passing: ReadonlySet<ErrorCode> = new Set(['AMP-1505', 'AMP-2001', 'AMP-2007']);
+const againMs = 100;
+/** A longer value travels as a file; beside a list of files only a short one fits. */
+const inlineLengthMax = { alone: 16 * 1024, besideFiles: 2 * 1024 } as const;
+
+export function isPassing(error: unknown): error is AmpError {
+  return error instanceof AmpError && passing.has(error.code);
+}
+
+export function newTicket(): string {
+  return toBase64Url(crypto.getRandomValues(new Uint8Array(12)));
+}
+
+export class QueueLink {
+  readonly agent: QueueAgent;
+  readonly name: string | undefined;
+  readonly #init: QueueInit;
+  #permit: Promise<{ readonly did: string; readonly sig: string }> | undefined;
+
+  /** Without a name, for what is asked about all queues. */
+  constructor(agent: QueueAgent, name: string | undefined, init: QueueInit = {}) {
+    this.agent = agent;
+    this.name = name;
+    this.#init = init;
+  }
+
+  async call<Item, Verb extends QueueVerb = QueueVerb>(
+    verb: Verb,
+    said: QueueWith<Verb>,
+    { ticket = newTicket(), patienceMs = this.#init.patienceMs ?? 60_000 } = {},
+  ): Promise<QueueFound<Item>> {
+    const message = {
+      type: 'queue',
+      do: verb,
+      queue: this.name,
+      with: said,
+      ticket,
+      owner: await this.#sign(),
+    };
+    for (let untilMs = Date.now() + patienceMs; ; ) {
+      try {
+        return (await this.#askOnce(message)) as QueueFound<Item>;
+      } catch (error) {
+        // Large files take their time, and the keepers say that they are at it.
+        if (isPassing(error) && error.code === 'AMP-2007') untilMs = Date.now() + patienceMs;
+        if (!isPassing(error) || Date.now() >= untilMs) throw error;
+      }
+      await new Promise((resolve) => setTimeout(resolve, againMs));
+    }
+  }
+
+  async *page<Item>(
+    verb: 'list' | 'stats',
+    said: Omit<QueueWith<'list'>, 'after'> | object,
+  ): AsyncIterable<Item> {
+    let after: string | undefined;
+    do {
+      const { items, explain } = await this.call<Item>(verb, { ...said, after });
+      yield* items;
+      after = explain.next;
+    } while (after !== undefined);
+  }
+
+  /** What a message cannot hold goes into a file. @throws TypeError for what is no JSON. */
+  async pack(given: unknown, files: readonly FileReference[] = []): Promise<TaskPayload> {
+    const listed = files.length === 0 ? {} : { files: [...files] };
+    const text = JSON.stringify(given);
+    if (text === undefined) return listed;
+    if (text.length <= inlineLengthMax[files.length === 0 ? 'alone' : 'besideFiles']) {
+      const value = JSON.parse(text);
+      if (checkJson({ with: { tasks: [{ value }] } }).ok) return { value, ...listed };
+    }
+    return { long: await this.agent.blobs.put('value.json', 'application/json', utf8(text)), ...listed };
+  }
+
+  async unpack<Value>({ value, long }: TaskPayload): Promise<Value> {
+    return long === undefined
+      ? (value as Value)
+      : JSON.parse(readUtf8(await this.agent.blobs.get(long)) ?? '');
+  }
+
+  #sign() {
+    const { owner } = this.#init;
+    this.#permit ??= owner
+      ?.sign(permitBytes(this.agent.mesh, this.agent.did))
+      .then((sig) => ({ did: owner.did, sig: toBase64Url(sig) }));
+    return this.#permit;
+  }
+
+  #askOnce(message: { readonly type: string }): Promise<unknown> {
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    const stop = this.agent.on('down', () => reject(new AmpError('AMP-1505', 'The node went away.')));
+    this.agent.askNode(message).then(resolve, reject);
+    return promise.finally(stop);
+  }
+}

@@ -1,0 +1,112 @@
+/** What a program sees of a queue. */
+import type { FileReference } from '../../protocol/messages.ts';
+import type {
+  QueuedState,
+  QueueSettings,
+  QueueStats,
+  TaskClaimed,
+  TaskRecord,
+  TaskSchedule,
+  TaskShown,
+} from '../../protocol/queue/task-record.ts';
+import type { KeptState } from './kept-state.ts';
+
+export interface AddTaskInit {
+  /** A task of this id is added once, however often it is said. @default a new one */
+  readonly id?: string | undefined;
+  /** For people. */
+  readonly label?: string | undefined;
+  /** From -1,000 to 1,000; higher ones begin first. @default 0 */
+  readonly priority?: number | undefined;
+  readonly delayMs?: number | undefined;
+  /** Tasks of one key begin in the order in which they were added, `limit` at a time. */
+  readonly key?: string | undefined;
+  /** @default 1 */
+  readonly limit?: number | undefined;
+  /** @default the queue's */
+  readonly tries?: number | undefined;
+  /** An attempt fails after so long, also when its worker lives. */
+  readonly timeoutMs?: number | undefined;
+  /** The task is dead when it has no result so long after it was due. */
+  readonly deadlineMs?: number | undefined;
+  /** From `agent.blobs.put`; the keepers hold them with the task. */
+  readonly files?: readonly FileReference[] | undefined;
+}
+
+/** One attempt at a task, as its worker sees it. */
+export interface QueuedTask<Value = unknown, State = unknown>
+  extends KeptState<State>,
+    Pick<TaskClaimed, 'id' | 'owner' | 'addedAt' | 'isLastTry' | 'leftMs' | 'after'> {
+  readonly value: Value;
+  readonly files: readonly FileReference[];
+  /** 1 for the first attempt, and higher for each later one: other systems can fence by it. */
+  readonly attempt: number;
+  /** Ends when nothing of this attempt would be accepted any more: cancelled, timed out, or given to another. */
+  readonly signal: AbortSignal;
+  /** What an earlier attempt told last by `progress`. */
+  readonly lastProgress: unknown;
+  /** Tell how it goes, in up to 8,000 characters of JSON; `show` has the latest. */
+  progress(told: unknown): void;
+  /** Keep these files with the result. */
+  attach(...files: readonly FileReference[]): void;
+  /** Mark the result: a part of it is missing. */
+  degrade(): void;
+  /** Put the task back without using up a try. */
+  giveBack(delayMs?: number): never;
+  /** Fail without further tries. */
+  giveUp(reason: string): never;
+}
+
+export interface ServeQueueInit {
+  /** Tasks that this worker holds at once. @default 1 */
+  readonly concurrency?: number | undefined;
+  /** How often a changed `task.state` is saved, ms. @default 60,000 */
+  readonly checkpointMs?: number | undefined;
+  /** The keepers accepted this worker's result. */
+  readonly onAccepted?: (task: Pick<QueuedTask, 'id' | 'attempt'>) => void;
+  /** Something failed beside the work itself. @default the agent's `error` event */
+  readonly onProblem?: (problem: Error) => void;
+}
+
+export interface QueueWorker {
+  /** Resolves after `stop`, or when the agent was closed; rejects when the queue cannot be served any more. */
+  readonly ended: Promise<void>;
+  /** Claim no more, and wait for running tasks; with `giveBack` they are interrupted and go to others. */
+  stop(init?: { readonly giveBack?: boolean }): Promise<void>;
+}
+
+/** Each method resolves once a majority of the keepers has stored it. @throws AmpError AMP-2001 without one. */
+export interface Queue<Value = unknown, Result = unknown> {
+  readonly name: string;
+  /** Any JSON value; resolves with the task's id. Tasks that are added together travel together, in order. */
+  add(value: Value, init?: AddTaskInit): Promise<string>;
+  addAll(values: Iterable<Value>, init?: Omit<AddTaskInit, 'id'>): Promise<readonly string[]>;
+  /** Work on tasks: what `work` returns is the result, and what it throws fails the attempt. */
+  serve<State = unknown>(
+    work: (task: QueuedTask<Value, State>) => Result | Promise<Result>,
+    init?: ServeQueueInit,
+  ): QueueWorker;
+  /** Wait for it. @throws AmpError AMP-2003 when the task is dead or cancelled, AMP-2002 when there is none. */
+  result(id: string, init?: { readonly signal?: AbortSignal | undefined }): Promise<Result>;
+  show(id: string): Promise<TaskShown>;
+  /** The oldest first. `dead` are the dead letters. */
+  list(state: QueuedState): AsyncIterable<TaskRecord>;
+  cancel(id: string): Promise<TaskShown>;
+  /** Send a dead, cancelled or degraded task again, with all its tries, from its last checkpoint. */
+  retry(id: string): Promise<TaskShown>;
+  /** Begin again from a checkpoint, or from 0. Later checkpoints and the result are marked superseded. */
+  rollback(id: string, to: number): Promise<TaskShown>;
+  /** Add this task at each time of a cron pattern; the time zone is UTC unless told. */
+  schedule(
+    name: string,
+    when: { readonly cron: string; readonly timezone?: string | undefined },
+    value: Value,
+    init?: Omit<AddTaskInit, 'id' | 'delayMs'>,
+  ): Promise<TaskSchedule>;
+  /** False when there was none. */
+  unschedule(name: string): Promise<boolean>;
+  configure(
+    settings: { readonly [Name in keyof QueueSettings]?: QueueSettings[Name] | undefined },
+  ): Promise<QueueSettings>;
+  stats(): Promise<QueueStats>;
+}

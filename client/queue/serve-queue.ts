@@ -1,0 +1,111 @@
+/** A worker: claims as many tasks as it has room for, and no more, so that an urgent one never waits behind a stock. */
+import { AmpError } from '../../protocol/errors.ts';
+import { queueLimits } from '../../protocol/queue/requests.ts';
+import type { ReportAnswer, TaskClaimed } from '../../protocol/queue/task-record.ts';
+import { Attempt, type ReportVerb, type TaskReport } from './attempt.ts';
+import { createBatches } from './batches.ts';
+import { isPassing, newTicket, type QueueLink } from './queue-link.ts';
+import type { QueuedTask, QueueWorker, ServeQueueInit } from './queue-types.ts';
+
+const lookMs = 100;
+
+export function serveQueue<Value, State>(
+  link: QueueLink,
+  work: (task: QueuedTask<Value, State>) => unknown,
+  init: ServeQueueInit = {},
+): QueueWorker {
+  const { concurrency = 1 } = init;
+  if (!Number.isInteger(concurrency) || concurrency < 1)
+    throw new AmpError('AMP-1502', `concurrency is a whole number from 1, not ${concurrency}.`);
+  const attempts = new Set<Attempt<Value, State>>();
+  const batches = new Map<ReportVerb, (said: TaskReport) => Promise<ReportAnswer>>();
+  let workingCount = 0;
+  let isStopping = false;
+  /** Stays the same until a claim has brought tasks: an answer that was lost comes again. */
+  let ticket = newTicket();
+  let wake = (): void => undefined;
+  const parts = { ...init, link, work, report, onProblem, onWorked };
+
+  function onWorked(): void {
+    workingCount -= 1;
+    wake();
+  }
+
+  function onProblem(problem: unknown): void {
+    const error =
+      problem instanceof AmpError ? problem : new AmpError('AMP-1502', String(problem), {}, problem);
+    if (error.code !== 'AMP-1211') (init.onProblem ?? link.agent.report)(error);
+  }
+
+  async function report(verb: ReportVerb, said: TaskReport): Promise<ReportAnswer> {
+    const send = (tasks: TaskReport[]) =>
+      link.call<ReportAnswer>(verb, { tasks }, { patienceMs: Number.POSITIVE_INFINITY });
+    // Files take their time, and may be missing: others neither wait nor fail with them.
+    if ('files' in said || 'long' in said) return (await send([said])).items[0]!;
+    if (!batches.has(verb)) batches.set(verb, createBatches(send));
+    return batches.get(verb)!(said);
+  }
+
+  async function claim(count: number): Promise<readonly TaskClaimed[]> {
+    try {
+      const said = { count, waitMs: queueLimits.waitMsMax };
+      return (await link.call<TaskClaimed>('claim', said, { ticket, patienceMs: 0 })).items;
+    } catch (error) {
+      if (!isPassing(error)) throw error;
+      if (error.code === 'AMP-2001') init.onProblem?.(error);
+      await new Promise((resolve) => setTimeout(resolve, lookMs));
+      return [];
+    }
+  }
+
+  function begin(claimed: TaskClaimed): void {
+    const attempt = new Attempt(parts, claimed);
+    workingCount += 1;
+    attempts.add(attempt);
+    if (isStopping) attempt.giveBack();
+    void attempt.reported.then(() => {
+      attempts.delete(attempt);
+      wake();
+    });
+  }
+
+  async function run(): Promise<void> {
+    const timer = setInterval(() => {
+      for (const attempt of attempts) attempt.look(Date.now());
+    }, lookMs);
+    try {
+      while (!isStopping) {
+        const room = Math.min(
+          concurrency - workingCount,
+          3 * concurrency - attempts.size,
+          queueLimits.batchMax,
+        );
+        if (room <= 0) await new Promise<void>((resolve) => (wake = resolve));
+        else {
+          const tasks = await claim(room);
+          if (tasks.length > 0) ticket = newTicket();
+          tasks.forEach(begin);
+        }
+      }
+      await Promise.all([...attempts].map(({ reported }) => reported));
+    } catch (error) {
+      for (const attempt of attempts) attempt.giveBack();
+      if (!(error instanceof AmpError && error.code === 'AMP-1211')) throw error;
+    } finally {
+      clearInterval(timer);
+    }
+  }
+
+  const ended = run();
+  return {
+    ended,
+    stop({ giveBack = false } = {}) {
+      // Ends the claim that waits at the leader.
+      if (!isStopping) claim(0).catch(onProblem);
+      isStopping = true;
+      wake();
+      if (giveBack) for (const attempt of attempts) attempt.giveBack();
+      return ended;
+    },
+  };
+}

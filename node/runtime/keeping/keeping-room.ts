@@ -1,0 +1,59 @@
+/** The keepers' desk is made when the mesh first uses a job or a queue: until then a node pays nothing for it. */
+import type { NodeId } from '../../../protocol/brand.ts';
+import {
+  fileRowPrefix,
+  keeperBuckets,
+  keyBeyond,
+  readKeeperPacket,
+} from '../../../protocol/keepers/index.ts';
+import { jobsQueue, type QueueStats, rowPrefixes } from '../../../protocol/queue/index.ts';
+import { hasRows, type PeerCore } from '../core/index.ts';
+import { KeeperDesk, type KeepingInit } from './keeper-desk.ts';
+
+export class KeepingRoom {
+  readonly #core: PeerCore;
+  readonly #init: KeepingInit;
+  readonly #sinceMs: number;
+  made: KeeperDesk | undefined;
+
+  constructor(core: PeerCore, init: KeepingInit) {
+    this.#core = core;
+    this.#init = init;
+    this.#sinceMs = Math.max(0, core.clock.nowMs());
+  }
+
+  get desk(): KeeperDesk {
+    this.made ??= new KeeperDesk(this.#core, this.#init, this.#sinceMs);
+    return this.made;
+  }
+
+  start(): void {
+    if (hasRows(this.#core.store, keeperBuckets.state)) void this.desk;
+  }
+
+  onPacket(from: NodeId, bytes: Uint8Array): void {
+    const packet = readKeeperPacket(bytes);
+    if (packet === undefined) this.#core.countIgnored('keepers', 'unreadable');
+    else this.desk.hear(from, packet);
+  }
+
+  /** Whether this node keeps a job that has not ended. */
+  get hasOpenJobs(): boolean {
+    return this.#hasRow(`${rowPrefixes.open}${jobsQueue}/`);
+  }
+
+  /** Whether a task that this node keeps names the file. */
+  holdsFile(sha256: string): boolean {
+    return this.#hasRow(`${fileRowPrefix}${sha256}/`);
+  }
+
+  /** Only the leader has them. */
+  listStats(): readonly QueueStats[] {
+    return this.made?.machine.service?.listStats(this.#core.clock.nowMs()) ?? [];
+  }
+
+  #hasRow(prefix: string): boolean {
+    if (this.made === undefined || this.made.isStopped) return false;
+    return this.#core.store.scan(keeperBuckets.rows, prefix, keyBeyond(prefix), 1).length > 0;
+  }
+}

@@ -1,0 +1,67 @@
+/** Holds back a request that names files until a majority of the keepers has each of them. */
+import type { NodeId } from '../brand.ts';
+import { isMajority, type KeeperWordOf, type KeptServiceParts } from '../keepers/index.ts';
+import type { QueueCall } from './queue-call.ts';
+
+interface Held {
+  readonly call: QueueCall;
+  readonly untilMs: number;
+  /** Of each file what each keeper said: nothing when it has the file, else why it has not. */
+  readonly files: ReadonlyMap<string, Map<NodeId, string | undefined>>;
+}
+
+/** Then the caller hears that copying goes on, and asks again: less than its node waits for an answer. */
+const holdMs = 8_000;
+const heldMax = 1_024;
+
+export class FileGate {
+  readonly #parts: KeptServiceParts;
+  readonly #held = new Map<string, Held>();
+
+  constructor(parts: KeptServiceParts) {
+    this.#parts = parts;
+  }
+
+  /** False when too many wait. */
+  hold(call: QueueCall, files: readonly string[], atMs: number): boolean {
+    const key = `${call.node} ${call.id}`;
+    if (!this.#held.has(key)) {
+      if (this.#held.size >= heldMax) return false;
+      this.#held.set(key, {
+        call,
+        untilMs: atMs + holdMs,
+        files: new Map(files.map((file) => [file, new Map()])),
+      });
+    }
+    for (const keeper of this.#parts.keepers())
+      this.#parts.effects.send(keeper, { kind: 'hold', files: [...files], agent: call.agent });
+    return true;
+  }
+
+  /** The requests that this word settles; with a problem, those that cannot go on. */
+  hear(
+    from: NodeId,
+    { file, problem }: KeeperWordOf<'held'>,
+  ): readonly { call: QueueCall; problem?: string }[] {
+    const keepers = this.#parts.keepers();
+    if (!keepers.includes(from)) return [];
+    return [...this.#held].flatMap(([key, { call, files }]) => {
+      const said = files.get(file)?.set(from, problem);
+      if (said === undefined) return [];
+      const mayGet = (node: NodeId) => said.get(node) === undefined && this.#parts.isHeard(node);
+      if (problem !== undefined && !isMajority(keepers, mayGet) && this.#held.delete(key))
+        return [{ call, problem }];
+      const isKept = [...files.values()].every((one) =>
+        isMajority(keepers, (node) => one.has(node) && one.get(node) === undefined),
+      );
+      return isKept && this.#held.delete(key) ? [{ call }] : [];
+    });
+  }
+
+  /** Let go of those that have waited for long. */
+  expire(atMs: number): readonly QueueCall[] {
+    return [...this.#held].flatMap(([key, held]) =>
+      held.untilMs <= atMs && this.#held.delete(key) ? held.call : [],
+    );
+  }
+}

@@ -1,0 +1,9 @@
+/**
+ * Queues of tasks on the rows of `protocol/keepers/`. Clients need only `requests.ts` and `task-record.ts`; this is what
+ * a node runs.
+ */
+export { judgeCall, type QueueCall, type QueueRole, queueRoles } from './queue-call.ts';
+export { rowPrefixes } from './queue-rows.ts';
+export { QueueService, type ReadQueueCall } from './queue-service.ts';
+export { jobsQueue, permitBytes, readQueueRequest } from './requests.ts';
+export type { QueueStats } from './task-record.ts';

@@ -1,0 +1,89 @@
+/** What is asked about tasks that are there: show, list, cancel, try again, roll back. */
+import { accept, type Checked, refuse } from '../errors.ts';
+import type { QueueBook } from './queue-book.ts';
+import { AnswerPage, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import { jobsQueue, type QueueWith } from './requests.ts';
+import type { TaskRecord, TaskShown } from './task-record.ts';
+
+/** Ended tasks that are looked at for one answer. */
+const lookedAtMax = 500;
+
+/** Do what the call asks to the task, and show it. Another's task that the caller may not see does not exist. */
+export function answerAboutTask(
+  book: QueueBook,
+  call: QueueCall,
+  id: string,
+  atMs: number,
+): Checked<QueueAnswer> {
+  const found = book.find(id);
+  if (found === undefined || !maySee(call, found)) {
+    const what = book.name === jobsQueue ? `job ${id} of this key` : `task ${id} in the queue ${book.name}`;
+    return refuse('AMP-2002', `There is no ${what}.`, 'with.id');
+  }
+  const isResent = call.request.do === 'retry' && found.state === 'dead';
+  if (found.owner !== call.owner && !mayForAll(call) && !isResent)
+    return refuse('AMP-1212', `Only its owner or an operator may ${call.request.do} ${id}.`, 'do');
+  const obstacle = found.changedBy === call.ticket ? undefined : change(book, call, found, atMs);
+  if (obstacle !== undefined) return refuse('AMP-2004', `${id} ${obstacle}.`);
+  const task = book.find(id)!;
+  const shown: TaskShown = {
+    ...task,
+    input: book.rows.readPayload(id, 'input'),
+    result: task.state === 'done' ? book.rows.readPayload(id, `result-${task.fencing}`) : undefined,
+    keptUntil: task.endedAt === undefined ? undefined : task.endedAt + book.settings.keepMs,
+  };
+  return accept({ items: [shown] });
+}
+
+/** Answers with what stands in the way, if something does. */
+function change(
+  book: QueueBook,
+  { request, ticket }: QueueCall,
+  task: TaskRecord,
+  atMs: number,
+): string | undefined {
+  const isOpen = task.endedAt === undefined;
+  if (request.do === 'cancel' && task.state !== 'cancelled') {
+    if (!isOpen) return `is ${task.state} already`;
+    book.stop(task, 'cancelled', atMs);
+  }
+  if (request.do === 'retry') {
+    if (isOpen) return `is still ${task.state}`;
+    if (task.state === 'done' && task.isDegraded !== true)
+      return 'is done: roll it back to have it done anew';
+    book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
+  }
+  if (request.do === 'rollback') {
+    const { to } = request.with;
+    const numbers = task.checkpoints.map(({ number }) => number);
+    const kept = numbers.length === 0 ? 'none' : `${numbers[0]} to ${numbers.at(-1)}`;
+    if (to !== 0 && !numbers.includes(to))
+      return `has no checkpoint ${to}: it has ${kept}, and 0 is its beginning`;
+    book.restart(task, { to, ticket }, atMs);
+  }
+  return undefined;
+}
+
+/** One page of the tasks in a state, the oldest first. */
+export function listTasks(
+  book: QueueBook,
+  call: QueueCall,
+  { state, after }: QueueWith<'list'>,
+): QueueAnswer {
+  const page = new AnswerPage();
+  const { items } = page;
+  if (state === 'waiting' || state === 'working') {
+    const afterSeq = Number(after ?? 0);
+    for (const task of book.line.open.values()) {
+      if (task.seq > afterSeq && task.state === state && maySee(call, task)) page.add(task);
+      if (page.isFull) return { items, next: String(task.seq) };
+    }
+    return { items };
+  }
+  const ended = book.rows.listEnded(state, after, lookedAtMax);
+  for (const one of ended) {
+    if (maySee(call, one)) page.add(book.find(one.id));
+    if (page.isFull) return { items, next: one.key };
+  }
+  return { items, next: ended[lookedAtMax - 1]?.key };
+}

@@ -1,0 +1,79 @@
+/** A request as the leader gets it, who may make it, and its answer. */
+import type { NodeId } from '../brand.ts';
+import { accept, type Checked, refuse } from '../errors.ts';
+import { packetLength } from '../keepers/index.ts';
+import { jobsQueue, type QueueRequest, type QueueVerb } from './requests.ts';
+
+/** By the token of the agent's connection, from the least up. */
+export const queueRoles = ['guest', 'agent', 'operator'] as const;
+export type QueueRole = (typeof queueRoles)[number];
+
+export interface QueueCall {
+  /** The node that passed it on, and that node's name for it. */
+  readonly node: NodeId;
+  readonly id: string;
+  readonly agent: string;
+  readonly name: string;
+  /** The agent itself, or the key whose permit it showed. */
+  readonly owner: string;
+  readonly role: QueueRole;
+  /** The same each time that the request is repeated. */
+  readonly ticket: string;
+  readonly request: QueueRequest;
+}
+
+export interface QueueAnswer {
+  readonly items: readonly unknown[];
+  /** There is more: ask again with this as `after`. */
+  readonly next?: string | undefined;
+}
+
+/** The least role for each verb, beside a task's owner. */
+const leastRoles: Readonly<Record<QueueVerb, QueueRole>> = {
+  ...{ add: 'guest', keepers: 'guest' },
+  ...{
+    claim: 'agent',
+    renew: 'agent',
+    checkpoint: 'agent',
+    finish: 'agent',
+    fail: 'agent',
+    release: 'agent',
+  },
+  ...{ results: 'agent', show: 'agent', list: 'agent', stats: 'agent' },
+  ...{ configure: 'agent', schedule: 'agent', unschedule: 'agent' },
+  ...{ cancel: 'operator', retry: 'operator', rollback: 'operator', recover: 'operator' },
+};
+const ownersVerbs: readonly QueueVerb[] = ['results', 'show', 'list', 'cancel', 'retry', 'rollback'];
+
+/** May the caller do this to tasks that are not its own? Jobs are their owners' and the operators' alone. */
+export function mayForAll(
+  { role, request }: Pick<QueueCall, 'role' | 'request'>,
+  verb = request.do,
+): boolean {
+  const least = request.queue === jobsQueue && leastRoles[verb] === 'agent' ? 'operator' : leastRoles[verb];
+  return queueRoles.indexOf(role) >= queueRoles.indexOf(least);
+}
+
+export function maySee(call: QueueCall, { owner }: { readonly owner: string }): boolean {
+  return owner === call.owner || mayForAll(call, 'show');
+}
+
+export function judgeCall(call: Pick<QueueCall, 'role' | 'request'>): Checked<undefined> {
+  if (ownersVerbs.includes(call.request.do) || mayForAll(call)) return accept(undefined);
+  return refuse('AMP-1212', `This token does not give the right to "${call.request.do}" here.`, 'do');
+}
+
+/** The items of one answer, until it is as long as a packet should be. */
+export class AnswerPage {
+  readonly items: unknown[] = [];
+  #length = 0;
+
+  get isFull(): boolean {
+    return this.#length >= packetLength;
+  }
+
+  add(item: unknown): void {
+    this.items.push(item);
+    this.#length += JSON.stringify(item).length;
+  }
+}

@@ -1,0 +1,120 @@
+/** Where one queue lies among the kept rows. */
+import { fileRowPrefix, type LeaderRows } from '../keepers/index.ts';
+import { filesOfPayload, type TaskPayload } from './requests.ts';
+import type { QueuedState, QueueSettings, TaskRecord } from './task-record.ts';
+
+/** Each is followed by the queue's name. Payloads sort first: rows that move in order bring them before their task. */
+export const rowPrefixes = {
+  payload: 'p/',
+  queue: 'q/',
+  schedule: 's/',
+  open: 't/',
+  ended: 'u/',
+  /** Ended tasks by state and time, with their owners. */
+  byEnd: 'x/',
+} as const;
+
+export type EndedState = Exclude<QueuedState, 'waiting' | 'working'>;
+export const endedStates: readonly EndedState[] = ['done', 'dead', 'cancelled'];
+
+export interface QueueHead {
+  settings: Partial<QueueSettings>;
+  seq: number;
+  readonly kept: Record<EndedState, number>;
+  readonly totals: { added: number; done: number; errors: number };
+}
+
+type Part = 'input' | 'schedule' | `result-${number}` | `checkpoint-${number}`;
+
+export class QueueRows {
+  readonly #rows: LeaderRows;
+  readonly #name: string;
+  readonly head: QueueHead;
+
+  constructor(rows: LeaderRows, name: string) {
+    this.#rows = rows;
+    this.#name = name;
+    this.head = rows.get(this.keyOf('queue')) ?? {
+      settings: {},
+      seq: 0,
+      kept: { done: 0, dead: 0, cancelled: 0 },
+      totals: { added: 0, done: 0, errors: 0 },
+    };
+  }
+
+  keyOf(kind: keyof typeof rowPrefixes, rest = ''): string {
+    return `${rowPrefixes[kind]}${this.#name}/${rest}`;
+  }
+
+  /** The last write of each change: only here may an entry end. */
+  saveHead(): void {
+    this.#rows.set(this.keyOf('queue'), this.head);
+    if (this.#rows.isFull) this.#rows.seal();
+  }
+
+  saveOpen(task: TaskRecord): void {
+    this.#rows.set(this.keyOf('open', task.id), task);
+    this.saveHead();
+  }
+
+  saveEnded(task: TaskRecord): void {
+    this.#rows.set(this.keyOf('open', task.id), undefined);
+    this.#rows.set(this.keyOf('ended', task.id), task);
+    this.#rows.set(this.#keyByEnd(task), task.owner);
+    this.head.kept[task.state as EndedState] += 1;
+    this.saveHead();
+  }
+
+  findEnded(id: string): TaskRecord | undefined {
+    return this.#rows.get(this.keyOf('ended', id));
+  }
+
+  removeEnded(task: TaskRecord): void {
+    this.#rows.set(this.keyOf('ended', task.id), undefined);
+    this.#rows.set(this.#keyByEnd(task), undefined);
+    this.head.kept[task.state as EndedState] -= 1;
+  }
+
+  /** Tasks that ended so, the earliest first. */
+  listEnded(state: EndedState, after: string | undefined, limit: number) {
+    return this.#rows.scan(this.keyOf('byEnd', `${state}/`), after, limit).map(([key, owner]) => {
+      const [endedAt, id] = key.split('/').slice(-2);
+      return { key, id: id!, endedAt: Number(endedAt), owner: owner.slice(1, -1) };
+    });
+  }
+
+  savePayload(id: string, part: Part, { value, long, files }: TaskPayload): void {
+    const key = this.keyOf('payload', `${id}/${part}`);
+    if (value === undefined && long === undefined && files === undefined) return;
+    this.#rows.set(key, { value, long, files });
+    for (const file of filesOfPayload({ long, files })) this.#rows.set(`${fileRowPrefix}${file}/${key}`, 1);
+  }
+
+  readPayload(id: string, part: Part): TaskPayload {
+    return this.#rows.get(this.keyOf('payload', `${id}/${part}`)) ?? {};
+  }
+
+  removePayload(id: string, part: Part): void {
+    const key = this.keyOf('payload', `${id}/${part}`);
+    for (const file of filesOfPayload(this.readPayload(id, part)))
+      this.#rows.set(`${fileRowPrefix}${file}/${key}`, undefined);
+    this.#rows.set(key, undefined);
+  }
+
+  /** Remove an ended task with all that belongs to it. */
+  forget(task: TaskRecord): void {
+    const parts = [
+      ...task.checkpoints.map(({ number }): Part => `checkpoint-${number}`),
+      ...task.attempts.filter(({ end }) => end === 'done').map(({ fencing }): Part => `result-${fencing}`),
+    ];
+    this.removeEnded(task);
+    for (const part of ['input' as const, ...parts]) {
+      this.removePayload(task.id, part);
+      this.saveHead();
+    }
+  }
+
+  #keyByEnd({ state, endedAt, id }: TaskRecord): string {
+    return this.keyOf('byEnd', `${state}/${String(endedAt).padStart(15, '0')}/${id}`);
+  }
+}

@@ -1,0 +1,299 @@
+/** All queues of a mesh, at the keepers' leader: each request goes to its queue, each answer waits for a majority. */
+import type { NodeId } from '../brand.ts';
+import { accept, type Checked, refuse } from '../errors.ts';
+import {
+  fileRowPrefix,
+  type KeeperPacket,
+  type KeptRow,
+  type KeptService,
+  type KeptServiceParts,
+  packLines,
+} from '../keepers/index.ts';
+import { FileGate } from './file-gate.ts';
+import { answerAboutTask, listTasks } from './owner-requests.ts';
+import { QueueBook } from './queue-book.ts';
+import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import { type QueueHead, QueueRows, rowPrefixes } from './queue-rows.ts';
+import { filesOfRequest, jobsQueue, type QueueWith, queueLimits } from './requests.ts';
+import { Schedules } from './schedules.ts';
+import type { QueueStats, TaskRecord, TaskSchedule } from './task-record.ts';
+import { WaitingCalls } from './waiting-calls.ts';
+
+/** Reads one line of a `calls` packet and checks whose it is. `undefined` for one that is not even named. */
+export type ReadQueueCall = (
+  from: NodeId,
+  line: string,
+) => { id: string; call: Checked<QueueCall> } | undefined;
+
+interface OpenQueue {
+  readonly book: QueueBook;
+  readonly waiting: WaitingCalls;
+  readonly schedules: Schedules;
+  /** How many were done, about once a second. */
+  readonly samples: { readonly atMs: number; readonly done: number }[];
+}
+
+/** Open tasks read in one turn: the leader goes on answering its keepers meanwhile. */
+const loadedAtOnce = 5_000;
+const samplesMax = 10;
+
+export class QueueService implements KeptService {
+  readonly #parts: KeptServiceParts;
+  readonly #readCall: ReadQueueCall;
+  readonly #gate: FileGate;
+  readonly #queues = new Map<string, OpenQueue>();
+  readonly #touched = new Set<OpenQueue>();
+  readonly #answers = new Map<NodeId, string[]>();
+  readonly #loaded: TaskRecord[] = [];
+  #loadedKey: string | undefined;
+
+  constructor(parts: KeptServiceParts, readCall: ReadQueueCall) {
+    this.#parts = parts;
+    this.#readCall = readCall;
+    this.#gate = new FileGate(parts);
+  }
+
+  load(atMs: number): boolean {
+    const { rows } = this.#parts;
+    const page = rows.scan(rowPrefixes.open, this.#loadedKey, loadedAtOnce);
+    for (const [, value] of page) this.#loaded.push(JSON.parse(value));
+    this.#loadedKey = page.at(-1)?.[0];
+    if (page.length === loadedAtOnce) return false;
+    const all = queueLimits.queuesMax * queueLimits.schedulesMax;
+    for (const [key] of rows.scan(rowPrefixes.queue, undefined, all)) this.#open(key.split('/')[1]!);
+    for (const [key, value] of rows.scan(rowPrefixes.schedule, undefined, all)) {
+      const [, queue, name] = key.split('/');
+      this.#open(queue!).schedules.byName.set(name!, JSON.parse(value));
+    }
+    for (const task of this.#loaded.splice(0).sort((a, b) => a.seq - b.seq))
+      this.#open(task.queue).book.enter(task, atMs);
+    return true;
+  }
+
+  hear(from: NodeId, { word, lines }: KeeperPacket, atMs: number): void {
+    if (word.kind === 'gone') this.#forget((call) => call.node === from && call.agent === word.agent);
+    if (word.kind === 'calls') for (const line of lines) this.#hearCall(from, line, atMs);
+    if (word.kind !== 'held') return;
+    for (const { call, problem } of this.#gate.hear(from, word)) {
+      if (problem === undefined) this.#run(call, atMs);
+      else this.#answer(call, refuse('AMP-1334', `The keepers could not get a file: ${problem}`));
+    }
+  }
+
+  forgetNode(node: NodeId): void {
+    this.#forget((call) => call.node === node);
+  }
+
+  tick(atMs: number): void {
+    for (const call of this.#gate.expire(atMs)) this.#answer(call, stillCopying);
+    const hasRoom = this.#countOpen() < queueLimits.openMax;
+    for (const [name, queue] of this.#queues) {
+      const { book, schedules, samples } = queue;
+      book.tick(atMs);
+      if (hasRoom) schedules.tick(atMs);
+      this.#touched.add(queue);
+      if (atMs - (samples.at(-1)?.atMs ?? -Infinity) >= 1_000)
+        samples.push({ atMs, done: book.rows.head.totals.done });
+      if (samples.length > samplesMax) samples.shift();
+      if (!isUnused(queue)) continue;
+      this.#queues.delete(name);
+      if (book.rows.head.seq > 0) this.#parts.rows.set(book.rows.keyOf('queue'), undefined);
+    }
+  }
+
+  beforeSeal(atMs: number): void {
+    for (const { waiting } of this.#touched) waiting.serve(atMs);
+    this.#touched.clear();
+  }
+
+  endTurn(): void {
+    for (const [node, lines] of this.#answers)
+      for (const run of packLines(lines)) this.#parts.effects.send(node, { kind: 'answers' }, run);
+    this.#answers.clear();
+  }
+
+  /** Of two tasks, schedules or settings with one name, the one that is here stays. */
+  adopt(adopted: readonly KeptRow[], atMs: number): void {
+    const { rows } = this.#parts;
+    const tasks: TaskRecord[] = [];
+    for (const [key, text] of adopted) {
+      const [kind, name, id = ''] = key.split('/');
+      if (name === undefined || (rows.getText(key) !== undefined && `${kind}/` !== rowPrefixes.queue))
+        continue;
+      switch (`${kind}/`) {
+        case fileRowPrefix:
+          rows.set(key, 1);
+          break;
+        case rowPrefixes.payload:
+          if (this.#open(name).book.find(id) === undefined) rows.set(key, JSON.parse(text));
+          break;
+        case rowPrefixes.queue: {
+          const { book } = this.#open(name);
+          book.configure({ ...(JSON.parse(text) as QueueHead).settings, ...book.rows.head.settings });
+          break;
+        }
+        case rowPrefixes.schedule:
+          this.#open(name).schedules.save(JSON.parse(text) as TaskSchedule);
+          break;
+        case rowPrefixes.open:
+        case rowPrefixes.ended:
+          tasks.push(JSON.parse(text));
+      }
+      if (rows.isFull) rows.seal();
+    }
+    for (const task of tasks.sort((a, b) => a.seq - b.seq)) this.#open(task.queue).book.adopt(task, atMs);
+  }
+
+  /** Of all queues, by name. */
+  listStats(atMs: number): readonly QueueStats[] {
+    return [...this.#queues.keys()].sort().map((name) => describeQueue(this.#open(name), atMs));
+  }
+
+  #hearCall(node: NodeId, line: string, atMs: number): void {
+    const read = this.#readCall(node, line);
+    if (read === undefined) return;
+    if (!read.call.ok) return this.#answer({ node, id: read.id }, read.call);
+    const call = read.call.value;
+    const allowed = judgeCall(call);
+    if (!allowed.ok) return this.#answer(call, allowed);
+    const files = filesOfRequest(call.request);
+    if (files.length === 0) this.#run(call, atMs);
+    else if (!this.#gate.hold(call, files, atMs)) this.#answer(call, stillCopying);
+  }
+
+  #run(call: QueueCall, atMs: number): void {
+    const { queue: name } = call.request;
+    if (name === '') return this.#answer(call, accept(this.#describeAll(call, atMs)));
+    if (!this.#queues.has(name) && name !== jobsQueue && this.#queues.size >= queueLimits.queuesMax)
+      return this.#answer(call, refuse('AMP-2005', `A mesh has at most ${queueLimits.queuesMax} queues.`));
+    const queue = this.#open(name);
+    this.#touched.add(queue);
+    const answer = this.#runAt(queue, call, atMs);
+    if (answer !== undefined) this.#answer(call, answer);
+  }
+
+  /** `undefined` for a request that waits. */
+  #runAt(queue: OpenQueue, call: QueueCall, atMs: number): Checked<QueueAnswer> | undefined {
+    const { book, waiting, schedules } = queue;
+    const { request, agent } = call;
+    const all = (items: readonly unknown[]) => accept({ items });
+    switch (request.do) {
+      case 'add':
+        return this.#add(book, call, request.with, atMs);
+      case 'claim':
+        return void waiting.claim(call, request.with, atMs);
+      case 'results':
+        return void waiting.results(call, request.with, atMs);
+      case 'renew':
+      case 'finish':
+      case 'release':
+        return all(request.with.tasks.map((task) => book[request.do](task, agent, atMs)));
+      case 'checkpoint':
+        return all(request.with.tasks.map((task) => book.checkpoint(task, agent, atMs)));
+      case 'fail':
+        return all(request.with.tasks.map((task) => book.fail(task, agent, atMs)));
+      case 'show':
+      case 'cancel':
+      case 'retry':
+      case 'rollback':
+        return answerAboutTask(book, call, request.with.id, atMs);
+      case 'list':
+        return accept(listTasks(book, call, request.with));
+      case 'configure':
+        book.configure(request.with);
+        return all([book.settings]);
+      case 'schedule': {
+        const set = schedules.set(request.with, call.owner, atMs);
+        return set.ok ? all([set.value]) : set;
+      }
+      case 'unschedule':
+        return all([schedules.remove(request.with.name)]);
+      case 'stats':
+        return all([describeQueue(queue, atMs)]);
+      case 'keepers':
+      case 'recover':
+        return accept(this.#describeAll(call, atMs));
+    }
+  }
+
+  #add(book: QueueBook, call: QueueCall, { tasks }: QueueWith<'add'>, atMs: number): Checked<QueueAnswer> {
+    const { openMax, openOfGuestMax } = queueLimits;
+    const named = tasks.map((task, at) => ({ ...task, id: task.id ?? `${call.ticket}.${at}` }));
+    const count = named.filter(({ id }) => !book.line.open.has(id)).length;
+    if (this.#countOpen() + count > openMax)
+      return refuse('AMP-2005', `The queues of a mesh hold at most ${openMax} tasks that have not ended.`);
+    if (call.role === 'guest' && book.line.countOf(call.owner) + count > openOfGuestMax)
+      return refuse('AMP-2005', `A guest has at most ${openOfGuestMax} open tasks in a queue.`);
+    return accept({ items: named.map((task) => ({ id: task.id, isNew: book.add(task, call.owner, atMs) })) });
+  }
+
+  #describeAll({ request }: QueueCall, atMs: number): QueueAnswer {
+    if (request.do !== 'stats')
+      return { items: this.#parts.keepers().map((node) => ({ node, isHeard: this.#parts.isHeard(node) })) };
+    const page = new AnswerPage();
+    for (const stats of this.listStats(atMs)) {
+      if (stats.queue > (request.with.after ?? '') && stats.queue !== jobsQueue) page.add(stats);
+      if (page.isFull) return { items: page.items, next: stats.queue };
+    }
+    return { items: page.items };
+  }
+
+  #countOpen(): number {
+    return [...this.#queues.values()].reduce((sum, { book }) => sum + book.line.open.size, 0);
+  }
+
+  #open(name: string): OpenQueue {
+    const known = this.#queues.get(name);
+    if (known !== undefined) return known;
+    const { rows } = this.#parts;
+    const book = new QueueBook(name, new QueueRows(rows, name));
+    const waiting = new WaitingCalls(book, (call, items) => this.#answer(call, accept({ items })));
+    const queue = { book, waiting, schedules: new Schedules(book, rows), samples: [] };
+    this.#queues.set(name, queue);
+    return queue;
+  }
+
+  #forget(isGone: (call: QueueCall) => boolean): void {
+    for (const { waiting } of this.#queues.values()) waiting.forget(isGone);
+  }
+
+  #answer({ node, id }: Pick<QueueCall, 'node' | 'id'>, answer: Checked<QueueAnswer>): void {
+    const line = JSON.stringify({ id, ...(answer.ok ? answer.value : { refusal: answer.refusal }) });
+    const send = (): void => {
+      if (this.#answers.get(node)?.push(line) === undefined) this.#answers.set(node, [line]);
+    };
+    this.#parts.rows.whenKept(send);
+  }
+}
+
+const stillCopying = refuse('AMP-2007', 'The keepers are still copying the files.');
+
+function isUnused({ book, schedules, waiting }: OpenQueue): boolean {
+  const { kept, settings } = book.rows.head;
+  const count = book.line.open.size + kept.done + kept.dead + kept.cancelled + schedules.byName.size;
+  return count === 0 && Object.keys(settings).length === 0 && waiting.idleWorkers.length === 0;
+}
+
+function describeQueue({ book, schedules, waiting, samples }: OpenQueue, atMs: number): QueueStats {
+  const { kept, totals } = book.rows.head;
+  let [delayed, oldestAt] = [0, atMs];
+  for (const { state, dueAt } of book.line.open.values()) {
+    if (state === 'waiting' && dueAt > atMs) delayed += 1;
+    else if (state === 'waiting') oldestAt = Math.min(oldestAt, dueAt);
+  }
+  const [first = { atMs, done: totals.done }] = samples;
+  return {
+    queue: book.name,
+    waiting: book.line.open.size - book.working.size,
+    delayed,
+    working: book.working.size,
+    ...kept,
+    oldestMs: atMs - oldestAt,
+    donePerSecond:
+      Math.round(((totals.done - first.done) * 10_000) / Math.max(1_000, atMs - first.atMs)) / 10,
+    totals,
+    workers: new Set([...waiting.idleWorkers, ...[...book.working].map((task) => task.lease!.worker)]).size,
+    settings: book.settings,
+    schedules: [...schedules.byName.values()],
+  };
+}

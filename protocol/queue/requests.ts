@@ -1,0 +1,155 @@
+/** What an agent can ask of a queue: the `do` of a `queue` message, and what goes `with` it. */
+import * as z from 'zod';
+import { utf8 } from '../bytes.ts';
+import { matchSchema } from '../decode.ts';
+import { accept, type Checked, refuse } from '../errors.ts';
+import * as f from '../message-fields.ts';
+
+export const queueLimits = {
+  /** Tasks that one request names. */
+  batchMax: 500,
+  /** One value with the list of its files, as JSON. The client sends a longer one as a file. */
+  payloadLengthMax: 64 * 1024,
+  progressLengthMax: 8 * 1024,
+  errorLengthMax: 500,
+  waitMsMax: 10_000,
+  /** Tasks of a mesh that have not ended. The leader holds about 400 bytes of each in memory. */
+  openMax: 500_000,
+  /** Of them, those of one guest in one queue. */
+  openOfGuestMax: 1_000,
+  queuesMax: 1_000,
+  schedulesMax: 100,
+  /** Attempts and checkpoints that a task remembers; the oldest give way. */
+  historyMax: 100,
+} as const;
+
+/** Its tasks are the mesh's jobs. Only nodes work on them, and only their owners see them. */
+export const jobsQueue = '@jobs';
+
+export const taskStates = ['waiting', 'working', 'done', 'dead', 'cancelled'] as const;
+
+const word = z
+  .string()
+  .regex(/^[\w.:-]{1,128}$/, 'is no word of up to 128 letters, digits, ".", ":", "_", "-"');
+const payload = {
+  value: f.json.optional(),
+  /** In place of `value`: a file that holds it as JSON. */
+  long: f.fileReference.optional(),
+  files: z.array(f.fileReference).max(256).optional(),
+};
+const tries = z.int().min(1).max(queueLimits.historyMax);
+const label = z.string().max(200).optional();
+const terms = {
+  label,
+  priority: z.int().min(-1_000).max(1_000).optional(),
+  key: z.string().min(1).max(200).optional(),
+  limit: f.count.min(1).optional(),
+  tries: tries.optional(),
+  timeoutMs: f.durationMs.min(1).optional(),
+  deadlineMs: f.durationMs.min(1).optional(),
+};
+const fenced = { id: word, fencing: f.count };
+const waitMs = z.int().min(0).max(queueLimits.waitMsMax).optional();
+
+function batch<Shape extends z.ZodRawShape>(shape: Shape) {
+  return z.strictObject({ tasks: z.array(z.strictObject(shape)).min(1).max(queueLimits.batchMax) });
+}
+
+export const queueRequests = {
+  add: batch({
+    id: word.optional(),
+    delayMs: f.unixMs.max(366 * 86_400_000).optional(),
+    ...terms,
+    ...payload,
+  }),
+  claim: z.strictObject({ count: z.int().min(0).max(queueLimits.batchMax).optional(), waitMs }),
+  renew: batch({ ...fenced, progress: f.json.optional() }),
+  /** `step` counts the checkpoints of one attempt, from 1. */
+  checkpoint: batch({ ...fenced, step: f.count.min(1), label, ...payload }),
+  finish: batch({ ...fenced, isDegraded: z.boolean().optional(), ...payload }),
+  fail: batch({ ...fenced, error: f.text, isFinal: z.boolean().optional() }),
+  release: batch({ ...fenced, delayMs: f.durationMs.optional() }),
+  results: z.strictObject({ ids: z.array(word).min(1).max(queueLimits.batchMax), waitMs }),
+  show: z.strictObject({ id: word }),
+  list: z.strictObject({ state: z.enum(taskStates), after: f.line.optional() }),
+  cancel: z.strictObject({ id: word }),
+  retry: z.strictObject({ id: word }),
+  rollback: z.strictObject({ id: word, to: f.count }),
+  configure: z.strictObject({
+    leaseMs: f.durationMs.min(500).optional(),
+    tries: tries.optional(),
+    pauseMs: f.durationMs.optional(),
+    keepMs: f.unixMs.min(60_000).optional(),
+    concurrency: f.count.optional(),
+    isPaused: z.boolean().optional(),
+  }),
+  schedule: z.strictObject({
+    name: word.max(64),
+    cron: z.string().max(200),
+    timezone: f.name.optional(),
+    task: z.strictObject({ ...terms, ...payload }),
+  }),
+  unschedule: z.strictObject({ name: word }),
+  stats: z.strictObject({ after: f.line.optional() }),
+  keepers: z.strictObject({}),
+  recover: z.strictObject({}),
+} as const;
+
+export type QueueVerb = keyof typeof queueRequests;
+export type QueueWith<Verb extends QueueVerb> = z.infer<(typeof queueRequests)[Verb]>;
+export type QueueRequest = {
+  [Verb in QueueVerb]: { readonly do: Verb; readonly queue: string; readonly with: QueueWith<Verb> };
+}[QueueVerb];
+export type TaskPayload = z.infer<z.ZodObject<typeof payload>>;
+export type TaskTerms = z.infer<z.ZodObject<typeof terms>>;
+
+const aboutAll: readonly string[] = ['stats', 'keepers', 'recover'];
+
+export function readQueueRequest(said: {
+  readonly do: string;
+  readonly queue?: string | undefined;
+  readonly with?: unknown;
+}): Checked<QueueRequest> {
+  const { do: verb, queue = '' } = said;
+  if (!Object.hasOwn(queueRequests, verb))
+    return refuse('AMP-1005', `"${verb}" is none of ${Object.keys(queueRequests).join(', ')}.`, 'do');
+  if (!/^[\w.:-]{1,64}$/.test(queue) && queue !== jobsQueue && !(queue === '' && aboutAll.includes(verb)))
+    return refuse(
+      'AMP-1005',
+      'The name of a queue is up to 64 letters, digits, ".", ":", "_", "-".',
+      'queue',
+    );
+  const read = matchSchema<unknown>(queueRequests[verb as QueueVerb], said.with ?? {});
+  if (!read.ok) {
+    const { code, message, path } = read.refusal;
+    return refuse(code, `${path.split('.').at(-1)}: ${message}`, `with.${path}`);
+  }
+  const request = { do: verb, queue, with: read.value } as QueueRequest;
+  const lengthMax = verb === 'renew' ? queueLimits.progressLengthMax : queueLimits.payloadLengthMax;
+  if (verb !== 'fail' && partsOf(request).some((part) => JSON.stringify(part).length > lengthMax))
+    return refuse(
+      'AMP-1002',
+      `One task of "${verb}" is longer than ${lengthMax} characters as JSON.`,
+      'with',
+    );
+  return accept(request);
+}
+
+/** The hashes of all files that a request wants kept. */
+export function filesOfRequest(request: QueueRequest): readonly string[] {
+  return [...new Set(partsOf(request).flatMap(filesOfPayload))];
+}
+
+export function filesOfPayload({ long, files = [] }: TaskPayload): readonly string[] {
+  return (long === undefined ? files : [long, ...files]).map(({ sha256 }) => sha256);
+}
+
+function partsOf(request: QueueRequest): readonly (TaskPayload & { readonly id?: string | undefined })[] {
+  if (request.do === 'schedule') return [request.with.task];
+  return 'tasks' in request.with ? request.with.tasks : [];
+}
+
+/** What a key signs so that an agent may add and see tasks in its name. */
+export function permitBytes(mesh: string, agent: string): Uint8Array {
+  return utf8(`amp/1/permit\n${mesh} ${agent}`);
+}

@@ -1,0 +1,74 @@
+/** Tasks that a queue adds by itself, at the times of a cron pattern. */
+import { Cron } from 'croner';
+import { accept, type Checked, refuse } from '../errors.ts';
+import type { LeaderRows } from '../keepers/index.ts';
+import type { QueueBook } from './queue-book.ts';
+import { type QueueWith, queueLimits } from './requests.ts';
+import type { TaskSchedule } from './task-record.ts';
+
+export class Schedules {
+  readonly #book: QueueBook;
+  readonly #rows: LeaderRows;
+  readonly byName = new Map<string, TaskSchedule>();
+
+  constructor(book: QueueBook, rows: LeaderRows) {
+    this.#book = book;
+    this.#rows = rows;
+  }
+
+  /** Takes the place of a schedule of the same name. */
+  set(said: QueueWith<'schedule'>, owner: string, atMs: number): Checked<TaskSchedule> {
+    const { name, cron, timezone = 'UTC' } = said;
+    const { value, long, files, ...terms } = said.task;
+    const known = this.byName.get(name);
+    if (known === undefined && this.byName.size >= queueLimits.schedulesMax)
+      return refuse('AMP-2005', `A queue has at most ${queueLimits.schedulesMax} schedules.`);
+    const isSame = known?.cron === cron && known.timezone === timezone;
+    const next = isSame ? accept(known.nextAt) : findNext({ cron, timezone }, atMs);
+    if (!next.ok) return next;
+    const schedule = { name, cron, timezone, owner, terms, nextAt: next.value };
+    this.#book.rows.removePayload(name, 'schedule');
+    this.#book.rows.savePayload(name, 'schedule', { value, long, files });
+    this.save(schedule);
+    return accept(schedule);
+  }
+
+  save(schedule: TaskSchedule): void {
+    this.byName.set(schedule.name, schedule);
+    this.#rows.set(this.#book.rows.keyOf('schedule', schedule.name), schedule);
+    this.#book.rows.saveHead();
+  }
+
+  remove(name: string): boolean {
+    this.#book.rows.removePayload(name, 'schedule');
+    this.#rows.set(this.#book.rows.keyOf('schedule', name), undefined);
+    return this.byName.delete(name);
+  }
+
+  /** A task is named after its time, so no leader adds it twice. Times missed while nobody led give one task. */
+  tick(atMs: number): void {
+    for (const schedule of this.byName.values()) {
+      const { name, nextAt, terms, owner } = schedule;
+      if (nextAt > atMs) continue;
+      const id = `${name}:${new Date(nextAt).toISOString()}`;
+      this.#book.add({ id, ...terms, ...this.#book.rows.readPayload(name, 'schedule') }, owner, atMs);
+      const next = findNext(schedule, atMs);
+      if (next.ok) this.save({ ...schedule, nextAt: next.value });
+      else this.remove(name);
+    }
+  }
+}
+
+function findNext(
+  { cron, timezone }: Pick<TaskSchedule, 'cron' | 'timezone'>,
+  atMs: number,
+): Checked<number> {
+  try {
+    const next = new Cron(cron, { timezone }).nextRun(new Date(atMs));
+    return next === null
+      ? refuse('AMP-2006', `"${cron}" names no time to come.`, 'with.cron')
+      : accept(+next);
+  } catch (error) {
+    return refuse('AMP-2006', `"${cron}" in ${timezone}: ${(error as Error).message}`, 'with.cron');
+  }
+}

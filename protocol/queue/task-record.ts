@@ -1,0 +1,147 @@
+/** What the keepers know of a task and of a queue. Times are integer Unix ms, by the leader's clock. */
+import { jobsQueue, type TaskPayload, type TaskTerms, type taskStates } from './requests.ts';
+
+export type QueuedState = (typeof taskStates)[number];
+
+export interface TaskAttempt {
+  readonly fencing: number;
+  readonly worker: string;
+  readonly name: string;
+  readonly startedAt: number;
+  readonly endedAt: number;
+  /** `silent`: its lease ran out. `stopped`: the task was cancelled, rolled back or past its deadline. */
+  readonly end: 'done' | 'failed' | 'silent' | 'released' | 'stopped';
+  readonly error?: string | undefined;
+  /** Its result was accepted, and the task was then rolled back or tried again. */
+  isSuperseded?: boolean;
+}
+
+export interface TaskCheckpoint {
+  readonly number: number;
+  readonly at: number;
+  readonly fencing: number;
+  readonly label?: string | undefined;
+  isSuperseded?: boolean;
+}
+
+export interface TaskLease {
+  readonly worker: string;
+  readonly name: string;
+  /** Of the claim: asked again, it gets the same tasks. */
+  readonly ticket: string;
+  readonly startedAt: number;
+  untilAt: number;
+  /** The last checkpoint of this attempt, as the worker counts. */
+  step: number;
+}
+
+export interface TaskRecord extends TaskTerms {
+  readonly queue: string;
+  readonly id: string;
+  readonly owner: string;
+  readonly addedAt: number;
+  state: QueuedState;
+  /** Its place in the queue. */
+  seq: number;
+  /** It begins no earlier. */
+  dueAt: number;
+  deadlineAt?: number | undefined;
+  /** Grows with each attempt; only the latest is heard. */
+  fencing: number;
+  /** Attempts that count against `tries`. */
+  failureCount: number;
+  lease?: TaskLease | undefined;
+  attempts: readonly TaskAttempt[];
+  checkpoints: readonly TaskCheckpoint[];
+  progress?: unknown;
+  endedAt?: number | undefined;
+  /** Why it is dead. */
+  reason?: string | undefined;
+  /** Its worker says that a part of the result is missing. */
+  isDegraded?: boolean | undefined;
+  /** The ticket of the last retry or rollback: asked again, nothing happens twice. */
+  changedBy?: string | undefined;
+}
+
+/** The answer to `show`. */
+export interface TaskShown extends TaskRecord {
+  readonly input: TaskPayload;
+  readonly result?: TaskPayload | undefined;
+  readonly keptUntil?: number | undefined;
+}
+
+/** An item of the answer to `claim`. */
+export interface TaskClaimed extends TaskPayload, Pick<TaskRecord, 'id' | 'owner' | 'fencing' | 'progress'> {
+  readonly addedAt: number;
+  readonly leaseMs: number;
+  /** Until this attempt times out or the deadline comes. */
+  readonly leftMs?: number | undefined;
+  readonly isLastTry: boolean;
+  readonly checkpoint?: (TaskPayload & { readonly number: number }) | undefined;
+  /** How the attempt before ended. */
+  readonly after?: TaskAttempt['end'] | undefined;
+}
+
+/** An item of the answer to a worker's report. Without `refused` it was accepted. */
+export interface ReportAnswer {
+  readonly id: string;
+  /** `lost`: the lease has ended. `outdated`: a later checkpoint is there. */
+  readonly refused?: 'lost' | 'stopped' | 'outdated' | undefined;
+  /** Of a checkpoint. */
+  readonly number?: number | undefined;
+}
+
+/** An item of the answer to `results`. */
+export interface TaskEnded extends TaskPayload, Pick<TaskRecord, 'id' | 'reason' | 'isDegraded'> {
+  readonly state: QueuedState | 'unknown';
+}
+
+export interface QueueSettings {
+  /** A task returns to the queue when its worker is silent for so long. */
+  readonly leaseMs: number;
+  readonly tries: number;
+  /** After the first failure; twice as long after each further one. */
+  readonly pauseMs: number;
+  /** How long a task and its result are kept after its end. */
+  readonly keepMs: number;
+  /** Tasks at work at once, over all workers; 0 for any number. */
+  readonly concurrency: number;
+  readonly isPaused: boolean;
+}
+
+export function defaultSettingsOf(queue: string): QueueSettings {
+  const usual = {
+    leaseMs: 30_000,
+    tries: 3,
+    pauseMs: 1_000,
+    keepMs: 7 * 86_400_000,
+    concurrency: 0,
+    isPaused: false,
+  };
+  // Nodes answer more steadily than workers, and the agents that a job missed need time to come back.
+  return queue === jobsQueue ? { ...usual, leaseMs: 10_000, pauseMs: 5_000 } : usual;
+}
+
+export interface TaskSchedule {
+  readonly name: string;
+  readonly cron: string;
+  readonly timezone: string;
+  readonly owner: string;
+  readonly terms: TaskTerms;
+  nextAt: number;
+}
+
+export interface QueueStats extends Readonly<Record<QueuedState, number>> {
+  readonly queue: string;
+  /** Of those waiting: the ones whose time has not come. */
+  readonly delayed: number;
+  /** How long the oldest waiting task has been due. */
+  readonly oldestMs: number;
+  /** Over the last ten seconds. */
+  readonly donePerSecond: number;
+  /** Since the queue exists; `errors` are attempts that failed or fell silent. */
+  readonly totals: { readonly added: number; readonly done: number; readonly errors: number };
+  readonly workers: number;
+  readonly settings: QueueSettings;
+  readonly schedules: readonly TaskSchedule[];
+}

@@ -1,0 +1,103 @@
+/** Requests of one queue that wait at the leader: workers for a task, askers for a result. */
+import type { QueueBook } from './queue-book.ts';
+import { AnswerPage, maySee, type QueueCall } from './queue-call.ts';
+import type { QueueWith } from './requests.ts';
+import type { TaskEnded } from './task-record.ts';
+
+interface Waiting {
+  readonly call: QueueCall;
+  readonly untilMs: number;
+}
+
+/** Beyond so many, a request is answered without waiting. Judgement. */
+const waitingMax = 10_000;
+
+export class WaitingCalls {
+  readonly #book: QueueBook;
+  readonly #answer: (call: QueueCall, items: readonly unknown[]) => void;
+  readonly #claims = new Map<string, Waiting & { readonly count: number; readonly page: AnswerPage }>();
+  readonly #results = new Map<string, Waiting & { readonly ids: ReadonlySet<string> }>();
+
+  constructor(book: QueueBook, answer: (call: QueueCall, items: readonly unknown[]) => void) {
+    this.#book = book;
+    this.#answer = answer;
+  }
+
+  get idleWorkers(): readonly string[] {
+    return [...this.#claims.values()].map(({ call }) => call.agent);
+  }
+
+  /** A claim takes the place of an earlier one with its ticket; with a count of 0 it only ends that one. */
+  claim(call: QueueCall, { count = 1, waitMs = 0 }: QueueWith<'claim'>, atMs: number): void {
+    const key = keyOf(call);
+    const earlier = this.#claims.get(key)?.call;
+    if (earlier !== undefined && earlier.id !== call.id) this.#answer(earlier, []);
+    const claimed = this.#book.listClaimed(claimerOf(call), atMs);
+    const untilMs = this.#claims.size < waitingMax ? atMs + waitMs : atMs;
+    if (claimed.length === 0 && count > 0)
+      return void this.#claims.set(key, { call, count, untilMs, page: new AnswerPage() });
+    this.#claims.delete(key);
+    this.#answer(call, claimed);
+  }
+
+  results(call: QueueCall, { ids, waitMs = 0 }: QueueWith<'results'>, atMs: number): void {
+    const ended = this.#listEnded(call, ids);
+    if (ended.length > 0 || this.#results.size >= waitingMax) this.#answer(call, ended);
+    else this.#results.set(keyOf(call), { call, ids: new Set(ids), untilMs: atMs + waitMs });
+  }
+
+  /** Answer those for whom there is something, or whose time is up. */
+  serve(atMs: number): void {
+    this.#deal(atMs);
+    for (const [key, { call, page, untilMs }] of this.#claims)
+      if ((page.items.length > 0 || atMs >= untilMs) && this.#claims.delete(key))
+        this.#answer(call, page.items);
+    const justEnded = this.#book.justEnded.splice(0);
+    for (const [key, { call, ids, untilMs }] of this.#results) {
+      const ended = justEnded.filter((id) => ids.has(id));
+      if ((ended.length > 0 || atMs >= untilMs) && this.#results.delete(key))
+        this.#answer(call, this.#listEnded(call, ended));
+    }
+  }
+
+  forget(isGone: (call: QueueCall) => boolean): void {
+    for (const waiting of [this.#claims, this.#results])
+      for (const [key, { call }] of waiting) if (isGone(call)) waiting.delete(key);
+  }
+
+  /** One task to each in turn, like cards, so that a few tasks spread over all idle workers. */
+  #deal(atMs: number): void {
+    let wanting = [...this.#claims.values()];
+    while (wanting.length > 0) {
+      for (const { call, page } of wanting) {
+        const task = this.#book.claim(claimerOf(call), atMs);
+        if (task === undefined) return;
+        page.add(task);
+      }
+      wanting = wanting.filter(({ count, page }) => page.items.length < count && !page.isFull);
+    }
+  }
+
+  #listEnded(call: QueueCall, ids: readonly string[]): readonly unknown[] {
+    const page = new AnswerPage();
+    for (const id of ids) {
+      if (page.isFull) break;
+      const task = this.#book.find(id);
+      if (task === undefined || !maySee(call, task)) page.add({ id, state: 'unknown' } satisfies TaskEnded);
+      else if (task.endedAt !== undefined) {
+        const { state, reason, isDegraded, fencing } = task;
+        const result = state === 'done' ? this.#book.rows.readPayload(id, `result-${fencing}`) : {};
+        page.add({ id, state, reason, isDegraded, ...result } satisfies TaskEnded);
+      }
+    }
+    return page.items;
+  }
+}
+
+function keyOf({ agent, ticket }: QueueCall): string {
+  return `${agent} ${ticket}`;
+}
+
+function claimerOf({ agent, name, ticket }: QueueCall) {
+  return { worker: agent, name, ticket };
+}

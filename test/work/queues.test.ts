@@ -1,0 +1,111 @@
+/** Queues as a program uses them, over three real nodes. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Agent } from '../../client/index.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
+
+const mesh = nodesInProcess();
+let asker: Agent;
+let worker: Agent;
+
+beforeAll(async () => {
+  await mesh.startSome(3);
+  await until(() => mesh.nodes.every((node) => node.peer.peers().length === 2));
+  [asker, worker] = await Promise.all([mesh.attach(1, 'asker'), mesh.attach(2, 'worker')]);
+}, 120_000);
+afterAll(() => mesh.stop());
+
+test('any JSON comes back whole, in the order of its key, however long or odd', async () => {
+  const values = [
+    'ä\t\n'.repeat(50_000),
+    { constructor: 1 },
+    '\ud800',
+    null,
+    0,
+    '',
+    ...Array(30).fill(Array(900).fill(1)),
+  ];
+  const seen: unknown[] = [];
+  const serving = worker.queue('echo').serve(({ value }) => seen[seen.push(value) - 1], { concurrency: 4 });
+  const queue = asker.queue('echo');
+  const ids = await queue.addAll(values, { key: 'one' });
+  expect(await Promise.all(ids.map((id) => queue.result(id)))).toEqual(values);
+  expect(seen).toEqual(values);
+  await serving.stop();
+});
+
+test('a wrong task is refused by name, and those beside it go through', async () => {
+  const queue = asker.queue('wrong');
+  const [wrong, right] = [queue.add(1, { priority: 0.5 }), queue.add(2)];
+  await expect(wrong).rejects.toThrow(/priority/);
+  expect((await queue.show(await right)).state).toBe('waiting');
+  await expect(asker.queue('a/b').add(1)).rejects.toThrow(/name of a queue/);
+  await expect(queue.schedule('x', { cron: 'daily' }, 1)).rejects.toMatchObject({ code: 'AMP-2006' });
+  await expect(queue.result('nothing')).rejects.toMatchObject({ code: 'AMP-2002' });
+});
+
+test('three failures make a dead letter with each error, which can be sent again', async () => {
+  const queue = asker.queue('failing');
+  await queue.configure({ pauseMs: 0 });
+  const serving = worker
+    .queue('failing')
+    .serve(({ attempt }) => (attempt > 3 ? 'well' : Promise.reject(new Error(`no ${attempt}`))));
+  const id = await queue.add(1);
+  await expect(queue.result(id)).rejects.toThrow('3 tries failed, the last: no 3');
+  const [dead] = await Array.fromAsync(queue.list('dead'));
+  expect(dead!.attempts.map(({ error }) => error)).toEqual(['no 1', 'no 2', 'no 3']);
+  await queue.retry(id);
+  expect(await queue.result(id)).toBe('well');
+  const read = (url: string, token: string) =>
+    fetch(`${url}/metrics`, { headers: { authorization: `Bearer ${token}` } });
+  const pages = await Promise.all(
+    mesh.nodes.map(async (node) => (await read(node.httpUrl, node.token)).text()),
+  );
+  expect(pages.join('').match(/^ampmesh_queue_errors_total\{queue="failing"\}.*/gm)).toEqual([
+    'ampmesh_queue_errors_total{queue="failing"} 3',
+  ]);
+  await serving.stop();
+});
+
+test('a state is saved by itself, the next worker goes on from it, and a rollback supersedes what came later', async () => {
+  const queue = asker.queue('long');
+  const id = await queue.add(1);
+  const hang = (task: { state: unknown }) => new Promise(() => (task.state = 'a'));
+  const first = worker.queue('long').serve(hang, { checkpointMs: 20 });
+  await until(async () => (await queue.show(id)).checkpoints.length > 0);
+  await first.stop({ giveBack: true });
+  const second = asker.queue('long').serve<string>(async (task) => {
+    await task.checkpoint(`${task.state}${task.attempt}`);
+    return task.state;
+  });
+  expect(await queue.result(id)).toBe('a2');
+  await expect(worker.queue('long').rollback(id, 1)).rejects.toMatchObject({ code: 'AMP-1212' });
+  await queue.rollback(id, 1);
+  expect(await queue.result(id)).toBe('a3');
+  const { checkpoints, attempts } = await queue.show(id);
+  for (const history of [checkpoints, attempts])
+    expect(history.map((one) => one.isSuperseded === true)).toEqual([false, true, false]);
+  await second.stop();
+});
+
+test('an urgent task added last is the next to begin, and equal askers take turns', async () => {
+  await asker.queue('fair').addAll(Array(200).fill('a'));
+  await worker.queue('fair').addAll(Array(40).fill('b'));
+  const order: unknown[] = [];
+  const serving = worker.queue('fair').serve(async ({ value }) => {
+    if (order.push(value) === 40) await asker.queue('fair').add('urgent', { priority: 1 });
+  });
+  await until(() => order.length > 40);
+  await serving.stop();
+  expect(order.slice(0, 41).join('')).toBe(`${'ab'.repeat(20)}urgent`);
+});
+
+test('a task and its file outlive the leader through which they came', async () => {
+  const leader = mesh.nodes.find((node) => node.peer.keeping.listStats().length > 0)!;
+  const gone = await mesh.attach(leader, 'gone');
+  const files = [await gone.blobs.put('a.txt', 'text/plain', Uint8Array.of(1, 2, 3))];
+  const id = await gone.queue('files').add(1, { files });
+  await leader.stop();
+  const left = asker.node === String(leader.did) ? worker : asker;
+  left.queue('files').serve(async (task) => [...(await left.blobs.get(task.files[0]!))]);
+  expect(await left.queue('files').result(id)).toEqual([1, 2, 3]);
+});

@@ -1,0 +1,71 @@
+/** Queues in simulation. `AMPMESH_SEEDS=1000` runs that many seeds, and plants each bug. */
+import { expect, test } from 'vitest';
+import { plantBug } from '../sim-peers/plant-bug.ts';
+import { runQueueSeed } from './queue-seed.ts';
+
+const isLong = process.env.AMPMESH_SEEDS !== undefined;
+const seedCount = Number(process.env.AMPMESH_SEEDS ?? 4);
+
+test(
+  `each task has one accepted result in ${seedCount} seeds of crashes, partitions and liars`,
+  () => {
+    const runs = Array.from({ length: seedCount }, (_, at) => ({ seed: at + 1, ...runQueueSeed(at + 1) }));
+    expect(runs.filter(({ broken }) => broken.length > 0)).toEqual([]);
+    for (const name of ['crashes', 'lateResults', 'resumed', 'lies'] as const) {
+      const sum = runs.reduce((all, { counts }) => all + counts[name], 0);
+      if (isLong) console.log(`${name}: ${sum}`);
+      expect(sum).toBeGreaterThan(0);
+    }
+  },
+  seedCount * 20_000,
+);
+
+const book = 'protocol/queue/queue-book.ts';
+const bugs = [
+  [
+    'a lost acknowledgement',
+    'protocol/queue/queue-service.ts',
+    'this.#parts.rows.whenKept(send);',
+    'send();',
+    'acknowledged and lost',
+  ],
+  [
+    'a lease kept too long',
+    book,
+    'atMs >= task.lease!.untilAt',
+    'atMs >= task.lease!.untilAt + 2_000',
+    'a lease was kept too long',
+  ],
+  ['a checkpoint out of order', book, 'step < task.lease.step', 'false', 'went on from an older checkpoint'],
+  [
+    'no fencing',
+    book,
+    'attempt !== undefined && attempt.end === end',
+    'attempt !== undefined',
+    'accepted twice',
+  ],
+  ["anybody's result", book, 'task.lease?.worker === worker', 'task.lease', 'a lie was believed'],
+  [
+    'a node that speaks for anybody',
+    'node/runtime/keeping/call-reader.ts',
+    'caller?.attachment.node !== node',
+    '!caller',
+    'a lie was believed',
+  ],
+  [
+    'a minority that counts',
+    'protocol/keepers/leadership.ts',
+    'Math.floor(stored.length / 2)',
+    'Math.min(1, stored.length - 1)',
+    'acknowledged and lost',
+  ],
+] as const;
+
+test.runIf(isLong).each(bugs)('planted, %s is found', async (name, file, find, replace, sign) => {
+  const createPeer = await plantBug({ file, find, replace });
+  const seed = Array.from({ length: 100 }, (_, at) => at + 1).find((one) =>
+    runQueueSeed(one, { createPeer }).broken.includes(sign),
+  );
+  console.log(`${name}: seed ${seed}`);
+  expect(seed).toBeDefined();
+});
