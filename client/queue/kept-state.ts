@@ -35,8 +35,11 @@ export async function whileKeepingState<State, Result>(
       const text = JSON.stringify(state ?? null);
       const saveThis = () => save(JSON.parse(text), init);
       saving = saving.then(saveThis, saveThis);
-      await saving;
       savedText = text;
+      await saving.catch((error: unknown) => {
+        savedText = '';
+        throw error;
+      });
     },
   };
   async function saveIfChanged(): Promise<void> {
