@@ -31,6 +31,7 @@ const longRuns: Readonly<Record<string, LongRun>> = {
     tests: ['test/teams/contract-net-seeds.test.ts', 'test/teams/coalition-seeds.test.ts'],
   },
   'queue-seeds': { with: { AMPMESH_SEEDS: '1000' }, tests: ['test/work/seeds.test.ts'] },
+  'work-kills': { with: { AMPMESH_BIG: '1' }, tests: ['test/work/kills.test.ts'] },
   claims: { with: { AMPMESH_SEEDS: '50000' }, tests: ['protocol/job/claims.test.ts'] },
   schedules: { with: { AMPMESH_SEEDS: '100000' }, tests: ['test/crdt/schedules.test.ts'] },
   mutants: {

@@ -33,6 +33,10 @@ export const benches: Readonly<Record<string, Bench>> = {
     about: 'ten agents, three nodes, a thousand tasks: rate, latency, memory',
     run: async () => (await import('./tasks.ts')).runTasksBench(),
   },
+  queue: {
+    about: 'tasks a second through a queue on five nodes, against BullMQ on one Redis',
+    run: async () => (await import('./queue.ts')).runQueueBench(),
+  },
   discovery: {
     about: 'how well agents are found by meaning, against BM25',
     run: async ({ data }) =>

@@ -73,6 +73,7 @@ test('each message between agents reaches the other one', async () => {
 test('a node answers what is for itself', async () => {
   await expectHeard(asker, 'ping', 'pong');
   for (const type of ['query', 'claim', 'amend', 'scope'] as const) await expectHeard(asker, type, 'found');
+  await expectHeard(asker, 'queue', 'found');
   await expectHeard(asker, 'sense', 'sensed');
   const asked = helper.next((message) => message.type === 'ballot');
   say(asker, 'decide');

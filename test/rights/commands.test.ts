@@ -13,6 +13,7 @@ const someId = '01890a5d-ac96-774b-bcce-b302099a8057';
 /** What a command needs beside its name to get as far as the node, and to end by itself. */
 const needs: Readonly<Record<string, readonly string[]>> = {
   ask: ['Anybody?', '--timeout', '1', '--out', join(mesh.folder, 'out')],
+  queue: ['add', 'pictures', 'a.png'],
   discover: ['paints'],
   'decisions ask': ['Now?', '--option', 'yes', 'no', '--who', 'paints'],
   'agent run': [behaviour, '--for', '0.3'],

@@ -1,0 +1,183 @@
+/** Five nodes as processes, and `kill -9`. Only with `AMPMESH_BIG=1`: it takes a quarter of an hour. */
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { buildCommand } from '../../cli/build-command.ts';
+import { connectAgent, createAgentKey, openJobs, readAgentKey } from '../../client/index.ts';
+import { QueueLink } from '../../client/queue/index.ts';
+import { RandomStream } from '../../sim/clock/random.ts';
+import { longRuns, nodesAsProcesses, until } from '../harness/nodes.ts';
+
+const long = test.runIf(longRuns.isBig);
+
+async function startFive() {
+  const mesh = nodesAsProcesses();
+  const children: ChildProcess[] = [];
+  onTestFinished(() => {
+    for (const child of children) child.kill('SIGKILL');
+    return mesh.stop();
+  });
+  const command = await buildCommand(join(mesh.folder, 'package'));
+  for (let at = 0; at < 5; at++) await mesh.start({ command });
+  const from = (first: number) =>
+    mesh.nodes
+      .map((_, at) => mesh.nodes[(first + at) % 5]!)
+      .map((node) => ({ url: node.agentUrl, token: node.agentToken }));
+  const agent = await connectAgent({
+    nodes: from(4),
+    name: 'test',
+    key: await createAgentKey(),
+    reconnectMs: 600_000,
+  });
+  onTestFinished(() => agent.close());
+  const patient = { patienceMs: 600_000 };
+  const findKeepers = async () =>
+    (await new QueueLink(agent, undefined, patient).call('keepers', {})).explain;
+  await until(async () => (await findKeepers()).keeperCount === 5);
+  return {
+    ...{ mesh, agent, patient },
+    findLeader: () => findKeepers().then(({ leader }) => mesh.nodes.findIndex(({ did }) => did === leader)),
+    async killAndRestart(at: number) {
+      await mesh.nodes[at]!.kill();
+      await mesh.restart(at, { port: Number(new URL(mesh.nodes[at]!.httpUrl).port) });
+    },
+    startAgent(at: number, args: readonly string[], hear: (line: string) => void) {
+      const program = [join(import.meta.dirname, 'worker-program.ts'), JSON.stringify(from(at)), ...args];
+      const child = spawn(process.execPath, program, { stdio: ['pipe', 'pipe', 'inherit'] });
+      createInterface({ input: child.stdout }).on('line', hear);
+      children.push(child);
+      return child;
+    },
+    async ampmesh(at: number, ...words: readonly string[]) {
+      const { agentUrl, agentToken } = mesh.nodes[at]!;
+      const env = {
+        ...process.env,
+        AMPMESH_HOME: mesh.folder,
+        AMPMESH_NODE: agentUrl,
+        AMPMESH_TOKEN: agentToken,
+      };
+      return (
+        await promisify(execFile)(process.execPath, [command, ...words], { env, cwd: mesh.folder })
+      ).stdout.trim();
+    },
+  };
+}
+
+long(
+  "the asker's node and the team's are killed as --detach returns, and a third has the result",
+  async () => {
+    const { mesh, startAgent, ampmesh, findLeader } = await startFive();
+    const [leader, said] = [await findLeader(), [] as string[]];
+    // Whichever of the two experts coordinates, its node is the leader's, and dies.
+    for (const part of ['white', 'black']) startAgent(leader, [part, '3', '1000'], (line) => said.push(line));
+    await until(() => said.length === 2);
+    writeFileSync(join(mesh.folder, 'a.txt'), 'On the hill. ');
+    const id = await ampmesh((leader + 1) % 5, 'ask', 'Count sheep', '--attach', 'a.txt', '--detach');
+    await Promise.all([leader, (leader + 1) % 5].map((at) => mesh.nodes[at]!.kill()));
+    const killedAtMs = Date.now();
+    const answer = await ampmesh((leader + 3) % 5, 'jobs', 'result', id);
+    console.log(
+      `result after ${Date.now() - killedAtMs} ms\n${await ampmesh((leader + 2) % 5, 'jobs', 'show', id)}`,
+    );
+    for (const part of ['white', 'black'])
+      expect(answer).toContain(`On the hill. The ${part} were counted: 0 1 2`);
+  },
+);
+
+long(
+  'a job of ten minutes goes on from its checkpoints while its carriers and its expert are killed',
+  async () => {
+    const { mesh, agent, patient, startAgent, ampmesh, killAndRestart } = await startFive();
+    const said: string[] = [];
+    const startExpert = () => startAgent(1, ['sheep', '60', '10000'], (line) => said.push(line));
+    const countSteps = () => said.filter((line) => line === 'step').length;
+    let expert = startExpert();
+    await until(() => said.length > 0);
+    const id = await ampmesh(0, 'ask', 'Count sheep', '--detach');
+    const jobs = openJobs(agent, {
+      ...patient,
+      owner: await readAgentKey(readFileSync(join(mesh.folder, 'key'), 'utf8')),
+    });
+    onTestFinished(async () =>
+      console.log(
+        countSteps(),
+        'steps',
+        JSON.stringify(await jobs.show(id), [
+          'state',
+          'attempts',
+          'name',
+          'end',
+          'error',
+          'progress',
+          'lines',
+          'text',
+        ]),
+      ),
+    );
+    for (let kill = 1; kill <= 8; kill++) {
+      let job = await jobs.show(id);
+      for (
+        ;
+        countSteps() < kill * 6 || job.lease === undefined;
+        job = await sleep(2_000).then(() => jobs.show(id))
+      )
+        expect(job.endedAt).toBeUndefined();
+      if (kill % 3 !== 0) await killAndRestart(mesh.nodes.findIndex(({ name }) => name === job.lease!.name));
+      else if (expert.kill('SIGKILL')) expert = startExpert();
+    }
+    expect(await ampmesh(2, 'jobs', 'result', id)).toContain(
+      Array.from({ length: 60 }, (_, at) => at).join(' '),
+    );
+    expect(countSteps()).toBeLessThan(90);
+  },
+);
+
+long('100,000 tasks have one accepted result each after 50 kills of nodes and workers', async () => {
+  const { agent, patient, startAgent, killAndRestart, findLeader } = await startFive();
+  const random = RandomStream.fromSeed(1);
+  const queue = agent.queue<number, [number, number]>('squares', patient);
+  const told: string[] = [];
+  const startWorker = (at: number) => startAgent(at, [], (line) => told.push(line));
+  const workers = Array.from({ length: 20 }, (_, at) => startWorker(at));
+  const ids: string[] = [];
+  const kills = { leaders: 0, others: 0, workers: 0 };
+  // Each kill falls into 2,000 tasks that are being added and done.
+  for (let round = 0; round < 50; round++) {
+    const [leader, before] = [await findLeader(), told.length + random.below(1_000)];
+    const adding = queue.addAll(
+      Array.from({ length: 2_000 }, (_, at) => ids.length + at),
+      { tries: 20 },
+    );
+    await until(() => told.length > before);
+    const [kind, at] = [random.pick(['leaders', 'others', 'workers', 'workers'] as const), random.below(20)];
+    kills[kind] += 1;
+    if (kind !== 'workers') await killAndRestart(kind === 'leaders' ? leader : (leader + 1 + (at % 4)) % 5);
+    else if (workers[at]!.kill('SIGKILL')) workers[at] = startWorker(at);
+    ids.push(...(await adding));
+  }
+  const results: [number, number][] = [];
+  while (results.length < ids.length)
+    results.push(
+      ...(await Promise.all(ids.slice(results.length, results.length + 2_000).map((id) => queue.result(id)))),
+    );
+  expect(results.filter(([square], at) => square !== at ** 2)).toEqual([]);
+  // A killed worker may not have told of its last ones; whatever was told is the result that stands.
+  const standing = new Set(ids.map((id, at) => `${id} ${results[at]![1]}`));
+  expect(told.filter((line) => !standing.has(line))).toEqual([]);
+  const stats = await queue.stats();
+  console.log(
+    kills,
+    `${told.length} acceptances told, ${results.filter(([, attempt]) => attempt > 1).length} tasks ran again`,
+  );
+  expect(stats).toMatchObject({
+    done: 100_000,
+    dead: 0,
+    waiting: 0,
+    working: 0,
+    totals: { added: 100_000, done: 100_000 },
+  });
+});
