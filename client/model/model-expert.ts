@@ -33,7 +33,7 @@ import {
 } from './job-prompt.ts';
 import { digestJson } from './journal.ts';
 import type { Mind } from './mind.ts';
-import { findPart, listComing, partIdOf } from './part-order.ts';
+import { findPart, holdPart, isHeldByOther, listComing, partIdOf } from './part-order.ts';
 import type { Block } from './prompt.ts';
 
 /** What one agent remembers of one job. */
@@ -55,6 +55,8 @@ const furtherGrantsMax = 2;
 const claimedMs = 10_000;
 /** When others are nearer to a request by this factor, it is plainly theirs, and worth no call. Judgement. */
 const nearerFactor = 3;
+/** From this similarity on a node wakes any agent: then the model is asked, whoever else is nearer. */
+const nearMin = 0.2;
 /** Agents that are compared. */
 const comparedMax = 20;
 /** Texts in one search. */
@@ -101,9 +103,8 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
   function askForMore({ view }: Situation): Error {
     const count = (mind.journal.load<number>(`grants ${view.goalId}`) ?? 0) + 1;
     mind.journal.save(`grants ${view.goalId}`, count);
-    return count > furtherGrantsMax
-      ? new BudgetUsedUp()
-      : new Error('Its share of the asker’s budget is used up.');
+    if (count > furtherGrantsMax) return new BudgetUsedUp();
+    return new Error('Its share of the asker’s budget is used up: it asks for another.');
   }
 
   function write(step: string, blocks: readonly Block[], situation: Situation): Promise<string> {
@@ -152,7 +153,7 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
     const mine = hits.filter((one) => one.agent === agent.did);
     // Who is missing from a full list may be as near as the last on it.
     const own = nearest(mine.length === 0 && hits.length >= comparedMax ? hits.slice(-1) : mine);
-    return own * nearerFactor < nearest(hits);
+    return own < nearMin && own * nearerFactor < nearest(hits);
   }
 
   /** Parts that its own rests on: as its author says, by meaning, and as its model said. */
@@ -179,7 +180,8 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
     if (mine !== undefined) return keepUp(mine, situation);
     await situation.sayBlocked([own], listMissing(situation));
     if (!isPartDue(situation)) return [];
-    if (await situation.announce([own])) return writePart(situation);
+    if (!isHeldByOther(own, situation) && (await situation.announce([own])))
+      return writePart(situation).finally(holdPart(own, situation));
     // Another of the same trade is at it; it may come to nothing.
     situation.lookAgainIn(claimedMs);
     return [];

@@ -2,6 +2,7 @@
 import type { TextSimilarity } from '../../protocol/attention/index.ts';
 import { listGivenUp } from '../../protocol/job/coordination.ts';
 import type { JobView } from '../../protocol/job/job-view.ts';
+import { runningIntentions } from '../../protocol/job/roles.ts';
 import type { Requirement } from '../../protocol/messages.ts';
 import type { Situation } from '../job/index.ts';
 
@@ -35,6 +36,30 @@ export function partIdOf(can: string): string {
 }
 
 const idLengthMax = 64;
+
+/** A part that is written sooner needs no more than its claim, which lasts ten seconds, ms. */
+const holdAfterMs = 3_000;
+
+/**
+ * Keep a part beyond its claim, so that another agent of the same trade does not pay for it too, and repeat its writes.
+ * Call the answer when the work ends.
+ */
+export function holdPart(own: string, { space, view }: Situation): () => void {
+  const said = { type: 'progress', task: view.goalId ?? '', fencing: 0, content: { holds: own } } as const;
+  // A refusal reaches the agent's `error` listeners.
+  const timer = setTimeout(() => space?.post(said).catch(() => undefined), holdAfterMs);
+  return () => clearTimeout(timer);
+}
+
+/** Another agent said that it holds the part, and still gives signs of life. */
+export function isHeldByOther(own: string, { space, view, self }: Situation): boolean {
+  const holders = (space?.entries() ?? [])
+    .filter((one) => one.type === 'progress' && typeof one.content === 'object' && one.content.holds === own)
+    .map((one) => one.from);
+  return runningIntentions(view, Date.now()).some(
+    ({ agent, about }) => agent !== self && holders.includes(agent) && about.includes(own),
+  );
+}
 
 /** Parts that others promised, that are not there yet, and that do not wait for `own` themselves. */
 export function listComing(own: string, { view, standing }: Situation): readonly string[] {

@@ -1,5 +1,6 @@
 /** An agent from a file at one node, asked from another: its models, budgets and memory, and its place in a team. */
 import { rmSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { folderOfAgent, pauseFileOf } from '../../cli/agent-file/agent-home.ts';
 import { makeId } from '../../client/connection/index.ts';
@@ -30,6 +31,10 @@ beforeAll(async () => {
         prompt.text.includes('{"reviews"') && !prompt.text.includes('taken care of')
           ? { text: '{"reviews":[{"of":1,"verdict":"concern","why":"It may rain."}]}' }
           : answerPlausibly(prompt),
+      async lengthy(prompt) {
+        const answer = answerPlausibly(prompt);
+        return answer.isJson ? answer : sleep(25_000, answer);
+      },
       pausing(prompt) {
         if (prompt.results.length === 0) writeFileSync(pauseFileOf(folderOfAgent('paused-0')), '');
         return obey(prompt);
@@ -249,6 +254,14 @@ describe('among others', () => {
       [schema!.id],
     ]);
     expect(view.concerns).toMatchObject([{ content: 'It may rain.', isOpen: false }]);
+  });
+
+  test.runIf(isLongRun)('of two of one file only one writes a part that takes long', async () => {
+    await shop.start('twin', { model: shop.model('lengthy') }, { count: 2 });
+    expect((await ask(shop.asker, { query: 'Keep documents' })).end).toBe('complete');
+    expect(
+      shop.server.callsOf('lengthy').filter((one) => one.prompt.text.includes('Write your part')),
+    ).toHaveLength(1);
   });
 
   test('it votes, debates, and bids for what it can do in other words', async () => {

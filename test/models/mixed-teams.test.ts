@@ -56,7 +56,7 @@ test.runIf(isLongRun)('the data job', limit, async () => {
     {
       name: 'adviser',
       can: 'Advises what to do about findings in data',
-      requires: 'the development over time',
+      requires: 'trends over time',
       after: 'trends',
     },
   ];
@@ -72,7 +72,7 @@ test.runIf(isLongRun)('the SaaS job, whose app runs', limit, async () => {
     {
       name: 'manual',
       can: 'Writes the manual of a SaaS app',
-      requires: 'the user interface',
+      requires: 'the web frontend',
       after: 'frontend',
     },
     {
