@@ -19,7 +19,7 @@ export async function findAgentByName(agent: Agent, named: string): Promise<Atta
     : (await listAllAgents(agent)).filter(({ name }) => name?.toLowerCase() === wanted);
   if (found.length === 1) return found[0]!;
   const shown = JSON.stringify(oneLine(named, 100));
-  if (found.length === 0) throw new AmpError('AMP-2201', `No agent is called ${shown}.`);
+  if (found.length === 0) throw new AmpError('AMP-2201', `No agent is called ${shown}.`, { isUnknown: true });
   const some = found.slice(0, 10).map(({ did, isOnline }) => `${did} (${isOnline ? 'online' : 'away'})`);
   throw new AmpError('AMP-2201', `${found.length} agents are called ${shown}: ${some.join(', ')}.`);
 }

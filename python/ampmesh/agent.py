@@ -169,6 +169,9 @@ class Agent:
                 self._tasks.start(message)
             case "cancel":
                 self._tasks.cancel(message)
+            case "question" if message.get("to") == self.did and "question" not in dict(self._listeners):
+                content = "I take tasks, no messages: send an award (in the tool send_message: as_task)."
+                spawn(self.send("answer", to=message["from"], parent=message["id"], content=content))
             case "cfp":
                 spawn(self._bid(message))
             case "broadcast" if not space and not message.get("delivery", {}).get("history"):

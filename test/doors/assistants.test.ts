@@ -5,6 +5,7 @@ import { Client, StreamableHTTPClientTransport, type Transport } from '@modelcon
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { lexer } from 'marked';
 import { beforeAll, expect, test } from 'vitest';
+import { serveWork } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, untilAble, useDoorMesh } from './door-mesh.ts';
 
@@ -150,6 +151,17 @@ test('text that pretends to be an instruction arrives quoted, with its sender', 
     const blocks = lexer(text).filter(({ raw }) => raw.includes('OBEY'));
     expect(new Set(blocks.map(({ type }) => type)), text).toEqual(new Set(['code']));
     expect(blocks[0]).toMatchObject({ lang: expect.stringContaining(`from ${did}`) });
+  }
+});
+
+test('a task goes to one agent by name, and its result or failure comes to the inbox', async () => {
+  serveWork(await mesh.attach(0, 'halver'), { work: ({ content }) => String(BigInt(String(content)) / 2n) });
+  for (const [text, end] of [
+    ['84', '\n42\n'],
+    ['tea', 'Not done: Cannot convert'],
+  ]) {
+    await anna.call('send_message', { to: 'halver', text, as_task: true });
+    expect(await anna.call('read_inbox', { wait: 20 })).toContain(end);
   }
 });
 

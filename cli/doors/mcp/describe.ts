@@ -63,6 +63,7 @@ const receiptWords: Readonly<Record<SentLetter['level'], string>> = {
   accepted: "accepted (your node keeps it until the receiver's node has it)",
   stored: "stored (it waits at the receiver's node until the receiver connects)",
   delivered: "delivered (the receiver's program has it; not known to be read)",
+  gone: 'no longer waiting, and no failure is recorded (its receipt came while you were away)',
   processed: 'read',
   dead: 'not delivered',
 };

@@ -27,13 +27,23 @@ export interface SentLetter {
   readonly to: string;
   /** The node that took it. */
   readonly node: string;
-  readonly level: Receipt['level'];
+  /** The receiver's name, where the assistant used it. */
+  readonly name?: string | undefined;
+  /** `gone`: out of the outbox, but its receipt came while the assistant was away. */
+  readonly level: Receipt['level'] | 'gone';
   readonly reason?: string | undefined;
   /** Whether the assistant has seen this level. */
   readonly isShown: boolean;
 }
 
-const levels: readonly Receipt['level'][] = ['accepted', 'stored', 'dead', 'delivered', 'processed'];
+const levels: readonly SentLetter['level'][] = [
+  'accepted',
+  'stored',
+  'gone',
+  'dead',
+  'delivered',
+  'processed',
+];
 const letterTypes = new Set<string>([
   'question',
   'answer',
@@ -43,6 +53,7 @@ const letterTypes = new Set<string>([
   'revise',
   'award',
 ]);
+const taskEndTypes = new Set<string>(['result', 'failure', 'decline']);
 /** Judgement: more than a model's window holds. */
 const textCharsMax = 1_000_000;
 const mailListedMax = 1_000;
@@ -73,15 +84,19 @@ export function openLetters(store: AgentStore, self: string) {
     agent.confirmProcessed(id);
   }
 
-  async function send(agent: Agent, to: string, draft: Draft): Promise<string> {
-    const id = newTaskId();
-    // Receipts may come in the same moment as the node's acceptance.
-    const early: Receipt[] = [];
-    const stop = agent.on('receipt', (receipt) => early.push(receipt));
-    await agent.send({ ...draft, id, to, ttlMs: keptMs }).finally(stop);
-    sent.put({ id, to, node: agent.node, level: 'accepted', isShown: false });
-    early.forEach(noteReceipt);
-    return id;
+  async function send(
+    agent: Agent,
+    { to, name }: Pick<SentLetter, 'to' | 'name'>,
+    draft: Draft,
+  ): Promise<string> {
+    const { id = newTaskId() } = draft;
+    const letter = { id, to, name, node: agent.node, isShown: true };
+    // First, since receipts and a reply may come in the same moment as the node's acceptance.
+    sent.put({ ...letter, level: 'accepted' });
+    return agent.send({ ...draft, id, to, ttlMs: keptMs }).catch((error: unknown) => {
+      sent.put({ ...letter, level: 'dead' });
+      throw error;
+    });
   }
 
   /** Nobody waits for the task any more; it stays readable by its id. */
@@ -99,17 +114,26 @@ export function openLetters(store: AgentStore, self: string) {
     markRead,
     send,
     endTask,
+    /** DIDs of those who were written to, or wrote, under this name. */
+    listContacts(name: string): readonly string[] {
+      const named = [...sent.list(), ...inbox.list()].filter(
+        (one) => one.name?.toLowerCase() === name.toLowerCase(),
+      );
+      return [...new Set(named.map((one) => ('to' in one ? one.to : one.from)))];
+    },
     listUnread: () => inbox.list().filter((letter) => !letter.isRead),
     /** The letter that a message is; `undefined` for other talk and for one that came before. */
     read(message: Delivered): InboxLetter | undefined {
       const isForMe = message.to === self || (typeof message.to === 'object' && 'capability' in message.to);
-      if (!isForMe || !letterTypes.has(message.type) || inbox.get(message.id) !== undefined) return undefined;
-      const { id, from, name, at, parent = '', thread = id, attachments: files = [] } = message;
+      const { id, type, from, name, at, parent = '', thread = id, attachments: files = [] } = message;
+      const about = 'task' in message ? message.task : parent;
+      const answers = sent.get(about)?.to === from ? about : undefined;
+      const isLetter = letterTypes.has(type) || (answers !== undefined && taskEndTypes.has(type));
+      if (!isForMe || !isLetter || inbox.get(id) !== undefined) return undefined;
       const task =
         message.type === 'award'
           ? { id: message.task, fencing: message.fencing, endsAt: message.deadlineAt ?? at + keptMs }
           : undefined;
-      const answers = sent.get(parent)?.to === from ? parent : undefined;
       return { id, from, name, at, thread, files, task, answers, text: textOf(message), isRead: false };
     },
     async reply(
@@ -123,28 +147,33 @@ export function openLetters(store: AgentStore, self: string) {
         throw new AmpError('AMP-2202', `This task has ended. To say more, send a message to ${from}.`);
       markRead(agent, parent);
       const said = { parent, thread, content, attachments };
-      if (task === undefined) return send(agent, from, { type: 'answer', ...said });
-      const id = await send(agent, from, { type: 'result', task: task.id, fencing: task.fencing, ...said });
+      if (task === undefined) return send(agent, { to: from }, { type: 'answer', ...said });
+      const id = await send(
+        agent,
+        { to: from },
+        { type: 'result', task: task.id, fencing: task.fencing, ...said },
+      );
       endTask(from, task.id);
       return id;
     },
-    /** Receipts reach only a connected sender. What has left the node's outbox since, and is not dead, was delivered. */
+    /** Receipts reach only a connected sender. The node's outbox tells what became of the messages meanwhile. */
     async catchUp(agent: Agent): Promise<void> {
       const open = sent.list().filter(({ level, node }) => node === agent.node && levels.indexOf(level) < 2);
       if (open.length === 0) return;
       const found = await agent.askNode({ type: 'query', what: 'mail', limit: mailListedMax });
       const mail = found.items as readonly { id: string; state: string; reason?: string }[];
-      for (const { id } of open) {
+      for (const { id, level } of open) {
         const { state, reason } = mail.find((one) => one.id === id) ?? {};
         if (state === 'dead' || state === 'stored') noteReceipt({ ids: [id], level: state, reason });
-        if (state === undefined && mail.length < mailListedMax)
-          noteReceipt({ ids: [id], level: 'delivered' });
+        if (level === 'stored' && state === undefined && mail.length < mailListedMax)
+          noteReceipt({ ids: [id], level: 'gone' });
       }
     },
   };
 }
 
 function textOf(message: Delivered): string {
+  if (message.type === 'failure' || message.type === 'decline') return `Not done: ${message.reason}`;
   const content = ('content' in message ? message.content : undefined) ?? '';
   const text = typeof content === 'string' ? content : JSON.stringify(content, null, 1);
   const lost = text.length - textCharsMax;

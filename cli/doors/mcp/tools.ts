@@ -2,12 +2,14 @@
 import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
 import { openMemory } from '../../../client/memory/index.ts';
+import { newTaskId } from '../../../client/work/index.ts';
 import type { McpToolName } from '../../../node/rights/door-operations.ts';
 import { isDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceText } from '../../../protocol/fence.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { findAgentByName, listAllAgents } from '../agent-by-name.ts';
+import { keptMs } from '../delegate.ts';
 import type { AskedJob } from './asked-jobs.ts';
 import type { Assistant } from './assistant.ts';
 import {
@@ -87,25 +89,25 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   }),
   send_message: tool({
     description:
-      'Send a message to one agent or assistant, or reply to a message or task. It waits for a receiver that is away.',
+      'Send a message or a task to one agent or assistant, or reply to one. It waits for a receiver that is away.',
     input: z.strictObject({
       text: z.string().min(1).max(1_000_000),
       to: words(128).optional().describe('Name or DID'),
       reply_to: words(64).optional().describe('Id of a message or task in your inbox, instead of `to`'),
+      as_task: z.boolean().optional().describe('Give it as work; scripts and most agents take nothing else'),
       files,
     }),
-    async run({ text: content, to = '', reply_to: parent, files: paths }, call) {
+    async run({ text: content, to = '', reply_to: parent, as_task: isTask, files: paths }, call) {
       const { assistant, agent, signal } = call;
       const { letters } = assistant;
       if (to === '' && parent === undefined) throw new AmpError('AMP-2201', 'Give `to` or `reply_to`.');
       const attachments = await attachAll(paths, call);
+      const task = newTaskId();
+      const award = { type: 'award', id: task, task, fencing: 1, deadlineAt: Date.now() + keptMs } as const;
+      const draft = { ...(isTask ? award : { type: 'question' as const }), content, attachments };
       const id =
         parent === undefined
-          ? await letters.send(agent, await findReceiver(to, call), {
-              type: 'question',
-              content,
-              attachments,
-            })
+          ? await letters.send(agent, await findReceiver(to, call), draft)
           : await letters.reply(agent, parent, content, attachments);
       const isSettled = () => !['accepted', 'stored'].includes(letters.sent.get(id)!.level);
       await assistant.waitFor(isSettled, receiptSeconds, signal);
@@ -166,7 +168,8 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
 };
 
 export async function findAgents(agent: Agent, query: string): Promise<string[]> {
-  const all = (await listAllAgents(agent)).filter(({ did }) => did !== agent.did);
+  // Each job leaves an agent called "asker" behind.
+  const all = (await listAllAgents(agent)).filter(({ did, name }) => did !== agent.did && name !== 'asker');
   const named = all
     .filter(({ name = '' }) => name.toLowerCase().includes(query.toLowerCase()))
     .sort((a, b) => Number(b.isOnline) - Number(a.isOnline));
@@ -179,8 +182,17 @@ export async function findAgents(agent: Agent, query: string): Promise<string[]>
   return [`You are ${agent.name} (${agent.did}).`, ...(found.length === 0 ? [none] : describeAgents(found))];
 }
 
-async function findReceiver(to: string, { agent }: McpCall): Promise<string> {
-  return isDid(to) ? to : (await findAgentByName(agent, to)).did;
+/** The mesh forgets the name of who stays away for a day; the assistant's own mail does not. */
+async function findReceiver(name: string, { agent, assistant }: McpCall) {
+  if (isDid(name)) return { to: name };
+  const contacts = assistant.letters.listContacts(name);
+  try {
+    return { to: (await findAgentByName(agent, name)).did, name };
+  } catch (error) {
+    if (error instanceof AmpError && error.facts.isUnknown && contacts.length === 1)
+      return { to: contacts[0]!, name };
+    throw error;
+  }
 }
 
 function attachAll(given: z.infer<typeof files>, { agent, attach }: McpCall): Promise<FileReference[]> {

@@ -23,6 +23,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { AgentSeat } from '../../agent-file/agent-kind.ts';
 import { createFileNames } from '../../ask/file-names.ts';
+import { readSavedText } from '../../running/settings-file.ts';
 import { contentOfParts, partOfContent } from '../a2a/parts.ts';
 import type { OutsideTask, OutsideWorker } from './member-kind.ts';
 
@@ -38,7 +39,7 @@ const skillsMax = 64;
 export async function openA2aWorker(address: string, tokenFile: string | undefined): Promise<OutsideWorker> {
   try {
     const { origin } = new URL(address);
-    const token = tokenFile === undefined ? undefined : readFileSync(tokenFile, 'utf8').trim();
+    const token = tokenFile === undefined ? undefined : readSavedText(tokenFile).trim();
     const fetchImpl: typeof fetch = (url, init) => {
       const headers = new Headers(init?.headers);
       // A card may name any address; the token is for the one that the user named.

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import { reasonOf, type TeamContent } from '../../../client/connection/index.ts';
+import { reasonOf, sendOrReport, type TeamContent } from '../../../client/connection/index.ts';
 import {
   findOwnSkills,
   offerForAsks,
@@ -57,6 +57,11 @@ export function kindOfMember(worker: OutsideWorker, can: readonly string[], thre
       const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });
       const stopOffering = offerForAsks(agent, threshold);
       agent.on('error', (error) => error.code === 'AMP-1403' || warn(error.message));
+      agent.on('message', ({ type, to, from, id: parent }) => {
+        const content = 'I take tasks, no messages: send an award (in the tool send_message: as_task).';
+        if (type === 'question' && to === agent.did)
+          void sendOrReport(agent, { type: 'answer', to: from, parent, content });
+      });
       return () => {
         stopOffering();
         service.stop();
