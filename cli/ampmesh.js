@@ -2,16 +2,14 @@
 // A node shares its machine with agents and models: with V8's own choice (64 MiB for young objects, four helper
 // threads with an arena each) it would hold half as much memory again. V8 takes these at its start only.
 // Plain JavaScript, so that even an old Node can read it and say what is wrong.
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 // The whole module: an old Node lacks the name, and would not even start to read this file for a named import.
 import module from 'node:module';
+import { fileURLToPath } from 'node:url';
 
 const [major, minor] = process.versions.node.split('.').map(Number);
 if (major < 22 || (major === 22 && minor < 18)) {
-  process.stderr.write(
-    `ampmesh needs Node 22.18 or newer; this is ${process.version}. In a clone, "npm ci" brings Node 24: use "npx ampmesh" or "npm start".\n`,
-  );
-  process.exit(2);
+  await handOver();
 }
 module.enableCompileCache?.();
 // A clone has the source; the published package what was built from it, with a copy of this file beside it.
@@ -20,3 +18,23 @@ const places = ['./main.ts', './main.js', '../dist/cli/main.js'].map(
 );
 const { main } = await import(places.find((place) => existsSync(place)).href);
 await main(process.argv.slice(2));
+
+/** A clone has a newer Node of its own: run the command there, and end as it ends. */
+async function handOver() {
+  const own = fileURLToPath(new URL('../node_modules/node/bin/node', import.meta.url));
+  if (!existsSync(own) || realpathSync(own) === realpathSync(process.execPath)) {
+    process.stderr.write(
+      `ampmesh needs Node 22.18 or newer; this is ${process.version}. In a clone, "npm ci" brings one.\n`,
+    );
+    process.exit(2);
+  }
+  const self = fileURLToPath(import.meta.url);
+  const flags = readFileSync(self, 'utf8').split('\n')[0].match(/--\S+/g);
+  const { spawn } = await import('node:child_process');
+  const child = spawn(own, [...flags, self, ...process.argv.slice(2)], { stdio: 'inherit' });
+  process.title = 'ampmesh';
+  process.on('SIGTERM', () => child.kill('SIGTERM'));
+  // A terminal sends Ctrl-C to both processes itself.
+  process.on('SIGINT', () => process.stdin.isTTY || child.kill('SIGINT'));
+  process.exit(await new Promise((resolve) => child.on('exit', (code) => resolve(code ?? 1))));
+}

@@ -1,4 +1,5 @@
 /** Follow the event logs of nodes, as server-sent events, until told to stop. */
+import { once } from 'node:events';
 import type { MeshEvent } from '../node/runtime/core/index.ts';
 import type { NodeAccess } from './local-nodes.ts';
 import { request } from './node-client.ts';
@@ -26,6 +27,8 @@ export async function followEvents(node: NodeAccess, init: FollowEventsInit): Pr
         const data = part.split('\n').find((line) => line.startsWith('data: '));
         if (data !== undefined) init.onEvent(JSON.parse(data.slice(6)) as MeshEvent);
       }
+      // Nobody reads what was printed: read no more either, and the node keeps the rest on its disk.
+      if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain', { signal: init.signal });
     }
   } catch (error) {
     if (init.signal.aborted) return;

@@ -2,9 +2,9 @@
  * The nodes that run on this machine: each writes a small file while it runs, so that `ampmesh ask` in another
  * terminal finds it without being told. Only the user who started the node can read it.
  */
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { AmpError } from '../protocol/errors.ts';
 import { note } from './screen.ts';
 
@@ -19,6 +19,13 @@ export interface LocalNode {
   /** For agents; nodes of an older release have none. */
   readonly agentTokenFile?: string;
   readonly startedAtMs: number;
+  /** Its project: the folder of its file of settings, or else where it was started. */
+  readonly folder?: string;
+  readonly config?: string | undefined;
+  /** Whether it was started without another node to connect to. */
+  readonly isFirst?: boolean;
+  /** What other nodes join with. */
+  readonly link?: string;
 }
 
 function folder(): string {
@@ -91,10 +98,12 @@ export interface NodeChoice {
   readonly token?: string | undefined;
   /** Where the token is, unless it is given itself. */
   readonly tokenFile?: string | undefined;
+  /** A program reads the output, and is not told which node was taken. */
+  readonly json?: boolean | undefined;
 }
 
 /**
- * The nodes that a command may use, best first: those named by flag or `AMPMESH_NODE`, else all on this machine.
+ * The nodes that a command may use, best first: those named by flag or `AMPMESH_NODE`, else those of this project.
  * @throws AmpError AMP-1503 when there is none.
  */
 export function findNodes(
@@ -111,9 +120,40 @@ export function findNodes(
     readTokenFile(environment.AMPMESH_TOKEN_FILE);
   if (named === undefined) {
     if (running.length === 0) throw new AmpError('AMP-1503', 'No node runs on this machine.');
-    return running.map((node) => accessOf(node, speaker, token));
+    const own = nodesOfProject(running, process.cwd());
+    if (choice.json !== true) note(`Node ${describe(own[0]!)}`);
+    return own.map((node) => accessOf(node, speaker, token));
   }
   return named.split(',').map((one) => toAccess(one.trim(), running, speaker, token));
+}
+
+/**
+ * The mesh of the nearest folder, from `here` upward, in which a node was started. Outside all of them, the only mesh
+ * of this machine. @throws AmpError AMP-1503 rather than guess, or pass over a project whose node does not run.
+ */
+export function nodesOfProject(running: readonly LocalNode[], here: string): readonly LocalNode[] {
+  const fail = (what: string): never => {
+    throw new AmpError('AMP-1503', `${what} Choose one with --node: ${running.map(describe).join('; ')}.`);
+  };
+  const isOneMesh = (nodes: readonly LocalNode[]) =>
+    new Set(nodes.map(({ mesh }) => mesh)).size === 1 &&
+    new Set(nodes.filter((one) => one.isFirst).map((one) => one.folder)).size <= 1;
+  const near = running.filter((node) => node.folder === here);
+  if (near.length > 0) {
+    const named = [...new Set([...near, ...running])].filter(({ mesh }) => mesh === near[0]!.mesh);
+    return isOneMesh(named) ? named : named.filter((node) => near.includes(node));
+  }
+  // A node of the first release does not say where it belongs.
+  if (existsSync(join(here, 'ampmesh.yaml')) && running.every((node) => node.folder !== undefined))
+    return fail(`The node of ${join(here, 'ampmesh.yaml')} does not run, only those of other projects.`);
+  if (dirname(here) !== here) return nodesOfProject(running, dirname(here));
+  return isOneMesh(running)
+    ? running
+    : fail('Nodes of several projects run, and none was started in this folder.');
+}
+
+function describe({ name, mesh, httpUrl }: LocalNode): string {
+  return `"${name}" of mesh "${mesh}" at ${httpUrl}`;
 }
 
 function accessOf(node: LocalNode, speaker: CommandSpeaker, token: string | undefined): NodeAccess {

@@ -10,6 +10,7 @@ export interface NodeLog {
   fatal(facts: object, message: string): void;
   /** One line for an event of the mesh; what agents said stays at debug. */
   event(event: MeshEvent): void;
+  setLevel(level: string): void;
 }
 
 const quietKinds = new Set([
@@ -20,7 +21,17 @@ const quietKinds = new Set([
   'capability',
   'members',
   'model-call',
+  'outcome',
+  'blob-fetched',
+  // Neighbours come and go as `peer-up` and `peer-down`; these say the same of their beacons.
+  'node-up',
+  'node-down',
+  'nodes-up',
+  'nodes-down',
 ]);
+
+/** More events of one kind within this time are counted in one line; `ampmesh events` has each. */
+const burst = { linesMax: 20, ms: 10_000 };
 
 export function createNodeLog(level: string, node: string): NodeLog {
   const isForPeople = process.stderr.isTTY === true;
@@ -30,13 +41,32 @@ export function createNodeLog(level: string, node: string): NodeLog {
   const toPipe = (line: string): unknown => pipe.write(escapeHidden(line, 'json'));
   const target = { write: isForPeople ? (line: string) => note(...describeRecord(line)) : toPipe };
   const log = pino(options, target);
+  const counts = new Map<string, number>();
+
+  function isWithinBurst(kind: string): boolean {
+    const count = (counts.get(kind) ?? 0) + 1;
+    counts.set(kind, count);
+    if (count === 1) setTimeout(endBurst, burst.ms, kind).unref();
+    return count <= burst.linesMax;
+  }
+
+  function endBurst(kind: string): void {
+    const count = (counts.get(kind) ?? 0) - burst.linesMax;
+    if (count > 0) log.info({ kind, count }, 'more of the same');
+    counts.delete(kind);
+  }
+
   return {
     isForPeople,
+    setLevel(next) {
+      log.level = next;
+    },
     info: (facts, message) => log.info(facts, message),
     fatal: (facts, message) => log.fatal(facts, message),
     event({ kind, seq: _seq, atMs: _atMs, node: _node, ...facts }) {
       if (quietKinds.has(kind)) log.debug(facts, kind);
-      else log.info(withoutPayload(facts), kind);
+      else if (log.isLevelEnabled('debug') || isWithinBurst(kind))
+        log[facts.isFault === true ? 'warn' : 'info'](withoutPayload(facts), kind);
     },
   };
 }
@@ -54,6 +84,10 @@ function describeRecord(line: string): readonly Line[] {
   const { level, time, node, msg, ...facts } = JSON.parse(line) as Record<string, unknown>;
   const clock = new Date(Number(time)).toTimeString().slice(0, 8);
   const name = (pino.levels.labels[Number(level)] ?? '').toUpperCase();
+  if (msg === 'problem')
+    return [`${clock} ${name} ${String(node)}: ${String(facts.what)}`, `    ${String(facts.todo)}`];
+  if (msg === 'problem-over')
+    return [`${clock} ${name} ${String(node)}: no longer so: ${String(facts.what)}`];
   return [
     `${clock} ${name} ${String(node)}: ${String(msg)}`,
     ...Object.entries(facts).map(([fact, value]) =>

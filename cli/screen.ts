@@ -71,7 +71,10 @@ export function coloured(line: string): Shown {
 
 /** A command to be copied: a terminal wraps it without breaking it. */
 export function command(...words: readonly string[]): Shown {
-  return new Shown([`  ${words.map(shellWord).join(' ')}`]);
+  // Who came through npm has no `ampmesh` on the path.
+  const viaNpm =
+    words[0] === 'ampmesh' && /^("?ampmesh|node cli\/ampmesh)/.test(process.env.npm_lifecycle_script ?? '');
+  return new Shown([`  ${viaNpm ? 'npx ' : ''}${words.map(shellWord).join(' ')}`]);
 }
 
 /** One word of a POSIX shell, whatever it holds. @see Bash manual, ANSI-C quoting */

@@ -16,7 +16,7 @@ export interface NodeSettings
   extends Required<
     Omit<
       NodeInit,
-      'attachmentLifetimeMs' | 'voteDelayMs' | 'voteFault' | 'onFatal' | 'onEvent' | 'openDoors' | 'time'
+'attachmentLifetimeMs' | 'voteDelayMs' | 'voteFault' | 'onFatal' | 'onEvent' | 'onReload' | 'openDoors' | 'time'
     >
   > {
   readonly voteDelayMs: number;
@@ -173,6 +173,25 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: '',
     about: 'folder of local models; empty: the hub',
     isPath: true,
+  },
+  keepEvents: {
+    kind: 'count',
+    fallback: 20_000,
+    about: 'events kept, and messages for ampmesh why',
+    must: beSome,
+  },
+  keepDeadLetters: { kind: 'count', fallback: 20_000, about: 'undelivered messages kept', must: beSome },
+  keepFilesDays: { kind: 'count', fallback: 0, about: 'days after which files are removed; 0: never' },
+  keepAgentsDays: {
+    kind: 'count',
+    fallback: 0,
+    about: 'days after which an absent agent with its own key is forgotten; 0: never',
+  },
+  agentSilenceMs: {
+    kind: 'count',
+    fallback: 120_000,
+    about: 'ms without an answer to a ping after which an agent is gone; ten times as long on loopback',
+    must: { be: '1000 or more', fits: (text) => Number(text) >= 1_000 },
   },
   logLevel: {
     kind: 'text',

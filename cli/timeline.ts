@@ -103,6 +103,15 @@ export function createTimeline(init: TimelineInit): Timeline {
         const named = peers.map((peer) => peer.slice(-8)).join(', ');
         return line(event.atMs, event.node, `misses ${event.count} nodes`, named);
       }
+      case 'events-missed':
+        return line(
+          event.atMs,
+          event.node,
+          'no longer keeps',
+          `${event.count} events that were not read in time`,
+        );
+      case 'problem':
+        return line(event.atMs, event.node, 'has a problem', String(event.what));
       case 'dead-letter':
         return line(
           event.atMs,

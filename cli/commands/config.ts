@@ -1,13 +1,26 @@
-/** `ampmesh config show`: every setting, its value, and with `--origin` where it came from. */
+/** `ampmesh config show|reload`: every setting, its value and where it came from; a node reads them again. */
 import type { Command } from 'commander';
+import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { settleNode } from '../running/joined-mesh.ts';
 import { json, print, table } from '../screen.ts';
 import { settingNames, settings, toFlag, toVariable } from '../settings.ts';
 
 export function addConfigCommand(program: Command): void {
-  program
-    .command('config')
-    .summary('look at the settings')
+  const config = program.command('config').summary('look at the settings, or have a node read them again');
+  withOperatorFlags(config.command('reload'))
+    .summary('have a running node read its file of settings again')
+    .addHelpText('before', 'Examples:\n  ampmesh config reload\n')
+    .action(async (flags: OperatorFlags) => {
+      const done = await callAsOperator<Record<'applied' | 'needRestart', string[]>>(flags, 'POST /upkeep', {
+        chore: 'reload',
+      });
+      if (flags.json === true) return print(json(done));
+      print(
+        done.applied.length > 0 ? `In force now: ${done.applied.join(', ')}.` : 'Nothing new is in force.',
+      );
+      if (done.needRestart.length > 0) print(`Only after a restart: ${done.needRestart.join(', ')}.`);
+    });
+  config
     .command('show')
     .summary('every setting and its value')
     .addHelpText(

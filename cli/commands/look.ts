@@ -1,6 +1,7 @@
 /** `ampmesh status|peers|agents|events|discover|mail`: look at a running node. Each has a `--json` twin. */
 import type { Command } from 'commander';
-import { connectAgent, createAgentKey, printableLine } from '../../client/index.ts';
+import { AmpError, connectAgent, createAgentKey, printableLine } from '../../client/index.ts';
+import type { Problem } from '../../node/adapters/peers/index.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { OutcomeEvidence } from '../../node/runtime/experience/index.ts';
 import { followEvents } from '../follow-events.ts';
@@ -9,6 +10,8 @@ import { type CommandSpeaker, findNodes, type NodeAccess } from '../local-nodes.
 import { readView } from '../node-client.ts';
 import { json, note, print, table } from '../screen.ts';
 import { createTimeline } from '../timeline.ts';
+
+const mailPageLength = 200;
 
 interface LookFlags {
   readonly node?: string;
@@ -35,10 +38,12 @@ export function addLookCommands(program: Command): void {
     'what a node is doing',
     '  ampmesh status\n  ampmesh status --json | jq .mail',
   ).action(async (flags: LookFlags) => {
-    const status = await readView<Record<string, unknown>>(firstNode(flags), '/status');
+    const status = await readView<{ problems?: Problem[] }>(firstNode(flags), '/status');
     if (flags.json === true) return print(json(status));
-    for (const [key, value] of Object.entries(status))
+    const { problems = [], ...facts } = status;
+    for (const [key, value] of Object.entries(facts))
       print(`${key.padEnd(18)} ${typeof value === 'object' ? json(value) : String(value)}`);
+    for (const { level, what, todo } of problems) print(`${level.padEnd(18)} ${what} ${todo}`);
   });
   addLook(
     program,
@@ -84,18 +89,35 @@ export function addLookCommands(program: Command): void {
     '  ampmesh mail\n  ampmesh mail --resend <id>',
   )
     .option('--resend <id>', 'try a dead letter again')
-    .action(async (flags: LookFlags & { readonly resend?: string }) => {
+    .option('--page <number>', `which ${mailPageLength} to show; JSON has all unless a page is named`)
+    .action(async (flags: LookFlags & { readonly resend?: string; readonly page?: string }) => {
       const node = firstNode(flags);
       if (flags.resend !== undefined)
         return print(json(await readView(node, `/mail/${flags.resend}/resend`, { method: 'POST' })));
       const mail = await readView<
         { id: string; state: string; reason?: string; receiver: string; bytes: number }[]
       >(node, '/mail');
-      if (flags.json === true) return print(json(mail));
+      const [page, pageCount] = [
+        Number(flags.page ?? 1),
+        Math.max(1, Math.ceil(mail.length / mailPageLength)),
+      ];
+      if (!Number.isInteger(page) || page < 1 || page > pageCount)
+        throw new AmpError('AMP-1502', `--page must be from 1 to ${pageCount}, not "${flags.page}".`);
+      const shown = mail.slice((page - 1) * mailPageLength, page * mailPageLength);
+      if (flags.json === true) return print(json(flags.page === undefined ? mail : shown));
       printTable(
         ['message', 'state', 'reason', 'to', 'bytes'],
-        mail.map((one) => [one.id, one.state, one.reason ?? '', shortDid(one.receiver), String(one.bytes)]),
+        shown.map((one) => [one.id, one.state, one.reason ?? '', shortDid(one.receiver), String(one.bytes)]),
       );
+      if (pageCount > 1)
+        note(`Page ${page} of ${pageCount}, ${mail.length} messages in all; others with --page.`);
+      const dropped = (await readView<{ ignored: Record<string, number> }>(node, '/status')).ignored[
+        'delivery dead-dropped'
+      ];
+      if (dropped !== undefined)
+        note(
+          `${dropped} older dead letters gave way since the node started; the setting keepDeadLetters keeps more.`,
+        );
     });
   addLook(
     program,

@@ -1,4 +1,6 @@
 /** `ampmesh node`: run one node until it is told to stop. */
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { RunningNode } from '../../node/start-node.ts';
 import { openDoors } from '../doors/index.ts';
@@ -49,6 +51,11 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   const node = await startNode({
     ...values,
     openDoors,
+    async onReload() {
+      const { values: next } = await settleNode({ ...sources, flags: { ...joined, ...flags } });
+      log.setLevel(next.logLevel);
+      return { ...next };
+    },
     onEvent: (event) => log.event(event),
     onFatal(error) {
       log.fatal(
@@ -60,6 +67,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   });
   remember();
   const stopCarrying = carryJobsAt(node, values.name, (error) => log.info({ error }, 'could not carry jobs'));
+  const config = file === undefined || !existsSync(file) ? undefined : resolve(file);
   const forget = publishLocalNode({
     name: values.name,
     pid: process.pid,
@@ -69,6 +77,10 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     tokenFile: node.tokenFile,
     agentTokenFile: node.agentTokenFile,
     startedAtMs,
+    config,
+    folder: config === undefined ? process.cwd() : realpathSync(dirname(config)),
+    isFirst: values.bootstrap.length === 0 && !values.mdns,
+    link: linkOf(node.transport.addresses(), values),
   });
   if (log.isForPeople) printBanner(node, values, Date.now() - startedAtMs);
   else
@@ -109,9 +121,27 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   process.once('SIGINT', () => void stop('SIGINT'));
 }
 
+function isLocal(address: string): boolean {
+  return /^\/ip(4\/127\.|6\/::1\/)/.test(address);
+}
+
+/** It leads to this node, and to those that this one started from. */
+function linkOf(
+  addresses: readonly string[],
+  { mesh, swarmKey, operators, bootstrap }: NodeSettings,
+): string {
+  const all = [...addresses, ...bootstrap];
+  const outside = all.filter((address) => !isLocal(address));
+  return writeJoinLink({
+    mesh,
+    operators,
+    bootstrap: (outside.length > 0 ? outside : all).slice(0, 8),
+    ...(swarmKey === '' ? {} : { swarmKey }),
+  });
+}
+
 function printBanner(node: RunningNode, values: NodeSettings, readyMs: number): void {
   const addresses = node.transport.addresses();
-  const isLocal = (address: string) => /^\/ip(4\/127\.|6\/::1\/)/.test(address);
   const list = (label: string, items: readonly string[]) =>
     items.map((address, at) => `  ${(at === 0 ? label : '').padEnd(11)}${address}`);
   const outside = addresses.filter((address) => !isLocal(address));
@@ -129,8 +159,11 @@ function printBanner(node: RunningNode, values: NodeSettings, readyMs: number): 
       : ['Only this machine reaches it. For others: --listen /ip4/0.0.0.0/tcp/4001']),
     '',
     'Next, in another terminal:',
-    '  ampmesh ask "what stands out in this data?" --attach your.csv',
-    commandLine('ampmesh', ...secondNode(addresses, values)),
+    commandLine('ampmesh', 'doctor'),
+    commandLine('ampmesh', 'ask', 'what stands out in this data?', '--attach', 'your.csv'),
+    ...(outside.length > 0
+      ? [`${commandLine('ampmesh', 'link')}    # what further nodes join with`]
+      : [commandLine('ampmesh', ...secondNode(addresses, values))]),
     ...(values.swarmKey === '' ? [] : ['  (the link opens the mesh: give it to nobody who may not join)']),
     '',
   ];

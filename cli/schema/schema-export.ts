@@ -14,6 +14,9 @@ import { innerForms } from './inner-forms.ts';
 
 type JsonSchema = Record<string, unknown>;
 
+/** A newer node may add fields to these. */
+const saidByNodes = ['welcome', 'found', 'sensed', 'event', 'error', 'sign_request', 'receipt', 'pong', 'sync'];
+
 /** Every file of `protocol/schema/`, by name, as text. */
 export function renderSchemas(): ReadonlyMap<string, string> {
   const envelopes = Object.fromEntries(
@@ -26,7 +29,7 @@ export function renderSchemas(): ReadonlyMap<string, string> {
     edgeTypes.map((type) => [
       type,
       {
-        ...toSchema(z.strictObject({ ...edgeSchemas[type].shape, ...innerForms[type] })),
+        ...toSchema(z.strictObject({ ...edgeSchemas[type].shape, ...innerForms[type] }), saidByNodes.includes(type)),
         examples: [exampleOf(type)],
       },
     ]),

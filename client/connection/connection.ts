@@ -72,6 +72,8 @@ const joinTimeoutCapMs = 30_000;
 const lateFactor = 2;
 /** What a join may name; further capabilities are announced one by one. */
 const joinCapabilitiesMax = 32;
+/** A silent node is pinged at each look and left after so many; the time in which this program stood still does not count. */
+const heartbeat = { everyMs: 10_000, silentLooksMax: 4, nonce: 'amp/heartbeat' };
 
 export function openConnection(init: ConnectionInit): Connection {
   const reconnectMs = init.reconnectMs ?? 30_000;
@@ -83,9 +85,12 @@ export function openConnection(init: ConnectionInit): Connection {
   let attempts = 0;
   /** Joins in a row that took too long. */
   let lateCount = 0;
-  let downSinceMs = Date.now();
+  let downSinceMs = performance.now();
   let seq = 0;
   let retryTimer: ReturnType<typeof setTimeout> | undefined;
+  let heartbeatTimer: ReturnType<typeof setInterval> | undefined;
+  let joinTimer: ReturnType<typeof setTimeout> | undefined;
+  let silentLooks = 0;
   let lastRefusal: AmpError | undefined;
   const first = Promise.withResolvers<Welcome>();
   // Whoever waits hears of it; nobody waiting is no crash.
@@ -101,10 +106,10 @@ export function openConnection(init: ConnectionInit): Connection {
   function open(): void {
     const opened = new WebSocket(node().url, [subprotocol]);
     socket = opened;
-    const joinTimer = setTimeout(
+    joinTimer = setTimeout(
       () => {
         lateCount += 1;
-        opened.close();
+        leave(opened, 'no welcome in time');
       },
       Math.min(joinTimeoutCapMs, joinTimeoutMs * 2 ** lateCount),
     );
@@ -127,21 +132,39 @@ export function openConnection(init: ConnectionInit): Connection {
       );
     });
     opened.addEventListener('message', ({ data }) => {
-      if (opened === socket) take(opened, JSON.parse(String(data)) as Record<string, unknown>, joinTimer);
+      if (opened === socket) take(opened, JSON.parse(String(data)) as Record<string, unknown>);
     });
-    opened.addEventListener('close', ({ reason }) => {
-      clearTimeout(joinTimer);
-      if (opened === socket) goDown(reason || 'connection closed');
-    });
-    // The close that follows says it all.
-    opened.addEventListener('error', () => opened.close());
+    opened.addEventListener('close', ({ reason }) => leave(opened, reason || 'connection closed'));
+    opened.addEventListener('error', () => leave(opened, 'connection closed'));
   }
 
-  function take(
-    opened: WebSocket,
-    message: Record<string, unknown>,
-    joinTimer: ReturnType<typeof setTimeout>,
-  ): void {
+  /** At once: of a machine that is gone, no `close` ever comes. */
+  function leave(opened: WebSocket, reason: string): void {
+    if (opened !== socket) return;
+    goDown(reason);
+    opened.close();
+  }
+
+  function watchNode(opened: WebSocket): void {
+    let unsentBytes = 0;
+    heartbeatTimer = setInterval(() => {
+      // On a slow link a ping waits behind what was sent before it.
+      silentLooks = opened.bufferedAmount < unsentBytes ? 0 : silentLooks + 1;
+      unsentBytes = opened.bufferedAmount;
+      if (silentLooks > heartbeat.silentLooksMax) leave(opened, 'the node does not answer');
+      else if (silentLooks > 1) send({ type: 'ping', nonce: heartbeat.nonce });
+    }, heartbeat.everyMs);
+  }
+
+  function stopTimers(): void {
+    clearTimeout(joinTimer);
+    clearTimeout(retryTimer);
+    clearInterval(heartbeatTimer);
+  }
+
+  function take(opened: WebSocket, message: Record<string, unknown>): void {
+    silentLooks = 0;
+    if (message.type === 'pong' && message.nonce === heartbeat.nonce) return;
     // At the join, and again before the attachment ends.
     if (message.type === 'sign_request') return void sign(opened, message);
     if (isUp) {
@@ -150,7 +173,8 @@ export function openConnection(init: ConnectionInit): Connection {
       return init.onMessage(message);
     }
     if (message.type === 'welcome') {
-      clearTimeout(joinTimer);
+      stopTimers();
+      watchNode(opened);
       return welcome(message as unknown as Welcome);
     }
     if (message.type === 'error') lastRefusal = toError(message);
@@ -196,6 +220,7 @@ export function openConnection(init: ConnectionInit): Connection {
   }
 
   function goDown(reason: string): void {
+    stopTimers();
     const wasUp = isUp;
     isUp = false;
     socket = undefined;
@@ -203,13 +228,13 @@ export function openConnection(init: ConnectionInit): Connection {
     if (wasUp) {
       up = Promise.withResolvers<void>();
       up.promise.catch(() => undefined);
-      downSinceMs = Date.now();
+      downSinceMs = performance.now();
       init.onDown(reason);
     }
     const isRefused = lastRefusal !== undefined && fatal.has(lastRefusal.code);
     const usualMs = isFirst ? (init.reachMs ?? reconnectMs) : reconnectMs;
     const patienceMs = lateCount > 0 ? lateFactor * usualMs : usualMs;
-    if (isRefused || Date.now() - downSinceMs > patienceMs) return lose();
+    if (isRefused || performance.now() - downSinceMs > patienceMs) return lose();
     at += 1;
     const waitMs = Math.min(
       retryCapMs,
@@ -256,7 +281,7 @@ export function openConnection(init: ConnectionInit): Connection {
       init.secrets.release();
       isUp = false;
       up.reject(new AmpError('AMP-1211', 'The agent has closed its connection.'));
-      clearTimeout(retryTimer);
+      stopTimers();
       socket?.close(1000);
     },
   };

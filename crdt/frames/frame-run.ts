@@ -19,7 +19,7 @@ export interface RunHead {
   readonly epoch: string;
 }
 
-const version = 1;
+export const runFormat = 1;
 const hasKeyFlag = 1;
 const hasPrevFlag = 2;
 /** Of a run: as many one-claim frames as a page of 256 KiB can hold. */
@@ -38,7 +38,7 @@ export function encodeRun(frames: readonly Frame[], prefix?: Uint8Array): Uint8A
   for (const { update, members } of frames) capacity += frameBytes + update.length + members.length;
   const writer = new ByteWriter(capacity);
   if (prefix !== undefined) writer.raw(prefix);
-  writer.uint8(version);
+  writer.uint8(runFormat);
   writer.uint8((first.key === undefined ? 0 : hasKeyFlag) | (first.prev === '' ? 0 : hasPrevFlag));
   if (first.key !== undefined) writer.text(first.key);
   if (first.prev !== '') writer.raw(readHex(first.prev));
@@ -63,7 +63,7 @@ export function decodeRun(bytes: Uint8Array, head: RunHead, hash: HashBytes): Fr
 }
 
 function readRun(reader: ByteReader, head: RunHead, hash: HashBytes): Frame[] {
-  if (reader.uint8() !== version) throw new Refused('form');
+  if (reader.uint8() !== runFormat) throw new Refused('form');
   const flags = reader.uint8();
   if (flags > (hasKeyFlag | hasPrevFlag)) throw new Refused('form');
   const key = (flags & hasKeyFlag) === 0 ? {} : { key: reader.text(64) as Did };

@@ -10,7 +10,7 @@ import { Refused } from '../frames/byte-reader.ts';
 import { type Checkpoint, readCheckpoint } from '../frames/checkpoint.ts';
 import { type ForkProof, readForkProof } from '../frames/fork-proof.ts';
 import type { Frame, HashBytes } from '../frames/frame.ts';
-import { decodeRun, encodeRun } from '../frames/frame-run.ts';
+import { decodeRun, encodeRun, runFormat } from '../frames/frame-run.ts';
 
 export const frameBucket = 'frame';
 export const proofBucket = 'fork';
@@ -69,6 +69,12 @@ export function readRow(row: StoredRow, mesh: string, space: string, hash: HashB
   const frame = frames[0]!;
   const isWhole = checksum(frame, hash).every((byte, i) => byte === row.value[i]);
   return isWhole && frame.seq === seq ? frame : undefined;
+}
+
+/** The format of a row that a newer release wrote; `undefined` for any other. */
+export function newerFormatOf({ value }: StoredRow): number | undefined {
+  const format = typeof value === 'string' ? 0 : (value[checkBytes] ?? 0);
+  return format > runFormat ? format : undefined;
 }
 
 /** The fork proof of a row, or `undefined` when the row is torn or rotten. */

@@ -6,7 +6,15 @@
  * for (const effect of replica.step({ type: 'start', atMs })) runtime.do(effect);
  * ```
  */
-export { frameBucket, persistFrame } from './frame-rows.ts';
+export {
+  checkpointBucket,
+  frameBucket,
+  newerFormatOf,
+  persistFrame,
+  readCheckpointRow,
+  spaceRange,
+  writerBucket,
+} from './frame-rows.ts';
 export { createReplica, type Replica } from './replica.ts';
 export type {
   EntryChange,

@@ -4,11 +4,21 @@
  * When `commit` has returned, its writes survive `kill -9` and a power cut (as far as the disk tells the truth).
  */
 import assert from 'node:assert/strict';
-import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname } from 'node:path';
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store, StoredRow, StoreValue, Write } from '../../protocol/ports.ts';
+import { migrateStore } from './store-formats.ts';
 
 /** Says whose file it is ("ampm"), so that a stranger's database is never written to. */
 const applicationId = 0x61_6d_70_6d;
@@ -29,12 +39,18 @@ export interface SqliteStoreInit {
 
 export interface SqliteStore extends Store {
   readonly file: string;
+  /** On disk, with the write-ahead log. */
+  bytes(): number;
+  /** Write all that is committed into a new file. */
+  copyTo(file: string): void;
+  /** Give unused pages back to the file system. */
+  compact(): void;
 }
 
 /**
  * Open or create the store.
  * @throws AmpError AMP-1302 when another process holds the file, AMP-1303 when it is damaged or not ours,
- * AMP-1301 when the disk refuses.
+ * AMP-1301 when the disk refuses, AMP-2301 when a newer release wrote it.
  */
 export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
   const database = openDatabase(init);
@@ -59,9 +75,21 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
     }
   }
 
-  return {
+  const store: SqliteStore = {
     file: init.file,
     commit,
+    bytes: () =>
+      statSync(init.file).size + (statSync(`${init.file}-wal`, { throwIfNoEntry: false })?.size ?? 0),
+    copyTo(file) {
+      createPrivateFile(file);
+      try {
+        database.prepare('VACUUM INTO ?').run(file);
+      } catch (cause) {
+        rmSync(file);
+        throw storeFailed(file, cause);
+      }
+    },
+    compact: () => reading(init.file, () => database.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)')),
     get(bucket, key) {
       assert(isOpen, 'the store is closed');
       const row = reading(init.file, () => statements.get.get(bucket, key));
@@ -82,6 +110,13 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
       database.close();
     },
   };
+  try {
+    migrateStore(store, init.file);
+  } catch (error) {
+    store.close();
+    throw error;
+  }
+  return store;
 }
 
 function openDatabase(init: SqliteStoreInit): DatabaseSync {

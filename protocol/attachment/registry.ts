@@ -6,6 +6,7 @@
 import type { Did, NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { CompactMap } from '../compact-map.ts';
+import { limits } from '../limits.ts';
 import { type Ignored, ignore, type Machine, type MachineInput } from '../machine.ts';
 import type { Attachment } from '../records.ts';
 import type { Verified } from '../signing.ts';
@@ -89,7 +90,8 @@ export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect
   #see(attachment: Attachment, atMs: number): readonly RegistryEffect[] {
     const agent = attachment.agent as Did;
     const known = this.#byAgent.get(agent);
-    if (known !== undefined && known.seq >= attachment.seq) {
+    // What this node signed while its clock was ahead, no other node has taken: it gives way to any attachment.
+    if (known !== undefined && known.seq >= attachment.seq && known.at <= atMs + limits.clockSkewMs) {
       if (known.sig !== attachment.sig) this.#keepEarlier(agent, attachment, atMs);
       return ignore('not-newer');
     }

@@ -10,10 +10,13 @@ export interface RaisedLetter {
 
 /** A letter that had no time left lives this long when it is sent again. */
 const resendMs = 3_600_000;
+/** Of all letters together, in UTF-16 code units: a thousand of the longest. */
+const charsMax = 256 * 1024 * 1024;
 
 export class DeadLetters {
   readonly #lettersMax: number;
   readonly #letters = new CompactMap<string, DeadLetter>();
+  #chars = 0;
 
   /** @param lettersMax beyond it the oldest give way */
   constructor(lettersMax: number) {
@@ -25,7 +28,7 @@ export class DeadLetters {
   }
 
   bury(key: string, letter: DeadLetter): readonly DeliveryEffect[] {
-    this.#letters.set(key, letter);
+    this.restore(key, letter);
     return [...this.#dropOldest(), saveDead(key, letter)];
   }
 
@@ -33,7 +36,7 @@ export class DeadLetters {
   raise(key: string, atMs: number): RaisedLetter | undefined {
     const letter = this.#letters.get(key);
     if (letter === undefined) return undefined;
-    this.#letters.delete(key);
+    this.#delete(key);
     const leftMs = letter.mail.expiresAt - letter.atMs;
     const mail = { ...letter.mail, expiresAt: atMs + (leftMs > 0 ? leftMs : resendMs) };
     return { mail, effects: [eraseDead(key)] };
@@ -41,12 +44,19 @@ export class DeadLetters {
 
   /** The sender's new node keeps it now. */
   forget(key: string): readonly DeliveryEffect[] {
-    return this.#letters.delete(key) ? [eraseDead(key)] : [];
+    return this.#delete(key) ? [eraseDead(key)] : [];
   }
 
   /** Put back a dead letter that was read from the store at the start. */
   restore(key: string, letter: DeadLetter): void {
+    this.#delete(key);
     this.#letters.set(key, letter);
+    this.#chars += letter.mail.text.length;
+  }
+
+  #delete(key: string): boolean {
+    this.#chars -= this.#letters.get(key)?.mail.text.length ?? 0;
+    return this.#letters.delete(key);
   }
 
   /** The oldest first. */
@@ -56,10 +66,10 @@ export class DeadLetters {
 
   #dropOldest(): readonly DeliveryEffect[] {
     const dropped: DeliveryEffect[] = [];
-    for (const key of this.#letters.keys()) {
-      if (this.#letters.size <= this.#lettersMax) break;
-      this.#letters.delete(key);
-      dropped.push(eraseDead(key));
+    for (const [key, { mail }] of this.#letters) {
+      if (this.#letters.size <= this.#lettersMax && this.#chars <= charsMax) break;
+      this.#delete(key);
+      dropped.push(eraseDead(key), { type: 'dead-dropped', id: mail.id, sender: mail.from });
     }
     return dropped;
   }

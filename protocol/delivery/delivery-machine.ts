@@ -28,8 +28,8 @@ export interface DeliveryMachineInit {
   readonly inFlightMax?: number;
   /** The same in UTF-16 code units; a longer message goes alone. @default 1 Mi */
   readonly inFlightCharsMax?: number;
-  /** Dead letters kept; the oldest give way. @default 1,000 */
-  readonly deadLettersMax?: number;
+  /** Dead letters kept; the oldest give way. @default 20,000 */
+  readonly deadLettersMax?: number | undefined;
 }
 
 /** One message for one receiver, in the outbox, in the mailbox, or (sender and receiver local) in both. */
@@ -75,7 +75,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
             inFlightMax: inFlightMax ?? defaultWindow.inFlightMax,
             inFlightCharsMax: inFlightCharsMax ?? defaultWindow.inFlightCharsMax,
           };
-    this.#dead = new DeadLetters(init.deadLettersMax ?? 1_000);
+    this.#dead = new DeadLetters(init.deadLettersMax ?? 20_000);
   }
 
   step(input: DeliveryInput): readonly DeliveryEffect[] {
@@ -127,7 +127,12 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     if (!this.#outbox.hasRoomFor(mail)) return [...this.#bury(mail, 'refused', atMs)];
     const entry = this.#addEntry(mail, { isOutgoing: true, node, senderNode: this.#self });
     if (node === this.#self)
-      return [saveMail(entry.key, entry), accepted, ...this.#putIntoMailbox(entry, atMs)];
+      return [
+        saveMail(entry.key, entry),
+        accepted,
+        ...this.#putIntoMailbox(entry, atMs),
+        ...this.#armTimer(atMs),
+      ];
     return [saveMail(entry.key, entry), accepted, ...this.#attempt(entry, atMs), ...this.#armTimer(atMs)];
   }
 

@@ -93,6 +93,8 @@ export type DeliveryEffect =
       readonly level: ReceiptLevel | 'accepted';
       readonly reason?: string | undefined;
     }
+  /** The oldest dead letter made room. */
+  | { readonly type: 'dead-dropped'; readonly id: MessageId; readonly sender: Did }
   | { readonly type: 'locate'; readonly agent: Did };
 
 /** Where a message stands, for listings. */

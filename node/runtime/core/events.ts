@@ -81,6 +81,10 @@ export class EventLog {
     for (; this.#first < end; this.#first++) this.#parts.turn.persist(eventsBucket, keyOf(this.#first), null);
   }
 
+  get lastSeq(): number {
+    return this.#seq;
+  }
+
   /** Events with a higher `seq`, oldest first, at most `limit`. */
   since(after: number, limit: number): readonly MeshEvent[] {
     const from = Math.max(this.#first, after + 1);

@@ -17,6 +17,7 @@ import { MailLog } from './mail-log.ts';
 export interface DeliveryDeskComponents {
   readonly core: PeerCore;
   readonly whereabouts: WhereaboutsRoom;
+  readonly deadLettersMax?: number | undefined;
   readonly listener: {
     /** A letter died whose sender is not here any more. */
     readonly onDeadElsewhere: () => void;
@@ -55,7 +56,7 @@ export class DeliveryDesk implements TimerOwner {
   constructor(parts: DeliveryDeskComponents) {
     this.#parts = parts;
     this.#core = parts.core;
-    this.machine = new DeliveryMachine({ self: this.#core.self });
+    this.machine = new DeliveryMachine({ self: this.#core.self, deadLettersMax: parts.deadLettersMax });
     this.#mailLog = new MailLog(this.#core);
   }
 
@@ -90,6 +91,9 @@ export class DeliveryDesk implements TimerOwner {
       case 'tell-sender':
         this.#tell(effect.sender, effect);
         return;
+      case 'dead-dropped':
+        this.#core.countIgnored('delivery', effect.type);
+        return this.#core.note({ kind: 'dead-letter-dropped', id: effect.id, from: effect.sender });
       case 'locate':
         this.#core.turn.afterCommit(() => this.#lookUp(effect.agent));
     }

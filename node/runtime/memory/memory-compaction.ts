@@ -7,6 +7,7 @@
  */
 import type { Replica } from '../../../crdt/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { limits } from '../../../protocol/limits.ts';
 
 /** Fewer frames are not worth it: a newcomer has them in about 200 kB. Judgement. */
 export const compactionFramesMin = 1_024;
@@ -18,6 +19,13 @@ const lookEvery = 256;
 /** Whether it is time to look, by the number of the frame just written. */
 export function isTimeToLook(seq: number): boolean {
   return seq >= 0 && (seq + 1) % lookEvery === 0;
+}
+
+/** Written while the clock was ahead: others refuse them until that date, and here they beat every later write. */
+export function hasFutureEntries(replica: Replica, author: Did, nowMs: number): boolean {
+  for (const entry of replica.entries())
+    if (entry.author === author && entry.mark.at > nowMs + limits.clockSkewMs) return true;
+  return false;
 }
 
 export function isWorthCompacting(replica: Replica, author: Did): boolean {

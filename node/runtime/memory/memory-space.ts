@@ -30,7 +30,7 @@ import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
-import { isTimeToLook, isWorthCompacting } from './memory-compaction.ts';
+import { hasFutureEntries, isTimeToLook, isWorthCompacting } from './memory-compaction.ts';
 import { DocumentShelf, type DocumentUpdate } from './memory-shared.ts';
 import { createMemoryVectors } from './memory-vectors.ts';
 
@@ -223,10 +223,10 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
   }
 
   /** In the same commit as the write that brought it on. */
-  function compact(author: Did, members: string): void {
+  function compact(author: Did, members: string, isDue = isWorthCompacting(replica, author)): void {
     // Written again into a fresh epoch, what counts by a right of then would count no more.
     const isOld = (entry: EntryChange) => entry.author === author && scopes.standsByEarlier(author, entry);
-    if (!isWorthCompacting(replica, author) || [...replica.entries()].some(isOld)) return;
+    if (!isDue || [...replica.entries()].some(isOld)) return;
     requestNumber += 1;
     const request = `c${requestNumber}`;
     give({ type: 'compact-author', author, request, members, freshEpoch: toHex(core.rng.bytes(16)) });
@@ -273,6 +273,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
         const freshEpoch = toHex(core.rng.bytes(16));
         give({ type: 'open-writer', author, ...(key === undefined ? {} : { key }), freshEpoch });
         writers.set(author, key);
+        if (hasFutureEntries(replica, author, core.clock.nowMs())) compact(author, members, true);
       }
       versions.set(author, members);
       requestNumber += 1;

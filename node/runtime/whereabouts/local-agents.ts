@@ -1,5 +1,6 @@
 /** The agents attached to this node: who they are, which key signs for them, and the connection they have now. */
 
+import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url, toHex, utf8 } from '../../../protocol/bytes.ts';
 import { signingBytes } from '../../../protocol/canonical.ts';
@@ -70,11 +71,13 @@ export interface LocalAgentsInit {
 
 export class LocalAgents {
   readonly #core: PeerCore;
+  readonly #registry: AttachmentRegistry;
   readonly #lifetimeMs: number;
   readonly #agents = new CompactMap<Did, LocalAgent>();
   readonly #hostedByName = new CompactMap<string, LocalAgent>();
 
-  constructor(core: PeerCore, init: LocalAgentsInit = {}) {
+  constructor(core: PeerCore, registry: AttachmentRegistry, init: LocalAgentsInit = {}) {
+    this.#registry = registry;
     this.#core = core;
     this.#lifetimeMs = init.attachmentLifetimeMs ?? limits.attachmentLifetimeMs;
     for (const row of this.#core.store.scan(agentsBucket, '', '', Number.MAX_SAFE_INTEGER))
@@ -210,7 +213,8 @@ export class LocalAgents {
       did,
       name,
       this.#core.keys.create(),
-      Math.max(seqMin, (this.#agents.get(did)?.attachment.seq ?? 0) + 1),
+      // Above all that is known, for an earlier number may stem from a clock that was days ahead.
+      Math.max(seqMin, this.#agents.get(did)?.attachment.seq ?? 0, this.#registry.locate(did)?.seq ?? 0) + 1,
     );
   }
 

@@ -35,7 +35,7 @@ export class WhereaboutsRoom {
 
   constructor({ core, directory, listener }: WhereaboutsComponents, init: WhereaboutsInit) {
     const { registry } = this;
-    this.local = new LocalAgents(core, init);
+    this.local = new LocalAgents(core, registry, init);
     this.roll = new NodeRoll(core);
     this.envelopes = new EnvelopeDesk(core, registry);
     this.attachments = new AttachmentDesk({ core, registry, local: this.local, directory, listener }, init);

@@ -1,0 +1,142 @@
+/** `ampmesh doctor`: is this node well, and if not, what to do. */
+import type { Command } from 'commander';
+import type { Checkup } from '../../node/upkeep/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { exitCodes } from '../exit.ts';
+import { findNodes } from '../local-nodes.ts';
+import { readView } from '../node-client.ts';
+import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
+import { json, print, table } from '../screen.ts';
+
+interface Status {
+  readonly name: string;
+  readonly did: string;
+  readonly mesh: string;
+  /** The first release tells none. */
+  readonly release?: string;
+  readonly addresses: readonly string[];
+  readonly onlineAgentCount: number;
+  readonly mail: { readonly outboxCount: number; readonly deadCount: number };
+}
+
+interface Finding {
+  readonly kind: string;
+  readonly level: 'fault' | 'note';
+  readonly what: string;
+  readonly todo: string;
+}
+
+/** A node waits 15 s for its neighbours. */
+const answerMs = 30_000;
+
+export function addDoctorCommand(program: Command): void {
+  withOperatorFlags(program.command('doctor'))
+    .summary('check a node: clock, addresses, ports, peers and their releases, disk; and what to do')
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh doctor           ends with 1 when there is a fault\n  ampmesh doctor --json\n',
+    )
+    .action(async (flags: OperatorFlags) => {
+      const node = findNodes(flags, 'operator')[0]!;
+      const limited = { signal: AbortSignal.timeout(answerMs) };
+      const status = await readView<Status>(node, '/status', limited);
+      if (status.release === undefined)
+        throw new AmpError(
+          'AMP-1502',
+          `The node ${status.name} still runs the first release, which has no doctor: restart it.`,
+        );
+      const checkup = await readView<Checkup>(node, '/doctor', limited);
+      const problems = [...checkup.problems, ...findMore(status, checkup)];
+      const ok = problems.every(({ level }) => level !== 'fault');
+      if (!ok) process.exitCode = exitCodes.failure;
+      const { name, did, mesh, release, addresses } = status;
+      if (flags.json === true)
+        return print(json({ ok, name, did, mesh, release, addresses, ...checkup, problems }));
+      printCheckup(status, checkup, node.agentUrl);
+      for (const { level, what, todo } of problems)
+        print(`${level === 'fault' ? 'FAULT' : 'note '}  ${what}`, `       ${todo}`);
+      if (ok) print(problems.length === 0 ? 'All is well.' : 'No fault.');
+    });
+}
+
+/** What is worth a word when somebody asks, and no line in the log. */
+function findMore(
+  { addresses, release, mail }: Status,
+  { neighbours, problems }: Checkup,
+): readonly Finding[] {
+  const found: Finding[] = [];
+  const note = (kind: string, what: string, todo: string) => found.push({ kind, level: 'note', what, todo });
+  if (addresses.every((address) => /^\/ip(4\/127\.|6\/::1\/)/.test(address)))
+    note(
+      'loopback',
+      'Only this machine can reach this node.',
+      'For a mesh of several machines begin with "ampmesh init --address …", or join one.',
+    );
+  else if (neighbours.length === 0 && problems.length === 0)
+    note(
+      'first',
+      'No other node is connected yet.',
+      '"ampmesh link" prints what other machines join with. Just joined? Ask again in ten seconds.',
+    );
+  for (const one of neighbours) {
+    if (one.unansweredCount === 1)
+      found.push({
+        kind: 'link',
+        level: 'fault',
+        what: `${nameOf(one)} did not answer.`,
+        todo: 'See that its machine is on, and run "ampmesh doctor" there.',
+      });
+    else if (one.unansweredCount === 0 && one.release !== release)
+      note(
+        'release',
+        `${nameOf(one)} runs ${one.release ?? 'the first release'}, this node ${release}.`,
+        'They work together; upgrade one node at a time.',
+      );
+  }
+  if (mail.deadCount > 0)
+    note(
+      'mail',
+      `${mail.deadCount} messages could not be delivered.`,
+      '"ampmesh mail" lists them with their reasons.',
+    );
+  return found;
+}
+
+function printCheckup(
+  status: Status,
+  { nowMs, neighbours, disk, residentBytes }: Checkup,
+  agentUrl: string,
+): void {
+  const rows = neighbours.map((one) => [
+    nameOf(one),
+    one.release ?? '?',
+    one.isRelayed === true ? 'through a relay' : (one.address?.split('/')[2] ?? ''),
+    one.unansweredCount > 0 ? 'no answer' : `${one.roundTripMs} ms`,
+    one.clockAheadMs === undefined
+      ? '?'
+      : `${one.clockAheadMs < 0 ? '' : '+'}${(one.clockAheadMs / 1_000).toFixed(1)} s`,
+    one.call === undefined ? '?' : one.call.result === 'reached' ? 'yes' : 'no',
+  ]);
+  print(
+    `node     ${nameOf({ ...status, node: status.did })} of mesh "${status.mesh}", release ${status.release}`,
+    `clock    ${new Date(nowMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
+    ...status.addresses.map(
+      (address, at) => `${at === 0 ? 'listens' : '       '}  ${address.replace(/\/p2p\/\w+$/, '')}`,
+    ),
+    `agents   ${status.onlineAgentCount} connected at ${agentUrl}; ${status.mail.outboxCount} messages on their way`,
+    `disk     ${showSize(disk.storeBytes)} of records, ${showSize(disk.blobBytes)} of files, ${showSize(disk.freeBytes)} free`,
+    `memory   ${showSize(residentBytes)}`,
+    rows.length === 0
+      ? 'peers    none'
+      : table(['peer', 'release', 'at', 'there and back', 'its clock', 'can dial us'], rows),
+    '',
+  );
+}
+
+function nameOf({ name, node }: { readonly name?: string; readonly node: string }): string {
+  return name === undefined ? `…${node.slice(-8)}` : `${name} (…${node.slice(-8)})`;
+}
+
+export function showSize(bytes: number): string {
+  return bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
+}

@@ -1,0 +1,56 @@
+/** What upkeep does to the stored rows of shared memory. */
+import {
+  checkpointBucket,
+  frameBucket,
+  newerFormatOf,
+  readCheckpointRow,
+  spaceRange,
+  writerBucket,
+} from '../../crdt/replica/index.ts';
+import type { SpaceId } from '../../protocol/brand.ts';
+import type { Store, StoredRow } from '../../protocol/ports.ts';
+import type { SqliteStore } from '../adapters/sqlite-store.ts';
+import { newerFormat } from '../adapters/store-formats.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+
+const pageRows = 2_000;
+
+/**
+ * Before a node starts. Its folder may be a copy from earlier, and nothing in it would show that. So no author goes on
+ * with its last chain of frames: two frames under one number would freeze the chain, and lose what others already hold.
+ * @throws AmpError AMP-2301 for frames of a newer release, which a replica would delete as damaged.
+ */
+export function prepareMemory(store: SqliteStore): void {
+  for (const page of pagesOf(store, frameBucket))
+    for (const format of page.map(newerFormatOf))
+      if (format !== undefined) throw newerFormat(store.file, frameBucket, format);
+  deleteRows(store, writerBucket);
+}
+
+/** Delete the frames that their authors have replaced by a checkpoint: only history reads them. Answers how many. */
+export function dropReplacedFrames(store: Store, peer: MeshPeer): number {
+  let count = 0;
+  for (const row of [...pagesOf(store, checkpointBucket)].flat()) {
+    const checkpoint = readCheckpointRow(row);
+    const counting = checkpoint && peer.memory.space(checkpoint.space as SpaceId)?.replica.heads();
+    if (checkpoint === undefined || counting === undefined) continue;
+    const { space, author, supersedes } = checkpoint;
+    for (const { epoch } of supersedes)
+      if (!counting.some((head) => head.author === author && head.epoch === epoch))
+        count += deleteRows(store, frameBucket, spaceRange(`${space}/${author}/${epoch}`));
+  }
+  return count;
+}
+
+function deleteRows(store: Store, bucket: string, range?: [string, string]): number {
+  const writes = [];
+  for (const page of pagesOf(store, bucket, range))
+    writes.push(...page.map(({ key }) => ({ bucket, key, value: null })));
+  store.commit(writes);
+  return writes.length;
+}
+
+function* pagesOf(store: Store, bucket: string, [first, end] = ['', '']): Generator<readonly StoredRow[]> {
+  let page = store.scan(bucket, first, end, pageRows);
+  for (; page.length > 0; page = store.scan(bucket, `${page.at(-1)!.key}\0`, end, pageRows)) yield page;
+}
