@@ -37,13 +37,14 @@ import { createBuiltinVectorSource } from './runtime/finding/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/whereabouts/index.ts';
+import { cardOf, createUpkeep, prepareMemory, type UpkeepSettings } from './upkeep/index.ts';
 
 /** Messages that `why` can go back over. Judgement: as many as events; about 400 bytes each on disk. */
 const trailMessagesMax = 20_000;
 /** Texts whose vectors are at hand. Judgement: what is asked again is asked soon; each holds 1.3 KB. */
 const embeddedTextsMax = 1_000;
 
-export interface NodeInit extends ModelSettings {
+export interface NodeInit extends ModelSettings, UpkeepSettings {
   readonly name: string;
   /** Folder of everything that the node keeps. */
   readonly data: string;
@@ -115,7 +116,9 @@ export interface RunningNode extends OwnTokens {
  * by the wrong time would wait for as long as that was off. Its agents attach again.
  * @throws AmpError AMP-1302 when the data folder is in use, AMP-1501 for settings that cannot work.
  */
-export async function startNode(init: NodeInit): Promise<RunningNode> {
+export async function startNode(given: NodeInit): Promise<RunningNode> {
+  // A reload writes into this copy; the parts read what may change through getters.
+  let init = { ...given };
   let node = await startOnce(init, beginAnew);
   let beginning: Promise<void> | undefined;
   let stopping: Promise<void> | undefined;
@@ -123,10 +126,10 @@ export async function startNode(init: NodeInit): Promise<RunningNode> {
   function beginAnew(aheadMs: number): void {
     if (stopping !== undefined) return;
     node.peer.events.note({ kind: 'clock-set-back', aheadMs });
-    const port = Number(new URL(node.httpUrl).port);
+    init = { ...init, port: Number(new URL(node.httpUrl).port) };
     beginning = node
       .stop()
-      .then(() => startOnce({ ...init, port }, beginAnew))
+      .then(() => startOnce(init, beginAnew))
       .then((next) => {
         node = next;
       })
@@ -157,6 +160,7 @@ async function startOnce(init: NodeInit, onAhead: BeginAnew): Promise<RunningNod
   const blobs = createBlobStore({ folder: join(init.data, 'blobs'), bytesMax: init.blobStoreBytesMax });
   const store = openSqliteStore({ file: join(init.data, 'node.sqlite') });
   try {
+    prepareMemory(store);
     return await startOn({ store, blobs }, init, onAhead);
   } catch (error) {
     store.close();
@@ -191,6 +195,7 @@ async function startOn(
       ...(swarmKey === undefined ? {} : { swarmKey }),
       isMdnsOn: init.mdns,
       isRelay: init.relay,
+      card: cardOf(init.name),
       mayConnect: (node): boolean => mesh.mayConnect(node),
       metrics: metrics.registry,
     },
@@ -211,14 +216,20 @@ async function startOn(
       mesh: meshId,
       nodeName: init.name,
       onFatal: init.onFatal,
-      wakeThreshold: init.wakeThreshold,
-      gates: init.gates,
       operators: readNodes('operators', init.operators),
       keepers: readNodes('keepers', init.keepers),
+      get wakeThreshold() {
+        return init.wakeThreshold;
+      },
+      get gates() {
+        return init.gates;
+      },
       voteDelayMs: init.voteDelayMs,
       voteFault: init.voteFault,
       index: init.index,
-      trailMax: trailMessagesMax,
+      eventsMax: init.keepEvents,
+      trailMax: init.keepEvents ?? trailMessagesMax,
+      deadLettersMax: init.keepDeadLetters,
       attachmentLifetimeMs: init.attachmentLifetimeMs,
       fetchKeptFile: (sha256, from, done) =>
         void exchange.fetch(sha256, from).then(
@@ -237,8 +248,12 @@ async function startOn(
   const tokens = openOwnTokens(init.data);
   const ownAccess = accessByOwn(tokens);
   const guard = createGuard({
-    hosts: init.hosts,
-    origins: init.origins,
+    get hosts() {
+      return [...init.hosts, ...init.host];
+    },
+    get origins() {
+      return init.origins;
+    },
     accessOf: (hash) => ownAccess.get(hash) ?? peer.tokens.accessOf(hash),
     nowMs: () => performance.now(),
     onBlocked: (address) => quotas.report('wrong tokens', { address }),
@@ -276,13 +291,15 @@ async function startOn(
     blobBytes: blobs.usedBytes,
   }));
   metrics.observe(peer, transport, () => gateway.connectionCount);
+  const upkeep = createUpkeep({ ...parts, registry: metrics.registry }, init);
   const doors = holdDoors(init, peer.events, (): readonly Server[] => servers);
   const app = createHttpApp(
     {
       guard,
       blobs,
       exchange,
-      views: { ...views, resources: models.view },
+      views: { ...views, resources: models.view, status: () => ({ ...views.status(), ...upkeep.status() }) },
+      upkeep,
       events: peer.events,
       trail: peer.trail,
       findMessage: (id) => peer.findMessage(id),
@@ -326,7 +343,10 @@ async function startOn(
     {
       mesh: meshId,
       meshName: init.mesh,
-      messagesPerSecondMax: init.messagesPerSecondMax,
+      get messagesPerSecondMax() {
+        return init.messagesPerSecondMax;
+      },
+      agentSilenceMs: init.agentSilenceMs,
       blobBytesMax: init.blobBytesMax,
       alternatives: () => [],
     },

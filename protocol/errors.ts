@@ -390,6 +390,14 @@ export const errorTable = {
     todo: 'Give its content as `text`, or have `ampmesh mcp` started with --files FOLDER.',
   },
   'AMP-2205': { name: 'member-not-usable', todo: 'See docs/members.md.' },
+  'AMP-2301': {
+    name: 'newer-format',
+    todo: 'Run the newer release, or restore a backup from before the upgrade.',
+  },
+  'AMP-2302': { name: 'bad-backup-folder', todo: 'See "Backup and restore" in docs/operating.md.' },
+  'AMP-2303': { name: 'cannot-forget', todo: 'See `ampmesh agents` for who is at which node.' },
+  'AMP-2304': { name: 'no-room-for-upkeep', todo: 'Make room on the disk of the data folder.' },
+  'AMP-2305': { name: 'nothing-to-reload', todo: 'Start the node again with its new settings.' },
 } as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;
 
 export type ErrorCode = keyof typeof errorTable;

@@ -15,6 +15,11 @@ export const commandModules: readonly CommandModule[] = [
   { names: ['node'], load: async () => (await import('./node.ts')).addNodeCommand },
   { names: ['init'], load: async () => (await import('./init.ts')).addInitCommand },
   { names: ['config'], load: async () => (await import('./config.ts')).addConfigCommand },
+  { names: ['doctor'], load: async () => (await import('./doctor.ts')).addDoctorCommand },
+  {
+    names: ['link', 'backup', 'restore', 'compact', 'forget'],
+    load: async () => (await import('./upkeep.ts')).addUpkeepCommands,
+  },
   { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
   { names: ['jobs'], load: async () => (await import('./jobs.ts')).addJobsCommand },
   { names: ['queue'], load: async () => (await import('./queue.ts')).addQueueCommand },

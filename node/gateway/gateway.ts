@@ -9,6 +9,7 @@ import type { Access } from '../rights/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { renderError } from '../runtime/whereabouts/index.ts';
 import { addressOf, type Guard, tooManyWrong } from './guards.ts';
+import { watchHeartbeat } from './heartbeat.ts';
 import { socketBytesMax, tooLong } from './long-talk.ts';
 import { runSession } from './session.ts';
 
@@ -49,6 +50,7 @@ export interface GatewayInit {
   readonly messagesPerSecondMax?: number;
   /** @default 32 MiB */
   readonly bytesPerSecondMax?: number;
+  readonly agentSilenceMs?: number | undefined;
   readonly blobBytesMax: number;
   readonly alternatives: () => readonly string[];
 }
@@ -107,6 +109,7 @@ export function createGateway(
   }
 
   function open(socket: WebSocket, request: IncomingMessage): void {
+    watchHeartbeat(socket, request.socket, init.agentSilenceMs);
     unjoined.add(socket);
     // Agents join at once: who has waited longest is the likeliest to want nothing but the place.
     const [oldest] = unjoined;

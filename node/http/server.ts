@@ -21,7 +21,8 @@ import { type Offices, serveOffices } from '../operator/index.ts';
 import type { BlobShares } from '../quotas/index.ts';
 import { doorRoutes } from '../rights/door-operations.ts';
 import { type Access, judge, maySeeEvent, noAccess, type Route } from '../rights/index.ts';
-import type { MeshEvent } from '../runtime/core/index.ts';
+import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
+import { choreSchema, streamEvents, type Upkeep } from '../upkeep/index.ts';
 import type { Door, DoorName } from './doors.ts';
 import { allowPageFiles } from './page-files.ts';
 
@@ -58,10 +59,8 @@ export interface HttpComponents {
   readonly views: Readonly<
     Record<'status' | 'peers' | 'agents' | 'mail' | 'approvals' | 'decisions' | 'resources', () => unknown>
   >;
-  readonly events: {
-    since(seq: number, limit: number): readonly MeshEvent[];
-    watch(listener: (event: MeshEvent) => void): () => void;
-  };
+  readonly events: EventLog;
+  readonly upkeep: Upkeep;
   /** What messages led to others. */
   readonly trail: { about(ids: readonly string[]): readonly MeshEvent[] };
   /** A message whole, when it is still kept here. */
@@ -159,6 +158,11 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   serve('DELETE /tokens/:name', async ({ params: { name = '' } }, response) =>
     answer(await tokens.revoke(name), response),
   );
+  serve('GET /doctor', async (_request, response) => void response.json(await components.upkeep.checkup()));
+  serve('POST /upkeep', express.json({ limit: '4kb' }), async ({ body }, response) => {
+    const read = matchSchema(choreSchema, body);
+    answer(read.ok ? await components.upkeep.run(read.value) : read, response);
+  });
   serveOffices(components.offices, serve, answer);
   for (const [route, { door }] of Object.entries(doorRoutes)) serve(route as Route, components.door(door));
   app.use('/blobs', allowPageFiles);
@@ -299,11 +303,7 @@ function sendEvents(events: HttpComponents['events'], request: Request, response
   if (!isStream) return void response.json(events.since(since, limit).filter(isShown));
   response.set({ 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
   response.flushHeaders();
-  const write = (event: MeshEvent): void => {
-    if (isShown(event)) response.write(`id: ${event.seq}\ndata: ${JSON.stringify(event)}\n\n`);
-  };
-  for (const event of events.since(since, limit)) write(event);
-  response.on('close', events.watch(write));
+  streamEvents(events, response, { since, limit, isShown });
 }
 
 async function sendBlob(

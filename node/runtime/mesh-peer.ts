@@ -60,6 +60,8 @@ export interface MeshPeerInit extends PeerCoreInit, KeepingInit {
   readonly voteDelayMs?: number | undefined;
   /** Who answers for a node, so that nobody has more than f members in an agreement. @default the node itself */
   readonly ownerOf?: ((node: NodeId) => Did) | undefined;
+  /** @see DeliveryMachineInit */
+  readonly deadLettersMax?: number | undefined;
   /** @see LocalAgentsInit */
   readonly attachmentLifetimeMs?: number | undefined;
   /** Nodes whose tokens are good here too. @default none */
@@ -87,7 +89,12 @@ function makeRooms(components: MeshPeerComponents, init: MeshPeerInit): Rooms {
     { core, directory, listener: above },
     { isLookedUp: init.index === 'dht', attachmentLifetimeMs: init.attachmentLifetimeMs },
   );
-  const delivery = new DeliveryRoom({ core, whereabouts, listener: above });
+  const delivery = new DeliveryRoom({
+    core,
+    whereabouts,
+    deadLettersMax: init.deadLettersMax,
+    listener: above,
+  });
   const meeting = new SpacesRoom({ core, whereabouts, listener: above });
   const { desk: spaces, handover } = meeting;
   const capabilities = new CapabilityDesk(

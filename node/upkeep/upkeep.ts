@@ -120,7 +120,7 @@ export function createUpkeep(
 
   async function reload(): Promise<Checked<object>> {
     if (init.onReload === undefined)
-      return refuse('AMP-1502', 'A program started this node: it has no file of settings.');
+      return refuse('AMP-2305', 'A program started this node: it has no file of settings.');
     const next = await init.onReload();
     const changed = Object.keys(next).filter(
       (name) => !isDeepStrictEqual(next[name], Reflect.get(init, name)),

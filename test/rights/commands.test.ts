@@ -18,6 +18,7 @@ const needs: Readonly<Record<string, readonly string[]>> = {
   'decisions ask': ['Now?', '--option', 'yes', 'no', '--who', 'paints'],
   'agent run': [behaviour, '--for', '0.3'],
   why: [someId],
+  forget: ['nobody'],
   graph: ['query', '--space', 'commons'],
   traces: ['--space', 'commons'],
 };

@@ -92,7 +92,6 @@ export function createApprovalDesk(
   { core, local, speaker, heldListener }: ApprovalDeskComponents,
   init: ApprovalDeskInit = {},
 ): ApprovalDesk {
-  const gates = new Set(init.gates);
   const waiting = new Map<string, PendingApproval>();
   for (const row of core.store.scan(approvalBucket, '', '', Number.MAX_SAFE_INTEGER))
     waiting.set(row.key, JSON.parse(row.value as string) as PendingApproval);
@@ -126,7 +125,7 @@ export function createApprovalDesk(
 
   function admit(agent: Did, envelope: Envelope): Checked<undefined> {
     const isQuestion = envelope.type === 'escalate' && envelope.to === undefined;
-    if (waiting.has(envelope.id) || !(isQuestion || findGate(gates, envelope) !== undefined))
+    if (waiting.has(envelope.id) || !(isQuestion || findGate(new Set(init.gates), envelope) !== undefined))
       return accept(undefined);
     return findRoom(agent);
   }
@@ -152,7 +151,7 @@ export function createApprovalDesk(
   }
 
   function hold(agent: LocalAgent, { envelope, text }: SealedEnvelope): boolean {
-    const gate = findGate(gates, envelope);
+    const gate = findGate(new Set(init.gates), envelope);
     if (gate === undefined) return false;
     const { id, context, space } = envelope;
     keep({

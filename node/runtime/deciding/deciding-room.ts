@@ -40,7 +40,7 @@ export class DecidingRoom {
   get approvals(): ApprovalDesk {
     this.#approvals ??= createApprovalDesk(
       { ...this.#parts, local: this.#parts.whereabouts.local },
-      { gates: this.#init.gates },
+      this.#init,
     );
     return this.#approvals;
   }

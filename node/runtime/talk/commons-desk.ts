@@ -26,11 +26,11 @@ export class CommonsDesk {
   readonly #parts: TalkComponents;
   readonly #beside: CommonsDeskNeighbours;
   readonly #core: PeerCore;
-  readonly #wakeThreshold: number;
+  readonly #init: TalkInit;
   readonly openAsks: OpenAsks;
 
   constructor(parts: TalkComponents, beside: CommonsDeskNeighbours, init: TalkInit) {
-    this.#wakeThreshold = init.wakeThreshold ?? wakeThresholdDefault;
+    this.#init = init;
     this.#parts = parts;
     this.#beside = beside;
     this.#core = parts.core;
@@ -62,7 +62,8 @@ export class CommonsDesk {
     const byWish = wishes.map(match);
     const silent: { agent: Did; name: string; similarity: number }[] = [];
     for (const [at, { agent: did, similarity: exact }] of match(envelope.query).entries()) {
-      const { name, threshold = this.#wakeThreshold } = this.#parts.whereabouts.local.get(did)!;
+      const { name, threshold = this.#init.wakeThreshold ?? wakeThresholdDefault } =
+        this.#parts.whereabouts.local.get(did)!;
       const similarity = Math.round(exact * 1_000) / 1_000;
       if (exact < threshold && byWish.every((one) => one[at]!.similarity < threshold * wishFactor)) {
         silent.push({ agent: did, name, similarity });

@@ -30,10 +30,10 @@ export class MessageRouter {
   readonly #beside: MessageRouterNeighbours;
   readonly #core: PeerCore;
   /** Also for messages that are addressed to a capability, where the address states no least similarity. */
-  readonly #wakeThreshold: number;
+  readonly #init: TalkInit;
 
   constructor(parts: TalkComponents, beside: MessageRouterNeighbours, init: TalkInit) {
-    this.#wakeThreshold = init.wakeThreshold ?? wakeThresholdDefault;
+    this.#init = init;
     this.#parts = parts;
     this.#beside = beside;
     this.#core = parts.core;
@@ -103,7 +103,7 @@ export class MessageRouter {
   ): void {
     const limit = to.count === 'all' ? limits.receiversMax : (to.count ?? 1);
     const query = { text: to.capability, filter: { without: [agent.did] }, limit: Math.min(100, limit * 4) };
-    const min = to.min ?? this.#wakeThreshold;
+    const min = to.min ?? this.#init.wakeThreshold ?? wakeThresholdDefault;
     this.#parts.capabilities.find({ ...query, similarityMin: min }, agent.did, undefined, (answer) => {
       const receivers = answer.agents.slice(0, limit).map((found) => found.agent);
       if (receivers.length > 0) this.#sendTo(agent, message, receivers);
