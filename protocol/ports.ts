@@ -112,6 +112,8 @@ export interface Transport {
   send(to: NodeId, bytes: Uint8Array): void;
   /** Nodes with an open connection, sorted. */
   peers(): readonly NodeId[];
+  /** What a connected node says that it can do; nothing for one of the first release, `undefined` while it is not known. */
+  featuresOf?(node: NodeId): readonly string[] | undefined;
 }
 
 export type DirectoryEvent =

@@ -50,7 +50,8 @@ interface ReadyLine {
   readonly agentUrl: string;
   readonly addresses: readonly string[];
   readonly tokenFile: string;
-  readonly agentTokenFile: string;
+  /** The first release has none. */
+  readonly agentTokenFile?: string;
   readonly readyMs: number;
 }
 
@@ -91,7 +92,7 @@ export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
     agentUrl: ready.agentUrl,
     httpUrl: ready.agentUrl.replace(/^ws/, 'http').replace('/amp/mesh', ''),
     token: readFileSync(ready.tokenFile, 'utf8').trim(),
-    agentToken: readFileSync(ready.agentTokenFile, 'utf8').trim(),
+    agentToken: readFileSync(ready.agentTokenFile ?? ready.tokenFile, 'utf8').trim(),
     addresses: ready.addresses,
     readyMs: ready.readyMs,
     get isAlive() {

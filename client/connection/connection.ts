@@ -115,6 +115,11 @@ export function openConnection(init: ConnectionInit): Connection {
     );
     opened.addEventListener('open', () => {
       const resume = init.key === undefined ? init.secrets.of(node().url) : undefined;
+      // The welcome of a new hosted agent brings the only key to its name: giving up early would lose the name.
+      if (init.key === undefined && resume === undefined && opened === socket) {
+        clearTimeout(joinTimer);
+        joinTimer = setTimeout(leave, joinTimeoutCapMs, opened, 'no welcome in time');
+      }
       const identity =
         init.key === undefined
           ? { name: init.name, ...(resume === undefined ? {} : { resume }) }

@@ -290,6 +290,7 @@ export async function createLibp2pTransport(
     self,
     libp2p,
     links,
+    featuresOf: links.featuresOf,
     bytesMax: directBytesMax,
     publishBytesMax,
     start(newListener) {

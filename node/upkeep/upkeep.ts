@@ -172,7 +172,7 @@ export function createUpkeep(
       await links.askAll();
       const connections = transport
         .connectionList()
-        .sort((a, b) => Number(a.isRelayed) - Number(b.isRelayed));
+        .toSorted((a, b) => Number(a.isRelayed) - Number(b.isRelayed));
       return {
         nowMs: clock.nowMs(),
         neighbours: links

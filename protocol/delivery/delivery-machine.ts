@@ -476,7 +476,7 @@ function receiptTo(
 }
 
 function toDeadReason(reason: string | undefined): DeadReason {
-  return reason === 'expired' || reason === 'mailbox-full' ? reason : 'refused';
+  return reason === 'expired' || reason === 'mailbox-full' || reason === 'older-node' ? reason : 'refused';
 }
 
 function statusOf(mail: Mail, state: MailStatus['state'], reason: string | undefined): MailStatus {

@@ -23,6 +23,7 @@ export type DeadReason =
   | 'mailbox-full'
   | 'no-match'
   | 'refused'
+  | 'older-node'
   | 'cancelled';
 
 export interface NodeReceipt {

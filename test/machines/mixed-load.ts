@@ -27,8 +27,8 @@ export interface MixedLoad {
 
 type Door = Pick<NodeProcess, 'agentUrl' | 'token'>;
 
-/** One agent at each node, all in one space. The same twenty claims and eight files are written again and again. */
-export async function startMixedLoad(nodes: readonly Door[]): Promise<MixedLoad> {
+/** One agent at each node, all in one space. The same twenty claims and eight files are written again and again. A file cannot be fetched while its only node is down. */
+export async function startMixedLoad(nodes: readonly Door[], { hasFiles = true } = {}): Promise<MixedLoad> {
   const attach = async ({ agentUrl: url, token }: Door, name: string, key?: AgentKey) =>
     connectAgent({
       nodes: [{ url, token }],
@@ -73,7 +73,7 @@ export async function startMixedLoad(nodes: readonly Door[]): Promise<MixedLoad>
       const id = `gauge-${Math.floor(n / 20) % 20}`;
       claimed.set(await memories[at]!.claim({ type: 'hypothesis', id, text }), text);
     }
-    if (n % 50 === 4) {
+    if (n % 50 === 4 && hasFiles) {
       const bytes = new Uint8Array(100_000).fill(Math.floor(n / 50) % 8);
       await other.blobs.get(await agent.blobs.put('log.bin', 'application/octet-stream', bytes), agent.did);
     }

@@ -1,8 +1,9 @@
 /** Puts the parts of this folder together and looks after them once a second. */
-import type { IdentifyResult } from '@libp2p/interface';
+import type { Connection, IdentifyResult } from '@libp2p/interface';
 import type { NodeId } from '../../../protocol/brand.ts';
 import type { Clock, Rng, Store } from '../../../protocol/ports.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
+import { toNodeId } from '../node-id.ts';
 import { watchConnections } from './connection-watch.ts';
 import { createKnownPeers } from './known-peers.ts';
 import { findLinkProblems, type Problem } from './link-problems.ts';
@@ -45,6 +46,7 @@ export interface KeptLinks extends Links {
   /** Before libp2p starts. */
   serve(): Promise<void>;
   start(): void;
+  featuresOf(node: NodeId): readonly string[] | undefined;
   wellConnected(): ReadonlySet<string>;
   onIdentified(node: NodeId, identity: IdentifyResult): void;
   onPeerDown(node: NodeId): void;
@@ -61,6 +63,8 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
   const neighbours: Neighbours = new Neighbours({ ...components, dialer }, init);
   const lookAtConnections = watchConnections({ ...components, onSilent: dialer.onSilent }, init);
   const left = new Map<NodeId | undefined, { readonly name: string; readonly atLook: number }>();
+  const identified = new WeakSet<Connection>();
+  libp2p.addEventListener('peer:identify', ({ detail }) => identified.add(detail.connection));
   let lookCount = 0;
   let isStopped = false;
   let cancelTimer: (() => void) | undefined;
@@ -89,6 +93,8 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
         wanted: dialer
           .wanted()
           .filter(({ node }) => lookCount - (left.get(node)?.atLook ?? 0) > missingLooks),
+        isIdentified: (node) =>
+          libp2p.getConnections().some((one) => identified.has(one) && toNodeId(one.remotePeer) === node),
         hasEnough: neighbours.list().length >= Math.max(1, init.connectionsWanted),
         addresses: libp2p.getMultiaddrs().map(String),
         brokenWith,
@@ -96,6 +102,7 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
       }),
     setBootstrap: dialer.setBootstrap,
     wellConnected: () => neighbours.wellConnected(),
+    featuresOf: (node) => neighbours.featuresOf(node),
     serve: () => neighbours.serve(),
     start() {
       if (isStopped) return;

@@ -20,6 +20,8 @@ export interface LinkFacts {
   readonly neighbours: readonly NeighbourFacts[];
   /** Empty while the first dials are young. */
   readonly wanted: readonly Wanted[];
+  /** Whether a connected node has said which protocols it speaks. */
+  readonly isIdentified: (node: NodeId | undefined) => boolean;
   readonly hasEnough: boolean;
   readonly addresses: readonly string[];
   /** What has failed for a while between this node and a connected one. */
@@ -34,7 +36,7 @@ const dialWords: Readonly<Record<DialState | 'another-mesh', readonly [what: str
   ],
   'no-handshake': [
     'answers, but not with this swarm key',
-    'The swarm keys differ, or that is no node, or it does not let this one in: join with a fresh link ("ampmesh link" there).',
+    'Most likely the swarm keys differ: join with a fresh link ("ampmesh link" there). Or that node is overloaded, or lets this one in only after "ampmesh mesh invite".',
   ],
   'another-node': ['is another node than expected', 'Join with a fresh link ("ampmesh link" there).'],
   refused: ['refuses: nobody listens there', 'Start the node there, or correct the address.'],
@@ -51,12 +53,12 @@ export function findLinkProblems(facts: LinkFacts): readonly Problem[] {
   return [...findMissing(facts), ...findClocks(facts), ...findBroken(facts), ...findHidden(facts)];
 }
 
-function findMissing({ neighbours, wanted, hasEnough, nameOf }: LinkFacts): readonly Problem[] {
+function findMissing({ neighbours, wanted, hasEnough, isIdentified, nameOf }: LinkFacts): readonly Problem[] {
   const isAlone = neighbours.length === 0;
   const missing = wanted.filter(({ node }) => !hasEnough && !neighbours.some((one) => one.node === node));
   return missing.flatMap(({ node, states, isConnected, isConfigured }): Problem[] => {
     const [tried] = [...states].filter(([address]) => !isRelayed(address));
-    if (tried === undefined || (isConnected && !isConfigured)) return [];
+    if (tried === undefined || (isConnected && !(isConfigured && isIdentified(node)))) return [];
     const [what, todo] = dialWords[isConnected ? 'another-mesh' : tried[1]];
     return [
       isAlone

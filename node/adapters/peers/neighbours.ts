@@ -114,6 +114,11 @@ export class Neighbours {
     return [...this.#all.values()].map(({ facts }) => facts);
   }
 
+  featuresOf(node: NodeId): readonly string[] | undefined {
+    const neighbour = this.#all.get(node);
+    return neighbour?.protocols.includes(this.#protocol) === false ? [] : neighbour?.facts.features;
+  }
+
   /** Peer ids of those that have the same neighbours as this node. */
   wellConnected(): ReadonlySet<string> {
     const own = this.#circle();

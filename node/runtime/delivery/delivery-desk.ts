@@ -2,6 +2,7 @@
 
 import type { Did, MessageId, NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
+import { additionsFeature, hasAdditions } from '../../../protocol/delivery/additions.ts';
 import { DeliveryMachine } from '../../../protocol/delivery/delivery-machine.ts';
 import { deadBucket, mailBucket } from '../../../protocol/delivery/saved-mail.ts';
 import type { DeliveryEffect, DeliveryInput, Mail, NodeReceipt } from '../../../protocol/delivery/types.ts';
@@ -120,6 +121,17 @@ export class DeliveryDesk implements TimerOwner {
   }
 
   #addMail(node: NodeId, mail: Mail): void {
+    if (
+      this.#core.transport.featuresOf?.(node)?.includes(additionsFeature) === false &&
+      hasAdditions(mail.text)
+    ) {
+      const receipts = [
+        { id: mail.id, receiver: mail.receiver, level: 'dead', reason: 'older-node' } as const,
+      ];
+      return this.#core.turn.afterCommit(() =>
+        this.step({ type: 'receipts-arrived', node, receipts, atMs: this.#core.clock.nowMs() }),
+      );
+    }
     const { mails } = this.#waitingFor(node);
     const known = mails.get(mail.id);
     if (known === undefined) mails.set(mail.id, { to: [mail.receiver], text: mail.text, from: mail.from });

@@ -1,0 +1,26 @@
+/**
+ * What messages can hold that nodes of the first release do not know. Such a node drops the whole message without a word,
+ * so the sender's node gives it up by name instead. `test/machines/upgrade.test.ts` fails when this list falls behind.
+ */
+
+/** A node with this feature carries fields and types that it does not know. */
+export const additionsFeature = 'additions';
+
+/** A type, then the way to a field. */
+export const additions = [
+  'award.terms.grant.calls',
+  'bid.terms.offer.cost.calls',
+  'cfp.terms.ceiling.calls',
+  'failure.terms.spent.calls',
+  'handoff.terms.grant.calls',
+  'invite.terms.grant.calls',
+  'result.terms.spent.calls',
+];
+
+/** @param text an envelope as it travels */
+export function hasAdditions(text: string): boolean {
+  const envelope = JSON.parse(text);
+  return additions.some(
+    (path) => path.split('.').reduce((part, key) => part?.[key], { [envelope.type]: envelope }) !== undefined,
+  );
+}

@@ -1,0 +1,69 @@
+/** Settings mean what was written or stop the start; a command takes the node of its own project. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { findNodes, publishLocalNode } from '../../cli/local-nodes.ts';
+import { resolveSettings } from '../../cli/settings.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-settings-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+function read(text: string | Buffer) {
+  const file = join(folder, 'node.yaml');
+  writeFileSync(file, text);
+  return resolveSettings({ flags: {}, environment: {}, file }).values;
+}
+
+test.each([
+  ['gates: |\n  award\n  send mail\n', { gates: ['award', 'send mail'] }],
+  ['data: ~/x', { data: join(homedir(), 'x') }],
+  ['name: 2024.10\nmesh: "2024.10"', { name: '2024.10', mesh: '2024.10' }],
+  [`swarmKey: ${'12'.repeat(32)}`, { swarmKey: '12'.repeat(32) }],
+  [Buffer.from('\ufeffname: é\r\nport: 1\r\n', 'utf16le'), { name: 'é', port: 1 }],
+])('a file means what was written, case %#', (text, values) => expect(read(text)).toMatchObject(values));
+
+test.each([
+  'mesh: 2024.10',
+  'wakeThreshold:',
+  'wakeThreshold: ""',
+  'gates:\n  award\n  result',
+  'gates: >\n  award\n  result',
+  'gates: |\n  - award\n  - result',
+  'bootstrap: localhost:4001',
+  'data: ""',
+  'port: 70000',
+  'logLevel: loud',
+])('%j stops the start with file, line and name', (text) => {
+  expect(() => read(`name: a\n${text}\n`)).toThrow(`node.yaml:2:1: ${text.split(':')[0]} `);
+});
+
+test("a command takes its own project's node, and never guesses", () => {
+  vi.stubEnv('AMPMESH_HOME', folder);
+  const here = vi.spyOn(process, 'cwd');
+  onTestFinished(() => void vi.unstubAllEnvs().restoreAllMocks());
+  const start = (name: string) =>
+    publishLocalNode({
+      name,
+      pid: process.pid,
+      mesh: 'default',
+      agentUrl: '',
+      httpUrl: '',
+      tokenFile: '',
+      startedAtMs: 0,
+      folder: join(folder, name),
+      isFirst: true,
+    });
+  const foundIn = (path: string) => {
+    here.mockReturnValue(join(folder, path));
+    return findNodes({ token: 't', json: true }, 'operator', {}).map(({ name }) => name);
+  };
+  start('one');
+  expect(foundIn('elsewhere')).toEqual(['one']);
+  mkdirSync(join(folder, 'two'));
+  writeFileSync(join(folder, 'two/ampmesh.yaml'), '');
+  expect(() => foundIn('two')).toThrow(/does not run/);
+  start('two');
+  expect(foundIn('two/below')).toEqual(['two']);
+  expect(() => foundIn('elsewhere')).toThrow(/several projects.*"one".*"two"/);
+});

@@ -1,0 +1,107 @@
+/**
+ * The first mesh of docs/operating.md, by its own commands, on three hosts: a public one, one behind a NAT and one with
+ * IPv6 only. The tests are one story; `AMPMESH_TEST_MACHINES=all` adds those that wait for real time to pass.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { buildCommand } from '../../cli/build-command.ts';
+import { until } from '../harness/nodes.ts';
+import { Machine, untilAllMeet } from './hosts/machine.ts';
+import { type Lan, publicIp4, publicIp6, setAddress, TestNetwork, whyNoHosts } from './hosts/network.ts';
+
+const whyNot = whyNoHosts();
+if (whyNot !== undefined) console.log(`SKIPPED three hosts: ${whyNot}`);
+const long = test.runIf(process.env.AMPMESH_TEST_MACHINES === 'all');
+const page = readFileSync(new URL('../../docs/operating.md', import.meta.url), 'utf8');
+/** The words after `ampmesh` of the page's first command that begins so. */
+const typed = (start: string) =>
+  new RegExp(`^ampmesh (${start}[^>#\\n]*)`, 'm').exec(page)![1]!.trim().split(' ');
+
+describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 180_000 }, () => {
+  let network: TestNetwork;
+  let command: string;
+  let [open, home]: Lan[] = [];
+  let alpha: Machine;
+  let beta: Machine;
+  let gamma: Machine;
+
+  async function addMachine(name: string, lan: Lan, number: number, isIp6Only = false): Promise<Machine> {
+    const machine = new Machine(await network.addHost(lan, name), network.folder, command);
+    setAddress(machine.host, lan, number, isIp6Only);
+    network.checkClosed();
+    return machine;
+  }
+
+  beforeAll(async () => {
+    network = new TestNetwork();
+    command = await buildCommand(join(network.folder, 'package'));
+    open = await network.addPublicLan();
+    home = await network.addNatLan(open, 1);
+    alpha = await addMachine('alpha', open, 10);
+    beta = await addMachine('beta', home, 11);
+    gamma = await addMachine('gamma', open, 12, true);
+    gamma.setClock(0);
+  }, 180_000);
+  afterAll(() => network.stop());
+
+  test('the page leads from nothing to a mesh in which all reach each other', async () => {
+    await alpha.run(
+      ...typed('init').map((word) => (word.startsWith(publicIp4) ? `${word},${publicIp6}10` : word)),
+    );
+    await alpha.start(...typed('node --config').slice(1));
+    const link = await alpha.run(...typed('link'));
+    for (const machine of [beta, gamma]) writeFileSync(join(machine.home, 'lab.link'), link.out);
+    await Promise.all([beta, gamma].map((machine) => machine.start(...typed('node --join').slice(1))));
+    await untilAllMeet([alpha, beta, gamma]);
+    const { code, said } = await beta.run(...typed('doctor'));
+    expect(said).toMatch(/gamma .*through a relay .*\d+ ms/);
+    expect(said).toMatch(/"alpha" .* cannot dial this node: it sees it as 198\.51\.100\.251/);
+    expect(said).toContain('Node "beta" of mesh "lab"');
+    expect(code).toBe(0);
+  });
+
+  test('a killed node remembers its mesh', async () => {
+    await beta.kill();
+    await beta.start();
+    await untilAllMeet([alpha, beta]);
+  });
+
+  long('it is found on a new address', async () => {
+    setAddress(beta.host, home!, 21);
+    await beta.kill();
+    await beta.start();
+    expect(await untilAllMeet([alpha, beta, gamma])).toBeLessThan(30);
+  });
+
+  long('a clock that is three days ahead is named, and all is well seconds after it is set', async () => {
+    gamma.setClock(3 * 86_400);
+    await until(() => alpha.log.some((line) => /gamma.* is 3 days ahead/.test(line)));
+    expect(await gamma.run('doctor')).toMatchObject({
+      code: 1,
+      out: expect.stringContaining('this machine is 3 days ahead'),
+    });
+    gamma.setClock(0);
+    await until(() => gamma.log.some((line) => line.includes('clock-set-back')));
+    await until(() => alpha.log.some((line) => /3 days ahead.*problem-over/.test(line)));
+    expect(await untilAllMeet([alpha, beta, gamma])).toBeLessThan(30);
+  });
+
+  long('a wrong swarm key is said within 10 s', async () => {
+    const delta = await addMachine('delta', open!, 13);
+    await delta.start('--join', join(beta.home, 'lab.link'), '--swarm-key', 'ab'.repeat(32));
+    const timeOf = (words: string) => JSON.parse(delta.log.find((line) => line.includes(words)) ?? '{}').time;
+    await until(() => timeOf('not with this swarm key') !== undefined);
+    expect(timeOf('not with this swarm key') - timeOf('"ready"')).toBeLessThan(10_000);
+  });
+
+  long('nodes find those of their own mesh on the local network, and no others', async () => {
+    const machines = [];
+    for (const [at, mesh] of ['other', 'near', 'near'].entries()) {
+      machines.push(await addMachine(`local${at}`, home!, 30 + at));
+      await machines[at]!.start('--mesh', mesh, '--mdns', '--listen', '/ip4/0.0.0.0/tcp/4001');
+    }
+    await untilAllMeet(machines.slice(1));
+    expect(await machines[0]!.agent('get', '/peers')).toBe('[]');
+  });
+});
