@@ -15,7 +15,17 @@ import { innerForms } from './inner-forms.ts';
 type JsonSchema = Record<string, unknown>;
 
 /** A newer node may add fields to these. */
-const saidByNodes = ['welcome', 'found', 'sensed', 'event', 'error', 'sign_request', 'receipt', 'pong', 'sync'];
+const saidByNodes = [
+  'welcome',
+  'found',
+  'sensed',
+  'event',
+  'error',
+  'sign_request',
+  'receipt',
+  'pong',
+  'sync',
+];
 
 /** Every file of `protocol/schema/`, by name, as text. */
 export function renderSchemas(): ReadonlyMap<string, string> {
@@ -29,7 +39,10 @@ export function renderSchemas(): ReadonlyMap<string, string> {
     edgeTypes.map((type) => [
       type,
       {
-        ...toSchema(z.strictObject({ ...edgeSchemas[type].shape, ...innerForms[type] }), saidByNodes.includes(type)),
+        ...toSchema(
+          z.strictObject({ ...edgeSchemas[type].shape, ...innerForms[type] }),
+          saidByNodes.includes(type),
+        ),
         examples: [exampleOf(type)],
       },
     ]),

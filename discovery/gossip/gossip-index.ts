@@ -5,6 +5,7 @@
  */
 import type { NodeId } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { limits } from '../../protocol/limits.ts';
 import { ignore, type Machine, type Persist, type SetTimer } from '../../protocol/machine.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { type CapabilityRecord, capabilityKey, type SealedCapability } from '../capability-record.ts';
@@ -489,6 +490,8 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   #lapse(records: readonly SealedCapability[], atMs: number): readonly Persist[] {
     return records.flatMap((record) => {
       const key = this.#keyOf(record.body);
+      // Signed while the clock was ahead: no other node took it, and its number would shut out the agent's next.
+      if (record.body.createdAt > atMs + limits.clockSkewMs) return [];
       const remembered = this.#sequences.remember(key, sequenceOf(record));
       return record.body.expiresAt <= atMs ? [remembered, rowGone(key)] : [remembered];
     });

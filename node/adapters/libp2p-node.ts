@@ -92,7 +92,7 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
       maxParallelDials: 32,
       dialTimeout: dialTimeoutMs,
       addressDialTimeout: dialTimeoutMs,
-      inboundUpgradeTimeout: Math.max(dialTimeoutMs, 10_000),
+      inboundUpgradeTimeout: 2 * dialTimeoutMs,
       // The transport plans its own dials.
       reconnectRetries: 0,
       inboundStreamProtocolNegotiationTimeout: answerTimeoutMs,

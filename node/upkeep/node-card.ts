@@ -1,10 +1,10 @@
 /** What a node tells its neighbours of itself. */
-import packageFile from '../../package.json' with { type: 'json' };
 import { additionsFeature } from '../../protocol/delivery/additions.ts';
 import type { NodeCard } from '../adapters/peers/index.ts';
 import { features } from '../gateway/session.ts';
 
-export const release: string = packageFile.version;
+/** The version in package.json; `test/machines/upgrade.test.ts` keeps the two equal. */
+export const release = '0.1.0';
 
 export function cardOf(name: string): NodeCard {
   return { name, release, features: [...features, additionsFeature] };

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectAgent, createAgentKey, type Receipt } from '../../client/index.ts';
+import { release } from '../../node/upkeep/node-card.ts';
 import { additions } from '../../protocol/delivery/additions.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { startMixedLoad } from './mixed-load.ts';
@@ -43,6 +44,10 @@ test.runIf(hasHistory)(
     );
   },
 );
+
+test('a node tells the version of its package', () => {
+  expect(release).toBe(JSON.parse(readFileSync('package.json', 'utf8')).version);
+});
 
 test('the published schemas allow additions to what a node says, and none to what an agent types', () => {
   const {

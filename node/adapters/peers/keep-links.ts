@@ -6,6 +6,7 @@ import type { MeshLibp2p } from '../libp2p-node.ts';
 import { toNodeId } from '../node-id.ts';
 import { watchConnections } from './connection-watch.ts';
 import { createKnownPeers } from './known-peers.ts';
+import { gatherWrites } from './libp2p-inside.ts';
 import { findLinkProblems, type Problem } from './link-problems.ts';
 import { type NeighbourFacts, Neighbours, type NodeCard } from './neighbours.ts';
 import { createPeerDialer, type PeerDialerInit } from './peer-dialer.ts';
@@ -65,6 +66,7 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
   const left = new Map<NodeId | undefined, { readonly name: string; readonly atLook: number }>();
   const identified = new WeakSet<Connection>();
   libp2p.addEventListener('peer:identify', ({ detail }) => identified.add(detail.connection));
+  libp2p.addEventListener('connection:open', ({ detail }) => gatherWrites(detail));
   let lookCount = 0;
   let isStopped = false;
   let cancelTimer: (() => void) | undefined;

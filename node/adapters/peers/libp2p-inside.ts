@@ -1,4 +1,5 @@
 /** The parts of libp2p that its interfaces leave out. `links.test.ts` fails when a new release moves one. */
+import type { Socket } from 'node:net';
 import type { Connection, DialOptions, DialTarget, PeerId, Transport, Upgrader } from '@libp2p/interface';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import type { MeshLibp2p } from '../libp2p-node.ts';
@@ -22,7 +23,7 @@ interface Reservations {
 
 interface ConnectionInside {
   /** The socket, below encryption: it tells of each piece that arrives. */
-  readonly maConn: EventTarget;
+  readonly maConn: EventTarget & { readonly socket?: Socket };
   readonly muxer?: { ping?(): Promise<number> };
 }
 
@@ -38,4 +39,18 @@ export function insideOf(connection: Connection): ConnectionInside {
 export function gossipPartnersOf(libp2p: MeshLibp2p): ReadonlySet<string> {
   const { mesh } = libp2p.services.pubsub as unknown as { mesh: Map<string, Set<string>> };
   return new Set([...mesh.values()].flatMap((peers) => [...peers]));
+}
+
+/** libp2p makes a TCP packet of each frame. From now on, what one turn writes to this connection leaves together. */
+export function gatherWrites(connection: Connection): void {
+  const { socket } = insideOf(connection).maConn;
+  if (socket === undefined) return;
+  const write = socket.write.bind(socket);
+  socket.write = (bytes: Uint8Array) => {
+    if (socket.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
+    return write(bytes);
+  };
 }

@@ -190,8 +190,14 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     if (candidate.dialing !== undefined) return candidate.dialing;
     const controller = new AbortController();
     setMaxListeners(0, controller.signal);
-    candidate.cancel = () => controller.abort(new Error('no answer in time'));
-    const cancelTimeout = clock.setTimer(clock.nowMs() + init.dialTimeoutMs, candidate.cancel);
+    const cancel = () => controller.abort(new Error('no answer in time'));
+    candidate.cancel = cancel;
+    const later = (call: () => void) => clock.setTimer(clock.nowMs() + init.dialTimeoutMs, call);
+    // A handshake under way gets twice the time: beginning anew would only add to a busy machine's work.
+    let cancelTimeout = later(() => {
+      if ([...candidate.states.values()].includes('no-handshake')) cancelTimeout = later(cancel);
+      else cancel();
+    });
     candidate.dialing = reach(candidate, controller.signal).finally(() => {
       cancelTimeout();
       candidate.dialing = undefined;
