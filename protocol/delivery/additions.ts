@@ -20,7 +20,6 @@ export const additions = [
 /** @param text an envelope as it travels */
 export function hasAdditions(text: string): boolean {
   const envelope = JSON.parse(text);
-  return additions.some(
-    (path) => path.split('.').reduce((part, key) => part?.[key], { [envelope.type]: envelope }) !== undefined,
-  );
+  const typed = Object.fromEntries([[envelope.type, envelope]]);
+  return additions.some((path) => path.split('.').reduce((part, key) => part?.[key], typed) !== undefined);
 }

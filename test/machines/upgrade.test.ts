@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { connectAgent, createAgentKey, type Receipt } from '../../client/index.ts';
+import { connectAgent, createAgentKey, type MessageId, type Receipt } from '../../client/index.ts';
 import { release } from '../../node/upkeep/node-card.ts';
 import { additions } from '../../protocol/delivery/additions.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
@@ -119,7 +119,7 @@ test.runIf(hasHistory && process.env.AMPMESH_TEST_MACHINES === 'all')(
       const dead = new Promise<Receipt>((resolve) =>
         agent.on('receipt', (one) => one.level === 'dead' && resolve(one)),
       );
-      const task = await agent.propose('a task', { to: agent.did });
+      const task = (await agent.propose('a task', { to: agent.did })) as MessageId;
       await agent.send({
         type: 'failure',
         to: load.agents[1]!.did,

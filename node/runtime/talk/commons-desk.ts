@@ -87,7 +87,7 @@ export class CommonsDesk {
       skills: wishes,
       filter: { without: [from] },
       limit: 1,
-      similarityMin: this.#wakeThreshold,
+      similarityMin: this.#init.wakeThreshold ?? wakeThresholdDefault,
     };
     this.#parts.capabilities.find(sought, author.did, undefined, ({ agents }) => {
       if (agents.length === 0)
