@@ -49,7 +49,7 @@ function run(
 }
 
 describe('ampmesh', () => {
-  test('on a Node that is too old says so and exits 2', async () => {
+  test('on a Node that is too old hands over to the Node of the clone', async () => {
     const old = '/usr/bin/node';
     const version = existsSync(old)
       ? await new Promise<string>((resolve) =>
@@ -61,8 +61,8 @@ describe('ampmesh', () => {
       return;
     }
     const { code, stderr } = await run(['status'], { node: old });
-    expect(code).toBe(2);
-    expect(stderr).toContain('needs Node 22.18');
+    expect(code).toBe(3);
+    expect(stderr).toContain('No node runs');
   });
 
   test('says what a mistyped command could have meant, and exits 2', async () => {

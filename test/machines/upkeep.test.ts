@@ -90,6 +90,8 @@ test('mail lists 10,000 dead letters in pages, and says how many gave way', asyn
     };
     node.peer.delivery.step({ type: 'undeliverable', mail, reason: 'expired', atMs: 0 });
   }
+  // Their one commit comes first.
+  await new Promise(setImmediate);
   expect((await runCommand(node, 'mail', '--page', '50')).text).toMatch(
     /letter-10002.*Page 50 of 50, 10000 messages.*\n3 older dead letters/s,
   );
