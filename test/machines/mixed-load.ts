@@ -45,7 +45,10 @@ export async function startMixedLoad(nodes: readonly Door[], { hasFiles = true }
   for (const agent of agents) {
     serveTasks(agent, ({ content }) => ({ echo: content }));
     agent.on('error', (error) => refusals.push(error.message));
-    agent.on('receipt', ({ level, reason }) => level === 'dead' && refusals.push(`dead: ${reason}`));
+    agent.on('receipt', ({ level, reason, receiver }) => {
+      // Broadcasts wait for the visitor too, who is mostly away.
+      if (level === 'dead' && receiver !== visitorKey.did) refusals.push(`dead: ${reason}`);
+    });
     agent.on('message', (message) => {
       if (message.type === 'proposal') unheard.delete(String(message.content));
       if (message.type === 'invite')
