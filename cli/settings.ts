@@ -16,7 +16,14 @@ export interface NodeSettings
   extends Required<
     Omit<
       NodeInit,
-'attachmentLifetimeMs' | 'voteDelayMs' | 'voteFault' | 'onFatal' | 'onEvent' | 'onReload' | 'openDoors' | 'time'
+      | 'attachmentLifetimeMs'
+      | 'voteDelayMs'
+      | 'voteFault'
+      | 'onFatal'
+      | 'onEvent'
+      | 'onReload'
+      | 'openDoors'
+      | 'time'
     >
   > {
   readonly voteDelayMs: number;
