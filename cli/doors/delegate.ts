@@ -30,7 +30,7 @@ export interface DelegateInit {
 
 export interface Delegate {
   /** The attached agent; joins first where needed. @throws AmpError why it cannot join */
-  agent(): Promise<Agent>;
+  agent(isAwaited?: boolean): Promise<Agent>;
   /** Do something that no call waits for; a failure goes to `onProblem`. */
   meanwhile(act: (agent: Agent) => unknown): void;
   close(): void;
@@ -86,10 +86,10 @@ export function openDelegate(caller: Caller, init: DelegateInit): Delegate {
     }
   }
 
-  async function agent(): Promise<Agent> {
+  async function agent(isAwaited = true): Promise<Agent> {
     for (;;) {
       if (isClosed) throw new AmpError('AMP-1211', `${caller.name} has left the mesh.`);
-      joining ??= join(true);
+      joining ??= join(isAwaited);
       const one = await joining;
       if (one.isUp) return one;
       if (isClosed) continue;

@@ -283,7 +283,7 @@ function allow(guard: Guard, route: Route, request: Request, response: Response,
     return void response.status(403).json({ code: allowed.refusal.code, error: allowed.refusal.message });
   response.locals.access = access;
   // A stream of events ends with its token, and so does an upload.
-  const end = () => (response.headersSent ? response.end() : request.destroy());
+  const end = () => (response.headersSent ? response.end() : response.destroy());
   response.on('close', guard.whileGood(access, end));
   next();
 }

@@ -16,13 +16,14 @@ import {
   connectAgent,
   createAgentKey,
   type Delivered,
+  offerForAsks,
   requestTask,
   serveWork,
 } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
-import { untilAble, useDoorMesh } from './door-mesh.ts';
+import { isLong, untilAble, useDoorMesh } from './door-mesh.ts';
 
-const { mesh, home, serve, atEnd } = useDoorMesh();
+const { mesh, home, serve, atEnd, restart } = useDoorMesh();
 const node = () => mesh.nodes[0]!;
 const heard: Delivered[] = [];
 const pushed: { authorization: unknown; body: unknown }[] = [];
@@ -263,6 +264,20 @@ test('an outside A2A agent bids, works, is cancelled and judged', async () => {
   await running;
 });
 
+test('a call that waits ends when its token is revoked', async () => {
+  const operator = { authorization: `Bearer ${node().token}` };
+  const { token } = (
+    await call('/tokens', { name: 'guest', may: ['ask'], expiresAt: Date.now() + 600_000 }, operator)
+  ).body;
+  const silent = await mesh.attach(0, 'silent');
+  silent.on('message', () =>
+    fetch(`${node().httpUrl}/tokens/guest`, { method: 'DELETE', headers: operator }),
+  );
+  await expect(
+    call('/a2a/agents/silent/message:send', saying('Wait'), { authorization: `Bearer ${token}` }),
+  ).rejects.toThrow('fetch failed');
+});
+
 test('a task for an agent that sleeps outlives a restart of the node', async () => {
   const key = await createAgentKey();
   const wake = () =>
@@ -273,11 +288,34 @@ test('a task for an agent that sleeps outlives a restart of the node', async () 
     '/a2a/agents/owl',
   );
   expect(status.state).toBe('TASK_STATE_SUBMITTED');
-  await node().stop();
-  await mesh.restart(0, { port: Number(new URL(node().httpUrl).port) });
+  await restart();
   const owl = await wake();
   atEnd(owl.close);
   serveWork(owl, { work: ({ content }) => `${content}: hoo` });
   const result = async () => (await call(`/a2a/tasks/${id}`)).body.artifacts?.[0].parts[0].text;
   await until(async () => (await result()) === 'At night: hoo');
 });
+
+test.runIf(isLong)(
+  'a job of the mesh outlives a restart of the node; one that nobody can do is rejected',
+  async () => {
+    const tuner = await mesh.attach(0, 'tuner', [{ text: 'Tunes pianos' }]);
+    const [begun, restarted] = [Promise.withResolvers<void>(), Promise.withResolvers<string>()];
+    offerForAsks(tuner);
+    serveWork(tuner, { work: () => Promise.resolve(begun.resolve()).then(() => restarted.promise) });
+    const { id } = await send(
+      { ...saying('Tune my piano'), configuration: { returnImmediately: true } },
+      '/a2a',
+    );
+    await begun.promise;
+    await restart();
+    restarted.resolve('The piano is in tune again.');
+    expect((await send(saying('Xylqz'), '/a2a')).status.state).toBe('TASK_STATE_REJECTED');
+    await until(async () => (await call(`/a2a/tasks/${id}`)).body.status.state !== 'TASK_STATE_WORKING');
+    expect((await call(`/a2a/tasks/${id}`)).body).toMatchObject({
+      status: { state: 'TASK_STATE_COMPLETED' },
+      artifacts: [{ parts: [{ text: expect.stringContaining('in tune') }] }],
+    });
+  },
+  180_000,
+);

@@ -5,11 +5,11 @@ import { Client, StreamableHTTPClientTransport, type Transport } from '@modelcon
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { lexer } from 'marked';
 import { beforeAll, expect, test } from 'vitest';
-import { serveWork } from '../../client/index.ts';
+import { offerForAsks, serveWork } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
-import { ampmesh, untilAble, useDoorMesh } from './door-mesh.ts';
+import { ampmesh, isLong, untilAble, useDoorMesh } from './door-mesh.ts';
 
-const { mesh, home, envFor, atEnd } = useDoorMesh();
+const { mesh, home, envFor, atEnd, carryJobs } = useDoorMesh();
 const project = join(mesh.folder, 'project');
 const idIn = (text: string) => /[\da-f]{8}-[\da-f-]{27}/.exec(text)![0];
 
@@ -66,6 +66,7 @@ const openBen = () => open('ben', envFor(mesh.nodes[1]!));
 beforeAll(async () => {
   mkdirSync(project);
   await mesh.startSome(2);
+  carryJobs();
   [anna, ben] = await Promise.all([openAnna(), openBen()]);
   await ben.call('announce', { can: ['Explains the billing database'] });
   await until(async () => (await anna.call('find_agents', { query: 'billing database' })).includes('"ben"'));
@@ -99,12 +100,12 @@ test('a closed assistant finds what came meanwhile, and what it had not read', a
     /: (stored|accepted)/,
   );
   ben = await openBen();
-  await ben.woken('call read_inbox');
+  await ben.woken('read_inbox');
   expect(await ben.call('read_inbox')).toMatch(/Before you go[\s\S]*While you were away/);
   expect(await ben.call('read_inbox')).toContain('No new messages');
 }, 60_000);
 
-test('a job reaches the assistant that announced it, reports progress, and is fetched later', async () => {
+test('a job reaches the assistant that announced it, reports progress, and outlives its asker', async () => {
   await untilAble(await mesh.attach(0, 'watcher'), 'ben');
   writeFileSync(join(project, 'schema.sql'), 'create table invoices');
   const asked = await anna.call('ask', {
@@ -114,7 +115,8 @@ test('a job reaches the assistant that announced it, reports progress, and is fe
   });
   expect(asked).toContain('running');
   const id = idIn(asked);
-  const waited = anna.call('job', { id, wait: 50 });
+  expect(anna.progress.join()).toContain('The job is kept');
+  await anna.client.close();
   await ben.woken('Explain the billing database');
   const task = await ben.call('read_inbox');
   expect(readFileSync(/bytes\): (.*)/.exec(task)![1]!, 'utf8')).toBe('create table invoices');
@@ -122,11 +124,9 @@ test('a job reaches the assistant that announced it, reports progress, and is fe
     reply_to: idIn(task),
     text: 'It has one table, which holds the invoices.',
   });
-  expect(await waited).toMatch(/complete[\s\S]*"ben"[\s\S]*holds the invoices/);
-  expect(anna.progress.join()).toContain('ben');
-  await anna.client.close();
   anna = await openAnna();
-  expect(await anna.call('job', { id })).toContain('holds the invoices');
+  await anna.woken(`${id} has ended`);
+  expect(await anna.call('job', { id })).toMatch(/complete[\s\S]*"ben"[\s\S]*holds the invoices/);
   expect(JSON.stringify(await anna.client.readResource({ uri: `ampmesh://jobs/${id}/timeline` }))).toContain(
     'ben offers',
   );
@@ -198,11 +198,30 @@ test('a wrong token opens nothing over stdio', async () => {
   expect(await stranger.call('find_agents')).toContain('FAILED AMP-1202');
 }, 60_000);
 
-test('where no node runs one is started, and it stays', async () => {
-  const running = join(home.AMPMESH_HOME, 'running');
-  atEnd(() => readdirSync(running).map((file) => process.kill(Number.parseInt(file, 10), 'SIGKILL')));
-  const alone = await open('alone', { ...home, AMPMESH_PORT: '0' });
-  const [url] = /http:[\d/.:]+\d/.exec(await alone.call('find_agents'))!;
-  await alone.client.close();
-  expect((await fetch(`${url}/readyz`)).status).toBe(200);
-}, 90_000);
+test.runIf(isLong)(
+  'a job can be cancelled, and the mesh answers while the other of two nodes is away',
+  async () => {
+    const id = idIn(await anna.call('ask', { question: 'Explain the billing database again', wait: 0 }));
+    expect(await anna.call('job', { id, cancel: true })).toContain('cancelled');
+    await mesh.nodes[0]!.stop();
+    const tuner = await mesh.attach(1, 'tuner', [{ text: 'Tunes pianos' }]);
+    offerForAsks(tuner);
+    serveWork(tuner, { work: () => 'The piano is in tune again.' });
+    expect(await ben.call('ask', { question: 'Tune my piano' })).toContain('in tune again');
+    expect(ben.progress.join()).toContain('Too few nodes');
+  },
+  120_000,
+);
+
+test.runIf(isLong)(
+  'where no node runs one is started, and it stays',
+  async () => {
+    const running = join(home.AMPMESH_HOME, 'running');
+    atEnd(() => readdirSync(running).map((file) => process.kill(Number.parseInt(file, 10), 'SIGKILL')));
+    const alone = await open('alone', { ...home, AMPMESH_PORT: '0' });
+    const [url] = /http:[\d/.:]+\d/.exec(await alone.call('find_agents'))!;
+    await alone.client.close();
+    expect((await fetch(`${url}/readyz`)).status).toBe(200);
+  },
+  90_000,
+);

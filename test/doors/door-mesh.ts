@@ -7,11 +7,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll } from 'vitest';
 import { openDoors } from '../../cli/doors/index.ts';
+import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import type { Agent, AttachedAgent } from '../../client/connection/index.ts';
 import type { NodeInit, RunningNode } from '../../node/start-node.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 export const fromRoot = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
+/** Whether the slower tests run too. */
+export const isLong = process.env.AMPMESH_TEST_DOORS === 'all';
 export const ampmesh = [process.execPath, fromRoot('cli/ampmesh.js')] as const;
 
 /** Call at the top of a test file; all ends with the file. */
@@ -25,15 +28,26 @@ export function useDoorMesh(settings: Partial<NodeInit> = {}) {
     AMPMESH_NODE: node.agentUrl,
     AMPMESH_TOKEN: node.agentToken,
   });
+  const carriers: (() => Promise<void>)[] = [];
   afterAll(async () => {
     for (const child of children) child.kill('SIGKILL');
-    await Promise.all(endings.map((end) => end()));
+    await Promise.all([...endings, ...carriers].map((end) => end()));
     await mesh.stop();
   });
   return {
     mesh,
     home,
     envFor,
+    /** As `ampmesh node` does. */
+    carryJobs: () => carriers.push(carryJobsAt(mesh.nodes[0]!)),
+    /** The first node, on its port. */
+    async restart(): Promise<void> {
+      await carriers.pop()?.();
+      await mesh.nodes[0]!.stop();
+      carriers.push(
+        carryJobsAt(await mesh.restart(0, { port: Number(new URL(mesh.nodes[0]!.httpUrl).port) })),
+      );
+    },
     atEnd: (end: () => unknown) => void endings.push(end),
     /** Start a program that finds the first node. */
     launch([program, ...args]: readonly string[], env: object = {}) {

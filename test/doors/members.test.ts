@@ -6,7 +6,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { memberWay } from '../../cli/doors/members/member-way.ts';
 import { type Agent, callForProposals, type Did, requestTask } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
-import { ampmesh, fromRoot, untilAble, useDoorMesh } from './door-mesh.ts';
+import { ampmesh, fromRoot, isLong, untilAble, useDoorMesh } from './door-mesh.ts';
 
 const { mesh, home, launch } = useDoorMesh();
 const repo = join(mesh.folder, 'shop');
@@ -103,13 +103,17 @@ test('a coding agent works in a copy, asks a person, and returns a patch that ap
   );
 });
 
-test('a script answers `ampmesh ask -`, with files both ways', async () => {
-  writeFileSync(join(mesh.folder, 'poem.txt'), 'quiet words');
-  const { child, ended } = launch([...ampmesh, 'ask', '-', '--attach', 'poem.txt']);
-  child.stdin.end('Turn this poem into capitals');
-  expect(await ended).toMatchObject({ code: 0, stdout: expect.stringContaining('in capitals now') });
-  expect(readFileSync(join(mesh.folder, 'ampmesh-out/loud.txt'), 'utf8')).toBe('QUIET WORDS');
-}, 60_000);
+test.runIf(isLong)(
+  'a script answers `ampmesh ask -`, with files both ways',
+  async () => {
+    writeFileSync(join(mesh.folder, 'poem.txt'), 'quiet words');
+    const { child, ended } = launch([...ampmesh, 'ask', '-', '--attach', 'poem.txt']);
+    child.stdin.end('Turn this poem into capitals');
+    expect(await ended).toMatchObject({ code: 0, stdout: expect.stringContaining('in capitals now') });
+    expect(readFileSync(join(mesh.folder, 'ampmesh-out/loud.txt'), 'utf8')).toBe('QUIET WORDS');
+  },
+  60_000,
+);
 
 test('a task stays text, a failure has its reason, and a cancelled script ends with what it started', async () => {
   const text = '$(touch made) `touch made` ü';

@@ -2,11 +2,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { RequestListener } from 'node:http';
 import { build } from 'esbuild';
-import { chromium } from 'playwright-core';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { type Agent, ask, composeAnswer, requestTask } from '../../client/index.ts';
+import { type Agent, requestTask } from '../../client/index.ts';
 import { serveHeadlineGraph } from '../../examples/langgraph.ts';
-import { fromRoot, untilAble, useDoorMesh } from './door-mesh.ts';
+import { fromRoot, isLong, untilAble, useDoorMesh } from './door-mesh.ts';
 
 const executablePath = '/usr/bin/chromium';
 if (!existsSync(executablePath)) console.log('SKIPPED page as an agent: no chromium');
@@ -31,18 +30,20 @@ beforeAll(async () => {
   asker = await mesh.attach(await mesh.start({ origins: [origin] }), 'asker');
 }, 60_000);
 
-test.concurrent('a graph answers an ask', async () => {
+test('a graph does a task, and shows its steps', async () => {
   // A developer's own settings would send each run to a tracing service.
   for (const name of Object.keys(process.env))
     if (/^LANG(SMITH|CHAIN)_/.test(name)) vi.stubEnv(name, undefined);
   serveHeadlineGraph(await mesh.attach(0, 'graph'));
-  await untilAble(asker, 'graph');
+  const { did } = await untilAble(asker, 'graph');
   const query = 'Shorten this headline: Harbour bridge opens again on Monday after two long years';
-  const result = await ask(asker, { query, firstOfferMs: 30_000 });
-  expect(composeAnswer(result).text.trim()).toMatch(/Harbour bridge opens again on Monday$/);
+  const steps: unknown[] = [];
+  const { content } = await requestTask(asker, did, query, { onPartial: (step) => steps.push(step) });
+  expect(content).toBe('Harbour bridge opens again on Monday');
+  expect(steps).toContain('Harbour bridge opens again on Monday after two long');
 }, 60_000);
 
-test.skipIf(!existsSync(executablePath)).concurrent(
+test.runIf(isLong && existsSync(executablePath))(
   'a page needs the token, works, sends files, and is the same after a reload',
   async () => {
     const node = mesh.nodes[0]!;
@@ -51,6 +52,7 @@ test.skipIf(!existsSync(executablePath)).concurrent(
       '--no-proxy-server',
       '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
     ];
+    const { chromium } = await import('playwright-core');
     const browser = await chromium.launch({ executablePath, args });
     atEnd(() => browser.close());
     const page = await browser.newPage();

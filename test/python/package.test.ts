@@ -1,22 +1,23 @@
-/** The package in `python/` on a real node. `AMPMESH_TEST_DOORS=all` also installs it, and checks its types. */
+/** The package in `python/` on a real node. `AMPMESH_TEST_DOORS=all` also installs it, and checks its types (python3-mypy). */
 import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, ask, callForProposals, composeAnswer, requestTask } from '../../client/index.ts';
-import { fromRoot, untilAble, useDoorMesh } from '../doors/door-mesh.ts';
+import { fromRoot, isLong, untilAble, useDoorMesh } from '../doors/door-mesh.ts';
 import { until } from '../harness/nodes.ts';
 
 const python = '/usr/bin/python3';
 const hasPython = spawnSync(python, ['-c', 'import websockets']).status === 0;
 if (!hasPython) console.warn('SKIPPED: the Python package needs python3-websockets');
-const { mesh, launch } = useDoorMesh();
+const { mesh, launch, carryJobs, restart } = useDoorMesh();
 const run = (...args: string[]) => launch([python, '-B', ...args], { PYTHONPATH: fromRoot('python') });
 const counter = fromRoot('examples/python/counter.py');
 let asker: Agent;
 
 beforeAll(async () => {
   asker = await mesh.attach(await mesh.start(), 'asker');
+  carryJobs();
 }, 60_000);
 
 describe.skipIf(!hasPython)('in Python', { timeout: 90_000 }, () => {
@@ -72,12 +73,11 @@ agent.run()`;
     await first.ended;
     run('-c', program);
     expect((await asked).content).toBe('done');
-    await mesh.nodes[0]!.stop();
-    await mesh.restart(0, { port: Number(new URL(mesh.nodes[0]!.httpUrl).port) });
+    await restart();
     expect((await requestTask(asker, did, 'Easy')).content).toBe('done');
   });
 
-  test.runIf(process.env.AMPMESH_TEST_DOORS === 'all')(
+  test.runIf(isLong)(
     'it installs from its folder and from git, and is typed',
     async () => {
       cpSync(fromRoot('python'), join(mesh.folder, 'copy'), { recursive: true });

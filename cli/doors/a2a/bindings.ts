@@ -69,9 +69,8 @@ export async function answerJsonRpc(
   if (wrong !== undefined) return void response.status(wrong.status).json(fail(wrong.error));
   const write = (event: unknown) => response.write(`data: ${JSON.stringify(event)}\n\n`);
   try {
-    // No header means version 0.3, whose methods have other names: who calls one of these means 1.0.
-    const requestedVersion =
-      request.get('a2a-version') || (/^[A-Z]/.test(request.body?.method) ? '1.0' : '0.3');
+    // No header means version 0.3, whose methods have a slash in their names. Who calls another means 1.0.
+    const requestedVersion = request.get('a2a-version') || (/\//.test(request.body?.method) ? '0.3' : '1.0');
     validateVersion(requestedVersion, await methods.getAgentCard(), 'JSONRPC');
     const answer = await new JsonRpcTransportHandler(methods).handle(
       request.body,

@@ -5,7 +5,7 @@ import { type Agent, type Delivered, reasonOf } from '../../../client/connection
 import { newTaskId } from '../../../client/work/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
-import { askForCaller } from '../ask-for-caller.ts';
+import { askForCaller, type CallerQuestion } from '../ask-for-caller.ts';
 import { type Caller, keptMs, openDelegate } from '../delegate.ts';
 import { contentOfParts, partOfFile } from './parts.ts';
 import { type BookedTask, hasEnded, openTaskBook } from './task-book.ts';
@@ -60,24 +60,15 @@ export function openCallerTasks(caller: Caller, webhookHosts: readonly string[])
     }
   }
 
-  async function runJob(agent: Agent, { id, origin }: BookedTask, question: string, files: FileReference[]) {
+  async function runJob({ id, origin }: BookedTask, question?: CallerQuestion) {
     const { signal } = jobs.set(id, new AbortController()).get(id)!;
     const onStep = (step: string) => jobs.has(id) && book.setState(id, 'WORKING', step);
     try {
-      const {
-        end,
-        text,
-        open,
-        authors,
-        files: made,
-      } = await askForCaller(agent, { question, files, signal, onStep });
+      const { text, files, ...facts } = await askForCaller(delegate, { id, question, signal, onStep });
       if (!jobs.has(id)) return;
-      book.setResult(
-        id,
-        text,
-        made.map((file) => partOfFile(file, origin, file.from)),
-        { authors, end, open },
-      );
+      const { end, open } = facts;
+      const parts = files.map((file) => partOfFile(file, origin, file.from));
+      book.setResult(id, text, parts, facts);
       if (end === 'complete') book.setState(id, 'COMPLETED');
       else
         book.setState(
@@ -86,7 +77,7 @@ export function openCallerTasks(caller: Caller, webhookHosts: readonly string[])
           [`The job ended as "${end}"; what there is, is the artifact.`, ...open].join('\n'),
         );
     } catch (error) {
-      const isNobody = error instanceof AmpError && error.code === 'AMP-1406';
+      const isNobody = reasonOf(error).startsWith('AMP-1406');
       if (jobs.has(id)) book.setState(id, isNobody ? 'REJECTED' : 'FAILED', reasonOf(error));
     } finally {
       jobs.delete(id);
@@ -119,9 +110,8 @@ export function openCallerTasks(caller: Caller, webhookHosts: readonly string[])
     return task;
   }
 
-  for (const { id, worker } of book.rows.list())
-    if (worker === undefined)
-      book.setState(id, 'FAILED', 'The node was restarted before the job ended. Ask again.');
+  for (const task of book.rows.list())
+    if (task.worker === undefined && !hasEnded(task)) runJob(task).catch(caller.onProblem);
 
   return {
     book,
@@ -134,15 +124,16 @@ export function openCallerTasks(caller: Caller, webhookHosts: readonly string[])
       const task = isNew ? openTask(message, place) : findToGoOn(message);
       const { id, contextId, worker: to, question } = task;
       const said = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
-      if (isNew) book.rows.put(task);
-      book.change(id, { history: [...task.history, said] });
+      if (isNew) book.rows.put({ ...task, history: [said] });
+      else book.change(id, { history: [...task.history, said] });
       if (!isNew) book.setState(id, 'WORKING');
       const content = contentOfParts(message.parts);
       const context = { a2a: { messageId: message.messageId, contextId } };
       const head = { to, thread: id, content, attachments, context, ttlMs: keptMs };
       async function pass(): Promise<void> {
         const text = typeof content === 'string' ? content : JSON.stringify(content);
-        if (to === undefined) return void runJob(agent, task, text, attachments).catch(caller.onProblem);
+        if (to === undefined)
+          return void runJob(task, { query: text, files: attachments }).catch(caller.onProblem);
         const sent = isNew
           ? agent.send({ ...head, type: 'award', id, task: id, fencing: 1, deadlineAt: task.at + keptMs })
           : agent.send({ ...head, type: 'answer', parent: question ?? id });

@@ -1,17 +1,16 @@
 /** The jobs that an assistant asked for. They go on after the tool call, and their answers are kept. */
-import { type AgentStore, reasonOf } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/connection/index.ts';
 import { newTaskId } from '../../../client/work/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
-import { askForCaller, type CallerAnswer } from '../ask-for-caller.ts';
-import type { Delegate } from '../delegate.ts';
+import { askForCaller, type CallerAnswer, type CallerQuestion } from '../ask-for-caller.ts';
+import type { Caller, Delegate } from '../delegate.ts';
 import { openRows } from '../rows.ts';
 
 export interface AskedJob {
   readonly id: string;
   readonly question: string;
-  readonly files: readonly FileReference[];
   /** Integer Unix ms. */
   readonly at: number;
   /** Its timeline; other agents wrote it. */
@@ -29,7 +28,11 @@ const stepsMax = 200;
 
 export type AskedJobs = ReturnType<typeof openAskedJobs>;
 
-export function openAskedJobs(store: AgentStore, delegate: Delegate, onChange: (job: AskedJob) => void) {
+export function openAskedJobs(
+  { store, onProblem }: Caller,
+  delegate: Delegate,
+  onChange: (job: AskedJob) => void,
+) {
   const rows = openRows<AskedJob>(store, 'mcp-jobs', (job) => job.state !== 'running');
   const running = new Map<string, AbortController>();
 
@@ -46,28 +49,24 @@ export function openAskedJobs(store: AgentStore, delegate: Delegate, onChange: (
     onChange(find(id));
   }
 
-  function run({ id, question, files, at }: AskedJob): void {
+  function run({ id, at }: AskedJob, question?: CallerQuestion): void {
     const { signal } = running.set(id, new AbortController()).get(id)!;
-    const onStep = (step: string): void => {
-      const line = `${((Date.now() - at) / 1_000).toFixed(1)} s  ${oneLine(step, 300)}`;
-      change(id, { steps: [...(rows.get(id)?.steps ?? []), line].slice(-stepsMax) });
+    const onStep = (step: string, stepAt: number): void => {
+      const line = `${((stepAt - at) / 1_000).toFixed(1)} s  ${oneLine(step, 300)}`;
+      const steps = rows.get(id)?.steps ?? [];
+      // After a restart the mesh tells its lines again.
+      if (!steps.includes(line)) change(id, { steps: [...steps, line].slice(-stepsMax) });
     };
-    delegate.meanwhile(async (agent) => {
-      const end = await askForCaller(agent, { question, files, signal, onStep }).then(
+    askForCaller(delegate, { id, question, signal, onStep })
+      .then(
         (answer) => ({ state: answer.end, answer }),
         (error: unknown) => ({ state: 'failed' as const, failure: reasonOf(error) }),
-      );
-      change(id, signal.aborted ? { ...end, state: 'cancelled' } : end);
-    });
+      )
+      .then((end) => change(id, signal.aborted ? { ...end, state: 'cancelled' } : end))
+      .catch(onProblem);
   }
 
-  for (const job of rows.list())
-    if (job.state === 'running')
-      rows.put({
-        ...job,
-        state: 'failed',
-        failure: 'The assistant was closed before the job ended. Ask again.',
-      });
+  for (const job of rows.list()) if (job.state === 'running') run(job);
 
   return {
     find,
@@ -77,8 +76,15 @@ export function openAskedJobs(store: AgentStore, delegate: Delegate, onChange: (
       if (running.size >= runningMax)
         throw new AmpError('AMP-2203', `${runningMax} jobs of yours are running.`);
       const id = newTaskId();
-      rows.put({ id, question, files, at: Date.now(), steps: [], state: 'running', isShown: false });
-      run(find(id));
+      rows.put({
+        id,
+        question: oneLine(question, 200),
+        at: Date.now(),
+        steps: [],
+        state: 'running',
+        isShown: false,
+      });
+      run(find(id), { query: question, files });
       return id;
     },
     cancel: (id: string) => running.get(id)?.abort(),

@@ -30,7 +30,8 @@ export function openAssistant(caller: Caller) {
       news.emit('change');
     },
   });
-  const jobs = openAskedJobs(caller.store, delegate, (job) => {
+  delegate.meanwhile(letters.catchUp);
+  const jobs = openAskedJobs(caller, delegate, (job) => {
     news.emit('job', job);
     news.emit('change');
   });
@@ -87,7 +88,6 @@ export function openAssistant(caller: Caller) {
     });
   }
 
-  delegate.meanwhile(letters.catchUp);
   return {
     name: caller.name,
     did: caller.key.did,

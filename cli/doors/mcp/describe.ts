@@ -96,6 +96,7 @@ export async function describeJob(job: AskedJob, offset: number, locate: LocateF
   const head = `Job ${id}: ${stateWords[state] ?? state}.`;
   if (state === 'running')
     return [`${head} Fetch its result later with the tool job.`, describeSteps(job, 5)];
+  if (answer === undefined && state === 'cancelled') return [head];
   if (answer === undefined) return [head, fenceText({ origin: 'the reason', text: failure })];
   const { authors, text, open } = answer;
   const sender = authors.length === 1 ? authors[0] : undefined;

@@ -14,7 +14,7 @@ import { findNodes, listLocalNodes, type NodeChoice } from '../../local-nodes.ts
 import { note } from '../../screen.ts';
 import { saveFile } from '../fetch-file.ts';
 import { type Assistant, openAssistant } from './assistant.ts';
-import { originOf } from './describe.ts';
+import { describeWaiting, originOf } from './describe.ts';
 import { startLastingNode } from './lasting-node.ts';
 import { type AssistantDisk, createAssistantServer } from './server.ts';
 
@@ -99,10 +99,11 @@ async function openFreeHome(name: string, tell: (line: string) => void): Promise
 
 /**
  * Tell the client of each message and finished job. One without channels ignores it, and none confirms it, so nothing
- * counts as read here. The answer tells of what is unread already.
+ * counts as read here. The answer tells of what waits already.
  * @see https://code.claude.com/docs/en/channels-reference
  */
-function wakeOnNews({ news, letters, jobs }: Assistant, current: () => McpServer | undefined): () => void {
+function wakeOnNews(assistant: Assistant, current: () => McpServer | undefined): () => void {
+  const { news, letters, jobs } = assistant;
   function wake(content: string, meta: Readonly<Record<string, string>>): void {
     current()
       ?.server.notification({ method: 'notifications/claude/channel', params: { content, meta } })
@@ -125,8 +126,7 @@ function wakeOnNews({ news, letters, jobs }: Assistant, current: () => McpServer
       );
   });
   return () => {
-    const { length } = letters.listUnread();
-    if (length > 0) wake(`${length} unread in your inbox; call read_inbox.`, {});
+    for (const line of describeWaiting(assistant)) wake(line, {});
   };
 }
 

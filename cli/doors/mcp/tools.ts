@@ -78,7 +78,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
     input: z.strictObject({
       id: words(64).optional(),
       cancel: z.boolean().optional(),
-      wait: wait(0, 'its end'),
+      wait: wait(2, 'its end'),
       offset,
     }),
     async run({ id, cancel, ...rest }, call) {
@@ -212,7 +212,11 @@ async function showJob(
   const isOver = () => jobs.find(id).state !== 'running';
   const report = (job: AskedJob) => job.id === id && !isOver() && call.progress(job.steps.at(-1) ?? '');
   news.on('job', report);
-  await waitFor(isOver, input.wait, call.signal).finally(() => news.off('job', report));
+  // The first step says that the job is safe with the mesh.
+  const isBegun = () => isOver() || jobs.find(id).steps.length > 0;
+  await Promise.all([waitFor(isBegun, 30, call.signal), waitFor(isOver, input.wait, call.signal)]).finally(
+    () => news.off('job', report),
+  );
   call.signal.throwIfAborted();
   if (isOver()) jobs.markShown(id);
   return describeJob(jobs.find(id), input.offset, call.locate);
