@@ -16,6 +16,8 @@ export default defineConfig({
       NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'),
       // Nothing of a test stays in the user's own folder.
       AMPMESH_HOME: join(tmpdir(), 'ampmesh-tests'),
+      // Tests of the sentence model choose it themselves.
+      AMPMESH_EMBEDDER: 'builtin',
     },
   },
 });

@@ -13,6 +13,7 @@ const programs = [
   'cli/demo/lying-node.ts',
   'cli/agent-tools/sandbox-worker.ts',
   'cli/bench/ws-*.ts',
+  'node/adapters/embedders/sentence-server.ts',
   'sim/{scenario,replications}/*-worker.ts',
   'examples/{agents,teams}/*.ts',
 ];
@@ -90,6 +91,8 @@ export async function buildCommand(folder: string): Promise<string> {
     'dist/cli/ampmesh.js': 'cli/ampmesh.js',
     'cli/ampmesh.js': 'cli/ampmesh.js',
     'package.json': 'package.json',
+    'dist/discovery/embed/table/words.bin': 'discovery/embed/table/words.bin',
+    'dist/discovery/embed/table/README.md': 'discovery/embed/table/README.md',
   };
   for (const [copy, original] of Object.entries(copies)) {
     const [from, to] = [join(root, original), join(folder, copy)];

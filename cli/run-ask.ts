@@ -11,6 +11,7 @@ import { type AttachedFile, checkAttachments, upload } from './ask/attachments.t
 import { type Delivery, deliver } from './ask/deliver.ts';
 import { followJob } from './ask/job-timeline.ts';
 import { followEvents } from './follow-events.ts';
+import { askRemembering, type RecallChoice } from './knowing/remembering.ts';
 import type { NodeAccess } from './local-nodes.ts';
 import type { Line } from './screen.ts';
 import { createTimeline, type Timeline } from './timeline.ts';
@@ -32,6 +33,8 @@ export interface AskCommandInit {
   readonly review?: boolean;
   /** What calls to models may use, over all agents. */
   readonly budget?: Spending;
+  /** With it, an earlier answer may be given, and this one is kept. */
+  readonly recall?: RecallChoice;
 }
 
 /**
@@ -55,10 +58,11 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
   const attached = checkAttachments(init.attach);
   const watching = new AbortController();
   const startedAtMs = Date.now();
+  const key = await createAgentKey();
   const agent = await connectAgent({
     nodes: init.nodes.map((node) => ({ url: node.agentUrl, token: node.token })),
     name: 'asker',
-    key: await createAgentKey(),
+    key,
     reconnectMs: 15_000,
   });
   const joinedMs = Math.min(patience.joinedMsMax, Date.now() - startedAtMs);
@@ -73,7 +77,11 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
     sayConnection(agent, attached, timeline);
     if (init.write !== undefined) watchNodes(init.nodes, watching.signal, timeline);
     const opened = Promise.withResolvers<void>();
-    const asked = ask(agent, {
+    const run: typeof ask =
+      init.recall === undefined
+        ? ask
+        : (asker, said) => askRemembering(asker, key, { ...said, ...init.recall });
+    const asked = run(agent, {
       query: init.intent,
       files,
       deadlineMs: init.deadlineMs,

@@ -162,11 +162,19 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     about:
       'who is told of capabilities, agents and nodes: everybody (gossip), or the directory and neighbours (dht, for thousands of nodes); both: everybody, and capabilities in the directory too',
   },
+  independence: {
+    kind: 'choice',
+    fallback: 'owner',
+    choices: ['owner', 'model', 'evidence'],
+    about:
+      'in what the supporters of a claim must differ to make it a fact, where a space does not say; owner: in node and model',
+  },
   embedder: {
     kind: 'choice',
-    fallback: 'builtin',
-    choices: ['builtin', 'remote', 'transformers'],
-    about: 'what turns texts into vectors; when it fails the built-in one answers, and says so',
+    fallback: 'auto',
+    choices: ['auto', 'builtin', 'remote', 'transformers'],
+    about:
+      'what turns texts into vectors (auto: the sentence model, where it is installed); when it fails the built-in one answers, and says so',
   },
   embedderUrl: {
     kind: 'text',

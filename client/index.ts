@@ -124,7 +124,22 @@ export {
   withCheckpoints,
 } from './job/index.ts';
 export {
+  type AnswerStore,
+  askOrRecall,
+  type BeliefInit,
+  type BeliefResult,
+  type GivenClaim,
+  type Opinion,
+  type RatedJob,
+  type RecalledResult,
+  type RecallInit,
+  type Remembered,
+  rateAnswer,
+  runBeliefRounds,
+} from './knowing/index.ts';
+export {
   type Attestation,
+  type Awareness,
   type BindInit,
   type BlockScope,
   type BoundDocument,
@@ -148,11 +163,13 @@ export {
   type MonitoredContribution,
   type MonitorInit,
   monitorMemory,
+  openAwareness,
   openMemory,
   type Plan,
   type Register,
   type SensedMark,
   type SharedSet,
+  type Shown,
 } from './memory/index.ts';
 export {
   type AgentTool,

@@ -1,10 +1,10 @@
 /** The built-in embedder in the form that the indexes use, with a bounded memory of texts. */
-import { type BuiltinEmbedder, createBuiltinEmbedder, quantize } from './embed/index.ts';
+import { createBuiltinEmbedder, quantize, type TextEmbedder } from './embed/index.ts';
 import type { VectorSource } from './vector-source.ts';
 
 export interface BuiltinVectorsInit {
   /** Share one: it holds about 8 MB. @default a new one */
-  readonly embedder?: BuiltinEmbedder;
+  readonly embedder?: TextEmbedder;
   /** Texts whose vectors are remembered: 10,000 take about 13 MB. @default 10,000 */
   readonly textsMax?: number;
 }

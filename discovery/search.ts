@@ -48,6 +48,8 @@ export interface SearchRequest {
    * built-in space is used.
    */
   readonly dense?: { readonly space: string; readonly vectors: readonly Int8Array[] };
+  /** Leave out records that have a vector of this space: they are searched there. */
+  readonly exceptSpace?: string | undefined;
   /** A draw from [0, 1) that decides which version of a service this query may see. Without it, all. */
   readonly trafficDraw?: number;
 }
@@ -71,10 +73,12 @@ export function searchRecords(
   const reasons = [...found.reasons];
   if (!skills.ok) reasons.push('empty-query');
   if (index === undefined) reasons.push('no-vectors-of-that-space');
+  const isNoneLeft =
+    request.exceptSpace !== undefined && searchable.indexOf(request.exceptSpace)?.size === index?.size;
   const parts = (skills.ok ? skills.value : []).map((skill, at): SkillAnswer => {
     const vector =
       request.dense === undefined ? vectors.quantize(vectors.embed(skill)) : request.dense.vectors[at];
-    const canSearch = index !== undefined && vector?.length === index.dimensions;
+    const canSearch = !isNoneLeft && index !== undefined && vector?.length === index.dimensions;
     const hits = canSearch ? searchSkill(searchable, index, vector!, request) : [];
     return { skill, isCovered: hits.length > 0, hits };
   });
@@ -99,6 +103,7 @@ function searchSkill(
   const weigh = (held: HeldRecord): number => {
     const { body } = held.sealed;
     if (!isInAudience(body, viewer)) return 0;
+    if (held.annex !== undefined && held.annex.body.space === request.exceptSpace) return 0;
     const load = searchable.loadOf(held);
     if (!passesFilter(body, load, query.filter)) return 0;
     return weighCandidate(factsOf(body, load, standing));

@@ -10,6 +10,7 @@ import { limits } from '../protocol/limits.ts';
 import * as f from '../protocol/message-fields.ts';
 import type { Keys } from '../protocol/ports.ts';
 import type { Verified } from '../protocol/signing.ts';
+import type { SealedCapability } from './capability-record.ts';
 import { discoveryLimits } from './limits.ts';
 import type { SealedBytes } from './sealed.ts';
 import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from './signed-record.ts';
@@ -60,6 +61,27 @@ export function checkAnnex(sealed: SealedAnnex, context: CheckContext): Checked<
   if (!isSignedBy(context, body.node as Did, annexForm.domain, body))
     return refuse('AMP-1101', 'The signature of the annex is wrong.', 'sig');
   return accept(sealed as Verified<SealedAnnex>);
+}
+
+/** For the node that announces the record to sign. */
+export function draftAnnex(
+  { body, id }: SealedCapability,
+  space: string,
+  vector: Int8Array,
+): Omit<AnnexRecord, 'sig'> {
+  const { mesh, node, agent, capability, createdAt, expiresAt } = body;
+  return {
+    record: 'annex',
+    mesh,
+    node,
+    of: id,
+    agent,
+    capability,
+    space,
+    vector: writeVector(vector),
+    createdAt,
+    expiresAt,
+  };
 }
 
 /** @throws AmpError AMP-1102 when the node's key is not here. */

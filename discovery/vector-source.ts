@@ -3,8 +3,15 @@ export interface VectorSource {
   /** Names the embedding space, for example `builtin-1`. Vectors of different spaces are never compared. */
   readonly space: string;
   readonly dimensions: number;
+  /** Its first layer alone, where it has more: the space that nodes of every release compute, to the last bit. */
+  readonly common?: VectorSource;
   /** A vector of unit length. */
   embed(text: string): Float32Array;
   /** One signed byte per dimension; the scale does not matter, the direction does. */
   quantize(vector: Float32Array): Int8Array;
+}
+
+/** For what all nodes must agree on: the directory's buckets, and which claims oppose each other. */
+export function commonOf(vectors: VectorSource): VectorSource {
+  return vectors.common ?? vectors;
 }

@@ -7,5 +7,6 @@
  * similarity('book a flight', 'Finds cheap airfares'); // 0 to 1
  */
 export { createSimilarity } from '../discovery/embed/index.ts';
+export { createWordSimilarity } from './adapters/embedders/open-words.ts';
 export { openSqliteStore, type SqliteStore, type SqliteStoreInit } from './adapters/sqlite-store.ts';
 export { type NodeInit, type RunningNode, startNode } from './start-node.ts';

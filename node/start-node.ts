@@ -9,7 +9,12 @@ import { isDid } from '../protocol/did.ts';
 import { AmpError } from '../protocol/errors.ts';
 import type { JsonObject } from '../protocol/json.ts';
 import { createEd25519Keys } from './adapters/ed25519-keys.ts';
-import { type EmbedderChoice, type FallbackEmbedder, openEmbedder } from './adapters/embedders/index.ts';
+import {
+  type EmbedderChoice,
+  type FallbackEmbedder,
+  openEmbedder,
+  openWordVectors,
+} from './adapters/embedders/index.ts';
 import { createLibp2pDirectory, type Libp2pDirectory } from './adapters/libp2p-directory.ts';
 import { createLibp2pTransport } from './adapters/libp2p-transport.ts';
 import type { Libp2pTransport } from './adapters/libp2p-transport-types.ts';
@@ -33,7 +38,6 @@ import { createBlobShares, QuotaWatch } from './quotas/index.ts';
 import { type MeshEvent, meshIdOf, topicsOf } from './runtime/core/index.ts';
 import type { VoteFault } from './runtime/deciding/index.ts';
 import type { IndexChoice } from './runtime/finding/index.ts';
-import { createBuiltinVectorSource } from './runtime/finding/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/whereabouts/index.ts';
@@ -81,6 +85,8 @@ export interface NodeInit extends ModelSettings, UpkeepSettings {
   readonly voteFault?: VoteFault | undefined;
   /** Where records are kept and sought. @default 'gossip' */
   readonly index?: IndexChoice;
+  /** In what supporters of a claim must differ, where a space does not say. @default 'owner' */
+  readonly independence?: 'owner' | 'model' | 'evidence';
   /** The model for dense vectors. @default 'builtin' */
   readonly embedder?: EmbedderChoice['kind'];
   /** The base of an OpenAI-compatible service, its model (or the local one), its key, and a folder of models. */
@@ -207,8 +213,8 @@ async function startOn(
     { builtin, clock, log: { warn: () => undefined } },
     embedderChoice(init),
   );
-  const vectors = createBuiltinVectorSource({ embedder: builtin, textsMax: embeddedTextsMax });
-  const isDense = embedder.space !== vectors.space;
+  const vectors = openWordVectors(builtin, embeddedTextsMax);
+  const isDense = embedder.hasModel;
   let fetchLong: ((sha256: string, from: Did) => void) | undefined;
   const peer = createMeshPeer(
     { clock, rng, keys, store, transport, directory, vectors, embedder: isDense ? embedder : undefined },
@@ -227,6 +233,7 @@ async function startOn(
       voteDelayMs: init.voteDelayMs,
       voteFault: init.voteFault,
       index: init.index,
+      independence: init.independence,
       eventsMax: init.keepEvents,
       trailMax: init.keepEvents ?? trailMessagesMax,
       deadLettersMax: init.keepDeadLetters,
@@ -370,7 +377,7 @@ async function startOn(
 function embedderChoice(init: NodeInit): EmbedderChoice {
   const { embedder: kind = 'builtin', embedderUrl: url = '', embedderModel: model = '' } = init;
   const { embedderKey: key = '', embedderModelsFolder: modelsFolder = '' } = init;
-  if (kind === 'builtin') return { kind };
+  if (kind === 'builtin' || kind === 'auto') return { kind };
   if (model === '')
     throw new AmpError('AMP-1501', `The embedder ${kind} needs a model.`, { name: 'embedderModel' });
   if (kind === 'remote') return { kind, url, model, ...(key === '' ? {} : { key }) };

@@ -398,6 +398,13 @@ export const errorTable = {
   'AMP-2303': { name: 'cannot-forget', todo: 'See `ampmesh agents` for who is at which node.' },
   'AMP-2304': { name: 'no-room-for-upkeep', todo: 'Make room on the disk of the data folder.' },
   'AMP-2305': { name: 'nothing-to-reload', todo: 'Start the node again with its new settings.' },
+  'AMP-2401': { name: 'word-table-unreadable', todo: 'Install ampmesh again.' },
+  'AMP-2402': {
+    name: 'answer-not-shared',
+    todo: 'Write what should last as a claim: `ampmesh graph claim`.',
+  },
+  'AMP-2403': { name: 'too-few-opinions', todo: 'Name at least two agents that take tasks.' },
+  'AMP-2404': { name: 'no-answer-to-rate', todo: 'Rate within a week, as the user who ran `ampmesh ask`.' },
 } as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;
 
 export type ErrorCode = keyof typeof errorTable;

@@ -112,6 +112,7 @@ const rooms: Record<string, readonly string[]> = {
     'work',
     'answer',
     'job',
+    'knowing',
     'detached',
     'model',
   ],

@@ -1,8 +1,8 @@
 /** What `ask --json` prints and `job.json` keeps. Field names are stable. */
-import type { JobAnswer, JobResult } from '../../client/index.ts';
+import type { JobAnswer, RecalledResult } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 
-export function summariseJob(result: JobResult, intent: string, answer: JobAnswer) {
+export function summariseJob(result: RecalledResult, intent: string, answer: JobAnswer) {
   const nameOf = (did: Did): string =>
     result.names.get(did) ?? (did === result.view.asker ? 'asker' : did.slice(-8));
   return {
@@ -12,6 +12,7 @@ export function summariseJob(result: JobResult, intent: string, answer: JobAnswe
     end: result.end,
     durationMs: result.durationMs,
     answer: answer.text,
+    remembered: result.remembered ?? null,
     open: answer.open,
     unmet: result.unmet,
     openConcernCount: result.openConcerns.length,

@@ -18,8 +18,6 @@ export interface Bench {
   run(flags: BenchFlags): Promise<BenchReport>;
 }
 
-const labelledData = new URL('../../test/data/agent-search', import.meta.url).pathname;
-
 export const benches: Readonly<Record<string, Bench>> = {
   ws: {
     about: 'messages a second between two agents of one node, against a bare signing relay',
@@ -39,8 +37,8 @@ export const benches: Readonly<Record<string, Bench>> = {
   },
   discovery: {
     about: 'how well agents are found by meaning, against BM25',
-    run: async ({ data }) =>
-      (await import('./discovery/discovery.ts')).runDiscoveryBench({ data: data ?? labelledData }),
+    run: async ({ data, progress }) =>
+      (await import('./discovery/discovery-layers.ts')).runLayersBench(data, progress),
   },
   'discovery-index': {
     about: 'a query over 10,000 agents, against a plain scan',
@@ -48,7 +46,16 @@ export const benches: Readonly<Record<string, Bench>> = {
   },
   'discovery-dht': {
     about: 'finding through the DHT in meshes of growing size, with liars',
-    run: async () => (await import('./discovery/discovery-dht.ts')).runDhtBench(),
+    run: async () => (await import('./discovery/discovery-dht.ts')).runDhtBench({ layers: 'words' }),
+  },
+  'discovery-model': {
+    about: 'the same with the sentence model at each of 200 nodes',
+    run: async ({ progress }) =>
+      (await import('./discovery/discovery-dht.ts')).runDhtBench({
+        layers: 'model',
+        nodeCounts: [200],
+        progress,
+      }),
   },
   reputation: {
     about: 'choosing by reputation, with liars, drift and renaming',
@@ -65,6 +72,10 @@ export const benches: Readonly<Record<string, Bench>> = {
   learning: {
     about: 'what a mesh learns from its outcomes',
     run: async () => (await import('./learning.ts')).runLearningBench(),
+  },
+  experience: {
+    about: 'whether ask learns whom to take: 200 jobs in a virtual week',
+    run: async () => (await import('./experience.ts')).runExperienceBench(),
   },
   consensus: {
     about: 'Byzantine agreements a second, against their bare signatures',

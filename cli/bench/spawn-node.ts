@@ -80,7 +80,12 @@ export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
     ],
     {
       stdio: ['ignore', 'ignore', 'pipe'],
-      env: { ...process.env, AMPMESH_HOME: join(init.data, 'home'), NODE_OPTIONS: '' },
+      env: {
+        AMPMESH_EMBEDDER: 'builtin',
+        ...process.env,
+        AMPMESH_HOME: join(init.data, 'home'),
+        NODE_OPTIONS: '',
+      },
     },
   );
   const exited = new Promise<number | null>((resolve) => child.once('exit', resolve));

@@ -7,6 +7,7 @@ import { describeSpending, listBudgetGaps, parseBudget } from '../ask/budget.ts'
 import { summariseJob } from '../ask/job-summary.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { exitCodes, reportError } from '../exit.ts';
+import { describeRemembered } from '../knowing/remembering.ts';
 import { findNodes } from '../local-nodes.ts';
 import { type AskOutcome, runAsk } from '../run-ask.ts';
 import { block, json, note, print } from '../screen.ts';
@@ -22,6 +23,8 @@ interface AskFlags {
   readonly priority?: string;
   readonly review?: boolean;
   readonly budget?: string;
+  readonly fresh?: boolean;
+  readonly share?: boolean;
   readonly json?: boolean;
 }
 
@@ -56,6 +59,8 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--priority <number>', 'of a detached job: higher ones begin first')
     .option('--review', 'each part must be judged by another agent of the trade')
     .option('--budget <limits>', 'what models may use: tokens=200000,cost=0.50,calls=40, or some of them')
+    .option('--fresh', 'work it out anew, although the same was answered within a day')
+    .option('--share', 'write question and answer into the commons, for everybody in the mesh')
     .option('--json', 'one line of JSON at the end instead of the timeline')
     .action(runCommand);
 }
@@ -68,6 +73,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const budget = flags.budget === undefined ? {} : { budget: parseBudget(flags.budget) };
   const isJson = flags.json === true;
   if (flags.detach === true) {
+    if (flags.share === true)
+      throw new AmpError('AMP-1502', '--share needs the answer: ask without --detach.');
     const order = { query: intent, deadlineMs: seconds * 1_000, review: flags.review === true, ...budget };
     return (await import('../jobs/detach.ts')).detachJob(order, attach, flags);
   }
@@ -88,6 +95,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       isColoured: process.stderr.isTTY === true && process.env.NO_COLOR === undefined,
       columns: process.stderr.columns,
       signal: stop.signal,
+      recall: { isFresh: flags.fresh === true, isShared: flags.share === true },
       review: flags.review === true,
       ...budget,
     });
@@ -174,6 +182,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     ...(aside.length === 0
       ? []
       : [`What ${aside.map((part) => part.by).join(', ')} said besides is in answer.md.`]),
+    ...describeRemembered(result),
     ...answer.open,
     ...lost,
     ...describeSpending(result),

@@ -4,6 +4,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { exitCodes } from '../exit.ts';
 import { type ExportedEntity, type ExportedGraph, toGraphml, toTurtle } from '../graph-export.ts';
+import { addGraphWriting } from '../knowing/graph-writing.ts';
 import { file, json, print, table } from '../screen.ts';
 import { addMemoryFlags, askSpace, type MemoryFlags, type MemoryView, shortEntity } from './memory-access.ts';
 
@@ -25,6 +26,7 @@ export function addGraphCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples:
+  ampmesh graph claim "The shop opens at 9 on Saturdays"
   ampmesh graph query --space commons --status fact
   ampmesh graph query "why is the database slow" --space <id>
   ampmesh graph known "the database is slow" --space <id>     has it been solved already?
@@ -55,6 +57,7 @@ export function addGraphCommand(program: Command): void {
   addMemoryFlags(graph.command('export').summary('the whole graph'))
     .option('--format <format>', formats.join(', '), 'json')
     .action(exportGraph);
+  addGraphWriting(graph);
 }
 
 async function query(text: string | undefined, flags: QueryFlags): Promise<void> {
@@ -73,12 +76,13 @@ async function query(text: string | undefined, flags: QueryFlags): Promise<void>
 function showEntities(found: MemoryView, flags: MemoryFlags): void {
   if (flags.json === true) return print(json(found));
   if (found.items.length === 0) return print('none');
-  const entities = found.items as unknown as ExportedEntity[];
-  const rows = entities.map(({ id, body, status, support, dispute }) => [
+  const entities = found.items as unknown as (ExportedEntity & { lacks?: string })[];
+  const rows = entities.map(({ id, body, status, support, dispute, lacks }) => [
     ...[shortEntity(id), body.type, status, String(support), String(dispute)],
     printableLine(body.text, 70),
+    lacks?.split(';')[0] ?? '',
   ]);
-  print(table(['entity', 'type', 'status', 'for', 'against', 'text'], rows));
+  print(table(['entity', 'type', 'status', 'for', 'against', 'text', 'lacks'], rows));
 }
 
 /** Exit code 0 when something is known, 1 when nothing is: a script asks before it works. */

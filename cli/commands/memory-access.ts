@@ -17,8 +17,11 @@ export interface MemoryView {
 }
 
 export function addMemoryFlags(command: Command): Command {
+  return addNodeFlags(command.option('--space <id>', 'the space', 'commons'));
+}
+
+export function addNodeFlags(command: Command): Command {
   return command
-    .requiredOption('--space <id>', 'the space, or commons')
     .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
     .option('--token <token>', 'its token (AMPMESH_TOKEN)')
     .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')

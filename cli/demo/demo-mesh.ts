@@ -155,7 +155,7 @@ async function startNodeProcess(
   const child = spawn(
     process.execPath,
     [...args, ...listen, ...(bootstrap.length === 0 ? [] : ['--bootstrap', bootstrap.join(',')])],
-    { stdio: ['ignore', 'ignore', 'pipe'] },
+    { stdio: ['ignore', 'ignore', 'pipe'], env: { AMPMESH_EMBEDDER: 'builtin', ...process.env } },
   );
   const ready = await firstLine(name, child, child.stderr!, readReady);
   child.stderr!.resume();

@@ -27,6 +27,8 @@ export interface AskInit {
   readonly firstOfferMs?: number;
   /** @default 1,000 */
   readonly quietMs?: number;
+  /** Only these agents are asked. @default all whose trade it is */
+  readonly only?: readonly Did[];
   /** Offers below this are not taken. @default 0.2 */
   readonly confidenceMin?: number;
   /**

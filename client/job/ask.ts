@@ -13,6 +13,7 @@ import type { AskInit, JobResult } from './ask-types.ts';
 import { chooseOffers, gatherOffers, type JobOffer } from './gather-offers.ts';
 import { hire, isPlain } from './hire.ts';
 import { createJobBudget, type JobSpending } from './job-budget.ts';
+import { keepProven } from './proven-offers.ts';
 import { findUnread } from './unread-files.ts';
 import { watchJob } from './watch-job.ts';
 
@@ -79,7 +80,10 @@ export async function runJob(
   try {
     hooks.onAsked?.(id);
     if (resumed === undefined) {
-      await agent.broadcast(init.query, { ...broadcastRest(init), id, ttlMs: askTtlMs(init) });
+      if (init.only === undefined)
+        await agent.broadcast(init.query, { ...broadcastRest(init), id, ttlMs: askTtlMs(init) });
+      for (const to of init.only ?? [])
+        await agent.broadcast(init.query, { ...broadcastRest(init), to, thread: id });
       await gathered.untilReady();
     }
     if ((await hooks.givesWay?.(id)) === true) return undefined;
@@ -87,7 +91,10 @@ export async function runJob(
     const made = [...offers.values()];
     const unread = findUnread(init.files ?? [], made);
     if (unread !== undefined) init.onProblem?.(unread);
-    const first = chooseOffers(made);
+    const proven =
+      init.review === true || resumed !== undefined ? made : await keepProven(agent, init.query, made);
+    for (const offer of made) if (!proven.includes(offer)) asked.add(offer.agent);
+    const first = chooseOffers(proven);
     for (const offer of first) asked.add(offer.agent);
     const requirements = mergeRequirements(first);
     const space = resumed?.space ?? (await openSpace(agent, init, { id, team: first, inherited }));
@@ -252,6 +259,7 @@ function lookForLatecomers(
   { id, asked }: { id: string; asked: Set<Did> },
 ): () => void {
   async function look(): Promise<void> {
+    if (init.only !== undefined) return;
     const open = space
       .view()
       .requirements.filter((one) => one.state !== 'met')

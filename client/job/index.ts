@@ -17,6 +17,7 @@ export type {
 } from './expert-types.ts';
 export type { JobOffer } from './gather-offers.ts';
 export type { JobSpending } from './job-budget.ts';
+export { keepProven } from './proven-offers.ts';
 export { BudgetUsedUp } from './purse.ts';
 export { listSavedParts, type SavedPart, withCheckpoints } from './saved-parts.ts';
 export { addSpending, type Spending } from './spending.ts';

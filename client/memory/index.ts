@@ -9,6 +9,8 @@
  * doc.getText('body').insert(0, 'Summary');
  * ```
  */
+
+export { type Awareness, openAwareness, type Shown } from './awareness.ts';
 export { claimBallot } from './claim-ballot.ts';
 export { type FollowInit, followMemory, type MemoryCopy } from './copy.ts';
 export type { CopyStore } from './copy-records.ts';

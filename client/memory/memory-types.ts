@@ -20,6 +20,8 @@ export interface Known {
   readonly at: number;
   readonly support: number;
   readonly dispute: number;
+  /** What it still needs to count as a fact, in words. */
+  readonly lacks?: string;
   readonly conflicts: readonly string[];
   readonly isAuthorForked: boolean;
   readonly provenance: { readonly epoch: string; readonly seq: number };

@@ -21,7 +21,9 @@ export function canBeShown({ bytes, mediaType }: FileReference): boolean {
 export async function describeRequest(situation: Situation): Promise<readonly Block[]> {
   const { view } = situation;
   const files = await Promise.all(view.files.map((file) => quoteFile(file, situation)));
-  return [{ label: 'the request', text: view.goal, sender: { did: view.asker } }, ...files];
+  const label = 'claims of the shared memory; a hypothesis is not verified';
+  const known = view.context.known === undefined ? [] : [{ label, text: JSON.stringify(view.context.known) }];
+  return [{ label: 'the request', text: view.goal, sender: { did: view.asker } }, ...known, ...files];
 }
 
 export async function quoteFile(file: FileReference, { read }: Pick<Situation, 'read'>): Promise<Block> {

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { matchSchema } from '../../protocol/decode.ts';
 import * as f from '../../protocol/message-fields.ts';
-import type { Policy } from '../graph/policy.ts';
+import { defaultPolicy, type Policy } from '../graph/policy.ts';
 import { type AgentScope, createScopes, type EarlierScope, type Scopes } from './scopes.ts';
 
 /** Rights taken away that one record remembers. Judgement: a record of members stays under the packet limit. */
@@ -46,6 +46,7 @@ type Stated = z.infer<typeof policySchema>;
 /** The policy that a members' record states under `memory`; `undefined` for none, one without a quorum, or a malformed one. */
 export function readPolicy(policy: unknown): Policy | undefined {
   const { scopes: _, earlier: _before, quorum, ...rest } = readStated(policy) ?? {};
+  if (quorum === undefined && rest.independence !== undefined) return { ...defaultPolicy, ...rest } as Policy;
   return quorum === undefined ? undefined : ({ quorum, ...rest } as Policy);
 }
 

@@ -69,6 +69,8 @@ export interface FoundEntity {
   readonly at: number;
   readonly support: number;
   readonly dispute: number;
+  /** What it still needs to count as a fact, in words. */
+  readonly lacks?: string;
   readonly conflicts: readonly string[];
   readonly isAuthorForked: boolean;
   readonly provenance: FrameMark;

@@ -32,6 +32,7 @@ import {
   readResolution,
   readRetraction,
 } from './graph-entry.ts';
+import { describeLack } from './lacks.ts';
 import {
   type CountedAttestation,
   defaultPolicy,
@@ -353,6 +354,7 @@ export class GraphView {
     const node = this.nodes.get(id);
     if (node === undefined) return undefined;
     const { support, dispute } = this.judge(id, node);
+    const lacks = describeLack(this.policyNow, node.status, { support, dispute });
     const certificate = this.world.isCertified(id)
       ? this.world.certificateOf(id, this.contentOf(node))
       : undefined;
@@ -367,6 +369,7 @@ export class GraphView {
       at: saidAt(node.body, node.mark),
       support,
       dispute,
+      ...(lacks === undefined ? {} : { lacks }),
       conflicts: node.cutOff === undefined ? this.conflicts.of(id) : [],
       isAuthorForked: this.forks.has(node.author),
       provenance: node.mark,

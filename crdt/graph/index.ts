@@ -21,6 +21,6 @@ export {
   queryGraph,
 } from './graph-queries.ts';
 export { contentDigest, GraphView } from './graph-view.ts';
-export { defaultPolicy, type Policy } from './policy.ts';
+export { choosePolicy, defaultPolicy, type Independence, type Policy } from './policy.ts';
 export { EntityVectorIndex } from './vector-index.ts';
 export { type AgentOwner, type CertifiedClaim, claimDecision, readClaimDecision } from './world-facts.ts';

@@ -35,6 +35,15 @@ export const defaultPolicy: Policy = {
   certificate: 'sufficient',
 };
 
+export type Independence = keyof NonNullable<Policy['independence']>;
+
+/** Two supporters that differ in this. Agents of one node have one owner, so a mesh of one node chooses another. */
+export function choosePolicy(independence: Independence = 'owner'): Policy {
+  return independence === 'owner'
+    ? defaultPolicy
+    : { ...defaultPolicy, independence: { [independence]: true } };
+}
+
 export interface CountedAttestation {
   readonly author: Did;
   readonly stance: Stance;

@@ -1,6 +1,6 @@
 /**
- * Vectors of entities in one packed array, searched exactly: 100,000 of 256 numbers take one pass of some tens
- * of milliseconds. Vectors are unit length, so the inner product is the cosine.
+ * Vectors of entities in one packed array, searched exactly: 100,000 take one pass of about 0.1 s.
+ * A number takes two bytes. Vectors are unit length, so the inner product is the cosine.
  */
 export interface Near {
   readonly id: string;
@@ -10,17 +10,19 @@ export interface Near {
 
 /** Places of an index that begins; it doubles. Most spaces of most nodes hold a handful of entities. */
 const placesMin = 4;
+/** What 1 is stored as. */
+const unit = 32_767;
 
 export class EntityVectorIndex {
   readonly dimensions: number;
-  private packed: Float32Array;
+  private packed: Int16Array;
   private readonly ids: (string | undefined)[] = [];
   private readonly placeOf = new Map<string, number>();
   private readonly free: number[] = [];
 
   constructor(dimensions: number) {
     this.dimensions = dimensions;
-    this.packed = new Float32Array(dimensions * placesMin);
+    this.packed = new Int16Array(dimensions * placesMin);
   }
 
   has(id: string): boolean {
@@ -31,7 +33,10 @@ export class EntityVectorIndex {
     const place = this.placeOf.get(id);
     return place === undefined
       ? undefined
-      : this.packed.slice(place * this.dimensions, (place + 1) * this.dimensions);
+      : Float32Array.from(
+          this.packed.subarray(place * this.dimensions, (place + 1) * this.dimensions),
+          (value) => value / unit,
+        );
   }
 
   /** `vector`: unit length, of this index's dimensions; another length is not taken. */
@@ -45,11 +50,11 @@ export class EntityVectorIndex {
     }
     const from = place * this.dimensions;
     if (from + this.dimensions > this.packed.length) {
-      const larger = new Float32Array(Math.max(this.packed.length * 2, from + this.dimensions));
+      const larger = new Int16Array(Math.max(this.packed.length * 2, from + this.dimensions));
       larger.set(this.packed);
       this.packed = larger;
     }
-    this.packed.set(vector, from);
+    for (let i = 0; i < vector.length; i++) this.packed[from + i] = Math.round(vector[i]! * unit);
     return true;
   }
 
@@ -85,7 +90,7 @@ export class EntityVectorIndex {
 }
 
 /** Four sums at once: the processor need not wait for the last one. */
-function dot(packed: Float32Array, from: number, query: Float32Array, dimensions: number): number {
+function dot(packed: Int16Array, from: number, query: Float32Array, dimensions: number): number {
   let a = 0;
   let b = 0;
   let c = 0;
@@ -98,7 +103,7 @@ function dot(packed: Float32Array, from: number, query: Float32Array, dimensions
     d += packed[from + i + 3]! * query[i + 3]!;
   }
   for (; i < dimensions; i++) a += packed[from + i]! * query[i]!;
-  return a + b + c + d;
+  return Math.min(1, (a + b + c + d) / unit);
 }
 
 function insert(best: Near[], near: Near, limit: number): void {

@@ -6,7 +6,8 @@
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { CompactMap } from '../../protocol/compact-map.ts';
-import { capabilityKey, capabilityText } from '../capability-record.ts';
+import { capabilityKey } from '../capability-record.ts';
+import { compareQuantized } from '../embed/index.ts';
 import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import {
   type IndexMessageOf,
@@ -14,9 +15,8 @@ import {
   shortIdLength,
   writeIndexMessage,
 } from '../index-messages.ts';
+import { embedLayers, embedRecord } from '../layered-vector.ts';
 import { passesFilter, queryDefaults, type SearchQuery, skillsOf } from '../query.ts';
-import { writeVector } from '../vector-annex.ts';
-import { cosine } from '../vector-index.ts';
 import type { VectorSource } from '../vector-source.ts';
 import type { FindClosest } from './announcer.ts';
 import {
@@ -32,6 +32,7 @@ import {
 import type { BucketKeys } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 import { chooseProbes, concludeAsk, type OwnLoads } from './live-candidates.ts';
+import { writeQueryVector } from './query-vector.ts';
 
 export interface AskerComponents extends OwnLoads {
   readonly settings: DhtSettings;
@@ -76,7 +77,12 @@ export class Asker {
     return dueAtMs;
   }
 
-  begin(request: string, query: SearchQuery, nowMs: number): readonly DhtAskerEffect[] {
+  begin(
+    request: string,
+    query: SearchQuery,
+    nowMs: number,
+    sentences?: readonly Int8Array[],
+  ): readonly DhtAskerEffect[] {
     const { settings, vectors, buckets } = this.#components;
     const texts = skillsOf(query);
     const skillTexts = texts.ok ? texts.value : [];
@@ -86,16 +92,16 @@ export class Asker {
       Math.floor((settings.probeCount * 1.5) / Math.max(1.5, skillTexts.length)),
     );
     const everybody = this.#components.everybody(skillTexts.length);
-    const skills = skillTexts.map((skill): Skill => {
-      const vector = vectors.embed(skill);
+    const skills = skillTexts.map((skill, at): Skill => {
+      const vector = embedLayers(vectors, skill, sentences?.[at]);
       if (everybody !== undefined)
         return {
-          ...{ skill, vector: vectors.quantize(vector), candidates: new Map(), spare: [] },
+          ...{ skill, vector, candidates: new Map(), spare: [] },
           searches: [newSearch(everybody.bucket)],
         };
-      const probes = buckets.probesFor(vector, 2 * probeCount);
+      const probes = buckets.probesFor(vectors.embed(skill), 2 * probeCount);
       return {
-        ...{ skill, vector: vectors.quantize(vector), candidates: new Map() },
+        ...{ skill, vector, candidates: new Map() },
         searches: probes.slice(0, probeCount).map((bucket) => newSearch(bucket)),
         spare: probes.slice(probeCount),
       };
@@ -274,8 +280,8 @@ export class Asker {
     const best = sortCandidates(skill).slice(0, poolSize(ask));
     const isPoolFull = best.length >= poolSize(ask);
     const message: IndexMessageOf<'query'> = {
-      ...{ kind: 'query', request: search.request, buckets: [search.bucket], space: vectors.space },
-      vector: writeVector(skill.vector),
+      ...{ kind: 'query', request: search.request },
+      ...writeQueryVector(vectors, search.bucket, skill.vector),
       limit: Math.min(100, poolSize(ask), Math.ceil(settings.bytesMax / entryBytesUsual / holders.length)),
       similarityMin: isPoolFull ? best.at(-1)!.similarity : similarityMinOf(ask),
       have: best.map(({ capability }) => capability.id.slice(0, shortIdLength)).slice(0, 500),
@@ -370,13 +376,13 @@ export class Asker {
   }
 
   /** The similarity is always computed here, from the signed text: what a holder says about it does not count. */
-  #addCandidate(ask: Ask, skill: Skill, { capability }: OpenedEntry): void {
+  #addCandidate(ask: Ask, skill: Skill, { capability, annex }: OpenedEntry): void {
     const { vectors } = this.#components;
     const { body } = capability;
     const key = capabilityKey(body);
     const known = skill.candidates.get(key);
     if (known !== undefined && known.capability.body.seq >= body.seq) return;
-    const similarity = cosine(skill.vector, vectors.quantize(vectors.embed(capabilityText(body))));
+    const similarity = compareQuantized(skill.vector, embedRecord(vectors, body, annex?.body));
     const isWanted = similarity >= similarityMinOf(ask) && passesFilter(body, 0, ask.query.filter);
     if (isWanted || body.withdrawn === true) skill.candidates.set(key, { capability, similarity });
   }

@@ -3,8 +3,8 @@
  * trained on nothing, so no data can skew it, and any embedder that answers at once can build its own.
  */
 import { lexiconSources, readLexicon } from '../lexicon/index.ts';
-import type { VectorSource } from '../vector-source.ts';
-import { dot } from './bucket-keys.ts';
+import { commonOf, type VectorSource } from '../vector-source.ts';
+import { type BucketKeys, createCodebookKeys, dot } from './bucket-keys.ts';
 
 /** Terms of a concept that make its direction: the first ones say it best. */
 const termsPerConcept = 4;
@@ -17,6 +17,15 @@ export function createConceptCodebook(vectors: VectorSource): readonly Float32Ar
   const codebook = made.get(vectors) ?? embedConcepts(vectors);
   made.set(vectors, codebook);
   return codebook;
+}
+
+/** A record lies where nodes of every release look for it; an asker chooses among those buckets by all that it has. */
+export function createConceptKeys(vectors: VectorSource, copyCount: number): BucketKeys {
+  const keysOf = (source: VectorSource) => createCodebookKeys(createConceptCodebook(source), copyCount);
+  return {
+    bucketsOf: keysOf(commonOf(vectors)).bucketsOf,
+    probesFor: (vector, count) => keysOf(vectors).probesFor(vector, count),
+  };
 }
 
 function embedConcepts(vectors: VectorSource): readonly Float32Array[] {

@@ -11,19 +11,19 @@ import {
   type SetTimer,
 } from '../../protocol/machine.ts';
 import type { Keys } from '../../protocol/ports.ts';
-import { capabilityText } from '../capability-record.ts';
 import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import { type IndexMessageOf, type OpenedEntry, packEntry } from '../index-messages.ts';
+import { embedRecord } from '../layered-vector.ts';
 import { discoveryLimits } from '../limits.ts';
 import type { SearchQuery } from '../query.ts';
-import { readVector } from '../vector-annex.ts';
-import type { VectorSource } from '../vector-source.ts';
+import { commonOf, type VectorSource } from '../vector-source.ts';
 import { Announcer, type AnnouncerComponents, type FindClosest } from './announcer.ts';
 import type { DhtFound } from './ask-state.ts';
 import { Asker, type AskerComponents } from './asker.ts';
 import { type BucketKeys, bucketKey } from './bucket-keys.ts';
 import { type DhtSettings, dhtDefaults } from './dht-settings.ts';
 import { HolderStore } from './holder-store.ts';
+import { readQueryVector } from './query-vector.ts';
 
 const timer = 'dht-index';
 /** What a node answers with when the whole of a small mesh is asked: the records of its own, attached agents. */
@@ -52,7 +52,13 @@ export type DhtIndexInput =
   /** An agent of this node announced, updated or withdrew. Records for an audience do not belong here. */
   | (MachineInput & { readonly type: 'announce'; readonly entry: OpenedEntry })
   /** `request` is the caller's own name for the query and comes back with `found`. */
-  | (MachineInput & { readonly type: 'ask'; readonly request: string; readonly query: SearchQuery })
+  | (MachineInput & {
+      readonly type: 'ask';
+      readonly request: string;
+      readonly query: SearchQuery;
+      /** The sentence model's vector of each skill, where the asker has it. */
+      readonly sentences?: readonly Int8Array[] | undefined;
+    })
   /** The directory answered a `find-closest`. `byteCount` is what the lookup sent and received, if known. */
   | (MachineInput & {
       readonly type: 'closest-found';
@@ -160,7 +166,7 @@ export class DhtIndex
       case 'announce':
         return this.#announce(input.entry, atMs);
       case 'ask':
-        return this.#asker.begin(input.request, input.query, atMs);
+        return this.#asker.begin(input.request, input.query, atMs, input.sentences);
       case 'closest-found':
         return this.#closestFound(input);
       case 'directory-failed':
@@ -239,7 +245,7 @@ export class DhtIndex
 
   #put(store: HolderStore, bucket: string, entry: OpenedEntry, atMs: number) {
     const { vectors } = this.#components;
-    const vector = vectors.quantize(vectors.embed(capabilityText(entry.capability.body)));
+    const vector = embedRecord(vectors, entry.capability.body, entry.annex?.body);
     this.#purgeAtMs = Math.min(this.#purgeAtMs, atMs + this.settings.holdMs);
     return store.put(bucket, entry, vector, atMs);
   }
@@ -263,9 +269,8 @@ export class DhtIndex
   }
 
   #answerQuery(from: NodeId, message: IndexMessageOf<'query'>, atMs: number): readonly DhtIndexEffect[] {
-    const vector = readVector(message.vector);
-    if (vector === undefined || message.space !== this.#components.vectors.space)
-      return ignore('other-space');
+    const vector = readQueryVector(this.vectors, message);
+    if (vector === undefined) return ignore('other-space');
     const [bucket] = message.buckets;
     const { limit, similarityMin, filter } = message;
     const have = new Set(message.have);
@@ -275,7 +280,10 @@ export class DhtIndex
       .filter(
         ({ entry: { capability } }) => bucket !== ownBucket || this.#attached.has(capability.body.agent),
       );
-    const records = ranked.map(({ entry }) => packEntry(entry.capability));
+    const hasModel = vector.length > this.vectors.dimensions;
+    const records = ranked.map(({ entry }) =>
+      packEntry(entry.capability, hasModel ? entry.annex : undefined),
+    );
     const isFull = this.#holder.isFull(bucket!);
     const answer = { kind: 'ranked' as const, request: message.request, records, isFull };
     return [{ type: 'send-index-message', to: from, message: answer }];
@@ -302,7 +310,7 @@ export class DhtIndex
 
   keyOf(bucket: string): Uint8Array {
     const { hash, vectors } = this.#components;
-    return bucketKey(hash, this.#mesh, vectors.space, bucket);
+    return bucketKey(hash, this.#mesh, commonOf(vectors).space, bucket);
   }
 
   nextRequest(): string {

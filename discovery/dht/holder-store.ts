@@ -1,10 +1,10 @@
 /** What a node keeps for others: signed records by bucket; bounded, expiring, never going back in a line. */
 import { CompactMap } from '../../protocol/compact-map.ts';
 import type { CapabilityRecord } from '../capability-record.ts';
+import { compareQuantized } from '../embed/index.ts';
 import type { OpenedEntry } from '../index-messages.ts';
 import { shortIdLength } from '../index-messages.ts';
 import { passesFilter, type QueryFilter } from '../query.ts';
-import { cosine } from '../vector-index.ts';
 import type { DhtSettings } from './dht-settings.ts';
 
 class Held {
@@ -87,9 +87,9 @@ export class HolderStore {
     for (const held of this.#buckets.get(query.bucket) ?? []) {
       const { vector, untilMs } = held;
       const { body, id } = held.capability;
-      if (untilMs <= nowMs || vector.length !== query.vector.length) continue;
+      if (untilMs <= nowMs) continue;
       if (query.have.has(id.slice(0, shortIdLength)) || !passesFilter(body, 0, query.filter)) continue;
-      const similarity = cosine(query.vector, vector);
+      const similarity = compareQuantized(query.vector, vector);
       if (similarity >= query.similarityMin) ranked.push({ entry: held.entry, similarity });
     }
     const byRank = (a: RankedEntry, b: RankedEntry) =>

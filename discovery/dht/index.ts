@@ -15,7 +15,7 @@
 export type { DhtFound } from './ask-state.ts';
 export { createCodebookKeys } from './bucket-keys.ts';
 export { composeFound } from './compose-found.ts';
-export { createConceptCodebook } from './concept-codebook.ts';
+export { createConceptCodebook, createConceptKeys } from './concept-codebook.ts';
 export { DhtIndex, type DhtIndexEffect, type DhtIndexInput } from './dht-index.ts';
 export { dhtDefaults } from './dht-settings.ts';
 export { MeshSize } from './mesh-size.ts';

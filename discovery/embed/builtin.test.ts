@@ -2,13 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lexiconSources, readLexicon } from '../lexicon/index.ts';
 import { hashText, mix } from './hash.ts';
-import {
-  builtinDimensions,
-  compareQuantized,
-  createBuiltinEmbedder,
-  createBuiltinEmbedderPort,
-  quantize,
-} from './index.ts';
+import { builtinDimensions, compareQuantized, createBuiltinEmbedder, quantize } from './index.ts';
 
 const embedder = createBuiltinEmbedder();
 
@@ -164,18 +158,6 @@ test('eight bits keep a cosine within two hundredths', () => {
     { seed: 3, numRuns: 500 },
   );
   expect(compareQuantized(new Int8Array(4), new Int8Array(4))).toBe(0);
-});
-
-test('the port answers in a later turn, one vector a text', () => {
-  const deferred: (() => void)[] = [];
-  const port = createBuiltinEmbedderPort({ embedder, clock: { defer: (run) => void deferred.push(run) } });
-  const events: unknown[] = [];
-  port.start((event) => events.push(event));
-  port.embed('r1', ['flight', 'hotel']);
-  expect(events).toEqual([]);
-  for (const run of deferred) run();
-  const vectors = [embedder.embed('flight'), embedder.embed('hotel')];
-  expect(events).toEqual([{ type: 'embedded', request: 'r1', vectors }]);
 });
 
 test('an explanation names the concepts, strongest first', () => {

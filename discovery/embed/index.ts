@@ -10,6 +10,8 @@
  *     );
  */
 export { type BuiltinEmbedder, builtinDimensions, createBuiltinEmbedder } from './builtin.ts';
-export { createBuiltinEmbedderPort } from './builtin-port.ts';
-export { compareQuantized, quantize } from './quantize.ts';
+export { addSentence, sentenceDimensions, sentenceSpace, wordsSpace } from './layers.ts';
+export { compareQuantized, quantize, quantizeDense } from './quantize.ts';
 export { createSimilarity } from './similarity.ts';
+export { readWordTable } from './word-table.ts';
+export { countTellingWords, createWordsEmbedder, type TextEmbedder } from './words.ts';

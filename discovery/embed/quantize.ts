@@ -13,15 +13,27 @@ export function quantize(vector: Float32Array, out: Int8Array = new Int8Array(ve
   return out;
 }
 
-/** Cosine of two int8 vectors of one space; 0 when either is all zeros. */
+/** Cosine of two int8 vectors over the layers that both have; 0 when either is all zeros. */
 export function compareQuantized(a: Int8Array, b: Int8Array): number {
   let dot = 0;
   let aSquares = 0;
   let bSquares = 0;
-  for (let d = 0; d < a.length; d++) {
+  for (let d = 0; d < a.length && d < b.length; d++) {
     dot += a[d]! * b[d]!;
     aSquares += a[d]! * a[d]!;
     bSquares += b[d]! * b[d]!;
   }
   return aSquares === 0 || bSquares === 0 ? 0 : dot / Math.sqrt(aSquares * bSquares);
+}
+
+/**
+ * One signed byte per dimension. A unit vector of a thousand dimensions has numbers near 0.03, so the largest is
+ * brought to 127 first: cosine does not see the scale. Indexes want a multiple of four; zeros change nothing.
+ */
+export function quantizeDense(vector: Float32Array): Int8Array {
+  let largest = 0;
+  for (let d = 0; d < vector.length; d++) largest = Math.max(largest, Math.abs(vector[d]!));
+  const out = new Int8Array(Math.ceil(vector.length / 4) * 4);
+  if (largest > 0) for (let d = 0; d < vector.length; d++) out[d] = Math.round((vector[d]! / largest) * 127);
+  return out;
 }

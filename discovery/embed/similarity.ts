@@ -1,12 +1,14 @@
 import { createBuiltinEmbedder } from './builtin.ts';
 import { compareQuantized, quantize } from './quantize.ts';
+import type { TextEmbedder } from './words.ts';
 
 /** Texts whose vectors are kept. Judgement: all phrases of a program's agents several times over. */
 const vectorsMax = 2_000;
 
 /** How near two texts are in meaning, 0 to 1, by the built-in embedder: without a model, a network or a node. */
-export function createSimilarity(): (left: string, right: string) => number {
-  const embedder = createBuiltinEmbedder();
+export function createSimilarity(
+  embedder: TextEmbedder = createBuiltinEmbedder(),
+): (left: string, right: string) => number {
   const vectors = new Map<string, Int8Array>();
   const vectorOf = (text: string): Int8Array => {
     const known = vectors.get(text) ?? quantize(embedder.embed(text));

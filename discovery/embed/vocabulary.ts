@@ -161,7 +161,7 @@ function resolve(word: string, tables: Tables): WordMeaning {
 }
 
 /** Hand-graded weights in place of a corpus's inverse document frequencies (Spärck Jones 1972). */
-function weightOf(word: string): number {
+export function weightOf(word: string): number {
   if (stopWords.has(word)) return 0;
   if (veryCommonWords.has(word)) return 0.12;
   if (commonWords.has(word)) return 0.35;

@@ -37,6 +37,7 @@ import { isPublic, RecordTable, sequenceOf } from './record-table.ts';
 import { RecordVectors } from './record-vectors.ts';
 
 export const recordBucket = 'discovery/capability';
+export const annexBucket = 'discovery/annex';
 export const sequenceBucket = 'discovery/sequence';
 export const beaconBucket = 'discovery/beacon';
 
@@ -364,7 +365,8 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       { type: 'persist', bucket: recordBucket, key, value: capability.bytes },
       { type: 'capability-changed', change, key, record: capability },
     );
-    if (annex !== undefined) this.#admitAnnex(held, annex);
+    if (annex !== undefined)
+      effects.push(...this.#admitAnnex(held, annex).filter(({ type }) => type === 'persist'));
     effects.push(...this.#setExpiryTimer(body.expiresAt));
     return effects;
   }
@@ -380,7 +382,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     if (held.annex?.id === annex.id || body.withdrawn === true) return ignore('same');
     held.annex = annex;
     this.#vectors.put(held);
-    return [];
+    return [{ type: 'persist', bucket: annexBucket, key: held.key, value: annex.bytes }];
   }
 
   #put(key: string, capability: Verified<SealedCapability>, before: HeldRecord | undefined): HeldRecord {

@@ -5,6 +5,8 @@
  */
 import { CompactMap } from '../../protocol/compact-map.ts';
 import { capabilityText } from '../capability-record.ts';
+import { sentenceDimensions, sentenceSpace } from '../embed/index.ts';
+import { embedRecord } from '../layered-vector.ts';
 import { readVector } from '../vector-annex.ts';
 import { FlatVectorIndex } from '../vector-index.ts';
 import type { VectorSource } from '../vector-source.ts';
@@ -61,7 +63,11 @@ export class RecordVectors {
     );
     const dense = held.annex === undefined ? undefined : readVector(held.annex.body.vector);
     if (dense === undefined || dense.length % 4 !== 0 || held.annex!.body.space === space) return;
-    this.#indexOf(held.annex!.body.space, dense.length)?.set(held.key, dense, held);
+    const annex = held.annex!.body;
+    if (annex.space === sentenceSpace && dense.length !== sentenceDimensions) return;
+    const vector =
+      annex.space === sentenceSpace ? embedRecord(this.#vectors, held.sealed.body, annex) : dense;
+    this.#indexOf(annex.space, vector.length)?.set(held.key, vector, held);
   }
 
   /** `undefined` for a space of other dimensions than before, and for one too many. */

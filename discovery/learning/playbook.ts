@@ -45,6 +45,7 @@ export interface Expectation {
 export interface Playbook extends Machine<PlaybookInput, PlaybookEffect> {
   /** Kinds of tasks that it knows something of. */
   kinds(): readonly string[];
+  playOf(asker: Did, coalition: string): PlayFacts | undefined;
   /** Plays it rests on. */
   readonly playCount: number;
   /** What to expect of an agent at a kind of task, given what it claims (0 to 1). */
@@ -58,6 +59,8 @@ export interface Playbook extends Machine<PlaybookInput, PlaybookEffect> {
   ): { readonly talk?: Play['talk']; readonly proposals?: Play['proposals'] };
 }
 
+type PlayFacts = Pick<Play, 'kind' | 'members' | 'talk' | 'proposals' | 'score' | 'at'>;
+
 interface Tally {
   good: number;
   bad: number;
@@ -70,7 +73,7 @@ export interface PlaybookInit {
 }
 
 export function createPlaybook(init: PlaybookInit = {}): Playbook {
-  const seen = new Map<string, { readonly id: string; readonly kind: string; readonly atMs: number }>();
+  const seen = new Map<string, { readonly id: string; readonly play: PlayFacts; readonly weight: number }>();
   const tallies = new Map<string, Tally>();
   const askers = new Map<string, Tally>();
   const kindCounts = new Map<string, number>();
@@ -79,6 +82,7 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
     expect,
     synergy,
     bestForm,
+    playOf: (asker, coalition) => seen.get(`${asker} ${coalition}`)?.play,
     kinds: () => [...kindCounts.keys()],
     get playCount() {
       return seen.size;
@@ -105,15 +109,26 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
   function admitPlay(sealed: Verified<SealedPlay>, atMs: number): readonly PlaybookEffect[] {
     const { body: play, bytes, id } = sealed;
     const key = `${play.asker} ${play.coalition}`;
-    if (seen.has(key)) return ignore('duplicate');
+    const earlier = seen.get(key);
+    if (earlier !== undefined && earlier.play.at >= play.at) return ignore('duplicate');
     if (play.at > atMs) return ignore('from-the-future');
     if (play.at + playAgeMaxMs <= atMs) return ignore('old');
-    if (seen.size >= playsMax) return ignore('book-full');
-    seen.set(key, { id, kind: play.kind, atMs: play.at });
-    countKind(play.kind, 1);
-    const weight = weighAsker(play.asker as Did, play.at, atMs);
-    for (const tally of weight === 0 ? [] : listKeys(play)) add(tallies, tally, play.score, weight, play.at);
-    return [{ type: 'persist', bucket: playbookBucket, key: id, value: bytes }];
+    if (earlier === undefined && seen.size >= playsMax) return ignore('book-full');
+    const weight = earlier?.weight ?? weighAsker(play.asker as Did, play.at, atMs);
+    const { kind, members, talk, proposals, score, at } = play;
+    seen.set(key, { id, play: { kind, members, talk, proposals, score, at }, weight });
+    countPlay(play, weight, 1);
+    const kept: Persist = { type: 'persist', bucket: playbookBucket, key: id, value: bytes };
+    if (earlier === undefined) return [kept];
+    // The asker has rated the work since: its later word takes the place of the earlier.
+    countPlay(earlier.play, weight, -1);
+    return [{ ...kept, key: earlier.id, value: null }, kept];
+  }
+
+  function countPlay(play: PlayFacts, weight: number, sign: 1 | -1): void {
+    countKind(play.kind, sign);
+    for (const tally of weight === 0 ? [] : listKeys(play))
+      add(tallies, tally, play.score, sign * weight, play.at);
   }
 
   function weighAsker(asker: Did, playedAtMs: number, atMs: number): number {
@@ -173,10 +188,10 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
       if (good + bad < evidenceMin) tallies.delete(key);
     }
     const gone: Persist[] = [];
-    for (const [key, { id, kind, atMs: playedAtMs }] of seen) {
-      if (playedAtMs + playAgeMaxMs > atMs) continue;
+    for (const [key, { id, play }] of seen) {
+      if (play.at + playAgeMaxMs > atMs) continue;
       seen.delete(key);
-      countKind(kind, -1);
+      countKind(play.kind, -1);
       gone.push({ type: 'persist', bucket: playbookBucket, key: id, value: null });
     }
     const count = before - tallies.size;
@@ -187,7 +202,7 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
 
 export const playbookBucket = 'discovery/playbook';
 
-function listKeys(play: Play): readonly string[] {
+function listKeys(play: PlayFacts): readonly string[] {
   const agents = play.members.map((member) => member.agent as Did);
   const pairs = agents.flatMap((a, i) => agents.slice(i + 1).map((b) => pairKey(play.kind, a, b)));
   return [

@@ -210,6 +210,8 @@ export const commands = {
   ask: 'say broadcast',
   jobs: 'say queue',
   queue: 'say queue',
+  rate: 'say judge',
+  trial: 'say broadcast',
   agents: 'GET /agents',
   events: 'GET /events',
   discover: 'query discover',

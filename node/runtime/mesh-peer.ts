@@ -4,6 +4,7 @@
  * transport; whoever watches reads its event log.
  */
 
+import type { Independence } from '../../crdt/index.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { Checked } from '../../protocol/errors.ts';
@@ -49,6 +50,8 @@ export interface MeshPeerComponents extends PeerCoreComponents {
 export interface MeshPeerInit extends PeerCoreInit, KeepingInit {
   /** Least similarity at which a broadcast wakes an agent that states none. @default 0.2 */
   readonly wakeThreshold?: number;
+  /** In what supporters of a claim must differ, where a space does not say. */
+  readonly independence?: Independence | undefined;
   /** Types of messages, and named actions, of this node's agents that wait for a person. @default none */
   readonly gates?: readonly string[] | undefined;
   /**
@@ -106,7 +109,10 @@ function makeRooms(components: MeshPeerComponents, init: MeshPeerInit): Rooms {
     ...{ speaker: above, claims: above },
   });
   const deciding = new DecidingRoom({ core, whereabouts, spaces, speaker: above, heldListener: above }, init);
-  const memory = new MemoryRoom({ core, whereabouts, spaces, handover, vectors, speaker: above }, init);
+  const memory = new MemoryRoom(
+    { core, whereabouts, spaces, handover, vectors, dense: capabilities.dense, speaker: above },
+    init,
+  );
   const keeping = new KeepingRoom(core, init);
   const talk = new TalkRoom(
     { core, whereabouts, delivery, spaces, handover, capabilities, experience, deciding, memory, keeping },

@@ -63,7 +63,9 @@ test('who asks about a file without attaching it hears how to attach it', async 
 }, 60_000);
 
 test('Ctrl-C delivers what there is and exits 130; what cannot be sent is said before anything starts', async () => {
-  const stopped = await runAsk([question, '--attach', table, '--out', 'three'], { interruptAt: 'proposes' });
+  const stopped = await runAsk([question, '--attach', table, '--out', 'three', '--fresh'], {
+    interruptAt: 'proposes',
+  });
   expect(stopped.code, stopped.stderr).toBe(130);
   expect(existsSync(join(mesh.folder, 'three/answer.md'))).toBe(true);
   const refused = await runAsk([question, '--attach', 'nowhere.csv', '.']);

@@ -144,7 +144,23 @@ test('a service that is not there at the start leaves the built-in space, said a
   expect(embedder.space).toBe('builtin-1');
   expect(embedder.openFailure).toContain('AMP-1690');
   expect(lines).toMatchObject([{ embedder: 'remote', space: 'builtin-1' }]);
-  expect(await ask(embedder, ['a'])).toMatchObject({ type: 'embedded', request: 'r1' });
+  expect(await ask(embedder, ['a'])).toMatchObject({ type: 'fell-back', request: 'r1' });
+});
+
+test('a service that is silent at the start does not hold it up, and is used once it answers', async () => {
+  const held = Promise.withResolvers<void>();
+  const { url } = await serve((...asked) => void held.promise.then(() => answerProperly(...asked)));
+  const { embedder } = await openLoudly({ url, timeoutMs: 60_000 });
+  expect(embedder.openFailure).toContain('not answered yet');
+  held.resolve();
+  await expect.poll(() => embedder.space, { timeout: 20_000 }).toBe('remote:m/3');
+});
+
+test('a Retry-After given as a date is waited for', async () => {
+  const date = new Date(Date.now() + 1_300).toUTCString();
+  const { url } = await serve(fail(429, { 'retry-after': date }), answerProperly);
+  await openRemoteEmbedder({ url, model: 'm', retryDelayMs: 1 });
+  expect(Date.now()).toBeGreaterThan(Date.parse(date) - 5);
 });
 
 test('a service that hangs is left after the timeout', async () => {

@@ -17,6 +17,8 @@ const needs: Readonly<Record<string, readonly string[]>> = {
   discover: ['paints'],
   'decisions ask': ['Now?', '--option', 'yes', 'no', '--who', 'paints'],
   'agent run': [behaviour, '--for', '0.3'],
+  rate: ['good'],
+  trial: ['a', 'b', '--cases', join(mesh.folder, 'cases.yaml')],
   why: [someId],
   forget: ['nobody'],
   graph: ['query', '--space', 'commons'],
@@ -28,6 +30,7 @@ const tokens = new Map<'nobody' | 'guest' | 'agent' | 'operator', string>();
 beforeAll(async () => {
   vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
   writeFileSync(behaviour, "export default () => ({ capability: 'Waits', on() {} });");
+  writeFileSync(join(mesh.folder, 'cases.yaml'), '- { ask: Why, expect: because }');
   const node = await mesh.start();
   const made = await runCommand(node, ...'token create --name guests --may ask --until 1h --json'.split(' '));
   tokens

@@ -32,18 +32,14 @@ export function searchableText(agent: Pick<LabelledAgent, 'name' | 'description'
 }
 
 /** @throws AmpError AMP-1590 with file and line when a row is missing, malformed, repeated or names no agent. */
-export function readAgentSearchData(folder: string): AgentSearchData {
+export function readAgentSearchData(folder: string, queriesFile = 'queries.jsonl'): AgentSearchData {
   const agents = readRows(join(folder, 'agents.jsonl'), agentSchema);
-  const queries = readRows(join(folder, 'queries.jsonl'), querySchema);
+  const queries = readRows(join(folder, queriesFile), querySchema);
   const known = new Set(agents.map(({ row }) => row.id));
   for (const { row, line } of queries) {
     const missing = Object.keys(row.relevant).find((id) => !known.has(id));
     if (missing === undefined) continue;
-    throw wrong(
-      join(folder, 'queries.jsonl'),
-      line,
-      `"relevant" names "${missing}", which is no agent here.`,
-    );
+    throw wrong(join(folder, queriesFile), line, `"relevant" names "${missing}", which is no agent here.`);
   }
   return { agents: agents.map(({ row }) => row), queries: queries.map(({ row }) => row) };
 }

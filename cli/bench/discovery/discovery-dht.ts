@@ -1,14 +1,20 @@
 /** The DHT index at scale on a virtual network, judged by exhaustive search. */
 
 import { createBuiltinVectors } from '../../../discovery/builtin-vectors.ts';
-import { createCodebookKeys } from '../../../discovery/dht/bucket-keys.ts';
-import { createConceptCodebook } from '../../../discovery/dht/concept-codebook.ts';
+import { createConceptKeys } from '../../../discovery/dht/concept-codebook.ts';
 import { type DhtSettings, dhtDefaults } from '../../../discovery/dht/dht-settings.ts';
+import { openWordVectors } from '../../../node/adapters/embedders/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 import { createRandom } from '../../../sim/clock/random.ts';
 import { askMany } from '../../../sim/models/discovery/ask-many.ts';
-import { makeCapabilityText, makeQuestion } from '../../../sim/models/discovery/capability-texts.ts';
-import { DhtSimulation, type QueryResult } from '../../../sim/models/discovery/dht-simulation.ts';
+import { makeCapabilityText, makeQuestion, tasks } from '../../../sim/models/discovery/capability-texts.ts';
+import {
+  DhtSimulation,
+  type DhtSimulationInit,
+  type QueryResult,
+} from '../../../sim/models/discovery/dht-simulation.ts';
 import { atLeast, atMost, type BenchGoal, type BenchReport, describeMachine } from '../report.ts';
+import { embedByModel } from './model-vectors.ts';
 
 export interface DhtBenchOptions {
   /** Sizes of the mesh, the largest last: the goals are taken there. */
@@ -21,12 +27,19 @@ export interface DhtBenchOptions {
   readonly warmUpMs?: number;
   readonly settings?: Partial<DhtSettings>;
   readonly seed?: number;
+  /** What nodes have beside the lexicon. */
+  readonly layers?: 'words' | 'model';
+  readonly progress?: ((line: string) => void) | undefined;
 }
 
 export async function runDhtBench(options: DhtBenchOptions = {}): Promise<BenchReport> {
   const { nodeCounts = [100, 200, 500, 1_000] } = options;
   const figures: Record<string, number> = {};
-  const runs = nodeCounts.map((nodeCount) => ({ nodeCount, run: simulate(nodeCount, options) }));
+  const texts =
+    options.layers === 'model'
+      ? await embedTexts(nodeCounts.at(-1)!, options)
+      : { makeText: makeCapabilityText };
+  const runs = nodeCounts.map((nodeCount) => ({ nodeCount, run: simulate(nodeCount, options, texts) }));
   for (const { nodeCount, run } of runs)
     for (const [name, value] of Object.entries(run)) figures[`n${nodeCount}.${name}`] = value;
   const { nodeCount, run: largest } = runs.at(-1)!;
@@ -46,15 +59,33 @@ export async function runDhtBench(options: DhtBenchOptions = {}): Promise<BenchR
   return { bench: 'discovery-dht', machine: describeMachine(), figures, goals };
 }
 
-function simulate(nodeCount: number, options: DhtBenchOptions): Record<string, number> {
+type Texts = Pick<DhtSimulationInit, 'makeText' | 'sentences'>;
+
+/** The model cannot be asked in virtual time: it reads a text for each agent beforehand, and newcomers take them again. */
+async function embedTexts(
+  nodeCount: number,
+  { agentsPerNode = 5, progress }: DhtBenchOptions,
+): Promise<Texts> {
+  const random = createRandom(1);
+  const texts = Array.from({ length: nodeCount * agentsPerNode }, () => makeCapabilityText(random));
+  const questions = tasks.flatMap(({ task }) => [`who ${task[0]}?`, task[1]]);
+  const sentences = await embedByModel([...texts, ...questions], progress);
+  if (sentences === undefined)
+    throw new AmpError('AMP-1690', 'The sentence model is not installed, or AMPMESH_EMBEDDER rules it out.');
+  let count = 0;
+  return { sentences, makeText: () => texts[count++ % texts.length]! };
+}
+
+function simulate(nodeCount: number, options: DhtBenchOptions, texts: Texts): Record<string, number> {
   const { agentsPerNode = 5, queryCount = 150, liarShare = 0.1, replacedPerMinute = 0.1, seed = 1 } = options;
   const random = createRandom(seed * 7_919 + nodeCount);
-  const vectors = createBuiltinVectors();
+  const vectors = options.layers === undefined ? createBuiltinVectors() : openWordVectors(undefined, 10_000);
   const settings = { ...dhtDefaults, ...options.settings };
-  const buckets = createCodebookKeys(createConceptCodebook(vectors), settings.copyCount);
+  const buckets = createConceptKeys(vectors, settings.copyCount);
   const simulation = new DhtSimulation({
     ...{ nodeCount, agentsPerNode, liarShare, replacedPerMinute, vectors, buckets, settings },
-    ...{ makeText: makeCapabilityText, random },
+    ...texts,
+    random,
   });
   simulation.run(options.warmUpMs ?? 90_000);
   const before = { ...simulation.background };

@@ -21,6 +21,7 @@ import { atMost, type BenchReport, describeMachine, median, spread } from '../re
 
 export interface DiscoveryIndexBenchOptions {
   readonly agentCount?: number;
+  /** @default 896, all three layers */
   readonly dimensions?: number;
   /** Interleaved pairs of one index query and one scan. */
   readonly pairCount?: number;
@@ -34,7 +35,7 @@ interface Corpus {
 }
 
 export async function runDiscoveryIndexBench(options: DiscoveryIndexBenchOptions = {}): Promise<BenchReport> {
-  const { agentCount = 10_000, dimensions = 256, pairCount = 60, seed = 1 } = options;
+  const { agentCount = 10_000, dimensions = 896, pairCount = 60, seed = 1 } = options;
   const random = createRandom(seed);
   const corpus = makeCorpus(agentCount, dimensions, random);
   const index = new FlatVectorIndex<HeldRecord>(dimensions);
@@ -46,6 +47,7 @@ export async function runDiscoveryIndexBench(options: DiscoveryIndexBenchOptions
     const timed = timePairs({ corpus, index, dimensions, pairCount, random, filter });
     const ratio = median(timed.map((pair) => pair.queryMs / pair.scanMs));
     figures[`${name}.queryMs`] = median(timed.map((pair) => pair.queryMs));
+    figures[`${name}.processorMs`] = median(timed.map((pair) => pair.processorMs));
     figures[`${name}.scanMs`] = median(timed.map((pair) => pair.scanMs));
     figures[`${name}.int8ScanMs`] = median(timed.map((pair) => pair.int8Ms));
     figures[`${name}.ratio`] = ratio;
@@ -82,7 +84,7 @@ function timePairs(setting: PairSetting) {
   const floats = Float32Array.from(corpus.matrix);
   const out = new Float64Array(corpus.held.length);
   const standing = makeStanding();
-  const pairs: { queryMs: number; scanMs: number; int8Ms: number }[] = [];
+  const pairs: { processorMs: number; queryMs: number; scanMs: number; int8Ms: number }[] = [];
   for (let round = -10; round < pairCount; round++) {
     const query = corpus.matrix.slice(0, dimensions).map(() => Math.round((random() - 0.5) * 100));
     const near = Math.floor(random() * corpus.held.length) * dimensions;
@@ -105,7 +107,10 @@ function timePairs(setting: PairSetting) {
     const first = time(isQueryFirst ? query1 : scan);
     const second = time(isQueryFirst ? scan : query1);
     const [queryMs, scanMs] = isQueryFirst ? [first, second] : [second, first];
-    if (round >= 0) pairs.push({ queryMs, scanMs, int8Ms });
+    const before = process.cpuUsage();
+    query1();
+    const { user, system } = process.cpuUsage(before);
+    if (round >= 0) pairs.push({ processorMs: (user + system) / 1_000, queryMs, scanMs, int8Ms });
   }
   return pairs;
 }

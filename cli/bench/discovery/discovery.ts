@@ -21,7 +21,7 @@ export interface BenchEmbedder {
 
 export interface DiscoveryBenchOptions {
   /** A folder with `agents.jsonl` and `queries.jsonl`. */
-  readonly data: string;
+  readonly data: string | AgentSearchData;
   /** Default: the built-in one. */
   readonly embedder?: BenchEmbedder;
   /** Report both halves of the queries too, as `half-a.ndcg5` and so on. */
@@ -32,7 +32,7 @@ export interface DiscoveryBenchOptions {
 
 /** Figures `ndcg5`, `recall5`, `mrr`, the same by kind (`ndcg5.paraphrase`) and for BM25 (`bm25.ndcg5`). */
 export async function runDiscoveryBench(options: DiscoveryBenchOptions): Promise<BenchReport> {
-  const data = readAgentSearchData(options.data);
+  const data = typeof options.data === 'string' ? readAgentSearchData(options.data) : options.data;
   const embedder = options.embedder ?? wrapBuiltin();
   const texts = data.agents.map(searchableText);
   const figures: Record<string, number> = { agents: data.agents.length, queries: data.queries.length };
@@ -70,8 +70,32 @@ async function rankByMeaning(
 ): Promise<Ranking[]> {
   const agents = (await embedder.embedAll(texts)).map((vector) => quantize(vector));
   const asked = await embedder.embedAll(queries.map(({ query }) => query));
-  return asked.map((vector) => {
-    const query = quantize(vector);
+  return rankByVectors(
+    agents,
+    asked.map((vector) => quantize(vector)),
+  );
+}
+
+/** The figures of one way to make vectors. */
+export function judgeVectors(
+  data: AgentSearchData,
+  embed: (text: string) => Int8Array,
+): Record<string, number> {
+  const figures = {};
+  addFigures(
+    figures,
+    '',
+    data,
+    rankByVectors(
+      data.agents.map(searchableText).map(embed),
+      data.queries.map(({ query }) => embed(query)),
+    ),
+  );
+  return figures;
+}
+
+function rankByVectors(agents: readonly Int8Array[], asked: readonly Int8Array[]): Ranking[] {
+  return asked.map((query) => {
     return agents
       .map((agent, at) => ({ at, score: compareQuantized(query, agent) }))
       .sort((x, y) => y.score - x.score || x.at - y.at)
@@ -199,7 +223,10 @@ function cutText(words: readonly string[], from: number): string {
   return Array.from({ length: wordsPerText }, (_, i) => words[(from + i) % words.length]).join(' ');
 }
 
-function goalsFor(figures: Readonly<Record<string, number>>, embedder: BenchEmbedder): BenchGoal[] {
+export function goalsFor(
+  figures: Readonly<Record<string, number>>,
+  embedder = { space: 'builtin' },
+): BenchGoal[] {
   const goals = [atLeast('ndcg5', figures.ndcg5!, 0.55)];
   const paraphrase = figures['recall5.paraphrase'];
   if (paraphrase !== undefined) goals.push(atLeast('recall5.paraphrase', paraphrase, 0.4));

@@ -142,9 +142,11 @@ async function post(
   return readVectors(await readBounded(answer), batch.length);
 }
 
+/** Seconds, or a date. @see RFC 9110, 10.2.3 */
 function readRetryAfter(answer: Response): number | undefined {
-  const seconds = Number(answer.headers.get('retry-after') ?? Number.NaN);
-  return Number.isFinite(seconds) && seconds >= 0 ? seconds * 1000 : undefined;
+  const said = answer.headers.get('retry-after') ?? '';
+  const ms = /^[\d.]+$/.test(said) ? Number(said) * 1000 : Date.parse(said) - Date.now();
+  return ms >= 0 ? ms : undefined;
 }
 
 async function readBounded(answer: Response): Promise<string> {

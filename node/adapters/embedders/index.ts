@@ -15,5 +15,8 @@ export {
   type FellBack,
   openEmbedder,
 } from './open-embedder.ts';
+export { openWordVectors } from './open-words.ts';
 export { openRemoteEmbedder } from './remote-embedder.ts';
+export { openSentenceEmbedder } from './sentence-embedder.ts';
+export { isSentenceModelInstalled, loadSentenceModel } from './sentence-model.ts';
 export { openTransformersEmbedder } from './transformers-embedder.ts';

@@ -52,6 +52,8 @@ export interface LearningDesk {
   readonly book: Playbook;
   /** An asker closed a job's space. */
   dissolved(envelope: EnvelopeOf<'dissolve'>): void;
+  /** A local asker says how good the answer of its job was. That counts instead of the share of the goal that was met. */
+  rated(asker: LocalAgent, space: string, score: number): void;
   /** A local asker got an answer. */
   answered(asker: Did, worker: Did, answer: { readonly id: string; readonly text: string }): void;
   /** 1 for a steady agent, less the further it has drifted; at least 0.2. */
@@ -134,6 +136,16 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
       if (contribution.author !== asker)
         answered(asker, contribution.author, { id: contribution.id, text: playTextOf(contribution.content) });
     notePlay(by, space, playOfJob(view, entries, components.claims.claimCountOf(space as SpaceId)));
+  }
+
+  function rated(by: LocalAgent, space: string, score: number): void {
+    const play = book.playOf(by.did, space);
+    if (play === undefined || play.score === score) return;
+    const { kind: goal, at, ...seen } = play;
+    const note = () => notePlay(by, space, { ...seen, goal, score });
+    // Only a later play replaces one.
+    if (core.clock.nowMs() > at) note();
+    else core.timers.apply('rating', { type: 'set-timer', timer: space, dueAtMs: at + 2 }, note);
   }
 
   function notePlay(by: LocalAgent, space: string, { goal, ...seen }: SeenPlay): void {
@@ -318,7 +330,7 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
     prune();
   }
 
-  return { book, dissolved, answered, rankFactorOf, experience, judgePublished, admitRecord, start };
+  return { book, rated, dissolved, answered, rankFactorOf, experience, judgePublished, admitRecord, start };
 }
 
 type Mutable<T> = {

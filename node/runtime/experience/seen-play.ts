@@ -45,6 +45,9 @@ function membersOf(view: JobView): { agent: Did; skills: string[] }[] {
     skills.set(author, known);
     for (const requirement of meets) known.add(requirement);
   }
+  // Who promised a part and brought nothing shares in the score too.
+  for (const { id } of view.requirements.filter((one) => one.state === 'open'))
+    for (const agent of view.providers.get(id) ?? []) skills.set(agent, skills.get(agent) ?? new Set([id]));
   return [...skills]
     .sort((a, b) => b[1].size - a[1].size)
     .slice(0, membersMax)

@@ -56,6 +56,7 @@ import { DhtDesk, type DhtDeskComponents, type DhtHost } from './dht-desk.ts';
 import type { Match } from './local-offers.ts';
 import { OwnRecords, type OwnRecordsComponents } from './own-records.ts';
 import { packBeacon, RecordAudience, type RecordAudienceComponents } from './record-audience.ts';
+import { loadAnnexes } from './stored-annexes.ts';
 
 export interface CapabilityDeskComponents
   extends CapabilitySearchComponents,
@@ -281,6 +282,7 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
     }
     const [sequenceRows, beaconRows] = [rows(sequenceBucket), rows(beaconBucket)];
     this.step({ type: 'load', records, lapsed, sequenceRows, beaconRows, atMs });
+    loadAnnexes(this.#core, this.index, records);
     this.#own.loaded(records.map(({ body }) => body));
   }
 

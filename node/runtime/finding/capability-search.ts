@@ -1,9 +1,11 @@
 /** Searches for capabilities: among the records held here, in the DHT, or both; by the built-in embedder or a model. */
 
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
-import { composeFound } from '../../../discovery/dht/index.ts';
+import { composeFound, type DhtFound } from '../../../discovery/dht/index.ts';
+import { sentenceSpace } from '../../../discovery/embed/index.ts';
 import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
 import { bucketOf } from '../../../discovery/gossip/record-table.ts';
+import { embedLayers } from '../../../discovery/layered-vector.ts';
 import {
   composeSearchAnswer,
   queryDefaults,
@@ -12,7 +14,7 @@ import {
   type Seeker,
   skillsOf,
 } from '../../../discovery/query.ts';
-import type { AgentStanding } from '../../../discovery/search.ts';
+import type { AgentStanding, SearchRequest } from '../../../discovery/search.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
@@ -59,73 +61,83 @@ export class CapabilitySearch {
   }
 
   /** Search what is held here. */
-  search(query: SearchQuery, viewer: Did, vectors?: QueryVectors): SearchAnswer {
-    const nowMs = this.#parts.core.clock.nowMs();
-    const standing = this.#parts.standings.standingFor(viewer);
-    const draw = this.#trafficDraw(viewer);
-    const found = { query, nowMs, viewer: this.#viewerOf(viewer), standing, trafficDraw: draw };
-    return this.#indexes.index.search(vectors === undefined ? found : { ...found, dense: vectors });
+  search(query: SearchQuery, viewer: Did): SearchAnswer {
+    return this.#indexes.index.search(this.#requestFor(query, viewer));
   }
 
-  /** Search here or in the DHT; `done` is called once, at once or within the DHT's deadline. */
+  /** Search here or in the DHT; `done` is called once, at once or within the model's and the DHT's deadlines. */
   find(
     query: SearchQuery,
     viewer: Did,
     via: 'gossip' | 'dht' | undefined,
     done: (answer: SearchAnswer) => void,
   ): Checked<void> {
-    const chosen = via ?? (this.#indexes.choice === 'dht' ? 'dht' : 'gossip');
-    if (chosen === 'gossip') {
-      const say = (answer: SearchAnswer) =>
-        done(this.#indexes.choice === 'dht' ? withReason(answer, 'only-own-records-here') : answer);
-      const skills = skillsOf(query);
-      if (this.#indexes.dense === undefined || !skills.ok) say(this.search(query, viewer));
-      else
-        this.#indexes.dense.queryVectors(skills.value, (vectors) =>
-          say(this.#searchDense(query, viewer, vectors)),
-        );
-      return accept(undefined);
-    }
-    if (this.#indexes.dht === undefined)
+    const { choice, dense, dht } = this.#indexes;
+    const isHere = (via ?? choice) !== 'dht';
+    if (!isHere && dht === undefined)
       return refuse('AMP-1608', 'This node does not take part in the DHT index.', 'filter.via');
-    this.#indexes.dht.ask(query, (found) => {
-      const standing = this.#parts.standings.standingFor(viewer);
-      const facts = {
-        space: this.#parts.vectors.space,
-        viewer: this.#viewerOf(viewer),
-        standing,
-        trafficDraw: this.#trafficDraw(viewer),
+    const skills = skillsOf(query);
+    const proceed = (made?: QueryVectors | { readonly reason: string }): void => {
+      const vectors = made !== undefined && 'vectors' in made ? made : undefined;
+      const say = (answer: SearchAnswer) =>
+        done(made !== undefined && 'reason' in made ? withReason(answer, made.reason) : answer);
+      const searchHere = () =>
+        vectors === undefined || !skills.ok
+          ? this.search(query, viewer)
+          : this.#searchDense(this.#requestFor(query, viewer), skills.value, vectors);
+      if (isHere)
+        return say(choice === 'dht' ? withReason(searchHere(), 'only-own-records-here') : searchHere());
+      const compose = (found: DhtFound): void => {
+        const facts = { ...this.#requestFor(query, viewer), space: (vectors ?? this.#parts.vectors).space };
+        const answer = joinAnswers(composeFound(found, facts), searchHere(), query.limit);
+        this.#rememberFound(answer);
+        say(answer);
       };
-      const answer = joinAnswers(composeFound(found, facts), this.search(query, viewer), query.limit);
-      this.#rememberFound(answer);
-      done(answer);
-    });
+      dht?.ask(query, compose, vectors?.vectors);
+    };
+    // Holders in the directory know the sentence model's vectors, and those of no other.
+    if (dense !== undefined && skills.ok && (isHere || dense.space === sentenceSpace))
+      dense.queryVectors(skills.value, proceed);
+    else proceed();
     return accept(undefined);
   }
 
+  #requestFor(query: SearchQuery, viewer: Did): SearchRequest {
+    const nowMs = this.#parts.core.clock.nowMs();
+    const standing = this.#parts.standings.standingFor(viewer);
+    return { query, nowMs, viewer: this.#viewerOf(viewer), standing, trafficDraw: this.#trafficDraw(viewer) };
+  }
+
   /**
-   * In the chosen space first; records without a vector there come behind, found in the built-in space: two
-   * similarities of different spaces say nothing about each other.
+   * Records without a vector of the model are found by their words. The sentence model is blended with those, on one
+   * scale, so all stand in one order. Another model's similarities say nothing about them: they come behind.
    */
   #searchDense(
-    query: SearchQuery,
-    viewer: Did,
-    vectors: QueryVectors | { readonly reason: string },
+    request: SearchRequest,
+    skills: readonly string[],
+    { space, vectors }: QueryVectors,
   ): SearchAnswer {
-    const builtin = this.search(query, viewer);
-    if ('reason' in vectors) return withReason(builtin, vectors.reason);
-    const near = this.search(query, viewer, vectors);
-    let hasOthers = false;
+    const isBlended = space === sentenceSpace;
+    const asked = isBlended
+      ? skills.map((skill, at) => embedLayers(this.#parts.vectors, skill, vectors[at]))
+      : vectors;
+    const near = this.#indexes.index.search({ ...request, dense: { space, vectors: asked } });
+    const others = this.#indexes.index.search({ ...request, exceptSpace: space });
     const parts = near.skills.map((part, at) => {
-      const others = (builtin.skills[at]?.hits ?? []).filter(
-        ({ agent, capability }) => this.#indexes.index.spaceOf(agent, capability) !== vectors.space,
-      );
-      hasOthers ||= others.length > 0;
-      const hits = [...part.hits, ...others].slice(0, query.limit ?? queryDefaults.limit);
-      return { ...part, hits, isCovered: hits.length > 0 };
+      const all = [...part.hits, ...(others.skills[at]?.hits ?? [])];
+      if (isBlended) all.sort((a, b) => b.score - a.score);
+      return {
+        ...part,
+        hits: all.slice(0, request.query.limit ?? queryDefaults.limit),
+        isCovered: all.length > 0,
+      };
     });
+    if (isBlended)
+      return near.provenance.recordCount === 0
+        ? others
+        : composeSearchAnswer(parts, { ...others.provenance, space });
     const answer = composeSearchAnswer(parts, near.provenance);
-    return hasOthers ? withReason(answer, 'some-without-vector-of-that-space') : answer;
+    return others.agents.length > 0 ? withReason(answer, 'some-without-vector-of-that-space') : answer;
   }
 
   #rememberFound(answer: SearchAnswer): void {

@@ -4,8 +4,10 @@
  * built-in space; vectors of two spaces are never compared.
  */
 import type { SealedCapability } from '../../../discovery/capability-record.ts';
-import { capabilityText } from '../../../discovery/capability-record.ts';
-import { type SealedAnnex, sealAnnex, writeVector } from '../../../discovery/vector-annex.ts';
+import { capabilityKey, capabilityText } from '../../../discovery/capability-record.ts';
+import { quantizeDense } from '../../../discovery/embed/index.ts';
+import { draftAnnex, type SealedAnnex, sealAnnex } from '../../../discovery/vector-annex.ts';
+import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { EmbedderEvent } from '../../../protocol/ports.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
@@ -35,6 +37,8 @@ export interface DenseDesk {
     texts: readonly string[],
     done: (vectors: QueryVectors | { readonly reason: string }) => void,
   ): void;
+  /** The vector of a text that was embedded before, if it is still kept. */
+  keptVector(text: string): Int8Array | undefined;
   /** Answers that are still on their way are not heard any more. */
   stop(): void;
 }
@@ -42,8 +46,21 @@ export interface DenseDesk {
 /** A query does not wait longer for its vector. Judgement: a person waits for the answer. */
 const queryMs = 3_000;
 
+/** After the model failed, capabilities wait so long for their next try. */
+const retryMs = 30_000;
+/** Vectors on disk, each behind the digest of its space and text. A digest names one of 65,536 rows and takes it over. */
+const keptBucket = 'model-vector-1';
+const digestBytes = 16;
+
+type Embedded = (vectors: readonly Int8Array[] | undefined) => void;
+
 export function createDenseDesk(core: PeerCore, embedder: DenseEmbedder): DenseDesk {
-  const waiting = new Map<string, (vectors: readonly Int8Array[] | undefined, reason: string) => void>();
+  const waiting = new Map<string, Embedded>();
+  /** The latest record of each capability that has no annex yet. One is embedded at a time, so queries get their turn. */
+  const unsigned = new Map<string, Parameters<DenseDesk['annexFor']>>();
+  /** Rows that the store does not show before this turn's commit. */
+  const uncommitted = new Map<string, Int8Array>();
+  let isSigning = false;
   let requestCount = 0;
   let isStopped = false;
 
@@ -51,53 +68,88 @@ export function createDenseDesk(core: PeerCore, embedder: DenseEmbedder): DenseD
     if (isStopped) return;
     const done = waiting.get(event.request);
     waiting.delete(event.request);
-    if (event.type === 'embedded') return done?.(event.vectors.map(quantizeDense), '');
+    if (event.type === 'embedded') return done?.(event.vectors.map(quantizeDense));
     core.note({ kind: 'embedder-failed', space: embedder.space, reason: event.reason.slice(0, 200) });
-    done?.(undefined, 'embedder-failed');
+    done?.(undefined);
   });
 
-  function embed(
-    texts: readonly string[],
-    done: (vectors: readonly Int8Array[] | undefined, reason: string) => void,
-  ): string {
+  function placeOf(text: string): { readonly key: string; readonly digest: Uint8Array } {
+    const digest = core.keys.hash(utf8(`${embedder.space}\n${text}`)).subarray(0, digestBytes);
+    return { key: toHex(digest.subarray(0, 2)), digest };
+  }
+
+  function keptVector(text: string): Int8Array | undefined {
+    const { key, digest } = placeOf(text);
+    const row = core.store.get(keptBucket, key);
+    const isKept = row instanceof Uint8Array && digest.every((byte, at) => row[at] === byte);
+    return isKept ? Int8Array.from(row.subarray(digestBytes)) : uncommitted.get(text);
+  }
+
+  function keep(text: string, vector: Int8Array): Int8Array {
+    const { key, digest } = placeOf(text);
+    core.turn.persist(keptBucket, key, Uint8Array.from([...digest, ...vector]));
+    uncommitted.set(text, vector);
+    core.turn.afterCommit(() => uncommitted.delete(text));
+    return vector;
+  }
+
+  /** Only what is not kept goes to the model; when all is kept, `done` is called at once. */
+  function embed(texts: readonly string[], done: Embedded): void {
+    const kept = texts.map(keptVector);
+    const missing = texts.filter((_, at) => kept[at] === undefined);
+    const finish: Embedded = (made) =>
+      done(made && texts.map((text, at) => kept[at] ?? keep(text, made[missing.indexOf(text)]!)));
+    if (missing.length === 0) return finish([]);
     const request = `dense/${++requestCount}`;
-    waiting.set(request, done);
-    embedder.embed(request, texts);
-    return request;
+    waiting.set(request, finish);
+    embedder.embed(request, missing);
+  }
+
+  function signNext(): void {
+    const [next] = unsigned;
+    isSigning = next !== undefined;
+    if (next === undefined || isStopped) return;
+    const [key, wanted] = next;
+    const [capability, done] = wanted;
+    const { body } = capability;
+    embed([capabilityText(body)], ([vector] = []) => {
+      const isLatest = unsigned.get(key) === wanted;
+      if (isLatest) unsigned.delete(key);
+      if (isLatest && body.expiresAt > core.clock.nowMs()) {
+        // To the end of the line: a text that the model refuses holds up no other for good.
+        if (vector === undefined) unsigned.set(key, wanted);
+        else done(sealAnnex(draftAnnex(capability, embedder.space, vector), core.keys));
+      }
+      after(vector === undefined ? retryMs : 0, 'annex', signNext);
+    });
+  }
+
+  function after(ms: number, timer: string, act: () => void): void {
+    core.timers.apply('dense', { type: 'set-timer', timer, dueAtMs: core.clock.nowMs() + ms }, act);
   }
 
   return {
-    space: embedder.space,
+    get space() {
+      return embedder.space;
+    },
+    keptVector,
     annexFor(capability, done) {
-      const { body, id } = capability;
-      embed([capabilityText(body)], (vectors) => {
-        const vector = vectors?.[0];
-        if (vector === undefined || body.expiresAt <= core.clock.nowMs()) return;
-        const { agent, capability: name, createdAt, expiresAt } = body;
-        const draft = {
-          ...({
-            record: 'annex',
-            mesh: core.mesh,
-            node: core.self,
-            of: id,
-            agent,
-            capability: name,
-          } as const),
-          ...{ space: embedder.space, vector: writeVector(vector), createdAt, expiresAt },
-        };
-        done(sealAnnex(draft, core.keys));
-      });
+      const key = capabilityKey(capability.body);
+      if (capability.body.withdrawn === true) unsigned.delete(key);
+      else unsigned.set(key, [capability, done]);
+      if (!isSigning) signNext();
     },
     queryVectors(texts, done) {
-      const request = embed(texts, (vectors, reason) => {
-        core.timers.apply('dense', { type: 'cancel-timer', timer: request }, () => undefined);
-        done(vectors === undefined ? { reason } : { space: embedder.space, vectors });
+      const timer = `query/${++requestCount}`;
+      let isLate = false;
+      after(queryMs, timer, () => {
+        isLate = true;
+        done({ reason: 'embedder-slow' });
       });
-      const timer = { type: 'set-timer', timer: request, dueAtMs: core.clock.nowMs() + queryMs } as const;
-      core.timers.apply('dense', timer, () => {
-        const late = waiting.get(request);
-        waiting.delete(request);
-        late?.(undefined, 'embedder-slow');
+      embed(texts, (vectors) => {
+        if (isLate) return;
+        core.timers.apply('dense', { type: 'cancel-timer', timer }, () => undefined);
+        done(vectors === undefined ? { reason: 'embedder-failed' } : { space: embedder.space, vectors });
       });
     },
     stop() {
@@ -105,15 +157,4 @@ export function createDenseDesk(core: PeerCore, embedder: DenseEmbedder): DenseD
       waiting.clear();
     },
   };
-}
-
-/**
- * One signed byte per dimension. A unit vector of a thousand dimensions has numbers near 0.03, so the largest is
- * brought to 127 first: cosine does not see the scale. Indexes want a multiple of four; zeros change nothing.
- */
-export function quantizeDense(vector: Float32Array): Int8Array {
-  const largest = vector.reduce((most, value) => Math.max(most, Math.abs(value)), 0);
-  const out = new Int8Array(Math.ceil(vector.length / 4) * 4);
-  if (largest > 0) for (const [at, value] of vector.entries()) out[at] = Math.round((value / largest) * 127);
-  return out;
 }

@@ -2,8 +2,7 @@
 
 import type { CapabilityContext } from '../../../discovery/capability-record.ts';
 import {
-  createCodebookKeys,
-  createConceptCodebook,
+  createConceptKeys,
   type DhtFound,
   DhtIndex,
   type DhtIndexEffect,
@@ -63,7 +62,7 @@ export class DhtDesk implements TimerOwner {
     this.#core = parts.core;
     this.#directory = directory;
     this.#host = host;
-    const buckets = createCodebookKeys(createConceptCodebook(this.#parts.vectors), dhtDefaults.copyCount);
+    const buckets = createConceptKeys(this.#parts.vectors, dhtDefaults.copyCount);
     this.index = new DhtIndex(
       { hash: this.#core.keys.hash, vectors: this.#parts.vectors, buckets: buckets },
       { self: this.#core.self, mesh: this.#core.mesh },
@@ -211,10 +210,10 @@ export class DhtDesk implements TimerOwner {
   }
 
   /** `done` is called once, at the query's deadline at the latest. */
-  ask(query: SearchQuery, done: (found: DhtFound) => void): void {
+  ask(query: SearchQuery, done: (found: DhtFound) => void, sentences?: readonly Int8Array[]): void {
     const request = `ask/${++this.#requestCount}`;
     this.#waiting.set(request, done);
-    this.#step({ type: 'ask', request, query, atMs: this.#core.clock.nowMs() });
+    this.#step({ type: 'ask', request, query, sentences, atMs: this.#core.clock.nowMs() });
   }
 
   sendFailed(to: NodeId): void {

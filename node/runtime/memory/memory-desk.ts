@@ -11,8 +11,7 @@ import {
   standingIn,
   writeCuts,
 } from '../../../crdt/exchange/index.ts';
-import { type CertifiedClaim, defaultPolicy, type Policy } from '../../../crdt/index.ts';
-import type { VectorSource } from '../../../discovery/vector-source.ts';
+import { type CertifiedClaim, choosePolicy, type Independence, type Policy } from '../../../crdt/index.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -25,16 +24,16 @@ import { readCertified } from './memory-certificates.ts';
 import { createMemoryExchange } from './memory-exchange.ts';
 import { listStoredSpaces } from './memory-history.ts';
 import { createMemoryLook, type MemoryLook } from './memory-look.ts';
+import type { MeaningComponents } from './memory-nearest.ts';
 import type { ChangeMembers } from './memory-scopes.ts';
 import { createMemorySpace, type MemorySpace } from './memory-space.ts';
 import { createVouchers, readOwners } from './memory-standing.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { serveMemory } from './serve-memory.ts';
 
-export interface MemoryDeskComponents {
+export interface MemoryDeskComponents extends MeaningComponents {
   readonly core: PeerCore;
   readonly whereabouts: WhereaboutsRoom;
-  readonly vectors: VectorSource;
   readonly membersOf: (space: SpaceId) => Members | undefined;
   /** Nodes, other than this one, with an agent in the space; sorted. */
   readonly holdersOf: (space: SpaceId) => readonly NodeId[];
@@ -44,6 +43,8 @@ export interface MemoryDeskComponents {
 }
 
 export interface MemoryDeskInit {
+  /** For spaces that state no policy, the commons among them. */
+  readonly independence?: Independence | undefined;
   /** Who answers for a node; a node for itself unless told. */
   readonly ownerOf?: ((node: NodeId) => Did) | undefined;
 }
@@ -71,6 +72,8 @@ export interface MemoryDesk extends MemoryLook {
 
 /** Spaces open at once. Judgement. */
 const spacesMax = 1_024;
+/** A dissolved space stays open for so long after its last use. Judgement: all holders have its last frames by then. */
+const overMs = 30_000;
 
 export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryDeskInit): MemoryDesk {
   const { core, whereabouts, vectors, membersOf } = components;
@@ -106,6 +109,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
   }
 
   function open(id: SpaceId): MemorySpace {
+    closeLater(id);
     const known = spaces.get(id);
     if (known !== undefined) return known;
     const membership = standingIn(id, vouchers, () => membersOf(id));
@@ -131,12 +135,29 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     return space;
   }
 
+  function isOver(id: SpaceId): boolean {
+    return membersOf(id)?.closed === true;
+  }
+
+  /** Every job leaves a dissolved space. Its memory stays on disk, and is opened again for who asks. */
+  function closeLater(id: SpaceId): void {
+    if (!isOver(id)) return;
+    core.timers.apply(
+      'memory',
+      { type: 'set-timer', timer: id, dueAtMs: core.clock.nowMs() + overMs },
+      () => {
+        spaces.get(id)?.close();
+        spaces.delete(id);
+      },
+    );
+  }
+
   function scopesOf(id: SpaceId): Scopes {
     return scopesIn(membersOf(id)?.policy);
   }
 
   function policyOf(id: SpaceId): Policy {
-    return readPolicy(membersOf(id)?.policy) ?? defaultPolicy;
+    return readPolicy(membersOf(id)?.policy) ?? choosePolicy(init.independence);
   }
 
   function holders(id: SpaceId): readonly NodeId[] {
@@ -156,7 +177,8 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     if (!isOurs(id)) return core.countIgnored('memory', 'no-member-here');
     if (!holders(id).includes(from)) return core.countIgnored('memory', 'not-a-holder');
     if (!spaces.has(id) && spaces.size >= spacesMax) return core.countIgnored('memory', 'too-many-spaces');
-    const space = open(id);
+    if (!spaces.has(id) && isOver(id)) return core.countIgnored('memory', 'space-is-over');
+    const space = spaces.get(id) ?? open(id);
     space.isHeard = true;
     const done = exchange.applyBody(space, from, body);
     if (!done.ok) core.countIgnored('memory', done.refusal.code);
@@ -176,7 +198,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
   }
 
   function start(): void {
-    for (const id of listStoredSpaces(core.store)) if (isOurs(id)) open(id);
+    for (const id of listStoredSpaces(core.store)) if (isOurs(id) && !isOver(id)) open(id);
   }
 
   return {
@@ -189,6 +211,7 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     membersChanged(id) {
       const space = spaces.get(id);
       if (space === undefined) return;
+      closeLater(id);
       space.setPolicy(policyOf(id));
       space.setScopes(scopesOf(id));
       for (const agent of exchange.followers(id)) if (!mayFollow(agent, space)) exchange.unfollow(agent, id);
@@ -215,8 +238,8 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     },
     // The commons are everybody's: there they are, with nothing written yet.
     ...createMemoryLook({
-      ...{ core, vectors, membersOf },
-      find: (id) => (id === 'commons' ? open(id) : spaces.get(id)),
+      ...components,
+      find: (id) => (id === 'commons' || (isOver(id) && isOurs(id)) ? open(id) : spaces.get(id)),
     }),
     space: (id) => spaces.get(id),
     start,

@@ -1,18 +1,17 @@
 /** What the node's operator asks of any space that is open here: all views, and the history of what was written. */
 import { readStoredLog } from '../../../crdt/index.ts';
-import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import { isAbout, replayChanges } from './memory-history.ts';
-import { askMemory, isByMeaning, isMemoryKind, type MemoryAnswer, spaceOfFilter } from './memory-queries.ts';
+import { answerQuestion, type MeaningComponents, prepareAnswer } from './memory-nearest.ts';
+import { isMemoryKind, type MemoryAnswer, spaceOfFilter } from './memory-queries.ts';
 import type { MemorySpace } from './memory-space.ts';
 
-export interface MemoryLookComponents {
+export interface MemoryLookComponents extends MeaningComponents {
   readonly core: PeerCore;
-  readonly vectors: VectorSource;
   readonly membersOf: (space: SpaceId) => Members | undefined;
   readonly find: (space: SpaceId) => MemorySpace | undefined;
 }
@@ -32,7 +31,9 @@ export interface MemoryLook {
 /** Changes in one history. */
 const changesMax = 1_000;
 
-export function createMemoryLook({ core, vectors, membersOf, find }: MemoryLookComponents): MemoryLook {
+export function createMemoryLook(parts: MemoryLookComponents): MemoryLook {
+  const { core, membersOf, find } = parts;
+
   function historySpace(filter: JsonObject): Checked<string> {
     return typeof filter.space === 'string'
       ? accept(filter.space)
@@ -50,8 +51,8 @@ export function createMemoryLook({ core, vectors, membersOf, find }: MemoryLookC
   return {
     prepare(what, filter, text, done) {
       const space = typeof filter.space === 'string' ? find(filter.space as SpaceId) : undefined;
-      if (space === undefined || !isMemoryKind(what) || !isByMeaning({ what, text })) return done();
-      space.whenEmbedded(done);
+      if (space === undefined || !isMemoryKind(what) || !spaceOfFilter(what, filter).ok) return done();
+      prepareAnswer(parts, space, { what, filter, text, limit: 0, nowMs: core.clock.nowMs() }, done);
     },
     look(what, filter, text, limit) {
       const read =
@@ -67,7 +68,7 @@ export function createMemoryLook({ core, vectors, membersOf, find }: MemoryLookC
         return refuse('AMP-1401', 'This node keeps no memory of that space.', 'filter.space');
       if (!isMemoryKind(what)) return accept(history(space, filter, limit ?? changesMax));
       const question = { what, filter, text, limit: limit ?? 100, nowMs: core.clock.nowMs() };
-      return accept(askMemory(space, vectors, question));
+      return accept(answerQuestion(parts, space, question));
     },
   };
 }

@@ -1,16 +1,15 @@
 /** The shared memory of this node's agents: most nodes of a large mesh have none, and make no desk for it. */
 import { frameBucket } from '../../../crdt/index.ts';
-import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import type { EdgeMessage } from '../../../protocol/messages.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import type { HandoverDesk, SpaceDesk } from '../spaces/index.ts';
 import type { LocalAgent, Speaker, WhereaboutsRoom } from '../whereabouts/index.ts';
 import { createMemoryDesk, type MemoryDesk, type MemoryDeskInit } from './memory-desk.ts';
+import type { MeaningComponents } from './memory-nearest.ts';
 
-export interface MemoryComponents {
+export interface MemoryComponents extends MeaningComponents {
   readonly core: PeerCore;
-  readonly vectors: VectorSource;
   readonly whereabouts: WhereaboutsRoom;
   readonly spaces: SpaceDesk;
   readonly handover: HandoverDesk;
@@ -67,10 +66,11 @@ export class MemoryRoom {
     return this.#made;
   }
 
-  /** Claims that a space's members wrote into its shared memory. */
+  /** Claims that a space's members wrote into its shared memory; not its owner's, who writes the job down. */
   claimCountOf(space: SpaceId): number {
     const heads = this.#made?.space(space)?.replica.heads() ?? [];
-    return heads.reduce((sum, head) => sum + head.seq, 0);
+    const owner = this.#parts.spaces.machine.members(space)?.owners[0];
+    return heads.filter((head) => head.author !== owner).reduce((sum, head) => sum + head.seq, 0);
   }
 
   start(): void {

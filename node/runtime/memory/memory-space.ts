@@ -25,7 +25,7 @@ import {
   TraceView,
 } from '../../../crdt/index.ts';
 import { dot } from '../../../discovery/dht/bucket-keys.ts';
-import type { VectorSource } from '../../../discovery/vector-source.ts';
+import { commonOf, type VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { Verified } from '../../../protocol/signing.ts';
@@ -113,10 +113,11 @@ const summaryTimer = 'replica-summary';
 export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId): MemorySpace {
   const { core, vectors } = components;
   const digest = (text: string) => toHex(core.keys.hash(utf8(text)));
-  const isBuiltin = vectors.space.startsWith('builtin');
+  const common = commonOf(vectors);
+  const isBuiltin = common.space.startsWith('builtin');
   const graph = createGraph(
     // Only the built-in embedder is the same on every node, to the last bit.
-    isBuiltin ? { digest, similarity: (a, b) => dot(vectors.embed(a), vectors.embed(b)) } : { digest },
+    isBuiltin ? { digest, similarity: (a, b) => dot(common.embed(a), common.embed(b)) } : { digest },
     { dimensions: vectors.dimensions },
   );
   const replica = createReplica(
@@ -144,6 +145,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
   let policyText = JSON.stringify(defaultPolicy);
   let scopes = createScopes(undefined);
   let isReady = false;
+  let isClosed = false;
   let requestNumber = 0;
 
   function give(input: DistributiveOmit<ReplicaInput, 'atMs'>): void {
@@ -159,7 +161,11 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
       case 'persist':
         return core.turn.persist(effect.bucket, effect.key, effect.value);
       case 'set-timer':
-        return core.timers.apply(`memory ${id}`, effect, (timer) => give({ type: 'timer-fired', timer }));
+        return core.timers.apply(
+          `memory ${id}`,
+          effect,
+          (timer) => isClosed || give({ type: 'timer-fired', timer }),
+        );
       case 'load': {
         const rows = core.store.scan(effect.bucket, effect.fromKey, effect.toKey, effect.limit);
         return give({ type: 'loaded', request: effect.request, rows });
@@ -304,6 +310,8 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     close() {
       for (const author of writers.keys()) give({ type: 'close-writer', author });
       writers.clear();
+      textVectors.stop();
+      isClosed = true;
     },
   };
   return space;

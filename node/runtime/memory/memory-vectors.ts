@@ -1,5 +1,5 @@
 /**
- * Vectors of a space's texts: made when somebody first asks by meaning, a slice of the work at a time so that the node
+ * Vectors of a space's texts: made as they arrive (the last few when somebody asks), a slice of the work at a time so that the node
  * goes on answering, and kept on disk so that after a restart nothing is embedded again. A stored vector is bound to
  * its text and embedding space by a digest; one number takes a byte, in memory and in the index the same before and
  * after a restart.
@@ -31,6 +31,7 @@ export interface MemoryVectors {
   forget(id: string): void;
   /** Call back once all that is wanted now has its vector: at once when nothing waits, else in a later turn. */
   whenKnown(done: () => void): void;
+  stop(): void;
   readonly waitingCount: number;
 }
 
@@ -63,7 +64,7 @@ export function createMemoryVectors(
     }
     learn(known);
     settle(known.map(({ id }) => id));
-    if (asked.length > 0) run();
+    if (asked.length > 0 || waiting.size >= sliceRows) run();
   }
 
   function make(id: string, text: string, digest: Uint8Array): Float32Array {
@@ -95,7 +96,9 @@ export function createMemoryVectors(
   return {
     want(texts) {
       for (const { id, text } of texts) waiting.set(id, text);
+      if (waiting.size >= sliceRows) run();
     },
+    stop: () => waiting.clear(),
     forget(id) {
       waiting.delete(id);
       core.turn.persist(vectorBucket, keyOf(id), null);
@@ -121,7 +124,9 @@ function readVector(value: unknown, digest: Uint8Array, dimensions: number): Flo
 /** Of unit length, as the index wants it. */
 function toUnit(bytes: Int8Array): Float32Array {
   let sum = 0;
-  for (const byte of bytes) sum += byte * byte;
+  for (let at = 0; at < bytes.length; at++) sum += bytes[at]! * bytes[at]!;
   const scale = sum === 0 ? 0 : 1 / Math.sqrt(sum);
-  return Float32Array.from(bytes, (byte) => byte * scale);
+  const vector = new Float32Array(bytes);
+  for (let at = 0; at < vector.length; at++) vector[at]! *= scale;
+  return vector;
 }

@@ -2,7 +2,6 @@
 
 import { readMemoryBody } from '../../../crdt/exchange/index.ts';
 import type { EntryChange } from '../../../crdt/index.ts';
-import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { type Checked, type Refusal, refuse } from '../../../protocol/errors.ts';
@@ -14,11 +13,10 @@ import type { LocalAgent } from '../whereabouts/index.ts';
 import { renderError } from '../whereabouts/index.ts';
 import { type EditMessage, prepareEdit } from './memory-edits.ts';
 import type { createMemoryExchange } from './memory-exchange.ts';
+import { answerQuestion, type MeaningComponents, prepareAnswer } from './memory-nearest.ts';
 import {
-  askMemory,
   documentSubscriptionSchema,
   graphSubscriptionSchema,
-  isByMeaning,
   isMemoryKind,
   type MemoryKind,
   spaceOfFilter,
@@ -30,9 +28,8 @@ import type { EditOutcome, MemorySpace } from './memory-space.ts';
 import type { createVouchers } from './memory-standing.ts';
 import type { createMemoryWatch } from './memory-watch.ts';
 
-interface MemoryParts {
+interface MemoryParts extends MeaningComponents {
   readonly core: PeerCore;
-  readonly vectors: VectorSource;
   readonly spaces: ReadonlyMap<SpaceId, MemorySpace>;
   readonly vouchers: ReturnType<typeof createVouchers>;
   readonly exchange: ReturnType<typeof createMemoryExchange>;
@@ -49,8 +46,7 @@ const answersMax = 1_000;
 
 /** The function that it returns answers false for a message that is not about memory. */
 export function serveMemory(components: MemoryParts): (agent: LocalAgent, message: EdgeMessage) => boolean {
-  const { core, vectors, spaces, vouchers, exchange, watch, membersOf, enter, mayFollow, holders } =
-    components;
+  const { core, spaces, vouchers, exchange, watch, membersOf, enter, mayFollow, holders } = components;
   return serve;
 
   function serve(agent: LocalAgent, message: EdgeMessage): boolean {
@@ -187,7 +183,7 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     const question = { what, filter, text, limit: isWhole ? limit : answersMax, nowMs: core.clock.nowMs() };
     const answerNow = (): void => {
       const shown = restrictAnswer(
-        askMemory(space, vectors, question),
+        answerQuestion(components, space, question),
         what,
         filter,
         space.scopes(),
@@ -197,8 +193,7 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
       const answer = { ...shown.value, items: shown.value.items.slice(0, isWhole ? undefined : limit) };
       reply(agent, request, what, answer, isComplete(space));
     };
-    if (isByMeaning(question)) space.whenEmbedded(answerNow);
-    else answerNow();
+    prepareAnswer(components, space, question, answerNow);
     return true;
   }
 

@@ -11,6 +11,7 @@ import type { Subscriptions } from './subscriptions.ts';
 import { type TalkComponents, type TalkInit, wakeThresholdDefault } from './talk-components.ts';
 import type { ThreadDesk } from './thread-desk.ts';
 import { threadOf } from './thread-memory.ts';
+import { chooseWakeThreshold } from './wake-threshold.ts';
 
 /** Desks of this room that this one uses. */
 export interface CommonsDeskNeighbours {
@@ -60,10 +61,16 @@ export class CommonsDesk {
     // One word alone is near too much.
     const wishes = envelope.job === true ? listWishes(envelope.query).filter((one) => one.includes(' ')) : [];
     const byWish = wishes.map(match);
+    const usual = others.some((agent) => agent.threshold === undefined)
+      ? chooseWakeThreshold(
+          this.#parts.capabilities,
+          envelope,
+          this.#init.wakeThreshold ?? wakeThresholdDefault,
+        )
+      : 0;
     const silent: { agent: Did; name: string; similarity: number }[] = [];
     for (const [at, { agent: did, similarity: exact }] of match(envelope.query).entries()) {
-      const { name, threshold = this.#init.wakeThreshold ?? wakeThresholdDefault } =
-        this.#parts.whereabouts.local.get(did)!;
+      const { name, threshold = usual } = this.#parts.whereabouts.local.get(did)!;
       const similarity = Math.round(exact * 1_000) / 1_000;
       if (exact < threshold && byWish.every((one) => one[at]!.similarity < threshold * wishFactor)) {
         silent.push({ agent: did, name, similarity });

@@ -55,6 +55,7 @@ export class EdgeDesk {
           message.capability,
         );
       case 'judge':
+        this.#parts.experience.learning.rated(agent, message.task, message.score);
         return reportRefusal(agent, this.#parts.experience.outcomes.judge(agent, message), message.task);
       case 'receipt':
         if (message.level === 'delivered' || message.level === 'processed')

@@ -2,4 +2,5 @@
 export type { AgentDesk } from './agent-desk.ts';
 export type { Moderation } from './moderation-desk.ts';
 export { subscriptionFilter } from './subscriptions.ts';
+export { wakeThresholdDefault } from './talk-components.ts';
 export { TalkRoom } from './talk-room.ts';

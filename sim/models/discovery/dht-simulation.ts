@@ -7,6 +7,7 @@ import type { DhtFound } from '../../../discovery/dht/ask-state.ts';
 import type { BucketKeys } from '../../../discovery/dht/bucket-keys.ts';
 import { DhtIndex, type DhtIndexEffect, type DhtIndexInput } from '../../../discovery/dht/dht-index.ts';
 import type { DhtSettings } from '../../../discovery/dht/dht-settings.ts';
+import { sentenceSpace } from '../../../discovery/embed/index.ts';
 import {
   type IndexMessage,
   type OpenedEntry,
@@ -15,6 +16,8 @@ import {
   type RecordEntry,
   writeIndexMessage,
 } from '../../../discovery/index-messages.ts';
+import { embedLayers } from '../../../discovery/layered-vector.ts';
+import { draftAnnex, sealAnnex } from '../../../discovery/vector-annex.ts';
 import { cosine } from '../../../discovery/vector-index.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
@@ -33,6 +36,8 @@ export interface DhtSimulationInit {
   /** Nodes replaced per minute, as a share of all. */
   readonly replacedPerMinute: number;
   readonly vectors: VectorSource;
+  /** The sentence model's vector of each text, in a mesh that has the model. */
+  readonly sentences?: ReadonlyMap<string, Int8Array>;
   readonly buckets: BucketKeys;
   readonly settings?: Partial<DhtSettings>;
   makeText(random: () => number): string;
@@ -121,7 +126,8 @@ export class DhtSimulation {
     const { random, vectors } = this.#init;
     const honest = this.#nodes.filter((node) => node.honesty === 'honest');
     const asker = honest[Math.floor(random() * honest.length)]!;
-    const vector = vectors.quantize(vectors.embed(text));
+    const sentence = this.#init.sentences?.get(text);
+    const vector = embedLayers(vectors, text, sentence);
     const truth = this.#exhaustive(vector);
     const startMs = this.nowMs;
     const request = `q${this.#queryCount++}`;
@@ -129,7 +135,13 @@ export class DhtSimulation {
     this.#waiting.set(request, (answer) => {
       found = answer;
     });
-    this.#feed(asker, { type: 'ask', atMs: this.nowMs, request, query: { text, limit: 5 } });
+    this.#feed(asker, {
+      type: 'ask',
+      atMs: this.nowMs,
+      request,
+      query: { text, limit: 5 },
+      sentences: sentence && [sentence],
+    });
     while (found === undefined && asker.isAlive) this.run(20);
     if (found === undefined) return undefined;
     const top = found.skills[0]!.candidates.slice(0, 5);
@@ -199,9 +211,17 @@ export class DhtSimulation {
     const text = makeText(random);
     const draft: CapabilityDraft = draftOf(agent, text, { node: node.id, nowMs: this.nowMs });
     const capability = sealCapability(draft, this.#keys);
-    const vector = vectors.quantize(vectors.embed(text));
+    const sentence = this.#init.sentences?.get(text);
+    const vector = embedLayers(vectors, text, sentence);
     this.#agents.set(standInDid(agent), { did: standInDid(agent), node, vector, announcedAtMs: this.nowMs });
-    this.#feed(node, { type: 'announce', atMs: this.nowMs, entry: { capability } });
+    this.#feed(node, {
+      type: 'announce',
+      atMs: this.nowMs,
+      entry: {
+        capability,
+        ...(sentence && { annex: sealAnnex(draftAnnex(capability, sentenceSpace, sentence), this.#keys) }),
+      },
+    });
   }
 
   #refresh(node: SimNode): void {

@@ -1,0 +1,98 @@
+/** `ampmesh rate` and `ampmesh trial`: how good answers are. Later teams are chosen by it. */
+import type { Command } from 'commander';
+import { rateAnswer, readAgentKey } from '../../client/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { openAnswerFiles } from '../knowing/answer-files.ts';
+import { type AgentFlags, asAgent, findNamed } from '../knowing/as-agent.ts';
+import { findAsked } from '../knowing/remembering.ts';
+import { judgeTrial, readCases, scoreCase } from '../knowing/trial.ts';
+import { json, note, print } from '../screen.ts';
+import { addNodeFlags } from './memory-access.ts';
+
+export function addRateCommands(program: Command): void {
+  addNodeFlags(
+    program.command('rate <score>').summary('say how good the last answer was; later teams are chosen by it'),
+  )
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh rate good
+  ampmesh rate bad                 it is not given again, either
+  ampmesh rate 0.7 --job <id>
+`,
+    )
+    .option('--job <id>', 'an earlier job instead of the last; its id is in job.json')
+    .action(rate);
+  addNodeFlags(
+    program
+      .command('trial <first> <second>')
+      .summary('give two agents the same jobs, and say which does better'),
+  )
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh trial writer-old writer-new --cases cases.yaml
+
+cases.yaml is a list; expect and avoid are words that a good answer has, or has not:
+  - { ask: "Which region sells most?", attach: sales.csv, expect: North, avoid: [South, sorry] }
+`,
+    )
+    .requiredOption('--cases <file>', 'the jobs, in YAML or JSON')
+    .action(runTrial);
+}
+
+async function rate(said: string, flags: AgentFlags & { readonly job?: string }): Promise<void> {
+  const score = said === 'good' ? 1 : said === 'bad' ? 0 : Number(said.trim() || Number.NaN);
+  if (!(score >= 0 && score <= 1))
+    throw new AmpError('AMP-1502', `Say good, bad or a number from 0 to 1, not "${said}".`);
+  const found = findAsked(flags.job);
+  await asAgent(flags, found && (await readAgentKey(found.key)), async (agent) => {
+    if (found?.mesh !== agent.mesh)
+      throw new AmpError(
+        'AMP-2404',
+        `No ${flags.job === undefined ? 'last job' : `job ${flags.job}`} of yours is known for the mesh ${agent.mesh}.`,
+      );
+    const { job, asked } = found;
+    await rateAnswer(agent, job, score, { ...asked, answers: openAnswerFiles() });
+    if (flags.json === true) print(json({ job: job.id, score }));
+    else
+      print(
+        `Rated ${score}${score < 0.5 ? ', and forgotten' : ''}: the answer to "${asked.query.slice(0, 200)}"`,
+      );
+  });
+}
+
+async function runTrial(
+  first: string,
+  second: string,
+  flags: AgentFlags & { readonly cases: string },
+): Promise<void> {
+  const cases = readCases(flags.cases);
+  const names = [first, second] as const;
+  const pairs: [number, number][] = [];
+  await asAgent(flags, undefined, async (agent) => {
+    const sides = await findNamed(agent, names);
+    for (const one of cases) {
+      const score = (side: 0 | 1) =>
+        scoreCase(agent, sides[side]!, one, (problem) => note(`${names[side]}: ${problem}`));
+      const pair = await Promise.all([score(0), score(1)]);
+      pairs.push(pair);
+      note(
+        `${pairs.length}/${cases.length}  ${first} ${pair[0].toFixed(2)}  ${second} ${pair[1].toFixed(2)}  ${one.ask.slice(0, 80)}`,
+      );
+    }
+  });
+  const { better, ...figures } = judgeTrial(pairs);
+  if (flags.json === true)
+    return print(
+      json({ agents: names, scores: pairs, ...figures, better: better === undefined ? null : names[better] }),
+    );
+  const { means, wins, interval } = figures;
+  print(
+    `Mean score: ${first} ${means[0].toFixed(2)}, ${second} ${means[1].toFixed(2)}.`,
+    `They differ in ${wins[0] + wins[1]} of ${cases.length} cases; ${second} wins ${wins[1]} of these (95 % interval: ${Math.round(interval.low * 100)} to ${Math.round(interval.high * 100)} %).`,
+    better === undefined
+      ? 'No clear difference. A verdict takes at least six cases in which they differ.'
+      : `${names[better]} is better.`,
+  );
+}

@@ -1,0 +1,37 @@
+/** A person's answers, in files that only they read: `$AMPMESH_HOME/answers`. Each goes after a week. */
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import type { AnswerStore } from '../../client/index.ts';
+
+const keptMs = 7 * 24 * 3_600_000;
+
+export function openAnswerFiles(): AnswerStore {
+  const folder = join(process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), 'answers');
+  const fileOf = (bucket: string, key: string) => join(folder, `${bucket}-${encodeURIComponent(key)}.json`);
+  return {
+    load: (bucket, key) =>
+      existsSync(fileOf(bucket, key)) ? readFileSync(fileOf(bucket, key), 'utf8') : undefined,
+    save(bucket, key, value) {
+      if (value === null) return rmSync(fileOf(bucket, key), { force: true });
+      mkdirSync(folder, { recursive: true, mode: 0o700 });
+      // Another command may read it just now: it never sees half a file.
+      const draft = fileOf('draft', crypto.randomUUID());
+      writeFileSync(draft, value, { mode: 0o600 });
+      renameSync(draft, fileOf(bucket, key));
+      for (const file of readdirSync(folder).map((name) => join(folder, name))) {
+        const found = statSync(file, { throwIfNoEntry: false });
+        if (found?.isFile() === true && found.mtimeMs < Date.now() - keptMs) rmSync(file, { force: true });
+      }
+    },
+  };
+}

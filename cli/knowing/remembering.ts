@@ -1,0 +1,67 @@
+/** `ampmesh ask` with the person's memory, and what `ampmesh rate` needs afterwards. */
+import {
+  type Agent,
+  type AgentKey,
+  type AskInit,
+  askOrRecall,
+  type JobResult,
+  type RatedJob,
+  type RecalledResult,
+  type RecallInit,
+} from '../../client/index.ts';
+import { openAnswerFiles } from './answer-files.ts';
+
+export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared'>;
+
+/** Only a job's asker may rate it, and each `ampmesh ask` has a key of its own: so the key is kept. */
+export interface AskedJob {
+  readonly mesh: string;
+  readonly key: string;
+  readonly job: RatedJob;
+  readonly asked: Pick<AskInit, 'query' | 'files'>;
+}
+
+const bucket = 'asked-1';
+
+export async function askRemembering(agent: Agent, key: AgentKey, init: RecallInit): Promise<JobResult> {
+  const answers = openAnswerFiles();
+  const result = await askOrRecall(agent, { ...init, answers, onNote: (note) => init.onProblem?.(note) });
+  const { id, space, contributions } = result;
+  const asked: AskedJob = {
+    mesh: agent.mesh,
+    key: await key.export(),
+    job: { id, space, contributions: contributions.map(({ author }) => ({ author })) },
+    asked: { query: init.query, files: init.files ?? [] },
+  };
+  try {
+    const text = answers.load(bucket, id) ?? JSON.stringify(asked);
+    for (const name of [id, 'last']) answers.save(bucket, name, text);
+  } catch (problem) {
+    init.onProblem?.(`cannot keep the job for \`ampmesh rate\`: ${String(problem)}`);
+  }
+  return result;
+}
+
+export function findAsked(job = 'last'): AskedJob | undefined {
+  const text = openAnswerFiles().load(bucket, job);
+  return text === undefined ? undefined : JSON.parse(text);
+}
+
+/** Source, age and who verified it; no line for an answer that was worked out just now. */
+export function describeRemembered({ id, remembered }: RecalledResult): readonly string[] {
+  if (remembered === undefined) return [];
+  const { question, at, verifiedBy, restsOn, sharedBy } = remembered;
+  const seconds = Math.max(0, Math.round((Date.now() - at) / 1_000));
+  const age =
+    seconds < 120
+      ? `${seconds} s`
+      : seconds < 7_200
+        ? `${Math.round(seconds / 60)} min`
+        : `${Math.round(seconds / 3_600)} h`;
+  return [
+    `Remembered from ${sharedBy === undefined ? 'your' : 'the'} job ${id} of ${age} ago: "${question.slice(0, 200)}"`,
+    ...(sharedBy === undefined ? [] : [`Shared by ${sharedBy}.`]),
+    ...restsOn.map((one) => `It rests on "${one.text}"`),
+    `Verified by ${verifiedBy.join(', ') || 'nobody'}. --fresh works it out anew.`,
+  ];
+}

@@ -1,0 +1,49 @@
+/** Where several offer the same, earlier jobs of this kind say whom to take. */
+import type { Did } from '../../protocol/brand.ts';
+import type { Agent } from '../connection/index.ts';
+import type { JobOffer } from './gather-offers.ts';
+
+type Rival = Pick<JobOffer, 'agent' | 'confidence' | 'provides' | 'suffices'>;
+
+interface Expectation {
+  readonly mean: number;
+  readonly deviation: number;
+}
+
+/**
+ * The offers without those that are passed over. Of those who suffice alone, the most promising stays: its mean score
+ * and one deviation, so that who is little known gets a turn. Of those who offer the same parts all stay, to review and
+ * to stand in, except who has clearly done worse.
+ */
+export async function keepProven<Offer extends Rival>(
+  agent: Pick<Agent, 'query'>,
+  query: string,
+  offers: readonly Offer[],
+): Promise<readonly Offer[]> {
+  const rivalsOf = (offer: Rival) =>
+    offers.filter((other) => other !== offer && partOf(other) === partOf(offer));
+  const agents = offers.filter((offer) => rivalsOf(offer).length > 0).map((offer) => offer.agent);
+  if (agents.length === 0) return offers;
+  // A node that cannot tell just now must not cost the job: the offers then speak for themselves.
+  const found = await agent.query('experience', query.slice(0, 2_000), { agents }).catch(() => undefined);
+  if (found?.explain?.kind === undefined) return offers;
+  const known = new Map(
+    (found.items as { agent: Did; expectation: Expectation }[]).map((one) => [one.agent, one.expectation]),
+  );
+  const bound = (offer: Rival, deviations: number): number => {
+    const { mean = 0.5, deviation = 0 } = known.get(offer.agent) ?? {};
+    return mean + deviations * deviation;
+  };
+  const promise = (offer: Rival): number => bound(offer, 1) * (1 + offer.confidence);
+  return offers.filter((offer) =>
+    rivalsOf(offer).every((other) =>
+      offer.suffices === true ? promise(offer) >= promise(other) : bound(offer, 1) >= bound(other, -1),
+    ),
+  );
+}
+
+/** Equal for offers that could take each other's place. */
+function partOf({ agent, provides, suffices }: Rival): string {
+  if (suffices === true) return '';
+  return provides.length === 0 ? agent : JSON.stringify(provides.map(({ id }) => id).sort());
+}

@@ -1,0 +1,11 @@
+/**
+ * Knowing from what was done: answers that are remembered, jobs written into their space's graph, scores that choose
+ * later teams, and rounds on a disputed claim. See docs/knowing.md.
+ *
+ *     const result = await askOrRecall(agent, { query, answers: createMemoryStore() });
+ */
+export { askOrRecall, type RecalledResult, type RecallInit } from './ask-or-recall.ts';
+export { type BeliefInit, type BeliefResult, type Opinion, runBeliefRounds } from './belief-rounds.ts';
+export type { AnswerStore, Remembered } from './kept-answers.ts';
+export type { GivenClaim } from './known-claims.ts';
+export { type RatedJob, rateAnswer } from './rate-answer.ts';

@@ -1,0 +1,176 @@
+/** Where answers are kept: an asker's own in its store, whole; shared ones as claims that all members of a memory read. */
+import * as z from 'zod';
+import type { Did } from '../../protocol/brand.ts';
+import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { askBytes } from '../../protocol/job/equal-ask.ts';
+import { type Contribution, viewJob } from '../../protocol/job/job-view.ts';
+import * as f from '../../protocol/message-fields.ts';
+import { composeAnswer } from '../answer/index.ts';
+import { type Agent, type AgentStore, sha256 } from '../connection/index.ts';
+import type { AskInit, JobResult } from '../job/index.ts';
+import type { Known, Memory } from '../memory/index.ts';
+import type { GivenClaim } from './known-claims.ts';
+import { listQuestionTerms } from './same-question.ts';
+
+export type AnswerStore = Pick<AgentStore, 'load' | 'save'>;
+
+/** Where an answer that was not worked out anew comes from. */
+export interface Remembered {
+  /** As it was asked then. */
+  readonly question: string;
+  /** When it was worked out, Unix ms. */
+  readonly at: number;
+  /** Who judged a part of it in the job; of a shared one, who supports its claim. */
+  readonly verifiedBy: readonly string[];
+  readonly restsOn: readonly GivenClaim[];
+  /** Its claim, when it is shared. */
+  readonly entity?: string;
+  /** Whose word it is, when it is not from the asker's own store. */
+  readonly sharedBy?: string;
+}
+
+export interface KeptAnswer extends Remembered {
+  readonly result: JobResult;
+}
+
+/** The version is part of both names: a release reads only what it knows. */
+const bucket = 'answer-1';
+const predicatePrefix = 'answer-1/';
+/** Of a shared answer as JSON: every node of the mesh keeps it. */
+const sharedBytesMax = 24 * 1024;
+
+/** The same for rewordings of a question with the same files, under the same names, and the same context. */
+export function keyOfAnswer(agent: Pick<Agent, 'mesh'>, { query, files = [], context }: AskInit): string {
+  const said = JSON.stringify([agent.mesh, listQuestionTerms(query), files.map((file) => file.name)]);
+  return toHex(sha256(askBytes({ query: said, files, context })));
+}
+
+/** `undefined` forgets what is kept. */
+export function saveOwn(store: AnswerStore, key: string, kept: KeptAnswer | undefined): void {
+  if (kept === undefined) return store.save(bucket, key, null);
+  const { names, view, deliverable } = kept.result;
+  const result = {
+    ...kept.result,
+    names: [...names],
+    view: { ...view, providers: [...view.providers] },
+    deliverable: deliverable?.id,
+  };
+  store.save(bucket, key, JSON.stringify({ ...kept, result }));
+}
+
+export function loadOwn(store: AnswerStore, key: string): KeptAnswer | undefined {
+  const text = store.load(bucket, key);
+  if (text === undefined) return undefined;
+  const { result, ...source } = JSON.parse(text);
+  const view = { ...result.view, providers: new Map(result.view.providers) };
+  const deliverable = result.contributions.find((one: Contribution) => one.id === result.deliverable);
+  return { ...source, result: { ...result, names: new Map(result.names), view, deliverable } };
+}
+
+const sharedSchema = z.object({
+  job: f.messageId,
+  space: f.spaceId,
+  answer: z.string(),
+  files: z.array(z.object({ sha256: f.sha256, bytes: f.count, mediaType: f.line, name: f.line })),
+  restsOn: z.array(z.object({ id: z.string(), text: z.string(), status: z.string() })),
+});
+
+/** Resolves with the claim's id. @throws AmpError AMP-2402 for an answer that is too long. */
+export async function share(
+  memory: Memory,
+  key: string,
+  { question, restsOn, result, at }: KeptAnswer,
+): Promise<string> {
+  const { text, parts } = composeAnswer(result);
+  const files = parts.flatMap((part) => (part.isInAnswer ? part.contribution.attachments : []));
+  const value = { job: result.id, space: result.space, answer: text, files, restsOn };
+  if (utf8(JSON.stringify([question, value])).length > sharedBytesMax)
+    throw new AmpError(
+      'AMP-2402',
+      `The answer is not shared: it is longer than ${sharedBytesMax / 1024} KiB.`,
+    );
+  // A predicate for each job: two answers to one question are no conflict.
+  const claim = {
+    type: 'solution',
+    text: question,
+    subject: key,
+    predicate: predicatePrefix + result.id,
+    value,
+    at,
+  } as const;
+  return memory.claim(claim);
+}
+
+/** Shared answers that are neither retracted nor disputed. */
+export async function findShared(
+  memory: Memory,
+  key: string,
+  fromMs: number,
+): Promise<readonly KeptAnswer[]> {
+  const found = await memory.query({
+    subject: key,
+    types: ['solution'],
+    statuses: ['fact', 'hypothesis'],
+    fromMs,
+  });
+  // One voice against it is enough, independent or not: working it out anew does no harm.
+  return found
+    .filter((one) => one.attestations.every(({ stance }) => stance !== 'dispute'))
+    .flatMap(readShared);
+}
+
+/** Only its sharer's signature stands for it, so it comes as one contribution of the sharer. */
+function readShared({ id, author, at, body, attestations, support }: Known): KeptAnswer[] {
+  const read = sharedSchema.safeParse(body.value);
+  if (!read.success || body.predicate?.startsWith(predicatePrefix) !== true) return [];
+  const { job, space, answer, files, restsOn } = read.data;
+  const deliverable: Contribution = {
+    id: job,
+    author: author as Did,
+    authorName: 'memory',
+    type: 'proposal',
+    at,
+    content: answer,
+    attachments: files,
+    meets: [],
+    references: [],
+    acceptedBy: [author as Did],
+    judgedBy: [],
+    changeWantedBy: [],
+    changes: [],
+    confidence: undefined,
+    supersededBy: undefined,
+    fault: undefined,
+  };
+  const contributions = [deliverable];
+  const result: JobResult = {
+    id: job,
+    space,
+    end: 'complete',
+    unmet: [],
+    openConcerns: [],
+    outdated: [],
+    offers: [],
+    context: [],
+    durationMs: 0,
+    contributions,
+    deliverable,
+    names: new Map([[deliverable.author, 'memory']]),
+    view: { ...viewJob([]), goal: body.text, contributions },
+  };
+  const supporters = attestations.filter(
+    (one) => support > 0 && one.stance === 'support' && one.author !== author,
+  );
+  return [
+    {
+      question: body.text,
+      at,
+      restsOn,
+      result,
+      entity: id,
+      sharedBy: author,
+      verifiedBy: supporters.map((one) => one.author),
+    },
+  ];
+}

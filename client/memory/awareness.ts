@@ -1,0 +1,111 @@
+/** What concerns one agent in a space's memory: what others said to its claims, and what is being worked on. */
+
+import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { type Agent, sha256 } from '../connection/index.ts';
+import { openMemory } from './memory.ts';
+import type { Known } from './memory-types.ts';
+
+export interface Awareness {
+  /** What changed about this agent's entities since the last call, a line each: `3 claims on your proposal "…"`. */
+  news(): Promise<readonly string[]>;
+  /** Say what one shows or works on now: `show('page', 'pricing.html')`. */
+  show(kind: string, name: string): Promise<void>;
+  /** What "this page" means: the one that any member showed last. "This" or "it" alone: the last thing of any kind. */
+  resolve(phrase: string): Promise<Shown | undefined>;
+}
+
+export interface Shown {
+  readonly kind: string;
+  readonly name: string;
+  readonly by: string;
+  /** Unix ms. */
+  readonly at: number;
+}
+
+interface Relation {
+  readonly id: string;
+  readonly author: string;
+  readonly to: string;
+}
+
+/** What was shown longer ago is not "this" any more. Judgement. */
+const shownMs = 3_600_000;
+/** As many as a node gives in one answer. */
+const limit = 1_000;
+
+export function openAwareness(agent: Agent, space: string): Awareness {
+  const memory = openMemory(agent, space);
+  let told = new Set<string>();
+
+  async function list<Item>(what: string, filter: object): Promise<readonly Item[]> {
+    return (await agent.askNode({ type: 'query', what, filter: { space, ...filter }, limit }))
+      .items as Item[];
+  }
+
+  async function news(): Promise<readonly string[]> {
+    const [own, relations] = await Promise.all([
+      list<Known>('graph', { authors: [agent.did] }),
+      list<Relation>('relations', {}),
+    ]);
+    const before = told;
+    told = new Set();
+    return own.flatMap(({ id, body, status, attestations }) => {
+      const countNew = (marks: readonly string[]): number => {
+        for (const mark of marks) told.add(`${id} ${mark}`);
+        return marks.filter((mark) => !before.has(`${id} ${mark}`)).length;
+      };
+      const voices = (stance: string) =>
+        attestations
+          .filter((one) => one.stance === stance && one.author !== agent.did)
+          .map((one) => `${stance} ${one.author}`);
+      const counts = {
+        claim: countNew(
+          relations.filter((one) => one.to === id && one.author !== agent.did).map((one) => one.id),
+        ),
+        endorsement: countNew(voices('support')),
+        dispute: countNew(voices('dispute')),
+      };
+      const said = Object.entries(counts).flatMap(([noun, count]) =>
+        count === 0 ? [] : `${count} ${noun}${count > 1 ? 's' : ''}`,
+      );
+      const yours = `your ${nouns[body.type] ?? body.type} "${oneLine(body.text, 60)}"`;
+      return [
+        ...(said.length === 0 ? [] : [`${said.join(', ')} on ${yours}`]),
+        ...(countNew([status]) > 0 && status in states ? [`${yours} is now ${states[status]}`] : []),
+      ];
+    });
+  }
+
+  return {
+    news,
+    async show(kind, name) {
+      // One claim for each agent and kind, written over each time.
+      const id = `shown-${toHex(sha256(utf8(kind))).slice(0, 16)}`;
+      await memory.claim({ id, type: 'intention', text: name, subject: kind, predicate: 'shown' });
+    },
+    async resolve(phrase) {
+      const wanted = phrase
+        .trim()
+        .toLowerCase()
+        .replace(/^(this|that|the|it)\b\s*/, '');
+      const shown = await list<Known>('graph', {
+        types: ['intention'],
+        predicate: 'shown',
+        fromMs: Date.now() - shownMs,
+      });
+      return shown
+        .map(({ body, author, at }) => ({ kind: body.subject ?? '', name: body.text, by: author, at }))
+        .sort((a, b) => b.at - a.at)
+        .find(({ kind }) => wanted === '' || kind.toLowerCase() === wanted);
+    },
+  };
+}
+
+const nouns: Readonly<Record<string, string>> = { solution: 'proposal', fact: 'claim', hypothesis: 'claim' };
+const states: Readonly<Record<string, string>> = {
+  fact: 'a fact',
+  disputed: 'disputed',
+  contested: 'in conflict with another claim',
+  closed: 'answered',
+};

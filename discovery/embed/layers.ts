@@ -1,0 +1,41 @@
+/**
+ * A text's vector has up to three layers, one behind the other. Two vectors are compared over the layers that both
+ * have, so nodes with and without the model, and of the last release, understand each other.
+ *
+ *   builtin-1   lexicon 256
+ *   words-1     lexicon 256 │ word table 256
+ *   minilm-1    lexicon 256 │ word table 256 │ sentence model 384
+ *
+ * The cosine of such vectors is the weighted mean of the layers' cosines.
+ */
+import { quantizeDense } from './quantize.ts';
+
+export const wordsSpace = 'words-1';
+/** all-MiniLM-L6-v2, mean of its tokens. An annex of this space carries the third layer alone. */
+export const sentenceSpace = 'minilm-1';
+export const sentenceDimensions = 384;
+
+/** What a layer weighs against all before it. Chosen on the sets for tuning; see docs/meaning.md. */
+export const layerShares = { table: 0.65, sentence: 0.6 } as const;
+
+/** A unit vector in which `added` has `share` of the energy; a part without a direction leaves all to the other. */
+export function addLayer(before: ArrayLike<number>, added: ArrayLike<number>, share: number): Float32Array {
+  const [first, second] = [squaresOf(before), squaresOf(added)];
+  const firstScale = first === 0 ? 0 : Math.sqrt((second === 0 ? 1 : 1 - share) / first);
+  const secondScale = second === 0 ? 0 : Math.sqrt((first === 0 ? 1 : share) / second);
+  const vector = new Float32Array(before.length + added.length);
+  for (let at = 0; at < before.length; at++) vector[at] = before[at]! * firstScale;
+  for (let at = 0; at < added.length; at++) vector[before.length + at] = added[at]! * secondScale;
+  return vector;
+}
+
+/** All three layers, a byte a dimension. */
+export function addSentence(words: Float32Array, sentence: ArrayLike<number>): Int8Array {
+  return quantizeDense(addLayer(words, sentence, layerShares.sentence));
+}
+
+function squaresOf(vector: ArrayLike<number>): number {
+  let squares = 0;
+  for (let at = 0; at < vector.length; at++) squares += vector[at]! * vector[at]!;
+  return squares;
+}

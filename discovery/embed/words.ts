@@ -1,0 +1,50 @@
+/** The embedder of every node: the lexicon's vector, and behind it the sum of the words' vectors from the table. */
+import { type BuiltinEmbedder, builtinSettings } from './builtin.ts';
+import { addLayer, layerShares, wordsSpace } from './layers.ts';
+import { phraseScopes } from './negation.ts';
+import { discountSettings } from './setting.ts';
+import { clauseMark, tokenize } from './tokenize.ts';
+import { weightOf } from './vocabulary.ts';
+import { type WordTable, wordDimensions } from './word-table.ts';
+
+export interface TextEmbedder {
+  readonly space: string;
+  readonly dimensions: number;
+  /** A unit vector; all zeros for a text without a word. */
+  embed(text: string): Float32Array;
+}
+
+/** Different words of a text that are looked up: an unknown one costs some hundred searches. Judgement: two pages. */
+const wordsMax = 400;
+
+export function createWordsEmbedder(builtin: BuiltinEmbedder, table: WordTable): TextEmbedder {
+  return {
+    space: wordsSpace,
+    dimensions: builtin.dimensions + wordDimensions,
+    embed: (text) => addLayer(builtin.embed(text), sumWords(text, table), layerShares.table),
+  };
+}
+
+/** What the text rules out counts against it, as in the lexicon's layer; a word said four times counts twice. */
+function sumWords(text: string, table: WordTable): Float32Array {
+  const tokens = tokenize(text);
+  const factors = phraseScopes(tokens, builtinSettings.negated);
+  discountSettings(tokens, factors, builtinSettings.ownSetting);
+  const counts = new Map<string, number>();
+  for (const [at, word] of tokens.entries())
+    if (counts.size < wordsMax && weightOf(word) > 0)
+      counts.set(word, (counts.get(word) ?? 0) + factors[at]!);
+  const sum = new Float32Array(wordDimensions);
+  for (const [word, count] of counts) {
+    const vector = table(word);
+    if (vector === undefined) continue;
+    const weight = (count > 1 ? Math.sqrt(count) : count) * Math.sqrt(weightOf(word));
+    for (let at = 0; at < wordDimensions; at++) sum[at]! += weight * vector[at]!;
+  }
+  return sum;
+}
+
+/** Words that are not mere grammar. */
+export function countTellingWords(text: string): number {
+  return tokenize(text).filter((word) => word !== clauseMark && weightOf(word) > 0).length;
+}

@@ -1,0 +1,41 @@
+/** The vectors that every node computes at once: the lexicon, and the table of words from its file. */
+import { openSync, readSync } from 'node:fs';
+import { createBuiltinVectors } from '../../../discovery/builtin-vectors.ts';
+import {
+  createBuiltinEmbedder,
+  createSimilarity,
+  createWordsEmbedder,
+  readWordTable,
+} from '../../../discovery/embed/index.ts';
+import type { VectorSource } from '../../../discovery/vector-source.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+
+const tableFile = new URL('../../../discovery/embed/table/words.bin', import.meta.url);
+
+/** `textsMax`: texts whose vectors are kept, 3 KiB each. @throws AmpError AMP-2401 when the table is missing or damaged. */
+export function openWordVectors(builtin = createBuiltinEmbedder(), textsMax = 2_000): VectorSource {
+  const embedder = createWordsEmbedder(builtin, readWordTable(readTable));
+  return {
+    ...createBuiltinVectors({ embedder, textsMax }),
+    common: createBuiltinVectors({ embedder: builtin, textsMax }),
+  };
+}
+
+/** How near two texts are, 0 to 1, as a node judges it when it wakes agents. */
+export function createWordSimilarity(): (left: string, right: string) => number {
+  return createSimilarity(openWordVectors());
+}
+
+/** Open as long as the process lives, for all its nodes: an upgrade may replace the file meanwhile. */
+let file: number | undefined;
+
+function readTable(position: number, byteCount: number): DataView {
+  const bytes = new DataView(new ArrayBuffer(byteCount));
+  try {
+    file ??= openSync(tableFile, 'r');
+    if (readSync(file, bytes, 0, byteCount, position) < byteCount) throw new Error('it ends too early');
+    return bytes;
+  } catch (cause) {
+    throw new AmpError('AMP-2401', `The table of words cannot be read: ${String(cause)}.`, {}, cause);
+  }
+}

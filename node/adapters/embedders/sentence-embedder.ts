@@ -1,0 +1,92 @@
+/** The sentence model behind the `Embedder` port. Its process is started by the first text that finds none. */
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { lstatSync, mkdirSync } from 'node:fs';
+import { connect } from 'node:net';
+import { homedir, tmpdir } from 'node:os';
+import { extname, join, resolve } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { sentenceDimensions, sentenceSpace } from '../../../discovery/embed/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { createPromisedEmbedder, type StoppableEmbedder } from './promised-embedder.ts';
+import { sentenceCharsMax } from './sentence-model.ts';
+
+export interface SentenceEmbedderInit {
+  /** Nodes that name the same folder share one process. @default $AMPMESH_HOME */
+  readonly home?: string;
+  /** The process ends when nobody asked it for so long. @default 120,000 */
+  readonly idleMs?: number;
+}
+
+/** For one text, the start of the process on a busy machine included. */
+const textMs = 60_000;
+/** A process that does not listen after so long is started again. */
+const startMs = 10_000;
+/** Of a socket's path: macOS takes 104 bytes. */
+const pathBytesMax = 100;
+
+export function openSentenceEmbedder(init: SentenceEmbedderInit = {}): StoppableEmbedder {
+  const { home = process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), idleMs = 120_000 } = init;
+  let startedAtMs = 0;
+
+  async function embed(text: string, stopped: AbortSignal): Promise<Float32Array> {
+    const path = prepareSocket(resolve(home));
+    const signal = AbortSignal.any([stopped, AbortSignal.timeout(textMs)]);
+    while (!signal.aborted) {
+      const socket = connect({ path, signal: AbortSignal.any([signal]) });
+      socket.write(`${JSON.stringify(text.slice(0, sentenceCharsMax))}\n`);
+      const answer = await json(socket).catch(() => undefined);
+      if (typeof answer === 'string') throw new AmpError('AMP-1690', `The sentence model failed: ${answer}.`);
+      if (Array.isArray(answer)) {
+        startedAtMs = 0;
+        return Float32Array.from(answer);
+      }
+      if (!signal.aborted && Date.now() - startedAtMs > startMs) await start(path);
+      await sleep(50);
+    }
+    throw new AmpError('AMP-1690', `The sentence model did not answer at ${path}.`);
+  }
+
+  async function start(path: string): Promise<void> {
+    startedAtMs = Date.now();
+    const program = fileURLToPath(new URL(`sentence-server${extname(import.meta.url)}`, import.meta.url));
+    // It outlives this node for the others' sake, and gets none of the node's variables: they may hold keys.
+    const child = spawn(process.execPath, [program, path, String(idleMs)], {
+      detached: true,
+      stdio: 'ignore',
+      env: {},
+      windowsHide: true,
+    });
+    child.unref();
+    await once(child, 'spawn');
+  }
+
+  return createPromisedEmbedder({
+    space: sentenceSpace,
+    dimensions: sentenceDimensions,
+    async embedAll(texts, signal) {
+      const vectors: Float32Array[] = [];
+      for (const text of texts) vectors.push(await embed(text, signal));
+      return vectors;
+    },
+  });
+}
+
+/** The socket lies in a folder that only this user enters. */
+function prepareSocket(home: string): string {
+  const name = `ampmesh-model-${createHash('sha256').update(home).digest('hex').slice(0, 16)}`;
+  if (process.platform === 'win32') return `\\\\.\\pipe\\${name}-${sentenceSpace}`;
+  const file = `${sentenceSpace}.sock`;
+  const isShort = Buffer.byteLength(join(home, 'model', file)) <= pathBytesMax;
+  const folder = isShort ? join(home, 'model') : join(tmpdir(), name);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  if (lstatSync(folder).uid !== process.getuid?.())
+    throw new AmpError(
+      'AMP-1690',
+      `${folder} belongs to another user: set AMPMESH_HOME to a folder of your own.`,
+    );
+  return join(folder, file);
+}

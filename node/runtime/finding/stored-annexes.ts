@@ -1,0 +1,24 @@
+/** Vectors of a model that this node held before it stopped: nobody sends them again for a record that it has. */
+import type { SealedCapability } from '../../../discovery/capability-record.ts';
+import { annexBucket, type GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
+import { decodeAnnex } from '../../../discovery/vector-annex.ts';
+import type { Verified } from '../../../protocol/signing.ts';
+import type { PeerCore } from '../core/index.ts';
+
+/** Give each to the index, which has loaded `records`; what has no record any more is deleted. */
+export function loadAnnexes(
+  core: PeerCore,
+  index: GossipIndex,
+  records: readonly Verified<SealedCapability>[],
+): void {
+  const byId = new Map<string, Verified<SealedCapability>>(records.map((record) => [record.id, record]));
+  const nowMs = core.clock.nowMs();
+  for (const { key, value } of core.store.scan(annexBucket, '', '', Number.MAX_SAFE_INTEGER)) {
+    const annex = decodeAnnex(value as Uint8Array, { mesh: core.mesh, keys: core.keys, nowMs });
+    const capability = annex.ok ? byId.get(annex.value.body.of) : undefined;
+    // The step's effects are left out: they would only write it again.
+    if (annex.ok && capability !== undefined)
+      index.step({ type: 'record-received', entry: { capability, annex: annex.value }, atMs: nowMs });
+    else core.turn.persist(annexBucket, key, null);
+  }
+}

@@ -1,0 +1,68 @@
+/** The real sentence model in its own process, in a mesh with a node that has none. */
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, expect, test, vi } from 'vitest';
+import { type Agent, openMemory } from '../../client/index.ts';
+import { isSentenceModelInstalled, openSentenceEmbedder } from '../../node/adapters/embedders/index.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
+
+const mesh = nodesInProcess({ index: 'both' });
+afterAll(() => mesh.stop());
+
+test.skipIf(!isSentenceModelInstalled())(
+  'nodes share one process that ends when idle, and keep what it computed',
+  async () => {
+    vi.stubEnv('AMPMESH_HOME', mesh.folder);
+    const socket = join(mesh.folder, 'model/minilm-1.sock');
+    await mesh.start({ embedder: 'auto' });
+    await mesh.start();
+    const asker = await mesh.attach(0, 'asker');
+    const tailor = await mesh.attach(1, 'tailor', [{ text: 'Hems trousers and takes in suits' }]);
+    expect(existsSync(socket)).toBe(false);
+
+    // Started here, to end sooner than a node's would; over what a killed one left behind.
+    mkdirSync(dirname(socket));
+    writeFileSync(socket, '');
+    const own = openSentenceEmbedder({ idleMs: 2_000 });
+    const answered = new Promise((resolve) => own.start(resolve));
+    own.embed('first', ['x']);
+    expect(await answered).toMatchObject({ type: 'embedded' });
+    const awake = setInterval(() => own.embed('awake', ['x']), 700).unref();
+
+    const ratter = await mesh.attach(0, 'ratter', [{ text: 'Rodent control with traps and bait' }]);
+    const spaceAt = (at: number) => mesh.nodes[at]!.peer.capabilities.index.spaceOf(ratter.did, 'main');
+    await until(() => spaceAt(0) === 'minilm-1');
+    const find = async (by: Agent, via = 'gossip') => {
+      const { items, explain } = await by.query('discover', undefined, {
+        via,
+        skills: ['mice in the loft', 'my pants are too long'],
+      });
+      return [
+        /minilm-1|words-1/.exec(JSON.stringify(explain))?.[0],
+        ...(items as { hits: { agent: string }[] }[]).map(({ hits }) => hits[0]?.agent),
+      ];
+    };
+    const patient = { timeout: 40_000, interval: 200 };
+    for (const via of ['gossip', 'dht']) {
+      await expect.poll(() => find(asker, via), patient).toEqual(['minilm-1', ratter.did, tailor.did]);
+      await expect.poll(() => find(tailor, via), patient).toEqual(['words-1', ratter.did, tailor.did]);
+    }
+
+    // The same words in another order: only the model tells them apart.
+    const memory = openMemory(asker, 'commons');
+    const texts = ['flights from Rome to Oslo', 'flights from Oslo to Rome'];
+    for (const text of texts) await memory.claim({ type: 'fact', text });
+    for (const text of texts)
+      await expect.poll(async () => (await memory.query({ text }))[0]?.body.text, patient).toBe(text);
+
+    clearInterval(awake);
+    await until(() => !existsSync(socket));
+    ratter.close();
+    await mesh.nodes[0]!.stop();
+    await mesh.restart(0);
+    expect(spaceAt(0)).toBe('minilm-1');
+    expect((await find(await mesh.attach(0, 'later')))[0]).toBe('minilm-1');
+    expect(existsSync(socket)).toBe(false);
+  },
+  240_000,
+);

@@ -1,0 +1,151 @@
+/** Remembered answers and learned choices, through a real node. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { judgeTrial } from '../../cli/knowing/trial.ts';
+import {
+  type Agent,
+  askOrRecall,
+  composeAnswer,
+  createMemoryStore,
+  openMemory,
+  type RecallInit,
+  rateAnswer,
+  runExpert,
+} from '../../client/index.ts';
+import { nodesInProcess } from '../harness/nodes.ts';
+import { runCommand } from '../rights/scene.ts';
+
+const mesh = nodesInProcess();
+const stops: (() => void)[] = [];
+let ann: Agent;
+let bob: Agent;
+
+/** Answers with its name and what it was given as known. */
+async function startExpert(name: string, can: string, confidence = 0.9): Promise<void> {
+  stops.push(
+    runExpert(await mesh.attach(0, name, [{ text: can }]), {
+      judge: () => ({
+        confidence,
+        offer: can,
+        provides: [{ id: 'answer', text: 'the answer' }],
+        suffices: true,
+      }),
+      contribute: ({ mine, view }) =>
+        mine.length > 0
+          ? []
+          : [
+              {
+                type: 'proposal',
+                meets: ['answer'],
+                content: `${name} knows ${JSON.stringify(view.context.known)}`,
+              },
+            ],
+    }),
+  );
+}
+
+beforeAll(async () => {
+  vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
+  await mesh.start();
+  [ann, bob] = [await mesh.attach(0, 'ann'), await mesh.attach(0, 'bob')];
+  await startExpert('baker', 'Knows the price of bread, cake and rolls at the bakery');
+  await startExpert('sailor', 'Knows sailing boats, races and knots');
+  await startExpert('boaster', 'Tunes pianos', 0.95);
+  await startExpert('master', 'Tunes pianos', 0.8);
+}, 90_000);
+afterAll(async () => {
+  for (const stop of stops) stop();
+  await mesh.stop();
+});
+
+const quick = {
+  firstOfferMs: 30_000,
+  offerWindowMs: 0,
+  quietMs: 20,
+  onProblem: (problem: unknown) => expect.soft(problem).toBeUndefined(),
+};
+const ask = (agent: Agent, query: string, more: Partial<RecallInit> = {}) =>
+  askOrRecall(agent, { query, ...quick, ...more });
+
+test.concurrent('a reworded question is answered from memory until the claim that it rests on is retracted', async () => {
+  const commons = openMemory(bob, 'commons');
+  const fact = await commons.claim({ type: 'fact', text: 'The price of a loaf of bread is 3 euros' });
+  const own = { answers: createMemoryStore() };
+  const first = await ask(ann, 'What is the average price of bread?', own);
+  expect(composeAnswer(first).text).toContain('3 euros');
+  const second = await ask(ann, 'Please tell me the mean bread price', own);
+  expect(second).toMatchObject({
+    id: first.id,
+    remembered: { question: first.view.goal, restsOn: [{ id: fact }] },
+  });
+  expect(composeAnswer(second).text).toBe(composeAnswer(first).text);
+  await commons.retract(fact);
+  const third = await ask(ann, 'Please tell me the mean bread price', own);
+  expect(third.remembered).toBeUndefined();
+  expect(composeAnswer(third).text).not.toContain('3 euros');
+
+  const graph = await openMemory(ann, first.space).query();
+  expect(graph.map(({ body, status }) => `${body.type} ${body.tags?.[0] ?? status}`).sort()).toEqual([
+    'goal closed',
+    'hypothesis known',
+    'requirement closed',
+    'solution proposal',
+    'solution result',
+  ]);
+  await expect(openMemory(bob, first.space).query()).rejects.toThrow('AMP-1401');
+}, 90_000);
+
+test.concurrent('another gets an answer only once it is shared, and no longer when it is rated bad', async () => {
+  const query = 'Which knots hold a sailing boat?';
+  const answers = createMemoryStore();
+  const first = await ask(ann, query, { answers });
+  expect(JSON.stringify(await openMemory(bob, 'commons').query())).not.toContain('knots');
+  await expect(ask(ann, query, { answers, isShared: true, isPrivate: true })).rejects.toThrow('AMP-2402');
+  await ask(ann, query, { answers, isShared: true });
+  const shared = await ask(bob, query);
+  expect(shared.remembered).toMatchObject({ sharedBy: ann.did, verifiedBy: [] });
+  expect(composeAnswer(shared)).toMatchObject({ text: composeAnswer(first).text, open: [] });
+  await rateAnswer(bob, shared, 0, { query });
+  expect((await ask(await mesh.attach(0, 'ann'), query, { answers })).remembered).toBeUndefined();
+}, 90_000);
+
+test.concurrent('other files, another context, another order of names and `isFresh` each make a new job', async () => {
+  const query = 'Does Ann win more sailing races than Bob?';
+  const file = (text: string) => ann.blobs.put('a.txt', 'text/plain', new TextEncoder().encode(text));
+  const same = { answers: createMemoryStore(), files: [await file('one')] };
+  await ask(ann, query, same);
+  const others = [
+    {},
+    { files: [await file('two')] },
+    { context: { shop: 2 } },
+    { query: 'Does Bob win more sailing races than Ann?' },
+    { isFresh: true },
+  ];
+  const results = await Promise.all(others.map((other) => ask(bob, query, { ...same, ...other })));
+  expect(results.map((one) => one.remembered !== undefined)).toEqual([true, false, false, false, false]);
+}, 90_000);
+
+const run = (...words: string[]) => runCommand(mesh.nodes[0]!, ...words);
+
+test.concurrent('at the command line: remembered with its source, rated bad, and then another agent is taken', async () => {
+  const out = join(mesh.folder, 'out');
+  expect((await run('ask', 'How do I tune a piano?', '--out', out)).text).toContain('boaster knows');
+  const again = await run('ask', 'how can I tune a piano', '--out', out);
+  expect(again.text).toMatch(
+    /Remembered from your job .* s ago: "How do I tune a piano\?"\s+Verified by nobody/,
+  );
+  expect(readFileSync(join(out, 'answer.md'), 'utf8')).toContain('boaster knows');
+  expect((await run('rate', 'bad')).text).toContain('forgotten');
+  expect((await run('ask', 'How do I tune a piano?', '--out', out)).text).toContain('master knows');
+}, 90_000);
+
+test('a trial gives both agents the same job, and no verdict on few cases', async () => {
+  const cases = join(mesh.folder, 'cases.yaml');
+  writeFileSync(cases, '\uFEFF- ask: Tune my piano\r\n  expect: master\r\n', 'utf16le');
+  const { text } = await run('trial', 'boaster', 'master', '--cases', cases);
+  expect(text).toMatch(/boaster 0.00, master 1.00[\s\S]*No clear difference/);
+  const judge = (first: number, second: number) =>
+    judgeTrial([...Array(first).fill([1, 0]), ...Array(second).fill([0, 1])]).better;
+  expect([judge(0, 5), judge(0, 6), judge(7, 13), judge(15, 5)]).toEqual([undefined, 1, undefined, 0]);
+}, 90_000);
