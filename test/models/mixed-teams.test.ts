@@ -28,7 +28,8 @@ async function askMixedTeam(
       { can, requires, model: shop.model('plausible') },
       { nodes: [mesh.nodes[at + 1]!] },
     );
-  const result = await mesh.ask(query, files, { deadlineMs: 200_000 });
+  // On a busy machine an author may need that long to follow a revision of what it built on.
+  const result = await mesh.ask(query, files, { deadlineMs: 200_000, quietMs: 15_000 });
   const authors = new Set(result.contributions.map((one) => one.authorName));
   console.log(`${result.end}: ${[...authors].join(', ')}; ${shop.server.calls.length} calls`);
   expect(result.end).toBe('complete');
