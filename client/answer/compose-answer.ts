@@ -137,7 +137,7 @@ function flat(text: string): string {
 function join(parts: readonly AnswerPart[]): string {
   if (parts.length <= 1) return parts[0]?.text ?? '';
   return parts
-    .map((part) => (part.text.startsWith('# ') ? part.text : `## ${part.title}\n\n${part.text}`))
+    .map((part) => (/^##? /.test(part.text) ? part.text : `## ${part.title}\n\n${part.text}`))
     .join('\n\n');
 }
 
