@@ -177,6 +177,8 @@ class Agent:
             case "broadcast" if not space and not message.get("delivery", {}).get("history"):
                 spawn(self._offer(message))
             case "invite" if space not in self._seats and (skill := self._offered.get(message.get("thread", ""))):
+                if not skill.is_for_teams:
+                    return
                 said = Space()
                 seat = take_seat(self._connection, message, said, self.name, skill.function)
                 self._seats[space] = (said, spawn(asyncio.wait_for(seat, SEAT_SECONDS_MAX)))
