@@ -44,8 +44,13 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     process.title = 'ampmesh node';
   const file = (flags.config as string | undefined) ?? process.env.AMPMESH_CONFIG;
   const sources = { flags, environment: process.env, file };
-  const { values, remember } = await settleNode(sources, joined);
+  const { values, origins, remember } = await settleNode(sources, joined);
   const log = createNodeLog(values.logLevel, values.name);
+  if (file === undefined && origins.mesh === 'default' && existsSync('ampmesh.yaml'))
+    log.info(
+      {},
+      'ampmesh.yaml of this folder is not read, and this node is in a mesh of its own: add --config ampmesh.yaml',
+    );
   // Loaded only here: it brings libp2p, which no other command needs.
   const { startNode } = await import('../../node/start-node.ts');
   const node = await startNode({

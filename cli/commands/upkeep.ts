@@ -1,4 +1,5 @@
 /** `ampmesh link|backup|restore|compact|forget`: looking after a node. */
+import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { AmpError } from '../../protocol/errors.ts';
@@ -97,7 +98,10 @@ async function restore(
   const data = resolve(flags.data ?? list.data);
   await restoreBackup(folder, list, data);
   if (flags.json === true) return print(json({ data, name: list.name, atMs: list.atMs }));
-  const config = savedConfigFile in list.files ? ['--config', join(data, savedConfigFile)] : [];
+  const config =
+    list.config === undefined
+      ? []
+      : ['--config', existsSync(list.config) ? list.config : join(data, savedConfigFile)];
   print(
     `Restored "${list.name}" as of ${showMinute(list.atMs)} to ${data}.`,
     'It is the same node as the original: never run both. Start it as before, with any flags that it had:',

@@ -28,6 +28,7 @@ const listSchema = z.object({
   atMs: z.number(),
   /** Where the node kept its data. */
   data: z.string(),
+  config: z.string().optional(),
   /** SHA-256 by path. */
   files: z.record(
     z.string().refine((path) => !isAbsolute(path) && !path.split(/[/\\]/).includes('..')),
@@ -50,7 +51,7 @@ export async function writeBackup(
 ): Promise<BackupList> {
   if (!relative(data, folder).startsWith('..'))
     throw new AmpError('AMP-2302', `${folder} lies inside the node's own data folder.`);
-  const list: BackupList = { format: 1, name, atMs: Date.now(), data, files: {} };
+  const list: BackupList = { format: 1, name, atMs: Date.now(), data, config, files: {} };
   await fillFolder(folder, async (draft) => {
     const store = await snapshot();
     list.files[storeFile] = await copyFile(store, join(draft, storeFile)).finally(() => rmSync(store));

@@ -53,8 +53,8 @@ export interface BlobStore {
   roomBytes(): number;
   /** Remove the beginnings that nobody writes to just now. */
   removeIdle(): void;
-  /** Remove the blobs that came before this moment, Unix ms; answers how many. */
-  removeOlder(beforeMs: number): number;
+  /** Remove the blobs that came before this moment, Unix ms, and are not needed; answers how many. */
+  removeOlder(beforeMs: number, isNeeded: (sha256: string) => boolean): number;
 }
 
 export const sha256Pattern = /^[0-9a-f]{64}$/;
@@ -238,8 +238,11 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     write,
     roomBytes: () => Math.min(bytesMax - usedBytes, freeBytes()),
     removeIdle,
-    removeOlder(beforeMs) {
-      const whole = beforeMs <= 0 ? [] : readdirSync(init.folder).filter((name) => sha256Pattern.test(name));
+    removeOlder(beforeMs, isNeeded) {
+      const whole =
+        beforeMs <= 0
+          ? []
+          : readdirSync(init.folder).filter((name) => sha256Pattern.test(name) && !isNeeded(name));
       const old = whole.map(pathOf).filter((path) => statSync(path).mtimeMs < beforeMs);
       for (const path of old) {
         usedBytes -= statSizeOf(path);

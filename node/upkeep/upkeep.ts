@@ -97,7 +97,10 @@ export function createUpkeep(
           link === undefined && !isHosted && attachment.expiresAt < before(init.keepAgentsDays),
       );
     for (const agent of stale) forget(agent);
-    const removed = { agentCount: stale.length, fileCount: blobs.removeOlder(before(init.keepFilesDays)) };
+    const removed = {
+      agentCount: stale.length,
+      fileCount: blobs.removeOlder(before(init.keepFilesDays), (sha256) => peer.keeping.holdsFile(sha256)),
+    };
     if (removed.agentCount + removed.fileCount > 0)
       peer.events.note({ kind: 'upkeep', chore: 'retention', ...removed });
     return removed;

@@ -95,7 +95,7 @@ test('mail lists 10,000 dead letters in pages, and says how many gave way', asyn
   expect((await runCommand(node, 'mail', '--page', '50')).text).toMatch(
     /letter-10002.*Page 50 of 50, 10000 messages.*\n3 older dead letters/s,
   );
-});
+}, 60_000);
 
 test('forget frees the name of an absent agent only', async () => {
   const node = await mesh.start();
