@@ -3,8 +3,8 @@
  * libraries, and a mesh of it is upgraded and downgraded under load.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectAgent, createAgentKey, type MessageId, type Receipt } from '../../client/index.ts';
@@ -68,13 +68,9 @@ test.runIf(hasHistory && process.env.AMPMESH_TEST_MACHINES === 'all')(
   async () => {
     const mesh = nodesAsProcesses({ flags: ['--swarm-key', 'ab'.repeat(32)] });
     onTestFinished(() => mesh.stop());
-    const folder = join(mesh.folder, 'released');
-    mkdirSync(folder);
-    execFileSync('sh', [
-      '-ec',
-      `git archive ${released} | tar x -C "$0"; cd "$0"; npm ci --omit=dev --ignore-scripts --no-audit`,
-      folder,
-    ]);
+    const folder = resolve('.scratch', released);
+    const install = `mkdir -p "$0"; git archive ${released} | tar x -C "$0"; cd "$0"; npm ci --ignore-scripts --no-audit; touch installed`;
+    if (!existsSync(join(folder, 'installed'))) execFileSync('sh', ['-ec', install, folder]);
     const [before, now] = [
       join(folder, 'cli/ampmesh.js'),
       fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url)),
