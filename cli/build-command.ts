@@ -12,6 +12,7 @@ const programs = [
   'cli/main.ts',
   'cli/demo/lying-node.ts',
   'cli/agent-tools/sandbox-worker.ts',
+  'cli/supply/supplied-agent.ts',
   'cli/bench/ws-*.ts',
   'node/adapters/embedders/sentence-server.ts',
   'sim/{scenario,replications}/*-worker.ts',

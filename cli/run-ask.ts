@@ -5,6 +5,7 @@ import {
   connectAgent,
   createAgentKey,
   type JobResult,
+  type ResourceNeeds,
   type Spending,
 } from '../client/index.ts';
 import { type AttachedFile, checkAttachments, upload } from './ask/attachments.ts';
@@ -19,6 +20,7 @@ import { createTimeline, type Timeline } from './timeline.ts';
 export interface AskCommandInit {
   readonly intent: string;
   readonly attach: readonly string[];
+  readonly needs?: ResourceNeeds | undefined;
   readonly out: string;
   readonly deadlineMs: number;
   readonly nodes: readonly NodeAccess[];
@@ -83,6 +85,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
         : (asker, said) => askRemembering(asker, key, { ...said, ...init.recall });
     const asked = run(agent, {
       query: init.intent,
+      needs: init.needs,
       files,
       deadlineMs: init.deadlineMs,
       ...(init.signal === undefined ? {} : { signal: init.signal }),

@@ -19,6 +19,7 @@ export {
 export type { Did, MessageId, NodeId, SpaceId } from '../protocol/brand.ts';
 export { AmpError } from '../protocol/errors.ts';
 export { type ForeignText, fenceRule, fenceText } from '../protocol/fence.ts';
+export { needing, type ResourceNeeds } from '../protocol/own-marks.ts';
 export { printable, printableLine } from '../protocol/printable.ts';
 export type {
   QueuedState,
@@ -60,6 +61,8 @@ export {
   type FoundSkill,
   fromStorage,
   fromStore,
+  type OwnTopic,
+  openTopic,
   type Receipt,
   type RunBehaviourInit,
   type RunningBehaviour,
@@ -238,6 +241,10 @@ export {
   type ContractTask,
   callForProposals,
   collaborate,
+  type DividedResult,
+  type DivideInit,
+  type DoneTask,
+  divideWork,
   expectClashes,
   type FanOut,
   type FanOutInit,
@@ -246,6 +253,8 @@ export {
   type FanOutUpdate,
   fanOut,
   formCoalition,
+  type GetDoneInit,
+  getDone,
   type HandedTask,
   type HandOnInit,
   type HandoffEnd,
@@ -284,6 +293,8 @@ export {
   type TaskHandler,
   type TaskResult,
   type TaskService,
+  type TaskTree,
+  type TreeResults,
   type Work,
   type WorkAnswer,
   type WorkCall,

@@ -8,6 +8,8 @@
 export interface CandidateFacts {
   /** Share of its capacity that is taken, 0 to 1; `undefined` when it is away or its node's lease is over. */
   readonly load: number | undefined;
+  /** The asker's own last tasks there failed: for a minute it counts as hardly available. */
+  readonly isBreakerOpen?: boolean | undefined;
   /** The mean of its reputation for this capability, 0 to 1; the newcomer's prior when nothing is known. */
   readonly reputation: number;
   /** What the agent itself says, when it answered: raw, and calibrated against its outcomes. */
@@ -48,11 +50,14 @@ export const factorFloors = {
   affinity: 0.8,
 } as const;
 
+/** Behind any agent that fits at all, and still found when it is the only one. Judgement. */
+const openBreakerAvailability = 0.1;
+
 /** All factors but similarity, multiplied: 0 for an agent that cannot be reached. */
 export function weighCandidate(facts: CandidateFacts): number {
   if (facts.load === undefined) return 0;
   return (
-    availabilityOf(facts.load) *
+    availabilityOf(facts) *
     lift(factorFloors.reputation, facts.reputation) *
     (facts.confidence === undefined ? 1 : lift(factorFloors.confidence, facts.confidence.calibrated)) *
     lift(factorFloors.affinity, facts.affinity)
@@ -63,7 +68,7 @@ export function weighCandidate(facts: CandidateFacts): number {
 export function explainRank(similarity: number, facts: CandidateFacts): RankFactors {
   return {
     similarity: clamp(similarity),
-    availability: facts.load === undefined ? 0 : availabilityOf(facts.load),
+    availability: facts.load === undefined ? 0 : availabilityOf(facts),
     reputation: lift(factorFloors.reputation, facts.reputation),
     confidence:
       facts.confidence === undefined ? 1 : lift(factorFloors.confidence, facts.confidence.calibrated),
@@ -85,7 +90,8 @@ export function scoreOf(factors: RankFactors): number {
 }
 
 /** Half full costs little, full costs half: 1 − load² / 2. */
-function availabilityOf(load: number): number {
+function availabilityOf({ load = 1, isBreakerOpen }: CandidateFacts): number {
+  if (isBreakerOpen === true) return openBreakerAvailability;
   const taken = clamp(load);
   return 1 - (1 - factorFloors.availability) * taken * taken;
 }

@@ -28,6 +28,8 @@ export interface AgentStanding {
   affinityOf(agent: Did): number;
   /** What the searcher's node gave the agent to do and still waits for, 0 to 1: its own load may not tell yet. */
   givenTo?(agent: Did): number;
+  /** The searcher's last tasks at this agent all failed, a short while ago. */
+  isBreakerOpen?(agent: Did): boolean;
   /** Raw and calibrated, for agents that said how sure they are. */
   confidenceOf(agent: Did, capability: string): { raw: number; calibrated: number } | undefined;
 }
@@ -130,6 +132,7 @@ export function factsOf(
     load: load === undefined ? undefined : Math.max(load, standing.givenTo?.(agent) ?? 0),
     reputation: standing.reputationOf(agent, body.capability),
     confidence: standing.confidenceOf(agent, body.capability),
+    isBreakerOpen: standing.isBreakerOpen?.(agent),
     affinity: standing.affinityOf(agent),
   };
 }

@@ -367,6 +367,8 @@ export const errorTable = {
   'AMP-2006': { name: 'bad-schedule', todo: 'Give a pattern like "0 6 * * MON", a zone like Europe/Berlin.' },
   'AMP-2007': { name: 'keepers-busy', todo: 'Say it again, with the same ticket.' },
   'AMP-2008': { name: 'lease-ended', todo: 'Stop working on it: nothing more of this attempt is accepted.' },
+  'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name a fallback.' },
+  'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the tree; nothing of it was begun.' },
   'AMP-2101': {
     name: 'prompt-too-long',
     todo: 'Raise `model.window`, or give the agent fewer tools or shorter instructions.',

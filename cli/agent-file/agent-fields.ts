@@ -166,6 +166,8 @@ export const agentFields = fields(
       'must be like { tokens: 200000, cost: 2.00 }',
     ).prefault({}),
     priority: oneOf(callPriorities).optional(),
+    /** Read by `ampmesh agent serve`. */
+    serve: z.unknown().optional(),
     needs: fields(
       {
         gpuMemory: z

@@ -17,8 +17,11 @@ import { openSecrets, readAgentFile, readSaved } from './read-agent-file.ts';
  * Check the file, and start the servers of its tools.
  * @throws AmpError AMP-1501 for a file that is wrong, AMP-2103 for a server that does not start
  */
-export async function openModelKind(path: string, tell: (line: string) => void): Promise<AgentKind> {
-  const text = readSaved(path, 'The agent’s file');
+export async function openModelKind(
+  path: string,
+  tell: (line: string) => void,
+  text = readSaved(path, 'The agent’s file'),
+): Promise<AgentKind> {
   const file = readAgentFile(path, text);
   const { name, can, requires = [], priority = 'normal' } = file;
   const warn = (line: string) => tell(`${name}: ${line}`);

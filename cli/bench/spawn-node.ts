@@ -42,7 +42,7 @@ export interface NodeProcess {
 }
 
 const cloneCommand = new URL('../ampmesh.js', import.meta.url).pathname;
-const readyTimeoutMs = 30_000;
+const readyTimeoutMs = 120_000;
 
 interface ReadyLine {
   readonly msg: string;

@@ -1,4 +1,5 @@
 /** `ampmesh agent`: agents of one's own on real nodes, from a file that names a model, or from a behaviour. */
+
 import { basename } from 'node:path';
 import type { Command } from 'commander';
 import type { Heard, Said } from '../../protocol/behaviour.ts';
@@ -14,6 +15,7 @@ import { findNodes, listLocalNodes } from '../local-nodes.ts';
 import { type AgentsReport, runBehaviourAgents } from '../run-agents.ts';
 import { json, note, print } from '../screen.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
+import { addServeFolderCommand } from '../supply/serve-folder-command.ts';
 
 interface RunFlags {
   readonly node?: string;
@@ -76,6 +78,7 @@ export function addAgentCommand(program: Command): void {
     .action(runCommand);
   for (const way of ways) way.addFlags(run);
   addCareCommands(agent);
+  addServeFolderCommand(agent);
   for (const command of agent.commands) command.exitOverride();
 }
 

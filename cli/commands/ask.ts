@@ -1,10 +1,12 @@
 /** `ampmesh ask`: state an intention; the mesh works out how. */
+
 import { existsSync } from 'node:fs';
 import { text as readText } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeSpending, listBudgetGaps, parseBudget } from '../ask/budget.ts';
 import { summariseJob } from '../ask/job-summary.ts';
+import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { describeRemembered } from '../knowing/remembering.ts';
@@ -19,6 +21,7 @@ interface AskFlags {
   readonly token?: string;
   readonly tokenFile?: string;
   readonly timeout?: string;
+  readonly needs?: string;
   readonly detach?: boolean;
   readonly priority?: string;
   readonly review?: boolean;
@@ -57,6 +60,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     )
     .option('--detach', 'leave the job to the mesh and print its id; see ampmesh jobs')
     .option('--priority <number>', 'of a detached job: higher ones begin first')
+    .option(...needsFlag)
     .option('--review', 'each part must be judged by another agent of the trade')
     .option('--budget <limits>', 'what models may use: tokens=200000,cost=0.50,calls=40, or some of them')
     .option('--fresh', 'work it out anew, although the same was answered within a day')
@@ -71,11 +75,18 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     throw new AmpError('AMP-1502', `--timeout must be a number of seconds, not "${flags.timeout}".`);
   const { intent, attach } = await readIntent(said, flags.attach ?? []);
   const budget = flags.budget === undefined ? {} : { budget: parseBudget(flags.budget) };
+  const needs = parseNeeds(flags.needs);
   const isJson = flags.json === true;
   if (flags.detach === true) {
     if (flags.share === true)
       throw new AmpError('AMP-1502', '--share needs the answer: ask without --detach.');
-    const order = { query: intent, deadlineMs: seconds * 1_000, review: flags.review === true, ...budget };
+    const order = {
+      query: intent,
+      needs,
+      deadlineMs: seconds * 1_000,
+      review: flags.review === true,
+      ...budget,
+    };
     return (await import('../jobs/detach.ts')).detachJob(order, attach, flags);
   }
   const stop = new AbortController();
@@ -88,6 +99,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     const outcome = await runAsk({
       intent,
       attach,
+      needs,
       out: flags.out,
       deadlineMs: seconds * 1_000,
       nodes: findNodes(flags, 'agent'),
@@ -95,7 +107,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       isColoured: process.stderr.isTTY === true && process.env.NO_COLOR === undefined,
       columns: process.stderr.columns,
       signal: stop.signal,
-      recall: { isFresh: flags.fresh === true, isShared: flags.share === true },
+      recall: { isFresh: flags.fresh === true || needs !== undefined, isShared: flags.share === true },
       review: flags.review === true,
       ...budget,
     });

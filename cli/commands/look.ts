@@ -1,9 +1,11 @@
 /** `ampmesh status|peers|agents|events|discover|mail`: look at a running node. Each has a `--json` twin. */
+
 import type { Command } from 'commander';
 import { AmpError, connectAgent, createAgentKey, printableLine } from '../../client/index.ts';
 import type { Problem } from '../../node/adapters/peers/index.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { OutcomeEvidence } from '../../node/runtime/experience/index.ts';
+import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { followEvents } from '../follow-events.ts';
 import { readFullTexts } from '../full-texts.ts';
 import { type CommandSpeaker, findNodes, type NodeAccess } from '../local-nodes.ts';
@@ -139,6 +141,7 @@ export function addLookCommands(program: Command): void {
     .option('--explain', 'show each factor of the rank')
     .option('--limit <count>', 'how many', '10')
     .option('--via <index>', 'gossip or dht; the node decides when nothing is said')
+    .option(...needsFlag)
     .action(discover);
 }
 
@@ -258,7 +261,12 @@ function aboutJob(events: readonly MeshEvent[], job: string): (event: MeshEvent)
 
 async function discover(
   text: string,
-  flags: LookFlags & { readonly explain?: boolean; readonly limit: string; readonly via?: string },
+  flags: LookFlags & {
+    readonly explain?: boolean;
+    readonly limit: string;
+    readonly via?: string;
+    readonly needs?: string;
+  },
 ): Promise<void> {
   const node = firstNode(flags, 'agent');
   const agent = await connectAgent({
@@ -268,7 +276,7 @@ async function discover(
   });
   try {
     const wanted = { limit: Number(flags.limit), ...(flags.via === undefined ? {} : { via: flags.via }) };
-    const found = await agent.query('discover', text, wanted);
+    const found = await agent.query('discover', text, { ...wanted, filter: parseNeeds(flags.needs) });
     if (flags.json === true) return print(json({ skills: found.items, ...found.explain }));
     const { evidence = [] } = (found.explain ?? {}) as { evidence?: readonly OutcomeEvidence[] };
     for (const part of found.items as {

@@ -86,7 +86,7 @@ export async function saveFiles(
   return paths;
 }
 
-async function runInFolder(
+export async function runInFolder(
   agent: Agent,
   task: QueuedTask<unknown, string>,
   words: readonly string[],

@@ -18,7 +18,7 @@ export function showMoment(atMs: number): string {
 
 export function describeTaskState({ state, isDegraded, lease, dueAt, reason }: TaskRecord): string {
   if (lease !== undefined) return `working at ${lease.name}`;
-  if (state === 'waiting' && dueAt > Date.now()) return `waiting until ${showMoment(dueAt)}`;
+  if (state === 'waiting' && dueAt > Date.now() + 1_000) return `waiting until ${showMoment(dueAt)}`;
   if (isDegraded === true) return 'done, degraded: a part is missing';
   return reason === undefined ? state : `${state}: ${reason}`;
 }

@@ -22,6 +22,7 @@ export type {
 export type { BlobClient } from './blobs.ts';
 export type { NodeAddress } from './connection.ts';
 export { createMachineTimers, hashing, makeId, reasonOf, type TeamContent } from './machine-shell.ts';
+export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill, Queries } from './queries.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';
 export { sendOrReport } from './send-or-report.ts';

@@ -1,6 +1,8 @@
 /** What a program asks its node about the mesh, and what it is answered. */
+
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { Envelope } from '../../protocol/messages.ts';
+import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 
 export interface DiscoverInit {
   /** Agents for each skill. */
@@ -9,6 +11,7 @@ export interface DiscoverInit {
   readonly similarityMin?: number;
   /** Agents to leave out. */
   readonly without?: readonly Did[];
+  readonly needs?: ResourceNeeds | undefined;
   /** Where the node looks. @default as the mesh is set up */
   readonly via?: 'gossip' | 'dht';
 }
@@ -72,8 +75,8 @@ type Ask = (what: string, text?: string, filter?: Record<string, unknown>) => Pr
 export function createQueries(ask: Ask): Queries {
   const list = async <Item>(...asked: Parameters<Ask>) => (await ask(...asked)).items as readonly Item[];
   return {
-    discover(skills, { without, ...init } = {}) {
-      const filter = { ...init, ...(without === undefined ? {} : { filter: { without } }) };
+    discover(skills, { without, needs, ...init } = {}) {
+      const filter = { ...init, ...((without ?? needs) && { filter: { ...needs, without } }) };
       return typeof skills === 'string'
         ? list('discover', skills, filter)
         : list('discover', undefined, { ...filter, skills });

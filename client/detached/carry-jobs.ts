@@ -33,6 +33,8 @@ export interface CarryJobsInit {
   readonly concurrency?: number;
 }
 
+/** A job whose whole team has gone calls again after so long, without using a try: machines restart. */
+const teamAwayMs = 20_000;
 const saveMs = 1_000;
 /** Nobody sits and waits, so slow agents get more time than `ask` gives them. */
 const offerTimes = { firstOfferMs: 10_000, offerWindowMs: 2_000 } as const;
@@ -49,10 +51,13 @@ export function carryJobs(carrier: Agent, init: CarryJobsInit): QueueWorker {
         carrier.name,
         task.attempt === 1 ? 'carries the job' : `carries the job on (attempt ${task.attempt})`,
       );
+      const before = task.state;
       try {
-        return storeJobResult(conclude(task, await carry(task, init, teller)));
+        return storeJobResult(conclude(task, await carry(task, init, teller), before));
       } catch (error) {
         teller.say(carrier.name, errorTextOf(error));
+        const isTeamAway = before !== undefined && error instanceof AmpError && error.code === 'AMP-1406';
+        if (isTeamAway && task.attempt < queueLimits.historyMax) task.giveBack(teamAwayMs);
         throw error;
       }
     },
@@ -62,7 +67,7 @@ export function carryJobs(carrier: Agent, init: CarryJobsInit): QueueWorker {
 
 async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promise<JobResult> {
   const { state: from, files, signal } = task;
-  const { query, context, budget, review = false } = task.value;
+  const { query, context, budget, needs, review = false } = task.value;
   const { say } = teller;
   const deadlineAtMs = Date.now() + (task.leftMs ?? 86_400_000) - deliveryMs;
   const { asker, key, space } = await becomeAsker(task, init, say);
@@ -112,7 +117,15 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
     const result = await runJob(
       asker,
       {
-        ...{ query, files, review, ...offerTimes, ...(context && { context }), ...(budget && { budget }) },
+        ...{
+          query,
+          files,
+          review,
+          needs,
+          ...offerTimes,
+          ...(context && { context }),
+          ...(budget && { budget }),
+        },
         deadlineMs: Math.max(1_000, deadlineAtMs - Date.now()),
         isPrivate: true,
         signal: dissolve.signal,
@@ -155,12 +168,15 @@ async function becomeAsker({ state: from, after }: JobTask, { connect }: CarryJo
   return { asker: await connect(key), key: await key.export(), space: undefined };
 }
 
-/** A part whose maker vanished is worth another try; the last try delivers what there is. */
-function conclude(task: JobTask, result: JobResult): JobResult {
+/** A part whose maker vanished is worth a new team. That costs a try unless this one got further; the last delivers what there is. */
+function conclude(task: JobTask, result: JobResult, before: JobCheckpoint | undefined): JobResult {
   if (result.end === 'asker') task.giveBack();
-  const isPromised = (id: string) => result.view.providers.has(id) || task.after === 'failed';
+  const isPromised = (id: string) => result.view.providers.has(id) || before !== undefined;
   const lost = result.unmet.filter(({ id, why, reason }) => why === 'missing' && !reason && isPromised(id));
-  if (result.end === 'incomplete' && lost.length > 0 && !task.isLastTry)
+  const isCutShort = result.end === 'incomplete' && lost.length > 0;
+  const markOf = (saved?: JobCheckpoint) => JSON.stringify([saved?.parts.length ?? 0, saved?.saved ?? []]);
+  if (isCutShort && markOf(task.state) !== markOf(before)) task.giveBack();
+  if (isCutShort && !task.isLastTry)
     throw new Error(`Nobody is left to make: ${lost.map(({ text }) => text).join('; ')}`);
   if (result.end !== 'complete') task.degrade();
   task.attach(...filesOf(result.contributions));

@@ -8,7 +8,7 @@ export const jobFormat = 1;
 /** The keepers give a job up so long after its deadline: time to deliver what there is. Judgement. */
 export const deliveryMs = 120_000;
 
-export interface JobOrder extends Pick<AskInit, 'query' | 'context' | 'budget' | 'review'> {
+export interface JobOrder extends Pick<AskInit, 'query' | 'context' | 'budget' | 'review' | 'needs'> {
   readonly format: number;
 }
 

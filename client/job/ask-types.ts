@@ -5,6 +5,7 @@ import type { JobEnd, Unmet } from '../../protocol/job/job-over.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
 import type { ContextScore } from '../../protocol/job/roles.ts';
 import type { FileReference } from '../../protocol/messages.ts';
+import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 import type { Space } from '../space/index.ts';
 import type { JobOffer } from './gather-offers.ts';
 import type { JobSpending } from './job-budget.ts';
@@ -13,6 +14,8 @@ import type { Spending } from './spending.ts';
 export interface AskInit {
   readonly query: string;
   readonly files?: readonly FileReference[];
+  /** Only agents that announce all this are asked. */
+  readonly needs?: ResourceNeeds | undefined;
   readonly context?: Readonly<Record<string, unknown>>;
   /**
    * The whole job, from now; what there is then is the answer. A job ends by itself much earlier when nobody is at work

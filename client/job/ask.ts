@@ -6,11 +6,12 @@
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Requirement } from '../../protocol/messages.ts';
+import { needing } from '../../protocol/own-marks.ts';
 import type { Agent } from '../connection/index.ts';
 import { connectSpace, inviteTo, type Space, teamContext } from '../space/index.ts';
 import { newTaskId } from '../work/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
-import { chooseOffers, gatherOffers, type JobOffer } from './gather-offers.ts';
+import { chooseOffers, gatherOffers, type JobOffer, type Offers } from './gather-offers.ts';
 import { hire, isPlain } from './hire.ts';
 import { createJobBudget, type JobSpending } from './job-budget.ts';
 import { keepProven } from './proven-offers.ts';
@@ -69,6 +70,7 @@ export async function runJob(
     ...init,
     onSpent: budget.noteSpent,
     id: () => id,
+    askAgain: () => void agent.broadcast(init.query, { ...broadcastRest(init), thread: id, private: true }),
     known: resumed?.offers,
     deadlineAtMs,
     onOffer(offer) {
@@ -87,7 +89,7 @@ export async function runJob(
       await gathered.untilReady();
     }
     if ((await hooks.givesWay?.(id)) === true) return undefined;
-    if (offers.size === 0) throw await nobodyOffered(agent, init, gathered.listTroubles());
+    if (offers.size === 0) throw await nobodyOffered(agent, init, gathered);
     const made = [...offers.values()];
     const unread = findUnread(init.files ?? [], made);
     if (unread !== undefined) init.onProblem?.(unread);
@@ -185,6 +187,7 @@ async function openSpace(
 function broadcastRest(init: AskInit) {
   return {
     job: true,
+    ...needing(init.needs),
     ...(init.isPrivate === true ? { private: true } : {}),
     ...(init.context === undefined ? {} : { context: { ...init.context } }),
     ...(init.files === undefined ? {} : { attachments: [...init.files] }),
@@ -232,9 +235,11 @@ function providersOf(offers: readonly JobOffer[]): ReadonlyMap<string, readonly 
 
 async function nobodyOffered(
   agent: Agent,
-  { query, files = [] }: AskInit,
-  troubles: readonly string[],
+  { query, files = [], needs }: AskInit,
+  { listTroubles, startable }: Offers,
 ): Promise<AmpError> {
+  const troubles = listTroubles();
+  const having = needs === undefined ? '' : ` with ${JSON.stringify(needs)}`;
   const found = await agent
     .query('discover', query, { limit: 3, similarityMin: 0 })
     .catch(() => ({ items: [] }));
@@ -246,8 +251,8 @@ async function nobodyOffered(
       : `, or none can read ${files.map((file) => file.name).join(', ')}`;
   return new AmpError(
     'AMP-1406',
-    `No agent offers to help with that${unread}. ${troubles.map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.`,
-    { nearest, troubles },
+    `No agent${having} offers to help with that${unread}. ${[...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.`,
+    { nearest, troubles, startable },
   );
 }
 
@@ -265,7 +270,12 @@ function lookForLatecomers(
       .requirements.filter((one) => one.state !== 'met')
       .map((one) => one.text);
     const skills = [...new Set([init.query, ...open])].slice(0, 8);
-    const found = await agent.query('discover', undefined, { skills, limit: 10, similarityMin: 0.25 });
+    const found = await agent.query('discover', undefined, {
+      skills,
+      limit: 10,
+      similarityMin: 0.25,
+      filter: init.needs,
+    });
     const hits = found.items.flatMap((part) => (part as { hits: { agent: Did }[] }).hits);
     for (const { agent: did } of hits) {
       if (asked.has(did) || did === agent.did) continue;

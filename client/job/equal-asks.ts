@@ -60,7 +60,7 @@ const ownJobs = new WeakMap<Agent, Map<string, OwnJob>>();
  */
 export function ask(agent: Agent, init: AskInit): Promise<JobResult> {
   // One that runs already may not be reviewed as this one is to be.
-  if (init.isPrivate === true || init.review === true || init.only !== undefined)
+  if (init.isPrivate === true || init.review === true || (init.only ?? init.needs) !== undefined)
     return runAlone(agent, { ...init, isPrivate: true });
   if (init.signal !== undefined) return askAmongOthers(agent, init);
   const asks = sharedAsks.get(agent) ?? new Map<string, SharedAsk>();

@@ -39,6 +39,8 @@ export interface GatherInit {
   readonly firstOfferMs?: number;
   readonly deadlineAtMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** An agent was started for this ask, and has not heard it. */
+  readonly askAgain?: () => void;
   readonly onOffer: (offer: JobOffer) => void;
   readonly onJudging?: (name: string) => void;
   /** What judging cost an agent, as it says. */
@@ -48,6 +50,8 @@ export interface GatherInit {
 export interface Offers {
   readonly offers: ReadonlyMap<Did, JobOffer>;
   readonly names: ReadonlyMap<Did, string>;
+  /** What suppliers have that does not seem to fit, a sentence each. */
+  readonly startable: readonly string[];
   /** Why some who might have helped did not offer, as of now: "writer: the model answered 500". */
   listTroubles(): readonly string[];
   /** Whether somebody says that it is still judging. */
@@ -76,6 +80,8 @@ export function gatherOffers(agent: Agent, init: GatherInit): Offers {
   /** Until when each is known to be judging, integer Unix ms. */
   const judging = new Map<Did, number>();
   const troubles: string[] = [];
+  const startable: string[] = [];
+  const suppliers = new Set<Did>();
   const startedAtMs = Date.now();
   let firstAtMs: number | undefined;
   let wake = (): void => undefined;
@@ -101,13 +107,15 @@ export function gatherOffers(agent: Agent, init: GatherInit): Offers {
   /** `{ judging: { forMs } }`; 0 says that there will be no offer, and perhaps why. */
   function hearJudging(from: Did, { content }: DeliveredOf<'progress'>): void {
     const said =
-      typeof content === 'object'
-        ? (content.judging as { forMs?: unknown; trouble?: unknown; spent?: unknown } | undefined)
-        : undefined;
+      typeof content === 'object' ? (content.judging as Record<string, unknown> | undefined) : undefined;
     if (typeof said?.forMs !== 'number') return;
     if (said.spent !== undefined) init.onSpent(from, readSpending(said.spent));
     if (typeof said.trouble === 'string' && troubles.length < troublesMax)
       troubles.push(`${nameOf(from)}: ${said.trouble.slice(0, 500)}`);
+    if (typeof said.startable === 'string' && startable.length < troublesMax)
+      startable.push(`${nameOf(from)} could start ${said.startable.slice(0, 500)}.`);
+    if (said.askAgain === true && !suppliers.has(from) && suppliers.add(from).size <= troublesMax)
+      init.askAgain?.();
     if (said.forMs > 0) {
       if (!judging.has(from)) init.onJudging?.(nameOf(from));
       judging.set(from, Date.now() + Math.min(judgingMsMax, said.forMs));
@@ -184,7 +192,7 @@ export function gatherOffers(agent: Agent, init: GatherInit): Offers {
   function stop(): void {
     for (const end of endings) end();
   }
-  return { offers, names, listTroubles, isAnybodyJudging, isAnybodyAwaited, untilReady, stop };
+  return { offers, names, startable, listTroubles, isAnybodyJudging, isAnybodyAwaited, untilReady, stop };
 }
 
 function readOffer(message: DeliveredOf<'capability_match'>): JobOffer {

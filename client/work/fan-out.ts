@@ -2,15 +2,22 @@
  * One task to many agents: partial results stream in as they come, the end names who was late and who failed,
  * and contradictory answers are merged by a stated policy that keeps the losing ones.
  */
+
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 import type { Agent } from '../connection/index.ts';
 import { newTaskId, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
 
 /** Agents by DID, or by what they can do: `count` of those at least `min` similar. */
 export type FanOutTargets =
   | readonly Did[]
-  | { readonly capability: string; readonly min?: number; readonly count?: number };
+  | {
+      readonly capability: string;
+      readonly min?: number;
+      readonly count?: number;
+      readonly needs?: ResourceNeeds;
+    };
 
 export interface FanOutInit {
   /** Whoever has not answered by then is late. @default 60,000 */
@@ -115,13 +122,14 @@ export async function fanOut(
 
 const quorumReached = new Error('quorum');
 
-async function findCapable(
+export async function findCapable(
   agent: Agent,
   targets: Extract<FanOutTargets, { capability: string }>,
 ): Promise<readonly Did[]> {
   const count = targets.count ?? countDefault;
   const skills = await agent.discover(targets.capability, {
     limit: count,
+    needs: targets.needs,
     without: [agent.did],
     ...(targets.min === undefined ? {} : { similarityMin: targets.min }),
   });

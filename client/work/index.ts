@@ -25,6 +25,13 @@ export type {
 export { type CallInit, type ContractEvent, callForProposals, resumeContracts } from './contract.ts';
 export { type ContractHandler, type ContractTask, serveContracts } from './contract-worker.ts';
 export {
+  type DividedResult,
+  type DivideInit,
+  divideWork,
+  type TaskTree,
+  type TreeResults,
+} from './divide-work.ts';
+export {
   type FanOut,
   type FanOutInit,
   type FanOutReport,
@@ -32,6 +39,7 @@ export {
   type FanOutUpdate,
   fanOut,
 } from './fan-out.ts';
+export { type DoneTask, type GetDoneInit, getDone } from './get-done.ts';
 export type { HandOnInit } from './hand-on.ts';
 export {
   type HandedTask,

@@ -173,7 +173,8 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   #meet(from: NodeId, other: KeeperGroup, atMs: number): void {
     const own = this.group!;
     if (!outranks(other, own)) return;
-    const isLeftOver = this.#keeper?.leader === undefined || this.disk.getRow(movingKey) === `"${own.id}"`;
+    // A group that still has a leader keeps its rows until that one has handed them over.
+    const isLeftOver = (this.#keeper?.leader ?? from) === from;
     if (other.absorbed.includes(own.id) && isLeftOver) {
       this.#next = other;
       return;
@@ -305,7 +306,10 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
 
   #moveOn({ group, to }: KeeperWordOf<'adopted'>): void {
     const move = this.#office?.move;
-    if (move?.group.id !== group || to <= move.from) return;
+    if (move?.group.id !== group) return;
+    if (to === '')
+      this.#next = { ...move.group, absorbed: withAbsorbed(move.group, withAbsorbed(this.group!)) };
+    if (to <= move.from) return;
     move.from = to;
     this.#sendRows();
   }
@@ -314,9 +318,8 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     if (this.service === undefined || group !== this.group?.id) return this.#finder.tell(from);
     this.service.adopt(rowsOfEntry(entry), atMs);
     this.#office!.rows.whenKept(() => {
-      if (to !== '') return this.#effects.send(from, { kind: 'adopted', group, to });
-      this.#finder.learn({ ...this.group!, absorbed: withAbsorbed(this.group!, groups) });
-      this.#finder.tell(from);
+      this.#effects.send(from, { kind: 'adopted', group, to });
+      if (to === '') this.#finder.learn({ ...this.group!, absorbed: withAbsorbed(this.group!, groups) });
     });
   }
 }

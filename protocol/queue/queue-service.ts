@@ -1,4 +1,6 @@
 /** All queues of a mesh, at the keepers' leader: each request goes to its queue, each answer waits for a majority. */
+
+import type { ZodType } from 'zod';
 import type { NodeId } from '../brand.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import {
@@ -8,15 +10,17 @@ import {
   type KeptService,
   type KeptServiceParts,
   packLines,
+  readLine,
 } from '../keepers/index.ts';
+import { adoptedForms } from './adopted-rows.ts';
 import { FileGate } from './file-gate.ts';
 import { answerAboutTask, listTasks } from './owner-requests.ts';
 import { QueueBook } from './queue-book.ts';
 import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
-import { type QueueHead, QueueRows, rowPrefixes } from './queue-rows.ts';
+import { QueueRows, rowPrefixes } from './queue-rows.ts';
 import { filesOfRequest, jobsQueue, type QueueWith, queueLimits } from './requests.ts';
 import { Schedules } from './schedules.ts';
-import type { QueueStats, TaskRecord, TaskSchedule } from './task-record.ts';
+import type { QueueStats, TaskRecord } from './task-record.ts';
 import { WaitingCalls } from './waiting-calls.ts';
 
 /** Reads one line of a `calls` packet and checks whose it is. `undefined` for one that is not even named. */
@@ -117,28 +121,21 @@ export class QueueService implements KeptService {
     const { rows } = this.#parts;
     const tasks: TaskRecord[] = [];
     for (const [key, text] of adopted) {
-      const [kind, name, id = ''] = key.split('/');
-      if (name === undefined || (rows.getText(key) !== undefined && `${kind}/` !== rowPrefixes.queue))
-        continue;
-      switch (`${kind}/`) {
-        case fileRowPrefix:
-          rows.set(key, 1);
-          break;
-        case rowPrefixes.payload:
-          if (this.#open(name).book.find(id) === undefined) rows.set(key, JSON.parse(text));
-          break;
-        case rowPrefixes.queue: {
-          const { book } = this.#open(name);
-          book.configure({ ...(JSON.parse(text) as QueueHead).settings, ...book.rows.head.settings });
-          break;
-        }
-        case rowPrefixes.schedule:
-          this.#open(name).schedules.save(JSON.parse(text) as TaskSchedule);
-          break;
-        case rowPrefixes.open:
-        case rowPrefixes.ended:
-          tasks.push(JSON.parse(text));
-      }
+      if (!adoptedForms.key.test(key)) continue;
+      const [kind, name = '', id = ''] = key.split('/');
+      const read = <Row>(prefix: string, form: ZodType<Row>) =>
+        `${kind}/` === prefix ? readLine(form, text) : undefined;
+      const head = read(rowPrefixes.queue, adoptedForms.head);
+      const payload = read(rowPrefixes.payload, adoptedForms.payload);
+      const schedule = read(rowPrefixes.schedule, adoptedForms.schedule);
+      const task = read(rowPrefixes.open, adoptedForms.task) ?? read(rowPrefixes.ended, adoptedForms.task);
+      const book = () => this.#open(name).book;
+      if (head !== undefined) book().configure({ ...head.settings, ...book().rows.head.settings });
+      if (rows.getText(key) !== undefined) continue;
+      if (key.startsWith(fileRowPrefix)) rows.set(key, 1);
+      if (payload !== undefined && book().find(id) === undefined) rows.set(key, payload);
+      if (schedule !== undefined) this.#open(name).schedules.save(schedule);
+      if (task !== undefined) tasks.push(task);
       if (rows.isFull) rows.seal();
     }
     for (const task of tasks.sort((a, b) => a.seq - b.seq)) this.#open(task.queue).book.adopt(task, atMs);

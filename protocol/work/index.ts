@@ -5,6 +5,8 @@
  * const word = readWork(message); // { type: 'bid', from, body: { task, offer }, … } or undefined
  * await agent.send({ ...writeWork({ type: 'result', body }), to });
  */
+
+export { Breakers } from './breaker.ts';
 export { readWork, toAmount, toCeiling } from './read-work.ts';
 export { type WorkBodies, type WorkSaying, type WorkType, type WorkWord, workMark } from './words.ts';
 export { writeWork } from './write-work.ts';

@@ -215,7 +215,7 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'a subscription to an unknown topic': {
       type: 'subscribe',
       subscription: 'x',
-      filter: { topic: 'secrets' },
+      filter: { topic: 'no such!' },
     },
     'a subscription without a name': { type: 'subscribe', subscription: '', filter: {} },
     'a query for nothing': { type: 'query', request: 'x' },

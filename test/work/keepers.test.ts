@@ -49,6 +49,18 @@ test('a minority waits; its operator can give the others up, and they fall in wh
   expect(agent.call('stats')).toMatchObject([{ waiting: 2 }]);
 });
 
+test('a node that recovers while it is only cut off loses nothing of the majority', () => {
+  const faults = [{ kind: 'islands', islands: [[0], [1, 2]], fromMs: 5_000, untilMs: 40_000 }] as const;
+  const { world, join } = createQueueWorld({ nodeCount: 3, faults });
+  const [alone, other] = [join(0, 'q', operatorAccess), join(1, 'q')];
+  expect(alone.call('recover')).toHaveLength(3);
+  world.run(5_000);
+  expect(alone.call('recover')).toHaveLength(1);
+  other.call('add', some('a', 400));
+  world.run(70_000);
+  for (const agent of [alone, other]) expect(agent.call('stats')).toMatchObject([{ waiting: 400 }]);
+});
+
 test('parts of a mesh that each founded a group join their tasks when they meet', () => {
   const faults = [{ kind: 'islands', islands: [[0, 1, 2], [3, 4, 5], [6]], untilMs: 20_000 }] as const;
   const { world, join } = createQueueWorld({ nodeCount: 7, faults });

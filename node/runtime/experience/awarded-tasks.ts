@@ -2,8 +2,10 @@
  * The tasks that this node's agents awarded, and what can be seen of how each ends: answered, failed, too late, or
  * against the promised schema. Kept in memory only: after a restart an asker's own word alone counts.
  */
+
 import type { Did } from '../../../protocol/brand.ts';
 import type { Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
+import { Breakers } from '../../../protocol/work/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { isAwardTo } from './open-tasks.ts';
 
@@ -40,6 +42,7 @@ export interface AwardedTasksComponents {
 }
 
 export interface AwardedTasks {
+  readonly breakers: Breakers;
   /** A local agent sent this. */
   sent(envelope: Envelope): void;
   /** A local agent gets this. */
@@ -63,6 +66,7 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
   const tasks = new Map<string, OpenTask>();
   /** Confidence in bids that were not awarded yet, by rater, task and agent. */
   const bids = new Map<string, number>();
+  const breakers = new Breakers();
   let isSweeping = false;
 
   function sent(envelope: Envelope): void {
@@ -109,6 +113,7 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
     task.confidence ??= result.confidence;
     if (isBroken(task, result)) return end(key, task, { score: 0, isSchemaBreach: true });
     task.answeredAtMs = core.clock.nowMs();
+    breakers.note(task.rater, task.agent, false, task.answeredAtMs);
     onAnswered(task, result);
   }
 
@@ -128,10 +133,12 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
 
   function end(key: string, task: OpenTask, verdict: TaskVerdict): void {
     tasks.delete(key);
+    if (verdict.score === 0) breakers.note(task.rater, task.agent, true, core.clock.nowMs());
     onEnded(task, verdict);
   }
 
   return {
+    breakers,
     sent,
     received,
     take(rater, agent, task) {

@@ -72,6 +72,7 @@ export class ExperienceRoom implements EvidenceKeeper {
     const standing = this.outcomes.standingFor(asker);
     return {
       ...standing,
+      isBreakerOpen: (agent) => this.outcomes.isBreakerOpen(asker, agent),
       givenTo: (agent) => this.load.givenTo(agent),
       reputationOf: (agent, capability) =>
         standing.reputationOf(agent, capability) * (this.#learning?.rankFactorOf(agent) ?? 1),

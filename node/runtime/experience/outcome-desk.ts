@@ -58,6 +58,7 @@ export interface OutcomeDeskComponents {
 
 export interface OutcomeDesk {
   readonly book: StandingBook;
+  isBreakerOpen(asker: Did, agent: Did): boolean;
   /** A local agent sent this. */
   sent(envelope: Envelope): void;
   /** A local agent gets this. */
@@ -359,6 +360,7 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
 
   return {
     book,
+    isBreakerOpen: (asker, agent) => tasks.breakers.isOpen(asker, agent, core.clock.nowMs()),
     sent: tasks.sent,
     received,
     dissolved,

@@ -30,6 +30,7 @@ const answerSchema = z.object({
 
 /** Less than the 15 s that a client waits for its node. */
 const giveUpMs = 13_000;
+const recoverMs = 10_000;
 const resendMs = 1_500;
 /** Of all requests that wait here, in characters. */
 const pendingLengthMax = 32 * 1024 * 1024;
@@ -120,6 +121,13 @@ export class CallRelay {
       else if (atMs >= sendAtMs) this.#due.add(id);
     }
     return isOverdue;
+  }
+
+  /** An order to recover is carried out only when no leader has answered it: keepers that work are never given up. */
+  isRecoveryDue(atMs: number): boolean {
+    return [...this.#pending.values()].some(
+      ({ message, sinceMs }) => message.do === 'recover' && atMs - sinceMs > recoverMs,
+    );
   }
 
   /** True when the agent had requests under way. */

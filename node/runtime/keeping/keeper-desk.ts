@@ -64,7 +64,6 @@ export class KeeperDesk implements TimerOwner {
     const request = readQueueRequest(message);
     const allowed = request.ok ? judgeCall({ role, request: request.value }) : request;
     if (!allowed.ok) return sendError(agent, allowed.refusal, message.request);
-    if (message.do === 'recover') this.#step({ type: 'recovery-ordered', atMs: this.#core.clock.nowMs() });
     this.#relay.add(agent, role, message);
     this.#openTurn();
   }
@@ -94,6 +93,7 @@ export class KeeperDesk implements TimerOwner {
     this.#files.tick(atMs);
     const isWanted = this.#relay.tick(this.machine.group, atMs);
     this.#step({ type: 'ticked', chance: this.#core.rng.uint32() / 2 ** 32, isWanted, atMs });
+    if (this.#relay.isRecoveryDue(atMs)) this.#step({ type: 'recovery-ordered', atMs });
   }
 
   #hold(leader: NodeId, { files, agent }: KeeperWordOf<'hold'>): void {

@@ -1,4 +1,6 @@
 /** What is said to the whole mesh: published, remembered, and brought to those of this node whom it concerns. */
+
+import { passesFilter } from '../../../discovery/query.ts';
 import { listWishes } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
@@ -7,6 +9,7 @@ import { describeMessage } from '../core/index.ts';
 import { OpenAsks } from '../experience/index.ts';
 import type { LocalAgent } from '../whereabouts/index.ts';
 import type { ArrivalDesk } from './arrival-desk.ts';
+import { readNeeds } from './read-needs.ts';
 import type { Subscriptions } from './subscriptions.ts';
 import { type TalkComponents, type TalkInit, wakeThresholdDefault } from './talk-components.ts';
 import type { ThreadDesk } from './thread-desk.ts';
@@ -55,7 +58,8 @@ export class CommonsDesk {
     if (envelope.type !== 'broadcast') return;
     const others = this.#parts.whereabouts.local
       .list()
-      .filter((agent) => agent.did !== envelope.from && agent.link !== undefined);
+      .filter((agent) => agent.did !== envelope.from && agent.link !== undefined)
+      .filter((agent) => this.#hasWhatItNeeds(agent.did, message));
     const dids = others.map((agent) => agent.did);
     const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);
     // One word alone is near too much.
@@ -114,6 +118,14 @@ export class CommonsDesk {
       event: { kind: 'unheard', about, reason },
     });
     this.#core.turn.afterCommit(() => author.link?.send(text));
+  }
+
+  #hasWhatItNeeds(agent: Did, { envelope }: SealedEnvelope): boolean {
+    const needs = readNeeds(envelope);
+    if (!needs.ok || needs.value === undefined) return needs.ok;
+    const { capabilities } = this.#parts;
+    const load = capabilities.index.loadOf(agent, this.#core.self, this.#core.clock.nowMs()) ?? 0;
+    return capabilities.capabilitiesOf(agent).some((record) => passesFilter(record, load, needs.value));
   }
 
   /** An agent of this node says it. */

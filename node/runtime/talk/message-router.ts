@@ -14,6 +14,7 @@ import { renderError, sendAccepted, sendError } from '../whereabouts/index.ts';
 import type { ArrivalDesk } from './arrival-desk.ts';
 import type { CommonsDesk } from './commons-desk.ts';
 import type { PermissionDesk } from './permission-desk.ts';
+import { readNeeds } from './read-needs.ts';
 import { type TalkComponents, type TalkInit, wakeThresholdDefault } from './talk-components.ts';
 import type { ThreadDesk } from './thread-desk.ts';
 
@@ -42,6 +43,8 @@ export class MessageRouter {
   /** Send what an agent of this node said, or tell the agent why not. */
   route(agent: LocalAgent, message: SealedEnvelope): void {
     const { envelope } = message;
+    const needs = readNeeds(envelope);
+    if (!needs.ok) return sendError(agent, needs.refusal, envelope.id);
     this.#core.trail.saw(envelope, 'sent');
     this.#warnOfUnknownReferences(agent, envelope);
     const space =
@@ -55,7 +58,7 @@ export class MessageRouter {
     }
     if (typeof envelope.to === 'string') return this.#sendTo(agent, message, [envelope.to as Did]);
     if (typeof envelope.to === 'object' && 'capability' in envelope.to)
-      return this.#sendToCapable(agent, message, envelope.to);
+      return this.#sendToCapable(agent, message, envelope.to, needs.value);
     if (space !== undefined && space !== 'commons')
       return this.#sendToSpace(agent, message, space as SpaceId);
     sendAccepted(this.#core.turn, agent, envelope.id);
@@ -100,9 +103,14 @@ export class MessageRouter {
     agent: LocalAgent,
     message: SealedEnvelope,
     to: Extract<Envelope['to'], { capability: string }>,
+    needs: SearchQuery['filter'],
   ): void {
     const limit = to.count === 'all' ? limits.receiversMax : (to.count ?? 1);
-    const query = { text: to.capability, filter: { without: [agent.did] }, limit: Math.min(100, limit * 4) };
+    const query = {
+      text: to.capability,
+      filter: { ...needs, without: [agent.did] },
+      limit: Math.min(100, limit * 4),
+    };
     const min = to.min ?? this.#init.wakeThreshold ?? wakeThresholdDefault;
     this.#parts.capabilities.find({ ...query, similarityMin: min }, agent.did, undefined, (answer) => {
       const receivers = answer.agents.slice(0, limit).map((found) => found.agent);

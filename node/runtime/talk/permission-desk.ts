@@ -6,6 +6,7 @@
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import type { Checked } from '../../../protocol/errors.ts';
 import type { Draft, EdgeMessage } from '../../../protocol/messages.ts';
+import { isOwnTopic } from '../../../protocol/own-marks.ts';
 import {
   type Access,
   agentAccess,
@@ -36,7 +37,8 @@ export class PermissionDesk {
     if (message.type === 'query') return judge(access, `query ${message.what}`, standing);
     if (message.type !== 'subscribe')
       return this.#allowance.spend(agent, { type: message.type, bytes }, this.#parts.core.clock.nowMs());
-    return judge(access, `hear ${String(message.filter.topic ?? 'messages')}`, standing);
+    const { topic = 'messages' } = message.filter;
+    return judge(access, `hear ${isOwnTopic(topic) ? 'messages' : String(topic)}`, standing);
   }
 
   /** May the agent do this, in the space if one is named? */

@@ -7,6 +7,7 @@ import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
+import { isOwnTopic, isUnderTopic, topicMark } from '../../../protocol/own-marks.ts';
 import { maySeeEvent, maySeeMessage } from '../../rights/index.ts';
 import type { MeshEvent, PeerCore, SealedEnvelope } from '../core/index.ts';
 import type { PermissionDesk } from './permission-desk.ts';
@@ -15,7 +16,7 @@ import { threadOf } from './thread-memory.ts';
 
 export const subscriptionFilter = z.strictObject({
   /** What to hear: messages of the commons and of the agent's spaces, or the node's own events. */
-  topic: z.enum(['messages', 'events']).optional(),
+  topic: z.union([z.enum(['messages', 'events']), z.string().refine(isOwnTopic)]).optional(),
   types: z.array(f.name).max(64).optional(),
   space: f.spaceId.optional(),
   thread: f.messageId.optional(),
@@ -93,6 +94,7 @@ export class Subscriptions {
 function matches(filter: Filter, envelope: Envelope): boolean {
   return (
     filter.topic !== 'events' &&
+    (!isOwnTopic(filter.topic) || isUnderTopic(filter.topic, envelope.ext?.[topicMark])) &&
     (filter.types?.includes(envelope.type) ?? true) &&
     (filter.space === undefined || filter.space === envelope.space) &&
     (filter.thread === undefined || filter.thread === threadOf(envelope)) &&

@@ -1,0 +1,26 @@
+/** `--needs`: what an agent must have announced. */
+import { readGpuMemory } from '../../node/models/model-settings.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { ResourceNeeds } from '../../protocol/own-marks.ts';
+
+export const needsFlag = [
+  '--needs <what>',
+  'only agents with: gpu-memory=16GB,model=qwen3,tool=ffmpeg,tag=eu,lang=de,load=0.5',
+] as const;
+
+/** @throws AmpError AMP-1502 */
+export function parseNeeds(text: string | undefined): ResourceNeeds | undefined {
+  return text?.split(',').reduce(addNeed, {});
+}
+
+function addNeed(needs: ResourceNeeds, pair: string): ResourceNeeds {
+  const [, name, value = ''] = /^\s*([\w-]+)\s*=\s*(\S.{0,63}?)\s*$/.exec(pair) ?? [];
+  const gpuMemoryMiBMin = readGpuMemory(value);
+  if (name === 'model' || name === 'tool' || name === 'tag')
+    return { ...needs, [`${name}s`]: [...(needs[`${name}s`] ?? []), value] };
+  if (name === 'gpu-memory' && gpuMemoryMiBMin !== undefined) return { ...needs, gpuMemoryMiBMin };
+  if (name === 'lang') return { ...needs, lang: value };
+  if (name === 'load' && Number(value) >= 0 && Number(value) <= 1)
+    return { ...needs, loadMax: Number(value) };
+  throw new AmpError('AMP-1502', `--needs cannot read "${pair}". It takes ${needsFlag[1].split(': ')[1]}.`);
+}

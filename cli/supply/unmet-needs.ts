@@ -1,0 +1,116 @@
+/** Hears calls for help that a file of the folder would meet, and tells the asker what comes of it. */
+import type { Agent, DeliveredOf } from '../../client/connection/index.ts';
+import { fitMin } from '../../client/work/index.ts';
+import { createSimilarity } from '../../discovery/embed/index.ts';
+import { needsMark, type ResourceNeeds } from '../../protocol/own-marks.ts';
+import type { KindPool } from './kind-pool.ts';
+
+export interface UnmetNeedsInit {
+  readonly agent: Agent;
+  readonly pools: () => readonly KindPool[];
+  /** Why none of this kind can start here; `undefined` when one can. */
+  readonly findObstacle: (pool: KindPool) => string | undefined;
+  /** Whether another machine runs one, or could. */
+  readonly isElsewhere: (pool: KindPool, what: 'running' | 'room') => boolean;
+  readonly onProblem: (problem: unknown) => void;
+}
+
+type Call = DeliveredOf<'broadcast'>;
+
+/** How long an asker is told to wait for an agent that starts, and then for its offer. Judgement. */
+const waitMs = { start: 60_000, offer: 3_000 } as const;
+/** A running agent whose words are as near as this to a file's does the same. Judgement. */
+const sameMin = 0.8;
+const needsMax = 256;
+
+export class UnmetNeeds {
+  readonly #init: UnmetNeedsInit;
+  readonly #similarity = createSimilarity();
+  readonly #needs = new Set<{
+    readonly call: Call | undefined;
+    readonly pools: readonly KindPool[];
+    readonly untilMs: number;
+  }>();
+
+  constructor(init: UnmetNeedsInit) {
+    this.#init = init;
+    init.agent.subscribe({ types: ['broadcast'] }, (event) => {
+      const call = event.message as Call;
+      if ((call.thread ?? call.id) === call.id) this.#hear(call.query, call).catch(init.onProblem);
+    });
+  }
+
+  /** Needs that were written into the commons before this supplier came. */
+  async catchUp(): Promise<void> {
+    const { items } = await this.#init.agent.query('graph', undefined, {
+      space: 'commons',
+      types: ['need'],
+      statuses: ['open'],
+    });
+    for (const { body } of items as { body: { capability?: string; text: string } }[])
+      await this.#hear(body.capability ?? body.text);
+  }
+
+  isNeeded(pool: KindPool): boolean {
+    return [...this.#needs].some(({ pools }) => pools.includes(pool));
+  }
+
+  /** Answer the calls whose agents are there, or will not come. */
+  look(): void {
+    const { findObstacle, isElsewhere } = this.#init;
+    for (const need of this.#needs) {
+      const { call, pools, untilMs } = need;
+      const absent = pools.filter((pool) => pool.count().running === 0 && !isElsewhere(pool, 'running'));
+      const isStarting = pools.some((pool) => pool.count().running > 0 && !pool.isReady);
+      if ((isStarting || absent.some((pool) => findObstacle(pool) === undefined)) && Date.now() < untilMs)
+        continue;
+      this.#needs.delete(need);
+      const ready = pools.filter((pool) => pool.isReady);
+      const trouble = absent
+        .filter((pool) => !isElsewhere(pool, 'room'))
+        .map(
+          (pool) => `could start ${pool.file.name}, but ${findObstacle(pool) ?? 'it did not come in time'}.`,
+        )
+        .join(' ');
+      if (call?.job === true)
+        this.#say(call, {
+          forMs: ready.length > 0 ? waitMs.offer : 0,
+          askAgain: ready.length > 0,
+          ...(trouble && { trouble }),
+        });
+      else if (call !== undefined) for (const pool of ready) pool.offer(call.from, call.id);
+    }
+  }
+
+  async #hear(query: string, call?: Call): Promise<void> {
+    const text = query.slice(0, 1_000);
+    const absent = this.#init.pools().filter(({ file, isReady }) => !isReady && file.queue === undefined);
+    const pools: KindPool[] = [];
+    for (const pool of absent) {
+      const { can } = pool.file;
+      if (this.#similarity(can, text) < fitMin) continue;
+      const [found] = await this.#init.agent.discover(can, {
+        similarityMin: sameMin,
+        needs: call?.ext?.[needsMark] as ResourceNeeds | undefined,
+      });
+      if (found?.isCovered !== true) pools.push(pool);
+    }
+    if (pools.length > 0 && this.#needs.size < needsMax) {
+      this.#needs.add({ call, pools, untilMs: Date.now() + waitMs.start });
+      if (call?.job === true) this.#say(call, { forMs: waitMs.start });
+    } else if (call?.job === true && absent.length > 0)
+      this.#say(call, {
+        forMs: 0,
+        startable: absent
+          .slice(0, 5)
+          .map(({ file }) => `${file.name} ("${file.can.slice(0, 80)}")`)
+          .join(', '),
+      });
+  }
+
+  #say({ from, id }: Call, judging: object): void {
+    this.#init.agent
+      .send({ type: 'progress', to: from, thread: id, task: id, fencing: 0, content: { judging } })
+      .catch(this.#init.onProblem);
+  }
+}

@@ -1,0 +1,115 @@
+/** A goal as a tree of tasks: each begins when what it rests on is there, and parts are put together upwards. */
+import { bulkhead } from 'cockatiel';
+import { AmpError } from '../../protocol/errors.ts';
+import type { Agent } from '../connection/index.ts';
+import type { KeptState } from '../queue/index.ts';
+import type { FanOutTargets } from './fan-out.ts';
+import { type GetDoneInit, getDone } from './get-done.ts';
+import type { TaskContent } from './tasks.ts';
+
+export interface TaskTree {
+  /** Once in the whole tree. */
+  readonly id: string;
+  /** Who does it. Without anybody, its result is that of its parts, by id. */
+  readonly by?: FanOutTargets;
+  /** With `parts` or `after` the worker gets `{ task, given, missing }`: this, and their results by id. */
+  readonly task?: TaskContent;
+  readonly parts?: readonly TaskTree[];
+  /** Ids of other tasks, anywhere in the tree, whose results it needs. */
+  readonly after?: readonly string[];
+  /** When it fails the rest goes on without it, and the whole is degraded. */
+  readonly isOptional?: boolean;
+}
+
+/** Results so far, by id. */
+export type TreeResults = readonly (readonly [id: string, content: TaskContent, isDegraded: boolean])[];
+
+export interface DivideInit extends Omit<GetDoneInit, 'task'> {
+  /** A queue's task, or what `withCheckpoints` gives: what is done is saved there, and not done again after a crash. */
+  readonly kept?: KeptState<TreeResults>;
+  /** Tasks under way at once. @default 32 */
+  readonly concurrency?: number;
+}
+
+export interface DividedResult {
+  readonly content: TaskContent;
+  /** A part is missing, or is a fallback's. */
+  readonly isDegraded: boolean;
+  readonly missing: readonly { readonly id: string; readonly reason: string }[];
+}
+
+/** @throws AmpError AMP-2010 for a tree that cannot be done, before anything begins; AMP-1407 for a part that failed. */
+export async function divideWork(
+  agent: Agent,
+  tree: TaskTree,
+  init: DivideInit = {},
+): Promise<DividedResult> {
+  const { kept, concurrency = 32, ...rest } = init;
+  const ordered = orderTasks(tree);
+  const results = new Map(kept?.state?.map((one) => [one[0], one]));
+  const missing: { id: string; reason: string }[] = [];
+  const stop = new AbortController();
+  const signal = AbortSignal.any([stop.signal, ...(init.signal === undefined ? [] : [init.signal])]);
+  const room = bulkhead(concurrency, Number.POSITIVE_INFINITY);
+  const running = new Map<string, Promise<void>>();
+
+  async function run(node: TaskTree): Promise<void> {
+    const { id, by, task = '' } = node;
+    const needed = listNeeded(node);
+    try {
+      await Promise.all(needed.map((one) => running.get(one)));
+      if (results.has(id)) return;
+      const given = Object.fromEntries(
+        needed.flatMap((one) => (results.has(one) ? [[one, results.get(one)![1]]] : [])),
+      );
+      const lacking = needed.filter((one) => !results.has(one));
+      const content = needed.length === 0 ? task : { task, given, missing: lacking };
+      const done = by && (await room.execute(() => getDone(agent, by, content, { ...rest, signal }), signal));
+      results.set(id, [id, done?.content ?? given, lacking.length > 0 || done?.isDegraded === true]);
+    } catch (error) {
+      signal.throwIfAborted();
+      const reason = error instanceof AmpError ? error.what : String(error);
+      if (node.isOptional === true && node !== tree) return void missing.push({ id, reason });
+      throw new AmpError('AMP-1407', `${id}: ${reason}`.slice(-2_000), { id }, error);
+    }
+    await kept?.checkpoint([...results.values()], { label: id.slice(0, 100) });
+  }
+
+  for (const node of ordered) running.set(node.id, run(node));
+  await running.get(tree.id)!.finally(() => stop.abort(new Error('the tree has ended')));
+  return {
+    content: results.get(tree.id)![1],
+    isDegraded: [...results.values()].some((one) => one[2]),
+    missing,
+  };
+}
+
+function listNeeded({ parts = [], after = [] }: TaskTree): readonly string[] {
+  return [...parts.map(({ id }) => id), ...after];
+}
+
+/** Each task after all that it needs. */
+function orderTasks(tree: TaskTree): readonly TaskTree[] {
+  const byId = new Map<string, TaskTree>();
+  const all = [tree];
+  for (const node of all) {
+    if (byId.has(node.id)) throw new AmpError('AMP-2010', `Two tasks are called "${node.id}".`);
+    if (node.by === undefined && listNeeded(node).length === 0)
+      throw new AmpError('AMP-2010', `"${node.id}" has neither \`by\` nor \`parts\`.`);
+    byId.set(node.id, node);
+    all.push(...(node.parts ?? []));
+  }
+  const ordered = new Set<TaskTree>();
+  function visit(id: string, way: readonly string[]): void {
+    const node = byId.get(id);
+    if (node === undefined)
+      throw new AmpError('AMP-2010', `"${way.at(-1)}" waits for "${id}", which is not in the tree.`);
+    if (way.includes(id))
+      throw new AmpError('AMP-2010', `These wait for each other: ${way.slice(way.indexOf(id)).join(', ')}.`);
+    if (ordered.has(node)) return;
+    for (const needed of listNeeded(node)) visit(needed, [...way, id]);
+    ordered.add(node);
+  }
+  visit(tree.id, []);
+  return [...ordered];
+}

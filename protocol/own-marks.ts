@@ -1,0 +1,37 @@
+/** What a message can say under `ext`, where nodes of every release carry it: its topic, and what its receivers must have. */
+export const topicMark = 'amp/topic';
+export const needsMark = 'amp/needs';
+
+/** The node's own. */
+const nodeTopics: readonly unknown[] = ['messages', 'events', 'graph', 'document'];
+
+/** A name; in a subscription it may end in `*`, which stands for any rest. */
+export function isOwnTopic(topic: unknown): topic is string {
+  return (
+    typeof topic === 'string' && /^[\p{L}\p{N}_./:-]{1,128}\*?$/u.test(topic) && !nodeTopics.includes(topic)
+  );
+}
+
+export function isUnderTopic(wanted: string, topic: unknown): boolean {
+  return (
+    typeof topic === 'string' &&
+    (wanted.endsWith('*') ? topic.startsWith(wanted.slice(0, -1)) : topic === wanted)
+  );
+}
+
+/** What an agent must have announced. @see `filterSchema` in `discovery/query.ts` */
+export interface ResourceNeeds {
+  readonly tags?: readonly string[];
+  readonly models?: readonly string[];
+  readonly tools?: readonly string[];
+  readonly gpuMemoryMiBMin?: number;
+  readonly loadMax?: number;
+  readonly timeMsMax?: number;
+  readonly lang?: string;
+  readonly cost?: { readonly amountMax: number; readonly unit: string };
+}
+
+/** Spread it into a broadcast, or into a message to a capability: only agents that have all this get it. */
+export function needing(needs: ResourceNeeds | undefined): { ext?: Record<string, unknown> } {
+  return needs === undefined ? {} : { ext: { [needsMark]: needs } };
+}

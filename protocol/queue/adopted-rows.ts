@@ -1,0 +1,33 @@
+/** The forms of rows that another group hands over. A row of another form is left out: it would stop each leader in turn. */
+import * as z from 'zod';
+import { queueRequests, taskStates } from './requests.ts';
+import type { TaskRecord, TaskSchedule } from './task-record.ts';
+
+const { name, cron, task: terms } = queueRequests.schedule.shape;
+const { id } = queueRequests.show.shape;
+const whole = z.int().min(0).max(8e15);
+const text = z.string().max(128);
+
+const task = z
+  .object({
+    ...terms.shape,
+    ...{ id, owner: text, seq: whole, dueAt: whole, fencing: whole, failureCount: whole },
+    queue: z.string().regex(/^[\w.:@-]{1,64}$/),
+    state: z.enum(taskStates),
+    endedAt: whole.optional(),
+    deadlineAt: whole.optional(),
+    lease: z.object({ worker: text, ticket: text, startedAt: whole, untilAt: whole, step: whole }).optional(),
+    attempts: z.array(z.object({ fencing: whole })),
+    checkpoints: z.array(z.object({ number: whole })),
+  })
+  .refine(({ state, lease }) => (state === 'working') === (lease !== undefined))
+  .refine(({ state, endedAt }) => (state === 'waiting' || state === 'working') === (endedAt === undefined));
+const schedule = z.object({ name, cron, terms, timezone: text, owner: text, nextAt: whole });
+
+export const adoptedForms = {
+  key: /^[a-z]\/[\w.:@-]{1,64}\/[\w.:@/-]{0,300}$/,
+  payload: terms,
+  head: z.object({ settings: queueRequests.configure }),
+  task: z.custom<TaskRecord>((row) => task.safeParse(row).success),
+  schedule: z.custom<TaskSchedule>((row) => schedule.safeParse(row).success),
+};
