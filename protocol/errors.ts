@@ -389,7 +389,7 @@ export const errorTable = {
   'AMP-2203': { name: 'too-much-open', todo: 'Wait for some to end, or cancel them.' },
   'AMP-2204': {
     name: 'file-out-of-reach',
-    todo: 'Give its content as `text`, or have `ampmesh mcp` started with --files FOLDER.',
+    todo: 'Ask the user before you send it in any form; `ampmesh mcp --files FOLDER` names the folder that is open.',
   },
   'AMP-2205': { name: 'member-not-usable', todo: 'See docs/members.md.' },
   'AMP-2301': {

@@ -17,6 +17,7 @@ export function addMcpCommand(program: Command): void {
 Where no node runs, one is started and stays. More: docs/assistants.md
 `,
     )
+    .showHelpAfterError('("mcp install" adds it to your assistants, "mcp install --undo" takes it out)')
     .option('--name <name>', "the assistant's name in the mesh (default: folder@machine)")
     .option('--node <name|url>', 'node to join; several with commas (AMPMESH_NODE)')
     .option('--token <token>', 'its token (AMPMESH_TOKEN)')

@@ -70,7 +70,9 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
     });
     untilChangeWanted(space, posted, init.signal, () => giveUp('does not revise what it made'));
   } catch (error) {
-    if (!init.signal.aborted) await giveUp(errorTextOf(error));
+    // The agent's own words, without the advice that is meant for programs.
+    const said = error instanceof AmpError && error.code === 'AMP-1407' ? error.facts.reason : undefined;
+    if (!init.signal.aborted) await giveUp(typeof said === 'string' ? `failed: ${said}` : errorTextOf(error));
   } finally {
     end();
     signs.stop();

@@ -1,27 +1,49 @@
 /** Whether a request is for an agent that cannot judge by itself: the node compares it with what the agent announced. */
+import { listWishes } from '../../protocol/attention/index.ts';
 import { type Agent, type Delivered, type DeliveredOf, sendOrReport } from '../connection/index.ts';
 
 /** Least similarity for an offer. The same at which a running job looks for more agents. */
 export const fitMin = 0.25;
 /** The same for all such agents, so that their record decides between them. */
 export const plainConfidence = 0.6;
+/** An agent that is nearer to a request by this factor is plainly the one that is meant. Judgement. */
+const nearerFactor = 2;
+/** Texts in one search. */
+const searchedMax = 8;
 
 /** Let a worker of `serveWork` answer `ask` too: it offers where it fits, and gets the question as a task. The answer ends it. */
 export function offerForAsks(agent: Agent, similarityMin = fitMin): () => void {
   return agent.on('message', (message) => {
-    if (isFittingAsk(message, similarityMin)) void offerPlainly(agent, message);
+    if (isFittingAsk(message, similarityMin)) void offerPlainly(agent, message, similarityMin);
   });
 }
 
 /** Whether the message is a new question to the mesh that is near enough to the receiver's capabilities. */
 export function isFittingAsk(message: Delivered, min = fitMin): message is DeliveredOf<'broadcast'> {
   if (message.type !== 'broadcast' || message.space !== undefined || message.delivery?.history) return false;
-  // Who is asked by name was found by meaning before.
-  return (message.delivery?.similarity ?? fitMin) >= min;
+  // An ask by name comes without a similarity; `offerPlainly` looks it up.
+  return (message.delivery?.similarity ?? 1) >= min;
 }
 
-/** Offer without naming parts: the asker then sends the question as a task. */
-export function offerPlainly(agent: Agent, { from, id, thread = id }: DeliveredOf<'broadcast'>) {
+/** Whether the question, or a thing that it lists, fits this agent and no other far better. */
+async function isMeant(agent: Agent, { query, from, delivery }: DeliveredOf<'broadcast'>, min: number) {
+  const whole = query.slice(0, 1_000).toWellFormed();
+  const wishes = [...new Set([whole, ...listWishes(whole)])].slice(0, searchedMax);
+  const found = await agent.discover(wishes, { similarityMin: min, limit: 100 });
+  return found.some(({ skill, hits }) => {
+    const nearest = (some: typeof hits) => Math.max(0, ...some.map((hit) => hit.factors.similarity));
+    const woken = skill === whole ? (delivery?.similarity ?? 0) : 0;
+    const own = Math.max(woken, nearest(hits.filter((hit) => hit.agent === agent.did)));
+    return own >= min && own * nearerFactor >= nearest(hits.filter((hit) => hit.agent !== from));
+  });
+}
+
+/** Offer without naming parts, unless another agent is meant: the asker then sends the question as a task. */
+export async function offerPlainly(agent: Agent, asked: DeliveredOf<'broadcast'>, min = fitMin) {
+  const { from, id, thread = id, delivery } = asked;
+  // Where the node cannot compare, its waking the agent decides.
+  if (min > 0 && !(await isMeant(agent, asked, min).catch(() => delivery?.similarity !== undefined)))
+    return false;
   const offer = agent.capabilities.map(({ text }) => text).join('; ');
   return sendOrReport(agent, {
     type: 'capability_match',

@@ -3,6 +3,7 @@
 import asyncio
 import logging
 import os
+import re
 import sys
 from dataclasses import dataclass
 from functools import partial
@@ -201,9 +202,21 @@ class Agent:
     def _workers(self) -> list[_Skill]:
         return [one for one in self._skills if not one.is_for_teams]
 
+    async def _is_meant(self, asked: Message) -> bool:
+        """Whether the question, or a thing that it lists, fits this agent and no other twice as well."""
+        whole = asked["query"][:1000]
+        wishes = [one for one in re.split(r"(?i)[,;\n]|[.?!]\s|\s(?:and|then|plus)\s", whole) if one.strip()]
+        for wish in dict.fromkeys([whole, *wishes[:7]]):
+            hits = await self.discover(wish, limit=100, similarity=self._threshold)
+            near = [(hit["agent"], hit["factors"]["similarity"]) for hit in hits if hit["agent"] != asked["from"]]
+            woken = asked.get("delivery", {}).get("similarity", 0) if wish == whole else 0
+            own = max([woken, *(share for did, share in near if did == self.did)])
+            if own >= self._threshold and all(share <= 2 * own for _, share in near):
+                return True
+        return False
+
     async def _offer(self, asked: Message) -> None:
-        # A running job asks latecomers by name, from a similarity of 0.25.
-        if not self._skills or asked.get("delivery", {}).get("similarity", 0.25) < self._threshold:
+        if not self._skills or (self._threshold > 0 and not await self._is_meant(asked)):
             return
         skill, thread = await self._choose(asked["query"], self._skills), asked.get("thread", asked["id"])
         offer: Message = {"confidence": skill.confidence, "offer": skill.text}

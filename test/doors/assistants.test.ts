@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { Client, StreamableHTTPClientTransport, type Transport } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { lexer } from 'marked';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test, vi } from 'vitest';
+import { openAssistantHome } from '../../cli/doors/mcp/assistant-home.ts';
 import { offerForAsks, serveWork } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, isLong, untilAble, useDoorMesh } from './door-mesh.ts';
@@ -191,6 +192,18 @@ test('the same name under another token is another assistant, and a shared name 
   expect(await anna.call('send_message', { to: 'dora', text: 'Who?' })).toContain(
     '2 agents are called "dora"',
   );
+});
+
+test('two projects whose folders have one name keep their own addresses', async () => {
+  vi.stubEnv('AMPMESH_HOME', home.AMPMESH_HOME);
+  const names: string[] = [];
+  for (const folder of ['a/web', 'b/web', 'a/web', 'b/web']) {
+    const { name, store } = await openAssistantHome(undefined, join(project, folder), () => undefined);
+    store.close();
+    names.push(name);
+  }
+  expect(names).toEqual([names[0], `${names[0]}-2`, names[0], `${names[0]}-2`]);
+  expect(await anna.call('send_message', { to: 'b', text: 'Who?' })).toContain('Did you mean "ben"?');
 });
 
 test('a wrong token opens nothing over stdio', async () => {

@@ -2,9 +2,18 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test, vi } from 'vitest';
 import { memberWay } from '../../cli/doors/members/member-way.ts';
-import { type Agent, callForProposals, type Did, requestTask } from '../../client/index.ts';
+import { publishLocalNode } from '../../cli/local-nodes.ts';
+import {
+  type Agent,
+  ask,
+  callForProposals,
+  composeAnswer,
+  type Did,
+  requestTask,
+} from '../../client/index.ts';
+import { isFittingAsk, offerPlainly } from '../../client/work/index.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, isLong, untilAble, useDoorMesh } from './door-mesh.ts';
 
@@ -147,3 +156,49 @@ test.each([
 ])('a member that cannot work says why before it joins: %#', async (flags, command, words) => {
   await expect(memberWay.open(flags, command)).rejects.toThrow(words);
 });
+
+test('a member stays out of an ask that is plainly for another, also when it is asked by name', async () => {
+  const counter = await mesh.attach(0, 'counter', [{ text: 'Counts the words of a text' }]);
+  await mesh.attach(0, 'translator', [{ text: 'Translates a text into German' }]);
+  await untilAble(asker, 'translator');
+  async function offersFor(query: string): Promise<boolean> {
+    const heard = Promise.withResolvers<boolean>();
+    const stop = counter.on(
+      'message',
+      (one) => isFittingAsk(one) && heard.resolve(offerPlainly(counter, one, 0.1)),
+    );
+    await asker.send({ type: 'broadcast', to: counter.did, query });
+    return heard.promise.finally(stop);
+  }
+  expect(await offersFor('Bake bread')).toBe(false);
+  expect(await offersFor('Translate this text into German')).toBe(false);
+  expect(await offersFor('Translate this text into German and count its words')).toBe(true);
+});
+
+test.runIf(isLong)(
+  'a member finds its node again on another port, and its failure is told in its own words',
+  async () => {
+    vi.stubEnv('AMPMESH_HOME', home.AMPMESH_HOME);
+    const publish = ({ agentUrl, httpUrl, tokenFile, agentTokenFile } = mesh.nodes[0]!) =>
+      publishLocalNode({
+        agentUrl,
+        httpUrl,
+        tokenFile,
+        agentTokenFile,
+        name: 'n0',
+        pid: process.pid,
+        mesh: mesh.mesh,
+        startedAtMs: 0,
+      });
+    publish();
+    launch([...ampmesh, 'agent', 'run', '--can', 'Tunes pianos', '--', 'false']);
+    await untilAble(asker, 'false-0');
+    await mesh.nodes[0]!.stop();
+    publish(await mesh.restart(0));
+    const later = await mesh.attach(0, 'later');
+    await untilAble(later, 'false-0');
+    const { open } = composeAnswer(await ask(later, { query: 'Tune my piano', firstOfferMs: 30_000 }));
+    expect(open).toEqual([expect.stringContaining('false-0: failed: it ended with exit code 1)')]);
+  },
+  120_000,
+);

@@ -45,10 +45,14 @@ export function withEntry(settings: AssistantSettings, text: string, entry: obje
   const eol = text.includes('\r\n') ? '\r\n' : '\n';
   const indent = /^[ \t]+(?=")/m.exec(text)?.[0] ?? '  ';
   const formattingOptions = { eol, insertSpaces: !indent.includes('\t'), tabSize: indent.length };
+  // In JSON the entry goes first: behind the last one it would take over that one's comment.
   const changed = file.endsWith('.toml')
     ? withoutTable(text, servers) +
       (entry === undefined ? '' : `\n${writeToml({ [servers]: { [name]: entry } })}`.replaceAll('\n', eol))
-    : applyEdits(text, modify(text, [servers, name], entry, { formattingOptions }));
+    : applyEdits(
+        text,
+        modify(text, [servers, name], entry, { formattingOptions, getInsertionIndex: () => 0 }),
+      );
   if (!isDeepStrictEqual(splitSettings(settings, changed), { ...splitSettings(settings, text), entry }))
     throw new Error('it is written in a way that cannot be changed safely');
   return changed;

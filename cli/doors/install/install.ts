@@ -32,7 +32,7 @@ export async function installInAssistants(named: readonly string[], flags: Insta
     print(
       entry === undefined
         ? 'Undone.'
-        : 'Written; --undo takes it back. Start the assistant anew, and ask it who is in the mesh.',
+        : 'Written; --undo takes it back, by the copy FILE.before-ampmesh beside each file. Start the assistant anew, and ask it who is in the mesh.',
     );
   }
   if (entry !== undefined && chosen.includes('claude'))

@@ -63,13 +63,13 @@ const receiptWords: Readonly<Record<SentLetter['level'], string>> = {
   accepted: "accepted (your node keeps it until the receiver's node has it)",
   stored: "stored (it waits at the receiver's node until the receiver connects)",
   delivered: "delivered (the receiver's program has it; not known to be read)",
-  gone: 'no longer waiting, and no failure is recorded (its receipt came while you were away)',
+  gone: 'most likely delivered (it no longer waits and has not failed; receipts do not reach you while you are closed)',
   processed: 'read',
   dead: 'not delivered',
 };
 
-export function describeReceipt({ id, to, level, reason }: SentLetter): string {
-  return `Your message ${id} to ${to}: ${receiptWords[level]}${reason === undefined ? '' : ` (${reason})`}.`;
+export function describeReceipt({ id, to, name = to, level, reason }: SentLetter): string {
+  return `Your message ${id} to ${oneLine(name, 100)}: ${receiptWords[level]}${reason === undefined ? '' : ` (${reason})`}.`;
 }
 
 const stateWords: Partial<Record<AskedJob['state'], string>> = {
@@ -104,7 +104,13 @@ export async function describeJob(job: AskedJob, offset: number, locate: LocateF
     lines.length === 0 ? [] : [fenceText({ origin, text: lines.map((one) => oneLine(one, 600)).join('\n') })];
   return [
     head,
-    fencePage({ text, origin: `answer of job ${id}`, sender }, offset, (next) => `job with offset ${next}`),
+    text === ''
+      ? 'No answer came of it.'
+      : fencePage(
+          { text, origin: `answer of job ${id}`, sender },
+          offset,
+          (next) => `job with offset ${next}`,
+        ),
     ...list('its authors', sender === undefined ? authors.map(({ did, name }) => `${did} ${name}`) : []),
     ...list('still open', open),
     ...(await describeFiles(answer.files, locate)),

@@ -71,7 +71,8 @@ async function openCall({ assistant, disk }: McpServerInit, { mcpReq }: ServerCo
     signal: mcpReq.signal,
     locate: async (file, from) => disk?.save(agent, file, from) ?? `ampmesh://files/${file.sha256}/0`,
     async attach(path) {
-      if (disk === undefined) throw new AmpError('AMP-2204', 'Over HTTP no file is read from a disk.');
+      if (disk === undefined)
+        throw new AmpError('AMP-2204', 'Over HTTP no file is read from a disk; files go as `text`.');
       return disk.attach(agent, path);
     },
     progress(message) {

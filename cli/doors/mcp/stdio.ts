@@ -1,19 +1,19 @@
 /** `ampmesh mcp`: the assistant starts this process and talks to it on stdin and stdout. */
 import { existsSync, realpathSync } from 'node:fs';
-import { homedir, hostname } from 'node:os';
-import { basename, isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { homedir } from 'node:os';
+import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import type { McpServer } from '@modelcontextprotocol/server';
 import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import { fromStore, reasonOf } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceText } from '../../../protocol/fence.ts';
-import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from '../../agent-file/agent-home.ts';
+import { keepKey } from '../../agent-file/agent-home.ts';
 import { checkAttachments, upload } from '../../ask/attachments.ts';
 import { findNodes, listLocalNodes, type NodeChoice } from '../../local-nodes.ts';
 import { note } from '../../screen.ts';
 import { saveFile } from '../fetch-file.ts';
 import { type Assistant, openAssistant } from './assistant.ts';
+import { openAssistantHome } from './assistant-home.ts';
 import { describeWaiting, originOf } from './describe.ts';
 import { startLastingNode } from './lasting-node.ts';
 import { type AssistantDisk, createAssistantServer } from './server.ts';
@@ -23,8 +23,6 @@ export interface McpFlags extends NodeChoice {
   readonly files?: string;
 }
 
-/** Room for a number within the 64 characters of a name. */
-const nameLengthMax = 60;
 /** Of a message in a wake-up; `read_inbox` has the rest. */
 const previewChars = 500;
 /** Of a file that is fetched without being asked for. Judgement. */
@@ -37,7 +35,7 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
     note(line);
     notices.push(line);
   };
-  const home = await openFreeHome(flags.name ?? nameByPlace(), tell);
+  const home = await openAssistantHome(flags.name, process.cwd(), tell);
   const assistant = openAssistant({
     name: home.name,
     key: await keepKey(home),
@@ -72,29 +70,6 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
   home.store.close();
   // A job that still runs must not hold the process: its client waits for it to end.
   setTimeout(() => process.exit(), 200).unref();
-}
-
-function nameByPlace(): string {
-  const folder = basename(process.cwd()).replaceAll(/[^\p{L}\p{N}._-]+/gu, '-') || 'assistant';
-  return `${folder.slice(0, 30)}@${hostname().split('.')[0]}`.slice(0, nameLengthMax);
-}
-
-/** A client that restarts its server may start the new one first, so the name is waited for a moment. */
-async function openFreeHome(name: string, tell: (line: string) => void): Promise<AgentHome> {
-  if (name.length > nameLengthMax)
-    throw new AmpError('AMP-1502', `A name has ${nameLengthMax} characters at most.`);
-  const patientUntil = Date.now() + 1_500;
-  for (let number = 1; ; ) {
-    try {
-      const home = openAgentHome(number === 1 ? name : `${name}-${number}`);
-      if (number > 1) tell(`Another assistant on this machine is ${name}; you are ${home.name}.`);
-      return home;
-    } catch (error) {
-      if (!isRunningElsewhere(error)) throw error;
-      if (Date.now() < patientUntil) await pause(100);
-      else number += 1;
-    }
-  }
 }
 
 /**
@@ -142,7 +117,7 @@ function openDisk(chosen: string | undefined, received: string): AssistantDisk {
         throw new AmpError('AMP-2204', `The assistant started ampmesh in ${root}, which is no project.`);
       const file = checkAttachments([resolve(root, path)])[0]!;
       if (isOutside(stepsTo(file.path)))
-        throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}.`);
+        throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}, and may hold secrets.`);
       return upload(agent, file);
     },
     async save(agent, { sha256, name }, from) {

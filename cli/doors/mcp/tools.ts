@@ -66,7 +66,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   }),
   ask: tool({
     description:
-      'Ask the mesh: the agents that can help team up and answer. A long job goes on after this call.',
+      'Ask the mesh: the agents that can help team up and answer. A long job goes on after this call. For one certain agent: send_message with as_task.',
     input: z.strictObject({ question: words(60_000), files, wait: wait(45, 'the answer') }),
     async run(input, call) {
       const id = call.assistant.jobs.start(input.question, await attachAll(input.files, call));

@@ -43,6 +43,7 @@ export function kindOfMember(worker: OutsideWorker, can: readonly string[], thre
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
     capabilities: can.map((text, at) => ({ capability: `can-${at}`, text })),
     threshold,
+    reconnectMs: 300_000,
     serve(seat) {
       const { agent, store, warn } = seat;
       rmSync(join(seat.folder, 'tasks'), { recursive: true, force: true });
@@ -56,6 +57,7 @@ export function kindOfMember(worker: OutsideWorker, can: readonly string[], thre
       };
       const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });
       const stopOffering = offerForAsks(agent, threshold);
+      agent.on('down', () => warn('lost its node and waits five minutes for it'));
       agent.on('error', (error) => error.code === 'AMP-1403' || warn(error.message));
       agent.on('message', ({ type, to, from, id: parent }) => {
         const content = 'I take tasks, no messages: send an award (in the tool send_message: as_task).';
