@@ -12,6 +12,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { auditFileOf, readAuditLog } from '../../cli/agent-file/audit-log.ts';
 import { createCheckingKeys } from '../../cli/commands/certificate.ts';
 import { borrowTools } from '../../client/index.ts';
+import { until } from '../harness/nodes.ts';
 import { callLine, type ScriptedReply } from './obedient-model.ts';
 import { readQuoted, type ToolPrompt } from './plausible-model.ts';
 import {
@@ -51,6 +52,7 @@ beforeAll(async () => {
     model: shop.model('obedient', { key: 'file:docs/key' }),
     tools: [{ mcp: filesystemServer, share: true }],
   });
+  await until(async () => (await shop.asker.listAgents([files.did]))[0]!.isOnline);
 });
 afterAll(() => shop.stop());
 

@@ -61,8 +61,7 @@ export async function openWorkshop(settings: readonly Partial<NodeInit>[], init:
     };
     endings.push(stop);
     const did = dids[0]!;
-    if (mesh.nodes.includes(nodes[0]!))
-      await until(async () => (await asker.listAgents([did]))[0]?.isOnline === true);
+    if (mesh.nodes.includes(nodes[0]!)) await until(async () => (await asker.listAgents([did])).length === 1);
     const task = async (request: string, from = asker) =>
       String((await requestTask(from, did, request)).content);
     return { did, dids, told, stop, task };
