@@ -152,7 +152,10 @@ export const errorTable = {
   },
   'AMP-1404': { name: 'not-the-owner', todo: 'Ask an owner of the space to do this.' },
   'AMP-1405': { name: 'space-closed', todo: 'Open another space: this one is closed.' },
-  'AMP-1406': { name: 'nobody-offered', todo: 'Say it in other words, or start agents that can do it.' },
+  'AMP-1406': {
+    name: 'nobody-offered',
+    todo: 'Mend any agent that is named as failing; else say it in other words, or start agents that can do it.',
+  },
   'AMP-1407': {
     name: 'task-not-done',
     todo: 'Give the task to another agent, or change what `facts.reason` names.',

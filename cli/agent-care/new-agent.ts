@@ -22,7 +22,8 @@ const more = `# instructions: Short sentences. Say when something is unclear.
 # memory: true
 # budget: { tokens: 200000 }        # a day
 # tools:
-#   - mcp: npx -y @modelcontextprotocol/server-filesystem ./docs
+#   - mcp: npx -y @modelcontextprotocol/server-filesystem ./docs      # a folder that exists
+#     only: [list_directory, read_text_file, write_file]              # each tool costs tokens in each call
 `;
 
 export async function writeNewAgents(given: readonly string[], flags: NewAgentFlags): Promise<void> {

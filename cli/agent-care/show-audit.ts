@@ -46,7 +46,9 @@ export async function showUsage(
   flags: { readonly by: 'name' | 'work' | 'asker' | 'day'; readonly json?: boolean },
 ): Promise<void> {
   const sums = new Map<string, Record<'calls' | 'errors' | 'tokens' | 'cost' | 'tookMs', number>>();
+  const titles = new Map<string, string>();
   for await (const call of readCalls(said)) {
+    if (flags.by === 'work') titles.set(call.work, `…${call.work.slice(-6)} ${call.about}`);
     const key = flags.by === 'day' ? new Date(call.at).toISOString().slice(0, 10) : call[flags.by];
     const sum = sums.get(key) ?? { calls: 0, errors: 0, tokens: 0, cost: 0, tookMs: 0 };
     sums.set(key, sum);
@@ -58,7 +60,7 @@ export async function showUsage(
   }
   if (flags.json === true) return print(json([...sums].map(([key, sum]) => ({ [flags.by]: key, ...sum }))));
   const rows = [...sums].map(([key, { calls, errors, tokens, cost, tookMs }]) =>
-    [key, calls, errors, tokens, cost.toFixed(6), Math.round(tookMs / calls)].map(String),
+    [titles.get(key) ?? key, calls, errors, tokens, cost.toFixed(6), Math.round(tookMs / calls)].map(String),
   );
   print(table([flags.by, 'calls', 'errors', 'tokens', 'cost', 'mean ms'], rows));
 }

@@ -28,6 +28,8 @@ export interface AuditLine extends AuditedCall {
   /** Integer Unix ms. */
   readonly at: number;
   readonly work: string;
+  /** The first words of the request. */
+  readonly about: string;
   readonly asker: string;
   readonly trace?: string | undefined;
   /** SHA-256 of the line before; of nothing for the first. */
@@ -49,12 +51,13 @@ export function openAuditLog(
   const file = auditFileOf(folder);
   let last = readLastLine(file);
   let written = Promise.resolve();
-  const record: Audit = (call, { id, asker, trace }) => {
+  const record: Audit = (call, { id, asker, trace, request }) => {
     const said = {
       at: Date.now(),
       ...call,
       name: oneLine(call.name.toWellFormed(), 200),
       work: id,
+      about: oneLine(request.slice(0, 1_000), 60).toWellFormed(),
       asker,
       trace,
       agent: agent.did,

@@ -11,8 +11,8 @@ import { type ModelChoice, providerUrls } from './agent-fields.ts';
 
 /** What a server says about a refusal, in one line of the author's terminal. */
 const reasonLengthMax = 300;
-/** For a first sign of the server, ms. Judgement: a hosted one answers in less. */
-const greetingMs = 5_000;
+/** For a first sign of the server, ms. A refusal comes at once; this is for a busy machine. Judgement. */
+const greetingMs = 30_000;
 /** A model that repeats itself without end is stopped after so many seconds, or characters. Judgement. */
 const timeoutDefault = 900;
 const answerLengthMax = 8_000_000;

@@ -1,5 +1,6 @@
 /** `ampmesh approvals`: what agents put to a person, and the person's answers. */
 import type { Command } from 'commander';
+import { stringify } from 'yaml';
 import type { PendingApproval } from '../../node/runtime/deciding/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
@@ -93,7 +94,11 @@ async function show(id: string, flags: ApprovalFlags): Promise<void> {
     print('would say', block(JSON.stringify(said, null, 2), quoted));
   } else {
     if (one.space !== undefined) field('space', one.space);
-    if (one.opinions !== undefined) print('opinions', block(JSON.stringify(one.opinions, null, 2), quoted));
+    // As YAML a text that a tool is to write keeps its lines.
+    if (typeof one.opinions === 'object' && one.opinions !== null && 'arguments' in one.opinions)
+      print('would call', block(stringify(one.opinions, { lineWidth: 0 }).trimEnd(), quoted));
+    else if (one.opinions !== undefined)
+      print('opinions', block(JSON.stringify(one.opinions, null, 2), quoted));
   }
   if (one.answer !== undefined) field('answer', JSON.stringify(one.answer));
 }

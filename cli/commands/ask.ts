@@ -136,6 +136,8 @@ export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolea
 /** Who can answer a question about a file offers only when it is there. */
 function adviseFile(error: unknown): unknown {
   if (!(error instanceof AmpError) || error.code !== 'AMP-1406') return error;
+  // Agents that failed say why: no file is missing.
+  if (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) return error;
   const what = `${error.what} If you ask about a file, attach your file with --attach FILE.`;
   return new AmpError(error.code, what, error.facts, error);
 }

@@ -83,6 +83,8 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
   function schedule(): void {
     if (job.aborted) return;
     if (isLooking) {
+      // Work for a job that is over must not spend or write any more.
+      if (space.isClosed || space.view().isDissolved) return components.onDone();
       isDirty = true;
       interruptOnConcern();
       return;
@@ -135,12 +137,15 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
 
   /** Pause, and say meanwhile that one is still at it; after the last try its part is given up by name. */
   async function fail(error: unknown): Promise<void> {
-    if (error instanceof BudgetUsedUp)
-      return components.giveUp(pending(), { text: error.message, isOutOfBudget: true });
-    components.onProblem(error);
-    const pauseMs = tries.failed(error, Date.now());
     pause?.end();
     pause = undefined;
+    if (error instanceof BudgetUsedUp) {
+      const reason = { text: error.message, isOutOfBudget: true };
+      if (error.isFinal) ended = reason;
+      return components.giveUp(pending(), reason).catch(components.onProblem);
+    }
+    components.onProblem(error);
+    const pauseMs = tries.failed(error, Date.now());
     if (pauseMs !== undefined) {
       pause = { untilMs: Date.now() + pauseMs, end: signs.begin(pending, 0) };
       return lookAgainIn(pauseMs);

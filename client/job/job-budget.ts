@@ -44,6 +44,8 @@ export function createJobBudget(
   const waiting: DeliveredOf<'progress'>[] = [];
   /** Requests for a grant: a member repeats one, since the asker may have moved. */
   const heard = new Set<string>();
+  /** Of each grant that is not settled: what its holder has spent so far. */
+  const unsettled = new Map<string, readonly [Did, Spending]>();
   /** Of each open grant: when it counts as spent. */
   const timers = new Map<string, ReturnType<typeof setTimeout>>();
 
@@ -70,6 +72,7 @@ export function createJobBudget(
   function settle(from: Did, grant: string, said: unknown): void {
     clearTimeout(timers.get(grant));
     timers.delete(grant);
+    unsettled.delete(grant);
     const spent = readSpending(said);
     const amount = toAmount(spent, 0);
     if (Object.keys(spent).length > 0) {
@@ -115,6 +118,8 @@ export function createJobBudget(
         if (message.type !== 'progress' || message.to !== agent.did || message.space !== space) return;
         const said = typeof message.content === 'object' ? message.content : {};
         if (said.spent !== undefined) settle(message.from as Did, message.parent ?? '', said.spent);
+        if (said.spentSoFar !== undefined && message.parent !== undefined && timers.has(message.parent))
+          unsettled.set(message.parent, [message.from as Did, readSpending(said.spentSoFar)]);
         const id = said.wantsGrant === true ? message.id : said.stillWants;
         if (typeof id !== 'string' || heard.has(id)) return;
         heard.add(id);
@@ -127,8 +132,10 @@ export function createJobBudget(
       };
     },
     spent() {
-      const by = [...reports].map(([one, spent]) => ({ agent: one, ...spent }));
-      return { ...[...reports.values()].reduce(addSpending, {}), by };
+      const all = new Map(reports);
+      for (const [one, spent] of unsettled.values()) all.set(one, addSpending(all.get(one) ?? {}, spent));
+      const by = [...all].map(([one, spent]) => ({ agent: one, ...spent }));
+      return { ...[...all.values()].reduce(addSpending, {}), by };
     },
   };
 }

@@ -13,8 +13,12 @@ export interface Grant {
 
 /** The asker grants nothing more. */
 export class BudgetUsedUp extends Error {
-  constructor() {
-    super('the budget is used up');
+  /** The expert itself found that no grant is enough: it is not asked again in this job. */
+  readonly isFinal: boolean;
+
+  constructor(lack?: string) {
+    super(`the budget is used up${lack === undefined ? '' : ` (${lack})`}`);
+    this.isFinal = lack !== undefined;
   }
 }
 
@@ -41,6 +45,8 @@ export function createPurse({ agent, space, job, onProblem }: PurseComponents): 
   /** Waits while others have all that is left, for as long as the job lasts. */
   async function ask(): Promise<{ readonly request: string; readonly budget: Spending }> {
     const answered = Promise.withResolvers<unknown>();
+    // The job may end before anybody waits for the answer.
+    answered.promise.catch(() => undefined);
     const answers = new Map<string, unknown>();
     let request = '';
     const stop = agent.on('message', (message) => {
@@ -75,10 +81,12 @@ export function createPurse({ agent, space, job, onProblem }: PurseComponents): 
         budget: granted?.budget,
         spend(used) {
           spent = addSpending(spent, { calls: 1, ...used });
+          // At once: the job may end while its expert still waits for a tool or a person.
+          const said = granted === undefined ? { spent: { calls: 1, ...used } } : { spentSoFar: spent };
+          if (!job.aborted) tell(said, granted?.request).catch(onProblem);
         },
         close() {
-          if (granted === undefined && Object.keys(spent).length === 0) return;
-          tell({ spent }, granted?.request).catch(onProblem);
+          if (granted !== undefined) tell({ spent }, granted.request).catch(onProblem);
         },
       };
     },

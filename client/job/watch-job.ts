@@ -139,7 +139,10 @@ export function describeResult(
     id: facts.id,
     space: space.id,
     end: facts.end,
-    unmet: facts.unmet,
+    unmet: facts.unmet.map((one) => ({
+      ...(one.why === 'missing' ? findLastDoing(space, one.id) : {}),
+      ...one,
+    })),
     openConcerns: facts.openConcerns,
     outdated: facts.outdated,
     unread: listUnread(view.files, offers),
@@ -152,4 +155,15 @@ export function describeResult(
     view,
     durationMs: Date.now() - facts.startedAtMs,
   };
+}
+
+/** What the maker of a missing part was at when the job ended, such as waiting for a person. */
+function findLastDoing(space: Space, part: string): { readonly reason: string } | undefined {
+  const makers: readonly string[] = space.view().providers.get(part) ?? [];
+  const said = space.entries().flatMap((entry) => {
+    const doing = entry.type === 'progress' && typeof entry.content === 'object' && entry.content.doing;
+    if (typeof doing !== 'string' || !makers.includes(entry.from)) return [];
+    return [{ reason: `last heard of ${entry.name ?? entry.from.slice(-8)}: ${doing.slice(0, 300)}` }];
+  });
+  return said.at(-1);
 }

@@ -15,6 +15,8 @@ export interface Errand {
   left?(): Spending;
   /** Charge the asker. */
   spend?(used: Spending): void;
+  /** The asker hears of charges only with the result: after a restart they are made again. */
+  readonly isBilledAtEnd?: boolean;
   /** Tell whoever waits what the agent is at, in a line. */
   onDoing?(line: string): void;
 }
@@ -36,7 +38,10 @@ export interface AuditedCall {
 }
 
 /** Resolves once the call is written down; never rejects. */
-export type Audit = (call: AuditedCall, errand: Pick<Errand, 'id' | 'asker' | 'trace'>) => Promise<void>;
+export type Audit = (
+  call: AuditedCall,
+  errand: Pick<Errand, 'id' | 'asker' | 'trace' | 'request'>,
+) => Promise<void>;
 
 /** Wait for what `start` resolves, unless `signal` ends first. What `start` returns is called in either case. */
 export async function waitUnlessAborted<T>(

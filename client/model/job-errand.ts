@@ -21,7 +21,7 @@ export function errandOfIntent({ ask, asker, query, signal, spend }: Intent, jou
   return {
     id: ask?.id ?? makeId(),
     asker,
-    request: query,
+    request: `(whether to offer) ${query}`,
     trace: ask?.trace,
     signal: signal ?? new AbortController().signal,
     spend: (used) => spend?.(used),

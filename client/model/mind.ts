@@ -84,8 +84,7 @@ export function createMind(parts: MindComponents): Mind {
     const key = keyOf(given, thought.step);
     const progress = journal.load<Progress>(key) ?? { turns: [], spent: {}, run };
     if (progress.run !== run && progress.answer === undefined) {
-      // Spending is reported with the answer: the asker has not heard of what the earlier run used.
-      given.spend?.(progress.spent);
+      if (given.isBilledAtEnd === true) given.spend?.(progress.spent);
       journal.save(key, Object.assign(progress, { run }));
       given.onDoing?.(`goes on after step ${progress.turns.length}`);
     }

@@ -93,17 +93,18 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
     try {
       return await use(errand);
     } catch (error) {
-      if (error instanceof AmpError && error.facts.isAskers === true) throw askForMore(situation);
+      if (error instanceof AmpError && error.facts.isAskers === true)
+        throw askForMore(situation, String(error.facts.figures));
       if (!isBusy(error)) countDetour(situation);
       throw error;
     }
   }
 
   /** A grant is only a share of the job's budget. The next try gets a new one, and goes on where this one stopped. */
-  function askForMore({ view }: Situation): Error {
+  function askForMore({ view }: Situation, figures: string): Error {
     const count = (mind.journal.load<number>(`grants ${view.goalId}`) ?? 0) + 1;
     mind.journal.save(`grants ${view.goalId}`, count);
-    if (count > furtherGrantsMax) return new BudgetUsedUp();
+    if (count > furtherGrantsMax) return new BudgetUsedUp(`its share for the next call, in ${figures}`);
     return new Error('Its share of the asker’s budget is used up: it asks for another.');
   }
 

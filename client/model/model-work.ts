@@ -99,6 +99,7 @@ function errandOf(work: Work, trace: string | undefined, onNote: ModelAgentInit[
     space: work.space?.id,
     trace,
     signal: work.signal,
+    isBilledAtEnd: true,
     left: () => ({ tokens: work.left().tokens, cost: work.left().moneyMicros / 1e6 }),
     spend: ({ tokens = 0, cost = 0 }) => work.spend({ tokens, moneyMicros: Math.round(cost * 1e6) }),
     onDoing(doing) {

@@ -148,6 +148,20 @@ describe('budgets', () => {
     ).toBeLessThanOrEqual(3_000);
   });
 
+  test.runIf(isLongRun)(
+    'an asker’s that pays for no part ends the job, and says what was needed',
+    async () => {
+      await shop.start('poor', {});
+      await shop.start('poorer', { can: 'Checks documents' });
+      const { end, unmet } = await ask(shop.asker, {
+        query: 'Keep and check documents',
+        budget: { tokens: 800 },
+        deadlineMs: 70_000,
+      });
+      expect([end, unmet[0]!.reason]).toEqual(['budget', expect.stringMatching(/\d+ left, \d+ needed/)]);
+    },
+  );
+
   test('a model that calls tools without end is stopped', async () => {
     const agent = await shop.start('restless', { memory: true, budget: { steps: 3 } });
     await expect(agent.task(callLine('archive_search', { query: 'x' }).repeat(9))).rejects.toThrow(
@@ -218,7 +232,7 @@ describe('memory', () => {
 });
 
 describe('among others', () => {
-  test('parts line up by meaning, and a concern is raised and answered', async () => {
+  test.runIf(isLongRun)('parts line up by meaning, and a concern is raised and answered', async () => {
     await shop.start('second', {
       can: 'Writes the API of kiosks',
       requires: 'the data model',

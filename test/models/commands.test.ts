@@ -35,27 +35,30 @@ beforeAll(async () => {
 afterEach(() => shop.stopAgents());
 afterAll(() => shop.stop());
 
-test('three commands lead from an empty folder, without a node, to an answer by two agents', async () => {
-  const place = {
-    cwd: mkdtempSync(join(shop.folder, 'empty-')),
-    home: 'fresh',
-    env: { AMPMESH_MODEL_URLS: shop.server.url },
-  };
-  const input = 'writer, critic\nWrites requirements for shops\nFinds risks of shops\nplausible\n';
-  const made = await shop.ampmesh(['agent', 'new'], { ...place, input }).ended;
-  expect(made.stdout, made.stderr).toContain('ampmesh agent run writer.yaml critic.yaml');
-  const agents = shop.ampmesh(['agent', 'run', 'writer.yaml', 'critic.yaml'], place);
-  await Promise.all(['writer-0', 'critic-0'].map(agents.joined));
-  const { exitCode, stdout, stderr } = await shop.ampmesh(
-    ['ask', 'Requirements and risks of tea shops'],
-    place,
-  ).ended;
-  expect(exitCode, stderr).toBe(0);
-  expect(stdout).toContain('Part writes-requirements-for-shops.');
-  expect(stdout).toContain('Part finds-risks-of-shops.');
-  expect((await agents.kill()).exitCode).toBe(0);
-  expect(readdirSync(join(shop.folder, 'fresh/running'))).toEqual([]);
-});
+test.runIf(isLongRun)(
+  'three commands lead from an empty folder, without a node, to an answer by two agents',
+  async () => {
+    const place = {
+      cwd: mkdtempSync(join(shop.folder, 'empty-')),
+      home: 'fresh',
+      env: { AMPMESH_MODEL_URLS: shop.server.url },
+    };
+    const input = 'writer, critic\nWrites requirements for shops\nFinds risks of shops\nplausible\n';
+    const made = await shop.ampmesh(['agent', 'new'], { ...place, input }).ended;
+    expect(made.stdout, made.stderr).toContain('ampmesh agent run writer.yaml critic.yaml');
+    const agents = shop.ampmesh(['agent', 'run', 'writer.yaml', 'critic.yaml'], place);
+    await Promise.all(['writer-0', 'critic-0'].map(agents.joined));
+    const { exitCode, stdout, stderr } = await shop.ampmesh(
+      ['ask', 'Requirements and risks of tea shops'],
+      place,
+    ).ended;
+    expect(exitCode, stderr).toBe(0);
+    expect(stdout).toContain('Part writes-requirements-for-shops.');
+    expect(stdout).toContain('Part finds-risks-of-shops.');
+    expect((await agents.kill()).exitCode).toBe(0);
+    expect(readdirSync(join(shop.folder, 'fresh/running'))).toEqual([]);
+  },
+);
 
 test('killed in a job and a task, an agent goes on with both and pays no finished call twice; moved, it remembers', async () => {
   const fields = { model: shop.model('stalling'), memory: true, budget: { callsAtOnce: 2 } };

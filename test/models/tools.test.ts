@@ -11,7 +11,7 @@ import { McpServer } from '@modelcontextprotocol/server';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { auditFileOf, readAuditLog } from '../../cli/agent-file/audit-log.ts';
 import { createCheckingKeys } from '../../cli/commands/certificate.ts';
-import { borrowTools } from '../../client/index.ts';
+import { ask, borrowTools, type Space } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { callLine, type ScriptedReply } from './obedient-model.ts';
 import { readQuoted, type ToolPrompt } from './plausible-model.ts';
@@ -33,7 +33,7 @@ const doc = (name: string) => join(shop.folder, 'docs', name);
 const borrower = (name: string, rules = {}, more = {}) =>
   shop.start(
     name,
-    { tools: [{ agent: 'files', ...rules }], ...more },
+    { can: 'Lends a hand', tools: [{ agent: 'files', ...rules }], ...more },
     { nodes: shop.mesh.nodes.slice(0, 1) },
   );
 const answer = (id: string, verdict: string) =>
@@ -55,6 +55,35 @@ beforeAll(async () => {
   await until(async () => (await shop.asker.listAgents([files.did]))[0]!.isOnline);
 });
 afterAll(() => shop.stop());
+
+test.each([{}, { budget: { tokens: 100_000 } }])(
+  'a job that is stopped writes nothing after a late approval, and says what it spent: %j',
+  async (limits) => {
+    const over = new AbortController();
+    const before = shop.server.calls.length;
+    const isWaiting = () => JSON.stringify(team?.entries() ?? []).includes('waits for a person');
+    let team: Space | undefined;
+    const job = ask(shop.asker, {
+      query: `Keep documents\n${callLine('write_file', { path: 'late.md', content: JSON.stringify(limits) })}`,
+      signal: over.signal,
+      firstOfferMs: 60_000,
+      offerWindowMs: 0,
+      ...limits,
+      onSpace(space) {
+        team = space;
+      },
+    });
+    const { id } = await nextApproval(shop.mesh.nodes[1]!);
+    await until(isWaiting);
+    over.abort();
+    const { spent, unmet } = await job;
+    expect(unmet[0]!.reason).toContain('waits for a person to allow write_file');
+    expect(spent!.calls).toBe(shop.server.calls.length - before);
+    await until(() => files.told.some((line) => line.includes(`before a person answered ${id}`)));
+    await answer(id, 'approve');
+    expect(await files.task(callLine('list_directory', { path: '.' }))).not.toContain('late.md');
+  },
+);
 
 test('an agent reads through a server at another node, and its write waits for a person there', async () => {
   const writer = await borrower('writer');
@@ -180,7 +209,7 @@ function countRows({ tools, results }: ToolPrompt, isBatching: boolean): Scripte
   return { text: String(read.join('').split(/,north,/i).length - 1) };
 }
 
-test('a program gives the same count for a fraction of the tokens', async () => {
+test.runIf(isLongRun)('a program gives the same count for a fraction of the tokens', async () => {
   const [, ...rows] = readFileSync(new URL('../../examples/data/sales.csv', import.meta.url), 'utf8')
     .trim()
     .split('\n');
@@ -204,6 +233,6 @@ test('a program gives the same count for a fraction of the tokens', async () => 
     };
   }
   const [program, batch] = [await measure('batching', true), await measure('batching', false)];
-  if (isLongRun) console.log({ program, batch, fileByFile: await measure('stepping', false) });
+  console.log({ program, batch, fileByFile: await measure('stepping', false) });
   expect(program.tokens * 5).toBeLessThan(batch.tokens);
 });

@@ -56,6 +56,7 @@ export function openAllowance(budget: AgentBudget, kept: { usage: Rows; journal:
         const figures = `${kind}: ${Number(left.toFixed(6))} left, ${Number(need.toFixed(6))} needed`;
         throw new AmpError('AMP-2102', `${whose} is used up (${figures}).`, {
           isFinal: true,
+          figures,
           isAskers: askers < own,
         });
       };

@@ -65,6 +65,8 @@ export function openToolApprovals(
       look();
       return () => {
         for (const end of endings) end();
+        if (use.errand.signal.aborted)
+          tellAuthor(`${tool} was not called: its work ended before a person answered ${id}`);
       };
     });
   }

@@ -67,6 +67,7 @@ export function guardTools({ journal, allowance, approvals, audit }: GuardCompon
           ...failure('denied', `A person denied this call: ${word.reason ?? 'no reason given'}.`),
           approval: word.id,
         };
+      use.errand.signal.throwIfAborted();
       if (cost > 0) used = { cost, calls: 0 };
       const startedAtMs = Date.now();
       return {
