@@ -59,7 +59,7 @@ export const errorTable = {
   'AMP-1201': { name: 'join-first', todo: 'Send a `join` message before anything else.' },
   'AMP-1202': {
     name: 'denied',
-    todo: 'Send a token of the node in `join.token`; that for agents is the file `agent-token` in its data folder.',
+    todo: 'Send a token of the node in `join.token`; that for agents is the file `agent-token` in its data folder. A token that you were given may have ended or been revoked: ask the operator.',
   },
   'AMP-1203': {
     name: 'slow-down',

@@ -207,6 +207,7 @@ async function showEvents(flags: EventsFlags): Promise<void> {
       }),
     ),
   );
+  if (!stop.signal.aborted) note('No more events: the node has stopped, or the token has ended.');
 }
 
 /** Whether anybody sits in the middle: messages and awards by agent, several nodes' copies of one counted once. */

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { RevokedToken, ShownToken } from '../../node/operator/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { exitCodes } from '../exit.ts';
 import {
   callAsOperator,
   type OperatorFlags,
@@ -74,9 +75,16 @@ async function list(flags: TokenFlags): Promise<void> {
 async function revoke(name: string, flags: TokenFlags): Promise<void> {
   const path = `/tokens/${encodeURIComponent(name)}`;
   const ended = await callAsOperator<readonly RevokedToken[]>(flags, `DELETE ${path}`);
+  const unheard = ended[0]?.unheard ?? [];
+  const isRefused = unheard.some(({ why }) => why === 'refuses');
+  if (isRefused) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json(ended));
-  print(`${name} is revoked: its connections end.`);
-  printUnheard(ended[0]?.unheard ?? []);
+  print(
+    isRefused
+      ? `${name} is revoked here and may still be good elsewhere: revoke it at the node that made it.`
+      : `${name} is revoked: its connections end. What it put into queues stays; see ampmesh queue.`,
+  );
+  printUnheard(unheard);
 }
 
 const unitsMs = { m: 60_000, h: 3_600_000, d: 24 * 3_600_000 } as const;

@@ -30,4 +30,11 @@ export {
   type TopicKind,
   topics,
 } from './operations.ts';
-export { type EventKind, eventKinds, maySeeEvent, maySeeMessage, type Viewer } from './visible.ts';
+export {
+  type EventKind,
+  eventKinds,
+  mayHearAsks,
+  maySeeEvent,
+  maySeeMessage,
+  type Viewer,
+} from './visible.ts';

@@ -44,6 +44,7 @@ function renderCommands(): string {
 
 const hearers = {
   everybody: 'everybody',
+  workers: 'its sender, and whoever may `join`',
   space: 'members of the space that it names',
   named: 'the agents that it names',
   audience: 'whom the capability is announced to',

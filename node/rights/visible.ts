@@ -11,10 +11,10 @@ export interface Viewer {
 }
 
 /**
- * Who hears of an event of the node's log: everybody; the members of the `space` that it names; the agents that it names;
+ * Who hears of an event of the node's log: everybody; whoever may take work; the members of the `space` that it names; the agents that it names;
  * the `audience` that it names; the operator. The operator hears all.
  */
-type Audience = 'everybody' | 'space' | 'named' | 'audience' | 'operator';
+type Audience = 'everybody' | 'workers' | 'space' | 'named' | 'audience' | 'operator';
 
 const audiences = {
   'node-started': 'everybody',
@@ -29,7 +29,7 @@ const audiences = {
   'events-missed': 'everybody',
   'agent-joined': 'everybody',
   'agent-left': 'everybody',
-  'broadcast-sent': 'everybody',
+  'broadcast-sent': 'workers',
   'agent-woken': 'everybody',
   'agents-not-woken': 'everybody',
   /** Outcomes are told to the whole mesh, signed. */
@@ -95,6 +95,8 @@ export function maySeeEvent(viewer: Viewer, event: EventFacts): boolean {
   switch (Object.hasOwn(audiences, event.kind) ? audiences[event.kind as EventKind] : 'operator') {
     case 'everybody':
       return true;
+    case 'workers':
+      return isNamed || mayHearAsks(viewer.access);
     case 'space':
       return typeof event.space === 'string' && isInSpace(viewer, event.space);
     case 'named':
@@ -104,6 +106,11 @@ export function maySeeEvent(viewer: Viewer, event: EventFacts): boolean {
     case 'operator':
       return false;
   }
+}
+
+/** What somebody asks of the mesh is for those who might answer it: one guest does not hear what another asks. */
+export function mayHearAsks(access: Access): boolean {
+  return hasRight(access, 'join');
 }
 
 function isInSpace(viewer: Viewer, space: string): boolean {
@@ -118,16 +125,22 @@ function isInAudience(viewer: Viewer, audience: unknown): boolean {
 
 /** Of a message, what says whom it is for. */
 export interface Addressed {
+  readonly type?: string;
   readonly from: string;
   readonly to?: unknown;
   readonly space?: string | undefined;
 }
 
 /** `hasHeard`: it was brought to the agent, as one of the capable that it was addressed to. */
-export function maySeeMessage(viewer: Viewer, { from, to, space }: Addressed, hasHeard = false): boolean {
+export function maySeeMessage(
+  viewer: Viewer,
+  { type, from, to, space }: Addressed,
+  hasHeard = false,
+): boolean {
   if (hasHeard || hasRight(viewer.access, 'operate')) return true;
   if (viewer.agent !== undefined && (from === viewer.agent || to === viewer.agent)) return true;
   const named = typeof to === 'object' && to !== null && 'space' in to ? to.space : undefined;
   if (to !== undefined && named === undefined) return false;
-  return isInSpace(viewer, String(space ?? named ?? 'commons'));
+  const place = String(space ?? named ?? 'commons');
+  return type === 'broadcast' && place === 'commons' ? mayHearAsks(viewer.access) : isInSpace(viewer, place);
 }

@@ -28,7 +28,8 @@ export const workingTypes = {
       content: 'Translate "Guten Morgen"',
       deadlineAt: at,
     },
-    effect: 'The capable answer with `bid` or `refuse` until `deadlineAt`. Without `to` nobody is woken.',
+    effect:
+      'The capable answer with `bid` or `refuse` until `deadlineAt`, which the caller watches itself. The caller makes up `task`, a UUID version 7. When nobody fits, the receipt is `dead` with the reason `no-match`. Without `to` nobody is woken.',
   }),
   bid: betweenAgents({
     fields: {
@@ -41,7 +42,8 @@ export const workingTypes = {
       ...inFull(contractBodies.bid),
     },
     example: { to: did, task, confidence: 0.9, cost: 0.02, timeMs: 4000 },
-    effect: 'Whom the caller chooses gets an `award` with the task; the others get a `cancel` in the end.',
+    effect:
+      'The caller sends whom it chooses an `award` with the content and `fencing` 1, one more for each later award of the task, and the others a `cancel`. `cost` is in the currency that the mesh agrees on.',
   }),
   refuse: betweenAgents({
     fields: { task: f.messageId, reason: f.line },

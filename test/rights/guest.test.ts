@@ -9,14 +9,40 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => mesh.stop());
 
-test('a guest has a job done by a team, and offers nothing itself', async () => {
+async function makeToken(name: string): Promise<string> {
   const [node] = mesh.nodes;
   const made = await fetch(`${node!.httpUrl}/tokens`, {
     method: 'POST',
     headers: { authorization: `Bearer ${node!.token}`, 'content-type': 'application/json' },
-    body: JSON.stringify({ name: 'guests', may: ['ask'], expiresAt: Date.now() + 600_000 }),
+    body: JSON.stringify({ name, may: ['ask'], expiresAt: Date.now() + 600_000 }),
   });
-  const { token } = (await made.json()) as { token: string };
+  return ((await made.json()) as { token: string }).token;
+}
+
+test('a guest does not hear what others ask; an agent that might answer does', async () => {
+  const { agentUrl: url, httpUrl, agentToken } = mesh.nodes[0]!;
+  const join = (name: string, token: string) => connectAgent({ nodes: [{ url, token }], name, threshold: 0 });
+  const asker = await join('boss', agentToken);
+  async function overhear(name: string, token: string): Promise<readonly boolean[]> {
+    const listener = await join(name, token);
+    const messages: unknown[] = [];
+    listener.on('message', (message) => messages.push(message));
+    const id = await asker.broadcast('Is the salary of Ann fair?');
+    const thread = await listener.query('thread', id);
+    const events = await fetch(`${httpUrl}/events?since=-1`, {
+      headers: { authorization: `Bearer ${token}` },
+    });
+    listener.close();
+    return [messages, thread, await events.text()].map((one) => JSON.stringify(one).includes('salary'));
+  }
+  expect(await overhear('contractor', await makeToken('contractors'))).toEqual([false, false, false]);
+  expect(await overhear('colleague', agentToken)).toEqual([true, true, true]);
+  asker.close();
+});
+
+test('a guest has a job done by a team, and offers nothing itself', async () => {
+  const [node] = mesh.nodes;
+  const token = await makeToken('guests');
   const errors: string[] = [];
   const guest = await connectAgent({
     ...{ nodes: [{ url: node!.agentUrl, token }], name: 'guest', key: await createAgentKey() },

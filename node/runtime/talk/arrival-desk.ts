@@ -1,6 +1,7 @@
 /** A message arrives for an agent of this node: the node takes note of it, and a newcomer is given its thread first. */
 import type { Did } from '../../../protocol/brand.ts';
 import { longReferenceOf } from '../../../protocol/long-content/index.ts';
+import { agentAccess, mayHearAsks } from '../../rights/index.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import type { MembershipDesk } from './membership-desk.ts';
 import type { TalkComponents, TalkInit } from './talk-components.ts';
@@ -57,6 +58,8 @@ export class ArrivalDesk {
       return;
     }
     for (const earlier of this.#beside.threads.hear(message, receiver)) {
+      const access = this.#parts.whereabouts.local.get(receiver)?.link?.access ?? agentAccess;
+      if (earlier.envelope.type === 'broadcast' && !mayHearAsks(access)) continue;
       if (this.#isNewTo(earlier, receiver))
         this.#parts.delivery.mail.arrive(earlier, [receiver], this.#core.self, {
           isKnown: false,

@@ -4,6 +4,7 @@ import { passesFilter } from '../../../discovery/query.ts';
 import { listWishes } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
+import { agentAccess, mayHearAsks } from '../../rights/index.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
 import { OpenAsks } from '../experience/index.ts';
@@ -59,6 +60,7 @@ export class CommonsDesk {
     const others = this.#parts.whereabouts.local
       .list()
       .filter((agent) => agent.did !== envelope.from && agent.link !== undefined)
+      .filter((agent) => mayHearAsks(agent.link?.access ?? agentAccess))
       .filter((agent) => this.#hasWhatItNeeds(agent.did, message));
     const dids = others.map((agent) => agent.did);
     const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);

@@ -139,21 +139,21 @@ export class MessageRouter {
       expiresAt: expiryOf(message.envelope, this.#core.clock.nowMs()),
     };
     sendAccepted(this.#core.turn, agent, message.envelope.id);
+    const facts = { capability, min, nearest };
+    const dead = JSON.stringify({
+      type: 'receipt',
+      level: 'dead',
+      ids: [mail.id],
+      reason: 'no-match',
+      facts,
+    });
+    this.#core.turn.afterCommit(() => agent.link?.send(dead));
     this.#parts.delivery.mail.step({
       type: 'undeliverable',
       mail,
       reason: 'no-match',
       atMs: this.#core.clock.nowMs(),
     });
-    agent.link?.send(
-      JSON.stringify({
-        type: 'receipt',
-        level: 'dead',
-        ids: [message.envelope.id],
-        reason: 'no-match',
-        facts: { capability, min, nearest },
-      }),
-    );
   }
 
   #sendToSpace(agent: LocalAgent, message: SealedEnvelope, space: SpaceId): void {
