@@ -51,7 +51,7 @@ test('it gets its part as a task, and its result stands in the job with its name
   };
   const end = runExpert(other, poet);
   const file = await asker.blobs.put('a.txt', 'text/plain', new TextEncoder().encode('one two'));
-  const result = await ask(asker, { ...init, query: 'count the words', files: [file] });
+  const result = await ask(asker, { ...init, query: 'count text words', files: [file] });
   end();
   counter.close();
   expect(result.end).toBe('complete');
