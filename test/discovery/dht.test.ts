@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Agent } from '../../client/index.ts';
-import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
+import { openWordVectors } from '../../node/adapters/embedders/index.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { makeCapabilityText, makeQuestion } from '../../sim/models/discovery/capability-texts.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -15,7 +15,7 @@ const questionCount = 24;
 const seed = 4;
 
 const random = createRandom(seed);
-const vectors = createBuiltinVectors();
+const vectors = openWordVectors();
 const mesh = nodesInProcess({ index: 'dht' });
 const agents: { readonly agent: Agent; readonly text: string }[] = [];
 
