@@ -27,6 +27,8 @@ const kinds = [
   ['Suggest a vegetarian dinner recipe', 'A recipe for a vegetarian dinner'],
 ] as const;
 const jobCount = 200;
+/** In between the node is off: a week of its idle timers would cost minutes, and what it learned must last on disk. */
+const jobsAtATime = 20;
 const weekMs = 7 * 24 * 3_600_000;
 
 export async function runExperienceBench(seedCount = 5): Promise<BenchReport> {
@@ -61,16 +63,18 @@ async function runWeek(vectors: VectorSource, skills: readonly number[], seed: n
     link: { latency: { kind: 'uniform', minMs: 1, maxMs: 2 }, lossShare: 0 },
     createPeer: (components, init) => createMeshPeer({ ...components, vectors }, init),
   });
-  const peer = world.boot(0);
+  let peer = world.boot(0);
+  const secrets = new Map<string, string | undefined>();
   const newId = () =>
     createMessageId(world.kernel.nowMs(), {
       bytes: (count) => Uint8Array.from({ length: count }, () => random() * 256),
     });
 
   function join(name: string) {
-    const attached = peer.local.attachHosted(name, undefined);
+    const attached = peer.local.attachHosted(name, secrets.get(name));
     if (!attached.ok) throw new Error(attached.refusal.message);
-    const { agent } = attached.value;
+    const { agent, resume } = attached.value;
+    secrets.set(name, resume ?? secrets.get(name));
     let found = { items: [] };
     function hear(text: string, mailId?: string): void {
       const message = JSON.parse(text);
@@ -93,20 +97,26 @@ async function runWeek(vectors: VectorSource, skills: readonly number[], seed: n
     return { agent: agent.did, say, query };
   }
 
-  const asker = join('asker');
-  const offers = skills.map((_, at) => ({
+  let asker = join('asker');
+  const joinWorkers = () => skills.map((_, at) => ({
     ...join(`worker-${at}`),
     at,
     confidence: 0.9,
     provides: [],
     suffices: true,
   }));
+  let offers = joinWorkers();
   const dealt = kinds.map(() =>
     skills.map((skill) => ({ skill, lot: random() })).sort((a, b) => a.lot - b.lot),
   );
   const taken: number[] = [];
   for (let job = 0; job < jobCount; job++) {
-    world.kernel.runFor(weekMs / jobCount);
+    if (job > 0 && job % jobsAtATime === 0) {
+      world.crash(0);
+      world.kernel.runFor(Math.round(weekMs / (jobCount / jobsAtATime - 1)));
+      peer = world.boot(0);
+      [asker, offers] = [join('asker'), joinWorkers()];
+    }
     const kind = job % kinds.length;
     const goal = kinds[kind]![Math.floor(random() * 2)]!;
     const worker = (await keepProven(asker, goal, offers))[0]!;

@@ -12,7 +12,7 @@ interface Expectation {
 
 /**
  * The offers without those that are passed over. Of those who suffice alone, the most promising stays: its mean score
- * and one deviation, so that who is little known gets a turn. Of those who offer the same parts all stay, to review and
+ * and 1.5 deviations, so that who is little known gets a turn. Of those who offer the same parts all stay, to review and
  * to stand in, except who has clearly done worse.
  */
 export async function keepProven<Offer extends Rival>(
@@ -34,7 +34,7 @@ export async function keepProven<Offer extends Rival>(
     const { mean = 0.5, deviation = 0 } = known.get(offer.agent) ?? {};
     return mean + deviations * deviation;
   };
-  const promise = (offer: Rival): number => bound(offer, 1) * (1 + offer.confidence);
+  const promise = (offer: Rival): number => bound(offer, 1.5) * (1 + offer.confidence);
   return offers.filter((offer) =>
     rivalsOf(offer).every((other) =>
       offer.suffices === true ? promise(offer) >= promise(other) : bound(offer, 1) >= bound(other, -1),

@@ -9,7 +9,7 @@ import { capabilityKey, capabilityText } from '../capability-record.ts';
 import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import { bucketOf } from '../gossip/record-table.ts';
 import { type IndexMessageOf, type OpenedEntry, packEntry } from '../index-messages.ts';
-import { commonOf, type VectorSource } from '../vector-source.ts';
+import type { VectorSource } from '../vector-source.ts';
 import type { BucketKeys } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 
@@ -76,7 +76,7 @@ export class Announcer {
   /** The buckets of a record that is announced here. */
   bucketsOf(entry: OpenedEntry): readonly string[] {
     const { vectors, buckets } = this.#components;
-    return buckets.bucketsOf(commonOf(vectors).embed(capabilityText(entry.capability.body)));
+    return buckets.bucketsOf(vectors.embed(capabilityText(entry.capability.body)));
   }
 
   /** Start to keep a record, a new version of it, or its withdrawal. */

@@ -279,10 +279,12 @@ export class Asker {
     search.dueAtMs = nowMs + settings.answerMs;
     const best = sortCandidates(skill).slice(0, poolSize(ask));
     const isPoolFull = best.length >= poolSize(ask);
+    // With the model's vector a record is nearly three times as long: a holder sends one to spare.
+    const wanted = skill.vector.length > vectors.dimensions ? ask.limit + 1 : poolSize(ask);
     const message: IndexMessageOf<'query'> = {
       ...{ kind: 'query', request: search.request },
       ...writeQueryVector(vectors, search.bucket, skill.vector),
-      limit: Math.min(100, poolSize(ask), Math.ceil(settings.bytesMax / entryBytesUsual / holders.length)),
+      limit: Math.min(100, wanted, Math.ceil(settings.bytesMax / entryBytesUsual / holders.length)),
       similarityMin: isPoolFull ? best.at(-1)!.similarity : similarityMinOf(ask),
       have: best.map(({ capability }) => capability.id.slice(0, shortIdLength)).slice(0, 500),
       ...(ask.query.filter === undefined ? {} : { filter: ask.query.filter }),
@@ -394,9 +396,11 @@ export class Asker {
  */
 function costOf(ask: Ask, ring: number, ringSize: number, openCount: number) {
   const lookedUpCount = ringSize * (ring + 1) + 4;
+  // Measured with 256 dimensions; further ones travel to each holder, and back with records.
+  const ringBytes = 6 * 1_024 + 8 * Math.max(0, (ask.skills[0]?.vector.length ?? 0) - 256);
   return {
     messages: ask.messageCount + 2 * lookedUpCount + 2 * ringSize * (openCount + 1),
-    bytes: ask.byteCount + 1_700 * lookedUpCount + 6 * 1_024 * (openCount + 1),
+    bytes: ask.byteCount + 1_700 * lookedUpCount + ringBytes * (openCount + 1),
   };
 }
 

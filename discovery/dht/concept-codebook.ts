@@ -3,7 +3,7 @@
  * trained on nothing, so no data can skew it, and any embedder that answers at once can build its own.
  */
 import { lexiconSources, readLexicon } from '../lexicon/index.ts';
-import { commonOf, type VectorSource } from '../vector-source.ts';
+import type { VectorSource } from '../vector-source.ts';
 import { type BucketKeys, createCodebookKeys, dot } from './bucket-keys.ts';
 
 /** Terms of a concept that make its direction: the first ones say it best. */
@@ -19,13 +19,16 @@ export function createConceptCodebook(vectors: VectorSource): readonly Float32Ar
   return codebook;
 }
 
-/** A record lies where nodes of every release look for it; an asker chooses among those buckets by all that it has. */
+/**
+ * A record lies in the buckets nearest by all its layers, where this release looks, and in those nearest by the first
+ * layer alone, where the last release does. Most are the same: together they are about one more.
+ */
 export function createConceptKeys(vectors: VectorSource, copyCount: number): BucketKeys {
-  const keysOf = (source: VectorSource) => createCodebookKeys(createConceptCodebook(source), copyCount);
-  return {
-    bucketsOf: keysOf(commonOf(vectors)).bucketsOf,
-    probesFor: (vector, count) => keysOf(vectors).probesFor(vector, count),
-  };
+  const own = createCodebookKeys(createConceptCodebook(vectors), copyCount);
+  if (vectors.common === undefined) return own;
+  const common = createCodebookKeys(createConceptCodebook(vectors.common), copyCount);
+  const { dimensions } = vectors.common;
+  return { ...own, bucketsOf: (vector) => [...new Set([...common.bucketsOf(vector.subarray(0, dimensions)), ...own.bucketsOf(vector)])] };
 }
 
 function embedConcepts(vectors: VectorSource): readonly Float32Array[] {

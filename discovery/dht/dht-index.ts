@@ -263,7 +263,9 @@ export class DhtIndex
 
   #limitHolder(nodeCount: number, recordCount: number): void {
     const { copyCount, ringSize, fairSharesMax, fairShareMin, holderRecordsMax } = this.settings;
-    const fairShare = (recordCount * copyCount * ringSize) / Math.max(1, nodeCount);
+    // Further layers add about one bucket to a record.
+    const copies = copyCount + (this.vectors.common === undefined ? 0 : 1);
+    const fairShare = (recordCount * copies * ringSize) / Math.max(1, nodeCount);
     const recordsMax = Math.max(fairShareMin, Math.ceil(fairShare * fairSharesMax));
     this.#holder.limitTo(Math.min(holderRecordsMax, recordsMax));
   }
