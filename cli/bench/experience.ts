@@ -98,13 +98,14 @@ async function runWeek(vectors: VectorSource, skills: readonly number[], seed: n
   }
 
   let asker = join('asker');
-  const joinWorkers = () => skills.map((_, at) => ({
-    ...join(`worker-${at}`),
-    at,
-    confidence: 0.9,
-    provides: [],
-    suffices: true,
-  }));
+  const joinWorkers = () =>
+    skills.map((_, at) => ({
+      ...join(`worker-${at}`),
+      at,
+      confidence: 0.9,
+      provides: [],
+      suffices: true,
+    }));
   let offers = joinWorkers();
   const dealt = kinds.map(() =>
     skills.map((skill) => ({ skill, lot: random() })).sort((a, b) => a.lot - b.lot),

@@ -15,6 +15,9 @@ test.each(
   What is the average price per region? | mean price by region
   What is the capital of France? | Tell me France's capital, please
   How many rows are in this file? | What is the number of records in the table?
+  Which region sells the most? | What region has the highest sales?
+  Draw a chart of revenue per month | Plot revenue by month
+  Convert 5 miles to km | What is 5 miles in kilometres?
   Summarise these notes | Could you give me a summary of this text?
 `),
 )('"%s" is "%s"', (one, other) => {

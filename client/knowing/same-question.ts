@@ -3,7 +3,15 @@
  * lowest price in May" than to most of its own rewordings. So every word must have its counterpart in the other
  * question. In doubt they differ, which costs a job and never a wrong answer.
  */
-import { aboutWords, deeds, fleeting, inquiry, wordings, wordingWordsMax } from './wordings.ts';
+import {
+  aboutWords,
+  constructions,
+  deeds,
+  fleeting,
+  inquiry,
+  wordings,
+  wordingWordsMax,
+} from './wordings.ts';
 
 /** A longer request holds material beside the question. Judgement. */
 const rewordedCharsMax = 400;
@@ -64,11 +72,11 @@ function readTerms(question: string): string[] {
     at += count;
   }
   // "Is the pump broken?" wants a yes or no, "Which pump is broken?" does not.
-  const isYesOrNo = /^(is|are|does|do(?! you know)|has|have)\b(?! (there )?anything)/i.test(text);
-  const said = terms
-    .join(' ')
-    .replace(/\b((?:average|total|median|how-many|draw-chart) \S+(?: price)?) by (?=\p{Ll})/u, '$1 per ')
-    .replace(/ (in|of|about) this-data\b/, ' this-data');
+  const isYesOrNo =
+    /^(is|are|does|do(?! you know)|has|have)\b(?! anything| there (anything|(any )?(outliers|anomalies)))/i.test(
+      text,
+    );
+  const said = constructions.reduce((sofar, [form, plain]) => sofar.replace(form, plain), terms.join(' '));
   return terms.length === 0 ? [text] : [...(isYesOrNo ? ['whether'] : []), ...said.split(' ')];
 }
 

@@ -71,6 +71,19 @@ export const wordings: ReadonlyMap<string, string> = new Map(
 );
 export const wordingWordsMax = 5;
 
+/** Turns of a sentence of terms, each with the plainer one that asks the same. */
+export const constructions: readonly (readonly [RegExp, string])[] = [
+  [/^chart /, 'draw-chart '],
+  [/^explain (how|why) /, '$1 '],
+  [/^(how .+ work)s$/, '$1'],
+  [/^convert (\d.*) (?:to|into) (\S+)$/, '$1 in $2'],
+  [/^each (\S+) ((?:average|total|median) .+)$/, '$2 per $1'],
+  [/\b(average|total|median) of (price|value|amount|cost|score|age|fee|temperature)s\b/, '$1 $2'],
+  [/\b((?:average|total|median|how-many|draw-chart) \S+(?: price)?) by (?=\p{Ll})/u, '$1 per '],
+  [/\bsells (?:maximum|most)$/, 'maximum sales'],
+  [/ (?:in|of|about) this-data\b/, ' this-data'],
+];
+
 const anyOf = (words: string): RegExp => new RegExp(`\\b(${words.trim().split(/\s+/).join('|')})\\b`, 'i');
 
 /** The request is about its own words, or holds code: no word of it may be exchanged. */
