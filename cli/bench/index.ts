@@ -46,6 +46,10 @@ export const benches: Readonly<Record<string, Bench>> = {
   },
   'discovery-dht': {
     about: 'finding through the DHT in meshes of growing size, with liars',
+    run: async () => (await import('./discovery/discovery-dht.ts')).runDhtBench(),
+  },
+  'discovery-words': {
+    about: 'the same with the table of words, as nodes without the model have it',
     run: async () => (await import('./discovery/discovery-dht.ts')).runDhtBench({ layers: 'words' }),
   },
   'discovery-model': {

@@ -94,3 +94,17 @@ export function sortCandidates(skill: Skill) {
     .filter(({ capability }) => capability.body.withdrawn !== true)
     .sort((a, b) => b.similarity - a.similarity || (a.capability.id < b.capability.id ? -1 : 1));
 }
+
+/**
+ * What a query will have cost after one more ring, while `openCount` searches are still under way. A lookup asks
+ * about four nodes more than it finds, and an answer names 20 nodes (README.md); holders are asked and answer.
+ */
+export function estimateCost(ask: Ask, ring: number, ringSize: number, openCount: number) {
+  const lookedUpCount = ringSize * (ring + 1) + 4;
+  // Measured with 256 dimensions; further ones travel to each holder, and back with records.
+  const ringBytes = 6 * 1_024 + 8 * Math.max(0, (ask.skills[0]?.vector.length ?? 0) - 256);
+  return {
+    messages: ask.messageCount + 2 * lookedUpCount + 2 * ringSize * (openCount + 1),
+    bytes: ask.byteCount + 1_700 * lookedUpCount + ringBytes * (openCount + 1),
+  };
+}

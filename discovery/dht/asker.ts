@@ -22,6 +22,7 @@ import type { FindClosest } from './announcer.ts';
 import {
   type Ask,
   type DhtFound,
+  estimateCost,
   newSearch,
   poolSize,
   type Search,
@@ -311,7 +312,7 @@ export class Asker {
       const openCount = ask.skills
         .flatMap((one) => one.searches)
         .filter((one) => one.state !== 'done').length;
-      const { messages, bytes } = costOf(ask, search.ring + 1, ringSize, openCount);
+      const { messages, bytes } = estimateCost(ask, search.ring + 1, ringSize, openCount);
       if (messages < messagesMax - probeReserve && bytes < bytesMax)
         return [this.#look(ask, skill, search, search.ring + 1, nowMs)];
       ask.reasons.add(bytes < bytesMax ? 'message-limit' : 'byte-limit');
@@ -338,7 +339,7 @@ export class Asker {
     const effects: DhtAskerEffect[] = [];
     for (const skill of ask.skills) {
       if (sortCandidates(skill).length >= poolSize(ask) || skill.spare.length === 0) continue;
-      const { messages, bytes } = costOf(ask, 0, ringSize, effects.length);
+      const { messages, bytes } = estimateCost(ask, 0, ringSize, effects.length);
       if (messages > messagesMax - probeReserve || bytes > bytesMax) break;
       const search = newSearch(skill.spare.shift()!);
       skill.searches.push(search);
@@ -388,20 +389,6 @@ export class Asker {
     const isWanted = similarity >= similarityMinOf(ask) && passesFilter(body, 0, ask.query.filter);
     if (isWanted || body.withdrawn === true) skill.candidates.set(key, { capability, similarity });
   }
-}
-
-/**
- * What a query will have cost after one more ring, while `openCount` searches are still under way. A lookup asks
- * about four nodes more than it finds, and an answer names 20 nodes (README.md); holders are asked and answer.
- */
-function costOf(ask: Ask, ring: number, ringSize: number, openCount: number) {
-  const lookedUpCount = ringSize * (ring + 1) + 4;
-  // Measured with 256 dimensions; further ones travel to each holder, and back with records.
-  const ringBytes = 6 * 1_024 + 8 * Math.max(0, (ask.skills[0]?.vector.length ?? 0) - 256);
-  return {
-    messages: ask.messageCount + 2 * lookedUpCount + 2 * ringSize * (openCount + 1),
-    bytes: ask.byteCount + 1_700 * lookedUpCount + ringBytes * (openCount + 1),
-  };
 }
 
 /** A record with the attachment of a session key, as base64url. */
