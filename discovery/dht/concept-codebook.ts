@@ -28,7 +28,12 @@ export function createConceptKeys(vectors: VectorSource, copyCount: number): Buc
   if (vectors.common === undefined) return own;
   const common = createCodebookKeys(createConceptCodebook(vectors.common), copyCount);
   const { dimensions } = vectors.common;
-  return { ...own, bucketsOf: (vector) => [...new Set([...common.bucketsOf(vector.subarray(0, dimensions)), ...own.bucketsOf(vector)])] };
+  return {
+    ...own,
+    bucketsOf: (vector) => [
+      ...new Set([...common.bucketsOf(vector.subarray(0, dimensions)), ...own.bucketsOf(vector)]),
+    ],
+  };
 }
 
 function embedConcepts(vectors: VectorSource): readonly Float32Array[] {
