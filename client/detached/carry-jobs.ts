@@ -206,6 +206,7 @@ function createTeller(task: JobTask) {
     say(who: string, text: string): void {
       const number = (progress.lines.at(-1)?.number ?? 0) + 1;
       const line = { number, at: Date.now(), who, text: printableLine(text, 200).toWellFormed() };
+      if (who === progress.lines.at(-1)?.who && line.text === progress.lines.at(-1)?.text) return;
       tell({ lines: [...progress.lines, line] });
     },
     noteSpent(spent: JobSpending): void {

@@ -139,7 +139,7 @@ export class QueueBook {
       isLastTry: task.failureCount + 1 >= (task.tries ?? this.settings.tries),
       checkpoint:
         number === undefined ? undefined : { number, ...this.rows.readPayload(id, `checkpoint-${number}`) },
-      after: task.attempts.at(-1)?.end,
+      after: task.checkpoints.at(-1)?.isSuperseded === true ? 'stopped' : task.attempts.at(-1)?.end,
     };
   }
 

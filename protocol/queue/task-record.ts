@@ -78,7 +78,7 @@ export interface TaskClaimed extends TaskPayload, Pick<TaskRecord, 'id' | 'owner
   readonly leftMs?: number | undefined;
   readonly isLastTry: boolean;
   readonly checkpoint?: (TaskPayload & { readonly number: number }) | undefined;
-  /** How the attempt before ended. */
+  /** How the attempt before ended; `stopped` after a rollback. */
   readonly after?: TaskAttempt['end'] | undefined;
 }
 
