@@ -124,7 +124,13 @@ export function findNodes(
     if (choice.json !== true) note(`Node ${describe(own[0]!)}`);
     return own.map((node) => accessOf(node, speaker, token));
   }
-  return named.split(',').map((one) => toAccess(one.trim(), running, speaker, token));
+  const all = named.split(',').map((one) => one.trim());
+  const up = all.filter((one) => one.includes('://') || running.some(({ name }) => name === one));
+  if (up.length > 0 && up.length < all.length)
+    note(
+      `Not running here: ${all.filter((one) => !up.includes(one)).join(', ')}. Going on with ${up.join(', ')}.`,
+    );
+  return (up.length > 0 ? up : all).map((one) => toAccess(one, running, speaker, token));
 }
 
 /**

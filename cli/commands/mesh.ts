@@ -55,6 +55,8 @@ async function change(flags: OperatorFlags, wanted: object): Promise<void> {
   if (flags.json === true) return print(json(changed));
   printMembers(changed);
   printUnheard(changed.unheard);
+  if ('change' in wanted && wanted.change === 'remove')
+    print('If it kept jobs and queues, fewer keepers may now be lost: "ampmesh doctor" says how many.');
 }
 
 function printMembers({ nodes, invitedOnly }: MeshMembers): void {

@@ -1,10 +1,14 @@
 /** `ampmesh queue`: add tasks, serve them, and see how a queue does. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
 import { type Queue, QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { describeKeeping } from '../../protocol/keepers/redundancy.ts';
 import { taskStates } from '../../protocol/queue/requests.ts';
-import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
+import type { KeeperShown, QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
+import { exitCodes } from '../exit.ts';
 import { addTasks, printResult } from '../jobs/add-tasks.ts';
 import {
   addPersonCommand,
@@ -15,7 +19,7 @@ import {
   showSpan,
 } from '../jobs/as-person.ts';
 import { saveFiles, serveCommand } from '../jobs/serve-command.ts';
-import { describeKeeping, printTask, printTasks, showMoment } from '../jobs/show-task.ts';
+import { printTask, printTasks, showMoment } from '../jobs/show-task.ts';
 import { json, note, print, table } from '../screen.ts';
 
 interface QueueFlags
@@ -23,6 +27,7 @@ interface QueueFlags
     Readonly<Partial<Record<'to' | 'lease' | 'tries' | 'pause' | 'keep' | 'concurrency', string>>> {
   readonly out: string;
   readonly state?: QueuedState;
+  readonly wait?: boolean;
   readonly dead?: boolean;
   readonly paused?: boolean;
   readonly recover?: boolean;
@@ -63,6 +68,7 @@ export function addQueueCommand(program: Command): void {
   addPersonCommand(parent, 'list', 'all queues').action(listQueues);
   addPersonCommand(parent, 'add <queue> [values...]', 'one task for each value')
     .option('--from <file>', 'one value in each line; - for stdin')
+    .option('--files', 'the values are paths: each task carries its file, so workers need no shared disk')
     .option('--parse', 'the values are JSON, not text')
     .option('--attach <file...>', 'files that go with each task')
     .option('--id <id>', 'added once, however often it is said; the name of a schedule')
@@ -89,11 +95,9 @@ export function addQueueCommand(program: Command): void {
   add('show <queue> <id>', 'a task with each attempt and its error', async ({ queue, id, flags }) =>
     printTask(await queue.show(id), flags),
   );
-  add('result <queue> [id]', 'wait for one result; without an id, all that there are', printResults).option(
-    '--out <folder>',
-    'where files go',
-    'ampmesh-out',
-  );
+  add('result <queue> [id]', 'wait for one result; without an id, all that there are', printResults)
+    .option('--wait', 'without an id: first wait until no task is open')
+    .option('--out <folder>', 'where files go', 'ampmesh-out');
   add('cancel <queue> <id>', 'end a task', async ({ queue, id, flags }) =>
     printTasks([await queue.cancel(id)], flags),
   );
@@ -144,7 +148,7 @@ function listQueues(flags: QueueFlags): Promise<void> {
   });
 }
 
-async function listTasks({ queue, flags }: Asked): Promise<void> {
+async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
   const tasks: TaskRecord[] = [];
   for (const state of flags.state === undefined ? taskStates : [flags.state]) {
     let count = 0;
@@ -156,11 +160,12 @@ async function listTasks({ queue, flags }: Asked): Promise<void> {
     if (count > shownMax)
       note(`Of those that are ${state} the first ${shownMax} are shown; --json lists all.`);
   }
+  if (tasks.length === 0) await checkQueueExists({ agent, queue });
   printTasks(tasks, flags);
 }
 
 async function printResults({ agent, queue, id, flags }: Asked): Promise<void> {
-  const ids = id === '' ? await Array.fromAsync(queue.list('done'), (task) => task.id) : [id];
+  const { ids, lack } = id === '' ? await listDone({ agent, queue, id, flags }) : { ids: [id] };
   while (ids.length > 0) {
     const some = ids
       .splice(0, shownMax)
@@ -172,12 +177,57 @@ async function printResults({ agent, queue, id, flags }: Asked): Promise<void> {
       if (task.isDegraded === true) note(`${task.id} is degraded: a part of its result is missing.`);
     }
   }
+  if (lack === undefined) return;
+  note(lack);
+  process.exitCode = exitCodes.failure;
 }
 
-async function retry({ queue, id, flags }: Asked): Promise<void> {
+/** In the order in which they were added. `lack` tells of those that have no result. */
+async function listDone(asked: Asked): Promise<{ ids: string[]; lack?: string }> {
+  const { queue, flags } = asked;
+  const list = (state: QueuedState) =>
+    Array.fromAsync(queue.list(state), ({ id, seq, firstSeq }) => ({ id, order: firstSeq ?? seq }));
+  const hasAny = async (state: QueuedState) =>
+    (await queue.list(state)[Symbol.asyncIterator]().next()).done !== true;
+  while (
+    flags.wait === true &&
+    ((await hasAny('waiting')) || (await hasAny('working')) || (await hasAny('waiting')))
+  )
+    await sleep(1_000);
+  const missing: string[] = [];
+  for (const state of ['waiting', 'working', 'dead'] as const) {
+    const { length } = await list(state);
+    if (length > 0) missing.push(`${length} ${state}`);
+  }
+  const done = await list('done');
+  if (done.length + missing.length === 0) await checkQueueExists(asked);
+  const lack = `Not all results: ${done.length} done, ${missing.join(', ')}. --wait waits for open ones; "queue retry ${queue.name} --dead" resends dead ones.`;
+  const ids = done.sort((a, b) => a.order - b.order).map(({ id }) => id);
+  return missing.length === 0 ? { ids } : { ids, lack };
+}
+
+/** When nothing was found: a mistyped name is no empty queue. A guest is not told which there are. */
+async function checkQueueExists({ agent, queue }: Pick<Asked, 'agent' | 'queue'>): Promise<void> {
+  const all = await Array.fromAsync(new QueueLink(agent, undefined).page<QueueStats>('stats', {})).catch(
+    (error: AmpError) => {
+      if (error.code !== 'AMP-1212') throw error;
+    },
+  );
+  const names = all
+    ?.filter((one) => one.totals.added + one.workers + one.schedules.length > 0)
+    .map((one) => one.queue);
+  if (names?.includes(queue.name) === false)
+    throw new AmpError(
+      'AMP-1502',
+      `There is no queue "${queue.name}". In use: ${names.slice(0, 20).join(', ') || 'none'}.`,
+    );
+}
+
+async function retry({ agent, queue, id, flags }: Asked): Promise<void> {
   if ((id === '') !== (flags.dead === true))
     throw new AmpError('AMP-1502', 'Name one task, or say --dead for all dead letters.');
   const ids = id === '' ? await Array.fromAsync(queue.list('dead'), (task) => task.id) : [id];
+  if (ids.length === 0) await checkQueueExists({ agent, queue });
   do printTasks(await Promise.all(ids.splice(0, shownMax).map(queue.retry)), flags);
   while (ids.length > 0);
 }
@@ -209,19 +259,18 @@ async function configure({ queue, flags }: Asked): Promise<void> {
 function listKeepers(flags: QueueFlags): Promise<void> {
   const verb = flags.recover === true ? 'recover' : 'keepers';
   return asPerson({ ...flags, operator: verb === 'recover' }, async (agent, init) => {
-    const { items, explain } = await new QueueLink(agent, undefined, init).call<{
-      node: string;
-      isHeard: boolean;
-    }>(verb, {});
+    const { items, explain } = await new QueueLink(agent, undefined, init).call<KeeperShown>(verb, {});
     if (flags.json === true) return print(json({ keepers: items, leader: explain.leader }));
     const describe = (node: string) =>
       `${node === explain.leader ? 'leads' : 'answers'}${node === agent.node ? ' (this node)' : ''}`;
     print(
       table(
-        ['keeper', 'state'],
-        items.map(({ node, isHeard }) => [node, isHeard ? describe(node) : 'silent']),
+        ['keeper', 'DID', 'state'],
+        items.map(({ name, node, isHeard }) => [name, node, isHeard ? describe(node) : 'silent']),
       ),
     );
-    note(describeKeeping(items.length));
+    const silentCount = items.filter(({ isHeard }) => !isHeard).length;
+    note(describeKeeping({ keeperCount: items.length, silentCount }));
+    if (silentCount > 0) note('A node that joins takes the place of one that has been silent for a minute.');
   });
 }

@@ -21,12 +21,14 @@ type Worded =
   | 'timezone';
 export interface AddFlags extends PersonFlags, Readonly<Partial<Record<Worded, string>>> {
   readonly attach?: readonly string[];
+  readonly files?: boolean;
   readonly parse?: boolean;
   readonly wait?: boolean;
 }
 
 /** Their ids are printed before the next are sent: after a failure it is known which are in the queue. */
 const addedAtOnce = 2_000;
+const uploadedAtOnce = 4;
 
 export async function addTasks(name: string, said: readonly string[], flags: AddFlags): Promise<void> {
   const texts = [...said, ...(flags.from === undefined ? [] : await readLines(flags.from))];
@@ -36,7 +38,10 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
   if (texts.length > 1 && (id ?? cron) !== undefined)
     throw new AmpError('AMP-1502', '--id and --cron take one value.');
   if (cron !== undefined && id === undefined) throw new AmpError('AMP-1502', 'Name the schedule with --id.');
+  if (flags.files === true && (flags.parse ?? cron) !== undefined)
+    throw new AmpError('AMP-1502', '--files goes with neither --parse nor --cron.');
   const tasks = texts.map((text) => ({
+    own: flags.files === true ? checkAttachments([text])[0] : undefined,
     value: flags.parse === true ? parse(text) : text,
     label: text.slice(0, 80).toWellFormed(),
   }));
@@ -59,9 +64,14 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     }
     const batches: string[][] = [];
     while (tasks.length > 0) {
-      const some = tasks.splice(0, addedAtOnce);
+      const some = tasks.splice(0, flags.files === true ? uploadedAtOnce : addedAtOnce);
+      const carried = await Promise.all(
+        some.map(async ({ own }) => (own === undefined ? files : [await upload(agent, own), ...files])),
+      );
       const ids = await Promise.all(
-        some.map(({ value, label }) => queue.add(value, { ...terms, id, delayMs, files, label })),
+        some.map(({ value, label }, at) =>
+          queue.add(value, { ...terms, id, delayMs, files: carried[at], label }),
+        ),
       );
       if (flags.wait === true) batches.push(ids);
       else print(...ids.map((one) => (flags.json === true ? json({ id: one }) : one)));

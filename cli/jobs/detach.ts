@@ -1,9 +1,9 @@
 /** `ampmesh ask --detach`: leave a job to the mesh. */
 import { openJobs, type StartJobInit } from '../../client/detached/index.ts';
+import { describeKeeping } from '../../protocol/keepers/redundancy.ts';
 import { checkAttachments, upload } from '../ask/attachments.ts';
 import { command, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readWhole } from './as-person.ts';
-import { describeKeeping } from './show-task.ts';
 
 export async function detachJob(
   order: StartJobInit,
@@ -18,7 +18,7 @@ export async function detachJob(
     if (flags.json === true) return print(json(started));
     print(started.id);
     note(
-      describeKeeping(started.keeperCount),
+      describeKeeping(started),
       ...['follow', 'result'].map((verb) => command('ampmesh', 'jobs', verb, started.id)),
     );
   });

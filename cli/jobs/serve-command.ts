@@ -32,7 +32,9 @@ export async function serveCommand(name: string, words: readonly string[], flags
     reachMs: 5_000,
     reconnectMs: Number.POSITIVE_INFINITY,
   });
-  agent.on('down', (reason) => note(`Lost the node (${reason}); trying on.`));
+  agent.on('down', (reason) =>
+    note(`Lost the node (${reason}); trying ${flags.node ?? 'the nodes of this machine'} until one answers.`),
+  );
   agent.on('up', () => note('Attached again.'));
   let unstartable: Error | undefined;
   try {
@@ -108,8 +110,8 @@ export async function runInFolder(
       get: () => readFileSync(places.TASK_STATE, 'utf8') || undefined,
       set: () => undefined,
     });
-    await saveFiles(agent, task.files, places.TASK_IN);
-    const output = await runProgram(task, words, places);
+    const [TASK_FILE = ''] = await saveFiles(agent, task.files, places.TASK_IN);
+    const output = await runProgram(task, words, { ...places, TASK_FILE });
     for (const entry of await readdir(places.TASK_OUT, { recursive: true, withFileTypes: true })) {
       const path = join(entry.parentPath, entry.name);
       if (!entry.isFile()) continue;

@@ -4,13 +4,6 @@ import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts'
 import { json, print, table } from '../screen.ts';
 import { type PersonFlags, showSpan } from './as-person.ts';
 
-export function describeKeeping(keeperCount: number): string {
-  const spare = Math.floor((keeperCount - 1) / 2);
-  return spare === 0
-    ? 'Kept without a spare node: work waits while its keeper is down, and is lost with its disk. Three nodes bear the loss of one.'
-    : `Kept by ${keeperCount} nodes: work goes on if any ${spare} of them ${spare === 1 ? 'is' : 'are'} lost.`;
-}
-
 /** In the machine's time zone. */
 export function showMoment(atMs: number): string {
   return new Date(atMs).toLocaleString('sv');

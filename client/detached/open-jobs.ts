@@ -1,6 +1,7 @@
 /** The owner's side of jobs that live on the mesh: start one here, and fetch its result anywhere, days later. */
+import type { KeeperCounts } from '../../protocol/keepers/redundancy.ts';
 import { jobsQueue, taskStates } from '../../protocol/queue/requests.ts';
-import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
+import type { KeeperShown, TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
 import type { Agent } from '../connection/index.ts';
 import type { AskInit, JobResult } from '../job/index.ts';
 import { type AddTaskInit, openQueue, type Queue, type QueueInit, QueueLink } from '../queue/index.ts';
@@ -28,7 +29,7 @@ interface Stoppable {
 
 export interface Jobs extends Pick<Queue, 'show' | 'cancel' | 'retry' | 'rollback'> {
   /** Resolves once the job and its files lie on a majority of `keeperCount` nodes. */
-  start(init: StartJobInit): Promise<{ readonly id: string; readonly keeperCount: number }>;
+  start(init: StartJobInit): Promise<{ readonly id: string } & KeeperCounts>;
   /** The oldest first. */
   list(): Promise<readonly TaskRecord[]>;
   /** Hear the job's timeline; resolves when it has ended. */
@@ -46,12 +47,13 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
   return {
     ...{ show, cancel, retry, rollback },
     async start({ files, id, priority, deadlineMs = 86_400_000, ...order }) {
-      const { explain } = await new QueueLink(agent, undefined, init).call('keepers', {});
+      const { items } = await new QueueLink(agent, undefined, init).call<KeeperShown>('keepers', {});
       const label = order.query.slice(0, labelLength).toWellFormed();
       const terms = { id, label, files, priority, deadlineMs: Math.ceil(deadlineMs) + deliveryMs };
       return {
         id: await queue.add({ format: jobFormat, ...order }, terms),
-        keeperCount: explain.keeperCount,
+        keeperCount: items.length,
+        silentCount: items.filter(({ isHeard }) => !isHeard).length,
       };
     },
     async list() {

@@ -20,8 +20,9 @@ export interface ProblemWatchComponents {
 export function watchProblems(
   { clock, links, events, registry }: ProblemWatchComponents,
   data: string,
+  findMore: () => readonly Problem[] = () => [],
 ): () => readonly Problem[] {
-  const list = () => [...links.problems(), ...findDiskProblems(data)];
+  const list = () => [...links.problems(), ...findDiskProblems(data), ...findMore()];
   const gauge = new Gauge({
     name: 'ampmesh_problems',
     help: 'What "ampmesh doctor" would name, by kind.',

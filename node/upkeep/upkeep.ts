@@ -1,4 +1,5 @@
 /** What an operator does to a running node: check it, copy it, make it smaller, have it read its settings again. */
+
 import { randomUUID } from 'node:crypto';
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,6 +13,7 @@ import type { SqliteStore } from '../adapters/sqlite-store.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { LocalAgent } from '../runtime/whereabouts/index.ts';
+import { findKeeperProblems } from './keeper-problems.ts';
 import { release } from './node-card.ts';
 import { freeDiskBytes, watchProblems } from './problem-watch.ts';
 import { dropReplacedFrames } from './stored-memory.ts';
@@ -76,7 +78,9 @@ export function createUpkeep(
   init: UpkeepInit,
 ) {
   const { links } = transport;
-  const problems = watchProblems({ clock, links, events: peer.events, registry }, init.data);
+  const problems = watchProblems({ clock, links, events: peer.events, registry }, init.data, () =>
+    findKeeperProblems(peer.keeping),
+  );
   // Left by a backup that was interrupted.
   for (const name of globSync('snapshot-*.sqlite', { cwd: init.data })) rmSync(join(init.data, name));
   sweepLater();

@@ -2,10 +2,11 @@
 import type { NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { keeperBuckets, type StoreReader } from './keeper-disk.ts';
-import type { KeeperEffects, KeeperGroup, KeeperWordOf } from './words.ts';
+import { type KeeperEffects, type KeeperGroup, type KeeperWordOf, nameOfKeeper } from './words.ts';
 
 export interface GroupFinderInit {
   readonly self: NodeId;
+  readonly name: string;
   /** Since when this node runs. Those that have run longest are chosen first. */
   readonly sinceMs: number;
   /** The nodes that may keep; all when there are none. */
@@ -24,7 +25,10 @@ const knownMax = 64;
 export class GroupFinder {
   readonly #init: GroupFinderInit;
   readonly #effects: KeeperEffects;
-  readonly #heard = new Map<NodeId, { readonly sinceMs: number; readonly atMs: number }>();
+  readonly #heard = new Map<
+    NodeId,
+    { readonly sinceMs: number; readonly atMs: number; readonly name: string | undefined }
+  >();
   /** Neighbours of neighbours, until they are asked. */
   readonly #named = new Set<NodeId>();
   #search: { readonly sinceMs: number; readonly asked: Set<NodeId> } | undefined;
@@ -51,9 +55,10 @@ export class GroupFinder {
   }
 
   tell(node: NodeId, wants?: KeeperWordOf<'here'>['wants']): void {
-    const { self, sinceMs } = this.#init;
+    const { self, sinceMs, name } = this.#init;
     const peers = this.#init.peers().slice(0, namedMax);
-    if (node !== self) this.#effects.send(node, { kind: 'here', sinceMs, peers, group: this.group, wants });
+    if (node !== self)
+      this.#effects.send(node, { kind: 'here', sinceMs, name, peers, group: this.group, wants });
   }
 
   askAround(): readonly NodeId[] {
@@ -65,12 +70,17 @@ export class GroupFinder {
     return asked;
   }
 
-  noteHere(from: NodeId, { sinceMs, peers }: KeeperWordOf<'here'>, atMs: number): void {
+  noteHere(from: NodeId, { sinceMs, peers, name }: KeeperWordOf<'here'>, atMs: number): void {
     this.#heard.delete(from);
-    this.#heard.set(from, { sinceMs, atMs });
+    this.#heard.set(from, { sinceMs, atMs, name });
     if (this.#heard.size > knownMax) this.#heard.delete(this.#heard.keys().next().value!);
     if (this.#init.peers().length >= namedMax) return;
     for (const node of peers) if (this.#named.size < namedMax) this.#named.add(node);
+  }
+
+  nameOf(node: NodeId): string {
+    const told = node === this.#init.self ? this.#init.name : this.#heard.get(node)?.name;
+    return told ?? nameOfKeeper(this.group, node);
   }
 
   forget(node: NodeId): void {

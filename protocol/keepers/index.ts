@@ -18,6 +18,7 @@ export {
   type KeeperGroup,
   type KeeperPacket,
   type KeeperWordOf,
+  nameOfKeeper,
   packetLength,
   packLines,
   readKeeperPacket,

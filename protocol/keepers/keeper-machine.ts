@@ -50,6 +50,7 @@ export interface KeptServiceParts {
   readonly rows: LeaderRows;
   readonly effects: KeeperEffects;
   readonly keepers: () => readonly NodeId[];
+  readonly nameOf: (keeper: NodeId) => string;
   readonly isHeard: (keeper: NodeId) => boolean;
   readonly isTrusted: (node: NodeId) => boolean;
 }
@@ -248,6 +249,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
       rows,
       effects: this.#effects,
       keepers: () => this.disk.keepers,
+      nameOf: (node) => this.#finder.nameOf(node),
       isHeard: (node) => leadership.isHeard(node),
       isTrusted: (node) => this.isTrusted(node),
     });
@@ -269,8 +271,11 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     const isGathered = leadership.isSettled || this.#tick - office.sinceTick > 2 * keeperTicks.silence;
     const { term } = this.disk.state;
     office.isOpen ||= office.isLoaded && (isGathered || term > 1);
-    if (office.isOpen)
-      this.#finder.learn({ ...this.group!, keepers: [...this.disk.keepers], term, leader: this.#init.self });
+    if (!office.isOpen) return;
+    const keepers = [...this.disk.keepers];
+    const names = keepers.map((node) => this.#finder.nameOf(node));
+    const silent = keepers.filter((node) => !leadership.isHeard(node));
+    this.#finder.learn({ ...this.group!, keepers, term, leader: this.#init.self, names, silent });
   }
 
   #changeGroup(next: KeeperGroup | 'own', atMs: number): void {

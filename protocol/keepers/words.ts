@@ -25,8 +25,15 @@ const group = z.object({
   keepers: nodes,
   term: whole,
   leader: node.optional(),
+  /** For people: the keepers' names in their order, and those that the leader does not hear. */
+  names: z.array(f.line).max(16).optional(),
+  silent: nodes.optional(),
 });
 export type KeeperGroup = z.infer<typeof group>;
+
+export function nameOfKeeper(known: KeeperGroup | undefined, keeper: NodeId): string {
+  return known?.names?.[known.keepers.indexOf(keeper)] ?? keeper.slice(-8);
+}
 
 const inTerm = { group: f.name, term: whole };
 
@@ -35,6 +42,7 @@ const wordSchema = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('here'),
     sinceMs: whole,
+    name: f.line.optional(),
     peers: nodes,
     group: group.optional(),
     wants: z.enum(['answer', 'group']).optional(),

@@ -6,4 +6,4 @@ export { judgeCall, type QueueCall, type QueueRole, queueRoles } from './queue-c
 export { rowPrefixes } from './queue-rows.ts';
 export { QueueService, type ReadQueueCall } from './queue-service.ts';
 export { jobsQueue, permitBytes, readQueueRequest } from './requests.ts';
-export type { QueueStats } from './task-record.ts';
+export type { KeeperShown, QueueStats } from './task-record.ts';

@@ -229,6 +229,7 @@ export class QueueBook {
     this.#endAttempt(task, { end: 'stopped' }, atMs);
     if (task.endedAt === undefined) this.line.leave(task);
     else this.rows.removeEnded(task);
+    task.firstSeq ??= task.seq;
     for (const one of task.checkpoints) if (one.number >= to) one.isSuperseded = one.number > to;
     for (const one of task.attempts) if (one.end === 'done') one.isSuperseded = true;
     this.#open(

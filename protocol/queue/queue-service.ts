@@ -226,7 +226,11 @@ export class QueueService implements KeptService {
 
   #describeAll({ request }: QueueCall, atMs: number): QueueAnswer {
     if (request.do !== 'stats')
-      return { items: this.#parts.keepers().map((node) => ({ node, isHeard: this.#parts.isHeard(node) })) };
+      return {
+        items: this.#parts
+          .keepers()
+          .map((node) => ({ node, name: this.#parts.nameOf(node), isHeard: this.#parts.isHeard(node) })),
+      };
     const page = new AnswerPage();
     for (const stats of this.listStats(atMs)) {
       if (stats.queue > (request.with.after ?? '') && stats.queue !== jobsQueue) page.add(stats);

@@ -43,6 +43,8 @@ export interface TaskRecord extends TaskTerms {
   state: QueuedState;
   /** Its place in the queue. */
   seq: number;
+  /** Its place when it was added, once it has been sent again. */
+  firstSeq?: number;
   /** It begins no earlier. */
   dueAt: number;
   deadlineAt?: number | undefined;
@@ -144,4 +146,11 @@ export interface QueueStats extends Readonly<Record<QueuedState, number>> {
   readonly workers: number;
   readonly settings: QueueSettings;
   readonly schedules: readonly TaskSchedule[];
+}
+
+/** An item of the answer to `keepers`. */
+export interface KeeperShown {
+  readonly node: string;
+  readonly name: string;
+  readonly isHeard: boolean;
 }

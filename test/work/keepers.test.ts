@@ -1,6 +1,8 @@
 /** Who keeps, and what time does to tasks: full peers in virtual time. */
+
 import { expect, test } from 'vitest';
 import { operatorAccess } from '../../node/rights/index.ts';
+import { findKeeperProblems } from '../../node/upkeep/keeper-problems.ts';
 import { keeperBuckets } from '../../protocol/keepers/index.ts';
 import type { QueueStats, TaskClaimed, TaskShown } from '../../protocol/queue/task-record.ts';
 import { createQueueWorld } from './queue-world.ts';
@@ -32,6 +34,25 @@ test('lost keepers are replaced, so that tasks outlive five leaders of seven nod
     world.run(75_000);
   }
   expect(agent.call('stats')).toMatchObject([{ waiting: 1_000 }]);
+});
+
+test('a silent keeper is named at each node, with how many more may be lost', () => {
+  const { world, join, crash, boot, findLeader } = createQueueWorld({ nodeCount: 3 });
+  join(0, 'q').call('keepers');
+  const tell = () =>
+    world.places.flatMap(({ peer }) => (peer === undefined ? [] : findKeeperProblems(peer.keeping)));
+  const first = findLeader();
+  world.run(1_000);
+  crash(first);
+  world.run(90_000);
+  const what = `Only 2 of 3 keepers answer: jobs and queues stop if one more is lost. Silent: n${first}.`;
+  expect(tell()).toMatchObject([
+    { level: 'fault', what },
+    { level: 'fault', what },
+  ]);
+  boot(first);
+  world.run(10_000);
+  expect(tell()).toEqual([]);
 });
 
 test('a minority waits; its operator can give the others up, and they fall in when they come back', () => {

@@ -1,8 +1,13 @@
 /** Queues as a program uses them, over three real nodes. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { runInFolder } from '../../cli/jobs/serve-command.ts';
 import type { Agent } from '../../client/index.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
+import { runCommand } from '../rights/scene.ts';
 
+vi.setConfig({ testTimeout: 120_000 });
 const mesh = nodesInProcess();
 let asker: Agent;
 let worker: Agent;
@@ -98,6 +103,34 @@ test('an urgent task added last is the next to begin, and equal askers take turn
   await serving.stop();
   expect(order.slice(0, 41).join('')).toBe(`${'ab'.repeat(20)}urgent`);
 });
+
+test('the command line sends files along, says which results are missing, and knows a mistyped queue', async () => {
+  vi.stubEnv('AMPMESH_HOME', mesh.folder);
+  const run = (...words: string[]) => runCommand(mesh.nodes[0]!, 'queue', ...words);
+  const paths = ['one', 'two', 'three'].map((name) => join(mesh.folder, name));
+  for (const path of paths) writeFileSync(path, basename(path));
+  await run('add', 'sums', '--files', ...paths);
+  const words = ['sh', '-c', 'tr a-z A-Z < "$TASK_FILE"'];
+  const serving = worker
+    .queue('sums')
+    .serve<string>((task) =>
+      task.value === paths[0] && task.attempt === 1 ? task.giveUp('no') : runInFolder(worker, task, words),
+    );
+  expect(await run('result', 'sums', '--wait')).toMatchObject({
+    code: 1,
+    text: expect.stringContaining('2 done, 1 dead'),
+  });
+  await run('retry', 'sums', '--dead');
+  expect(await run('result', 'sums', '--wait')).toMatchObject({
+    code: 0,
+    text: expect.stringContaining('ONE\nTWO\nTHREE'),
+  });
+  expect(await run('result', 'summs')).toMatchObject({
+    code: 2,
+    text: expect.stringMatching(/no queue.*sums/),
+  });
+  await serving.stop();
+}, 120_000);
 
 test('a task and its file outlive the leader through which they came', async () => {
   const leader = mesh.nodes.find((node) => node.peer.keeping.listStats().length > 0)!;

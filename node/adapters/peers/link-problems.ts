@@ -5,7 +5,7 @@ import { isClockOff, type NeighbourFacts } from './neighbours.ts';
 import type { Wanted } from './peer-dialer.ts';
 import type { DialState } from './race-addresses.ts';
 
-export const problemKinds = ['alone', 'clock', 'link', 'hidden', 'absent', 'disk'] as const;
+export const problemKinds = ['alone', 'clock', 'link', 'hidden', 'absent', 'disk', 'keepers'] as const;
 
 export interface Problem {
   readonly kind: (typeof problemKinds)[number];
@@ -74,7 +74,7 @@ function findMissing({ neighbours, wanted, hasEnough, isIdentified, nameOf }: Li
             level: 'note',
             peer: node,
             what: `${nameOf(node)} is not connected: ${tried[0]} ${what}.`,
-            todo: `${todo} If it is gone for good, nothing: the mesh works without it.`,
+            todo: `${todo} If it is gone for good, nothing: messages flow without it.`,
           },
     ];
   });

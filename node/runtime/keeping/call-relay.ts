@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { toHex } from '../../../protocol/bytes.ts';
 import { type ErrorCode, errorTable, type Refusal } from '../../../protocol/errors.ts';
-import { type KeeperGroup, readLine } from '../../../protocol/keepers/index.ts';
+import { type KeeperGroup, nameOfKeeper, readLine } from '../../../protocol/keepers/index.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import type { QueueRole } from '../../../protocol/queue/index.ts';
 import type { PeerCore } from '../core/index.ts';
@@ -140,7 +140,9 @@ export class CallRelay {
   #explain(group: KeeperGroup | undefined): string {
     if (group === undefined) return 'None of the nodes that the setting `keepers` names answers.';
     const near = [this.#core.self, ...this.#core.transport.peers()];
-    const missed = group.keepers.filter((node) => !near.includes(node)).map((node) => node.slice(-8));
+    const missed = group.keepers
+      .filter((node) => !near.includes(node))
+      .map((node) => nameOfKeeper(group, node));
     const named = missed.length === 0 ? '' : `; out of reach: ${missed.join(', ')}`;
     return `No majority of the ${group.keepers.length} nodes that keep jobs and queues answers${named}.`;
   }

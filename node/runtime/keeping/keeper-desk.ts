@@ -19,6 +19,7 @@ import { CallRelay } from './call-relay.ts';
 import { type FetchKeptFile, KeptFiles } from './kept-files.ts';
 
 export interface KeepingInit {
+  readonly nodeName: string;
   /** The nodes that may keep jobs and queues; the same on every node. @default all */
   readonly keepers?: readonly Did[] | undefined;
   /** Without it files count as held: a simulated node has none. */
@@ -47,6 +48,7 @@ export class KeeperDesk implements TimerOwner {
     this.machine = new KeeperMachine(core.store, {
       self: core.self,
       sinceMs,
+      name: init.nodeName.slice(0, 64),
       trusted: (init.keepers ?? []) as readonly string[] as readonly NodeId[],
       peers: () => core.transport.peers(),
       foldedLengthMax: init.keptEntriesLengthMax,

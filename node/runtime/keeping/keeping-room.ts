@@ -4,9 +4,10 @@ import {
   fileRowPrefix,
   keeperBuckets,
   keyBeyond,
+  nameOfKeeper,
   readKeeperPacket,
 } from '../../../protocol/keepers/index.ts';
-import { jobsQueue, type QueueStats, rowPrefixes } from '../../../protocol/queue/index.ts';
+import { jobsQueue, type KeeperShown, type QueueStats, rowPrefixes } from '../../../protocol/queue/index.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import { KeeperDesk, type KeepingInit } from './keeper-desk.ts';
 
@@ -45,6 +46,17 @@ export class KeepingRoom {
   /** Whether a task that this node keeps names the file. */
   holdsFile(sha256: string): boolean {
     return this.#hasRow(`${fileRowPrefix}${sha256}/`);
+  }
+
+  /** As their leader last told it. A keeper that has lost its leader goes by its own connections. */
+  listKeepers(): readonly KeeperShown[] {
+    const group = this.made?.machine.group;
+    if (group?.leader === undefined) return [];
+    const near = [this.#core.self, ...this.#core.transport.peers()];
+    const isCutOff = group.keepers.includes(this.#core.self) && !near.includes(group.leader);
+    const isHeard = (node: NodeId) =>
+      isCutOff ? near.includes(node) : group.silent?.includes(node) !== true;
+    return group.keepers.map((node) => ({ node, name: nameOfKeeper(group, node), isHeard: isHeard(node) }));
   }
 
   /** Only the leader has them. */
