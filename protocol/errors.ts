@@ -364,8 +364,11 @@ export const errorTable = {
     name: 'no-such-task',
     todo: 'Check the id. Ended ones are kept for 7 days unless set otherwise; a job is shown to the key that asked, the file `key` in AMPMESH_HOME.',
   },
-  'AMP-2003': { name: 'no-result', todo: '`show` lists each attempt with its error; `retry` begins again.' },
-  'AMP-2004': { name: 'wrong-task-state', todo: '`show` tells its state and its checkpoints.' },
+  'AMP-2003': {
+    name: 'no-result',
+    todo: 'The command `show` lists each attempt with its error; `retry` begins again.',
+  },
+  'AMP-2004': { name: 'wrong-task-state', todo: 'The command `show` tells its state and its checkpoints.' },
   'AMP-2005': { name: 'queues-full', todo: 'Wait until tasks have ended, or start more workers.' },
   'AMP-2006': { name: 'bad-schedule', todo: 'Give a pattern like "0 6 * * MON", a zone like Europe/Berlin.' },
   'AMP-2007': { name: 'keepers-busy', todo: 'Say it again, with the same ticket.' },

@@ -287,13 +287,17 @@ async function discover(
       const factors = ['similarity', 'availability', 'reputation', 'confidence', 'affinity'];
       const columns = flags.explain === true ? factors : ['similarity'];
       const claimed = flags.explain === true ? ['said → means', 'outcomes', 'Brier said → means'] : [];
+      const agents = part.hits.map((hit) => hit.agent);
+      const { items } =
+        agents.length === 0 ? { items: [] } : await agent.query('agents', undefined, { agents });
+      const names = new Map((items as { did: string; name?: string }[]).map(({ did, name }) => [did, name]));
       printTable(
         ['score', ...columns, ...claimed, 'agent', 'can'],
         part.hits.map((hit) => [
           hit.score.toFixed(3),
           ...columns.map((name) => (hit.factors[name] as number).toFixed(3)),
           ...(flags.explain === true ? explainClaims(hit, evidence) : []),
-          shortDid(hit.agent),
+          `${names.get(hit.agent) ?? ''} ${shortDid(hit.agent)}`.trim(),
           printableLine(hit.record.text, 60),
         ]),
       );

@@ -124,3 +124,11 @@ test('each small trade offers for its own, and only for what it can answer', () 
   }
   expect(whoOffers('translate something into Klingon')).not.toContain('translator');
 });
+
+test.each([
+  'Write a short report on our 2025 expenses for my boss, with charts',
+  'I need a one-page overview of club bookings for the committee',
+])('a report brings all who look at tables, whatever it is about: %s', (intent) => {
+  const team = ['groups', 'trends', 'outliers', 'charts', 'report-writer'];
+  expect(whoOffers(intent, [table], team)).toEqual(team);
+});

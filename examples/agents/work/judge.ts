@@ -35,6 +35,9 @@ const meaningFull = 0.7;
 /** Confidence of an agent that recognises its input and not the words around it (judgement). */
 const findingConfidence = 0.5;
 
+/** One that is to be made, not "this report". */
+const report = /\ban? (?:[\w-]+,? ){0,3}(?:report|overview)\b/i;
+
 /** Meaning alone, 0–1: the best of the trade's phrases. */
 export function meaningOf(intent: string, phrases: readonly string[], similarity: Similarity): number {
   return phrases.reduce((best, phrase) => Math.max(best, similarity(intent, phrase)), 0);
@@ -48,7 +51,9 @@ export function judgeTrade(
   const fitting = trade.fits === null ? [] : asked.attachments.filter(trade.fits);
   if (trade.fits === null ? !trade.finds(asked.intent) : fitting.length === 0) return null;
   if (trade.fits !== null && trade.asks?.test(asked.intent) === false) return null;
-  const isEnough = trade.fits === null && trade.findingIsEnough === true;
+  // The topic of a report and whom it is for take a request far from the words of each trade that it needs.
+  const isForReport = report.test(asked.intent) && trade.phrases.some((phrase) => report.test(phrase));
+  const isEnough = trade.fits === null ? trade.findingIsEnough === true : isForReport;
   const meaning = meaningOf(asked.intent, trade.phrases, asked.similarity);
   if (meaning < meaningMin && !isEnough) return null;
   const share = Math.max(0, Math.min(1, (meaning - meaningMin) / (meaningFull - meaningMin)));

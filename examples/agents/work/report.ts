@@ -64,7 +64,7 @@ const trade = {
 export function composeReport(input: WorkInput): ReturnType<typeof finish> {
   const sources = orderSources(input.contributions.filter((contribution) => contribution.kind !== 'report'));
   const numbered = new Map(sources.map((source, index) => [source.id, index + 1] as const));
-  const title = input.intent.trim() === '' ? 'Report' : plain(input.intent, 140);
+  const title = plain(titleOf(input.intent), 140);
   const isShort = short.test(input.intent);
   const markdown = [
     `# ${title}`,
@@ -110,6 +110,14 @@ export function composeReport(input: WorkInput): ReturnType<typeof finish> {
       ...charts,
     ],
   });
+}
+
+/** "Write a report on our expenses for my boss" is about the expenses; any other request is its own title. */
+function titleOf(intent: string): string {
+  const topic = /\breport (?:on|about) (.+?)(?= for (?:my|our|the) | with |[,;?!]|\.?$|\. )/i.exec(
+    intent,
+  )?.[1];
+  return topic === undefined ? intent.trim() || 'Report' : `Report on ${topic}`;
 }
 
 /** What others wrote may hold markup; in a report it is text. */

@@ -126,7 +126,7 @@ function shapeFindings(each: ColumnStatistics): Finding[] {
   const side = each.skewness > 0 ? 'high' : 'low';
   return [
     finding(
-      `${name} is lopsided towards ${side} values: median ${figure(each.median)}, mean ${figure(each.mean)} (skewness ${figure(Math.round(each.skewness * 100) / 100)}).`,
+      `${name} has a few very ${side} values; the middle one is ${figure(each.median)}.`,
       0.25 + Math.min(0.2, Math.abs(each.skewness) / 40),
       [each.column],
     ),

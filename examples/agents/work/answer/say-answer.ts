@@ -89,7 +89,8 @@ export function sayAnswer(query: Query, outcome: Outcome | undefined, { name, ro
   }
 
   function listEntries(): string {
-    const shown = entries.slice(0, order === undefined ? shownMax : rivalsMax);
+    const most = order === undefined ? shownMax : rivalsMax;
+    const shown = entries.length > most + 1 ? entries.slice(0, most) : entries;
     const rows = shown.map((one) => [plain(one.name), tell(one)]);
     const body = tableOf([sayGroup(group!), what], rows);
     return entries.length > shown.length ? `${body}\n\n… and ${entries.length - shown.length} more.` : body;
