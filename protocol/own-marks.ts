@@ -3,7 +3,7 @@ export const topicMark = 'amp/topic';
 export const needsMark = 'amp/needs';
 
 /** The node's own. */
-const nodeTopics: readonly unknown[] = ['messages', 'events', 'graph', 'document'];
+export const nodeTopics: readonly unknown[] = ['messages', 'events', 'graph', 'document'];
 
 /** A name; in a subscription it may end in `*`, which stands for any rest. */
 export function isOwnTopic(topic: unknown): topic is string {

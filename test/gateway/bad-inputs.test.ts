@@ -90,7 +90,7 @@ beforeAll(async () => {
     name: 'target',
     data: join(folder, 'node'),
     mesh,
-    flags: ['--messages-per-second-max', '3000'],
+    flags: ['--messages-per-second-max', '1500'],
   });
   canary = await startCanary();
   waiting = await startWaiting();

@@ -7,16 +7,22 @@ import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
-import { isOwnTopic, isUnderTopic, topicMark } from '../../../protocol/own-marks.ts';
+import { isOwnTopic, isUnderTopic, nodeTopics, topicMark } from '../../../protocol/own-marks.ts';
 import { maySeeEvent, maySeeMessage } from '../../rights/index.ts';
 import type { MeshEvent, PeerCore, SealedEnvelope } from '../core/index.ts';
 import type { PermissionDesk } from './permission-desk.ts';
 import type { TalkComponents } from './talk-components.ts';
 import { threadOf } from './thread-memory.ts';
 
+/** The published schema knows no refinements: it gets the pattern. */
+const ownTopic = z
+  .string()
+  .regex(new RegExp(`^(?!(?:${nodeTopics.join('|')})$)`))
+  .refine(isOwnTopic);
+
 export const subscriptionFilter = z.strictObject({
   /** What to hear: messages of the commons and of the agent's spaces, or the node's own events. */
-  topic: z.union([z.enum(['messages', 'events']), z.string().refine(isOwnTopic)]).optional(),
+  topic: z.union([z.enum(['messages', 'events']), ownTopic]).optional(),
   types: z.array(f.name).max(64).optional(),
   space: f.spaceId.optional(),
   thread: f.messageId.optional(),
