@@ -258,3 +258,21 @@ describe('affinity', () => {
     expect(book.affinityOf(me, standInDid(2), fakeNowMs + dayMs)).toBeCloseTo(0.55, 9);
   });
 });
+
+test('a store with more outcomes of a pair than are kept opens whole; then each new one replaces the oldest', () => {
+  const book = new StandingBook({ trusted: [me] });
+  const count = standingDefaults.outcomesPerPairMax + 10;
+  const outcomes = Array.from({ length: count }, (_, n) =>
+    sealOutcome(draft(me, standInDid(2), 1, { at: fakeNowMs - count + n }), keys),
+  );
+  expect(book.step({ type: 'load', outcomes, atMs: fakeNowMs }).map(({ type }) => type)).not.toContain(
+    'persist',
+  );
+  expect(take(book, me, standInDid(2), 1)).toContainEqual(
+    expect.objectContaining({ key: outcomes[0]!.id, value: null }),
+  );
+  expect(book.outcomeCount).toBe(count);
+  expect(book.step({ type: 'outcome-received', outcome: outcomes[0]!, atMs: fakeNowMs })).toMatchObject([
+    { reason: 'old' },
+  ]);
+});

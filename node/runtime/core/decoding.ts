@@ -61,7 +61,8 @@ export function createDecoding(attachments = new AttachmentMemo()): Decoding {
       return true;
     },
     readBody: (object, read) => read(object),
-    records: new RecordMemo(),
+    // A beacon comes again only within seconds, and a mesh sends ten a second at most.
+    records: new RecordMemo({ recordsMaxOf: { 'amp/1/presence': 256 } }),
     attachments,
   };
 }
