@@ -2,10 +2,11 @@
  * The nodes that run on this machine: each writes a small file while it runs, so that `ampmesh ask` in another
  * terminal finds it without being told. Only the user who started the node can read it.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { AmpError } from '../protocol/errors.ts';
+import { listStarting, markStarted } from './running/starting-nodes.ts';
 import { note } from './screen.ts';
 
 export interface LocalNode {
@@ -36,7 +37,11 @@ function folder(): string {
 export function publishLocalNode(node: LocalNode): () => void {
   mkdirSync(folder(), { recursive: true, mode: 0o700 });
   const file = join(folder(), `${node.pid}-${node.name.replaceAll(/[^a-z0-9-]/gi, '_')}.json`);
-  writeFileSync(file, JSON.stringify(node), { mode: 0o600 });
+  // Whole or not at all: a command that finds half a file clears it away.
+  const draft = `${folder()}-${node.pid}`;
+  writeFileSync(draft, JSON.stringify(node), { mode: 0o600 });
+  renameSync(draft, file);
+  markStarted();
   return () => rmSync(file, { force: true });
 }
 
@@ -112,6 +117,7 @@ export function findNodes(
   environment: NodeJS.ProcessEnv = process.env,
 ): readonly NodeAccess[] {
   const named = choice.node ?? environment.AMPMESH_NODE;
+  if (named?.includes('://') !== true) waitForFirstNode();
   const running = listLocalNodes();
   const token =
     choice.token ??
@@ -156,6 +162,12 @@ export function nodesOfProject(running: readonly LocalNode[], here: string): rea
   return isOneMesh(running)
     ? running
     : fail('Nodes of several projects run, and none was started in this folder.');
+}
+
+function waitForFirstNode(): void {
+  const mustWait = () => listStarting().some(isAlive) && listLocalNodes().length === 0;
+  if (mustWait()) note('A node is starting; waiting for it.');
+  while (mustWait()) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
 }
 
 function describe({ name, mesh, httpUrl }: LocalNode): string {

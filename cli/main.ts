@@ -3,11 +3,14 @@ import { Command, CommanderError } from 'commander';
 import { readProjectVersion } from '../sim/scenario/code-version.ts';
 import { commandModules } from './commands/index.ts';
 import { exitCodeOf, exitCodes, reportError } from './exit.ts';
+import { markStarting } from './running/starting-nodes.ts';
 import { note } from './screen.ts';
 import { suggest } from './suggest.ts';
 
 export async function main(args: readonly string[]): Promise<void> {
   process.stdout.on('error', endWithReader);
+  // Before its modules load, which is most of the time that a start takes.
+  if (args[0] === 'node' && !args.includes('--help')) markStarting();
   const program = await createProgram(args[0]);
   try {
     await program.parseAsync([...args], { from: 'user' });

@@ -55,14 +55,15 @@ export function addDoctorCommand(program: Command): void {
       printCheckup(status, checkup, node.agentUrl);
       for (const { level, what, todo } of problems)
         print(`${level === 'fault' ? 'FAULT' : 'note '}  ${what}`, `       ${todo}`);
-      if (ok) print(problems.length === 0 ? 'All is well.' : 'No fault.');
+      const count = checkup.neighbours.length;
+      if (ok) print(`No fault; connected to ${count} other node${count === 1 ? '' : 's'}.`);
     });
 }
 
 /** What is worth a word when somebody asks, and no line in the log. */
 function findMore(
   { addresses, release, mail }: Status,
-  { neighbours, problems }: Checkup,
+  { neighbours, problems, awaited }: Checkup,
 ): readonly Finding[] {
   const found: Finding[] = [];
   const note = (kind: string, what: string, todo: string) => found.push({ kind, level: 'note', what, todo });
@@ -78,6 +79,8 @@ function findMore(
       'No other node is connected yet.',
       '"ampmesh link" prints what other machines join with. Just joined? Ask again in ten seconds.',
     );
+  if (awaited.length > 0)
+    note('awaited', `Still dialling: ${awaited.join(', ')}.`, 'Ask again in ten seconds.');
   for (const one of neighbours) {
     if (one.unansweredCount === 1)
       found.push({

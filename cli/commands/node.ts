@@ -51,6 +51,17 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
       {},
       'ampmesh.yaml of this folder is not read, and this node is in a mesh of its own: add --config ampmesh.yaml',
     );
+  const passing = settingNames.filter(
+    (name) =>
+      flags[name] !== undefined &&
+      name !== 'data' &&
+      !(joined !== undefined && (name === 'name' || name === 'listen')),
+  );
+  if (passing.length > 0 && (joined !== undefined || origins.mesh.endsWith('mesh.json')))
+    log.info(
+      { flags: passing.map(toFlag) },
+      'the node remembers its mesh, but not these flags: give them at each start, or in a file with --config',
+    );
   // Loaded only here: it brings libp2p, which no other command needs.
   const { startNode } = await import('../../node/start-node.ts');
   const node = await startNode({

@@ -1,5 +1,5 @@
 /** `ampmesh link|backup|restore|compact|forget`: looking after a node. */
-import { existsSync } from 'node:fs';
+import { cpSync, existsSync, fchmodSync, fstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { AmpError } from '../../protocol/errors.ts';
@@ -68,6 +68,7 @@ function findOwnNode(flags: OperatorFlags): LocalNode & { readonly link: string 
 }
 
 function printLink(flags: OperatorFlags): void {
+  if (fstatSync(1).isFile()) fchmodSync(1, 0o600);
   print(file(findOwnNode(flags).link, 'json'));
   note('Whoever has the link can join: pass it on like a password.');
 }
@@ -97,6 +98,9 @@ async function restore(
   const list = readBackupList(folder);
   const data = resolve(flags.data ?? list.data);
   await restoreBackup(folder, list, data);
+  // A lost file of settings returns to its place along with the data; one that is there stays.
+  if (list.config !== undefined && data === list.data && !existsSync(list.config))
+    cpSync(join(data, savedConfigFile), list.config);
   if (flags.json === true) return print(json({ data, name: list.name, atMs: list.atMs }));
   const config =
     list.config === undefined
@@ -104,7 +108,7 @@ async function restore(
       : ['--config', existsSync(list.config) ? list.config : join(data, savedConfigFile)];
   print(
     `Restored "${list.name}" as of ${showMinute(list.atMs)} to ${data}.`,
-    'It is the same node as the original: never run both. Start it as before, with any flags that it had:',
+    'It is the same node as the original: never run both. Start it so, adding any flags that it had:',
     command('ampmesh', 'node', ...config, '--data', data),
   );
 }

@@ -8,38 +8,54 @@ import type { EventLog } from '../runtime/core/index.ts';
 const lookEveryMs = 1_000;
 /** Judgement: twice what uploads leave free for the node's own records. */
 const freeBytesMin = 512 * 2 ** 20;
+/** A problem is over when so many looks in a row have not seen it: each new dial hides one for a moment. */
+const overLooks = 4;
+
+const removed: Problem = {
+  kind: 'alone',
+  level: 'fault',
+  what: 'An operator has removed this node from the mesh, or its invitation has ended.',
+  todo: 'Stop it, or ask the operator for "ampmesh mesh invite".',
+};
 
 export interface ProblemWatchComponents {
   readonly clock: Clock;
   readonly links: Links;
   readonly events: Pick<EventLog, 'note'>;
   readonly registry: Registry;
+  readonly isRemoved: () => boolean;
 }
 
 /** The answer lists the problems of the moment. The watch ends with the clock. */
 export function watchProblems(
-  { clock, links, events, registry }: ProblemWatchComponents,
+  { clock, links, events, registry, isRemoved }: ProblemWatchComponents,
   data: string,
   findMore: () => readonly Problem[] = () => [],
 ): () => readonly Problem[] {
-  const list = () => [...links.problems(), ...findDiskProblems(data), ...findMore()];
+  const list = () => [...(isRemoved() ? [removed] : links.problems()), ...findDiskProblems(data), ...findMore()];
   const gauge = new Gauge({
     name: 'ampmesh_problems',
     help: 'What "ampmesh doctor" would name, by kind.',
     labelNames: ['kind'],
     registers: [registry],
   });
-  let told = new Map<string, Problem>();
+  const told = new Map<string, Problem & { unseenLooks: number }>();
 
   function look(): void {
     const problems = list();
-    const now = new Map(problems.map((one) => [`${one.kind} ${one.peer}`, one]));
-    for (const [key, { kind, level, ...rest }] of now)
+    for (const problem of problems) {
+      const { kind, level, ...rest } = problem;
+      const key = `${kind} ${problem.peer}`;
       if (!told.has(key))
         events.note({ kind: 'problem', problem: kind, isFault: level === 'fault', ...rest });
-    for (const [key, { kind, peer, what }] of told)
-      if (!now.has(key)) events.note({ kind: 'problem-over', problem: kind, peer, what });
-    told = now;
+      told.set(key, { ...problem, unseenLooks: 0 });
+    }
+    // To a node that is alone, nobody has come back.
+    for (const [key, one] of problems.some(({ kind }) => kind === 'alone') ? [] : told) {
+      if (one.unseenLooks++ < overLooks) continue;
+      told.delete(key);
+      events.note({ kind: 'problem-over', problem: one.kind, peer: one.peer, what: one.what });
+    }
     for (const kind of problemKinds) gauge.set({ kind }, problems.filter((one) => one.kind === kind).length);
     clock.setTimer(clock.nowMs() + lookEveryMs, look);
   }

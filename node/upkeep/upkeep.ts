@@ -78,9 +78,9 @@ export function createUpkeep(
   init: UpkeepInit,
 ) {
   const { links } = transport;
-  const problems = watchProblems({ clock, links, events: peer.events, registry }, init.data, () =>
-    findKeeperProblems(peer.keeping),
-  );
+  const { admissions } = peer.tokens;
+  const isRemoved = () => admissions.of(peer.self) !== undefined && !admissions.admits(peer.self);
+  const problems = watchProblems({ clock, links, events: peer.events, registry, isRemoved }, init.data, () => findKeeperProblems(peer.keeping));
   // Left by a backup that was interrupted.
   for (const name of globSync('snapshot-*.sqlite', { cwd: init.data })) rmSync(join(init.data, name));
   sweepLater();
@@ -186,6 +186,7 @@ export function createUpkeep(
           .neighbours()
           .map((facts) => ({ ...connections.find(({ node }) => node === facts.node), ...facts })),
         disk: { storeBytes: store.bytes(), blobBytes: blobs.usedBytes, freeBytes: freeDiskBytes(init.data) },
+        awaited: links.awaited(),
         residentBytes: process.memoryUsage.rss(),
         problems: problems(),
       };

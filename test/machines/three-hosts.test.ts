@@ -49,8 +49,9 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 180_000 }, () =>
     await alpha.run(
       ...typed('init').map((word) => (word.startsWith(publicIp4) ? `${word},${publicIp6}10` : word)),
     );
-    await alpha.start(...typed('node --config').slice(1));
-    const link = await alpha.run(...typed('link'));
+    const starting = alpha.start(...typed('node --config').slice(1));
+    await until(() => existsSync(join(alpha.home, '.ampmesh/starting')));
+    const [link] = await Promise.all([alpha.run(...typed('link')), starting]);
     for (const machine of [beta, gamma]) writeFileSync(join(machine.home, 'lab.link'), link.out);
     await Promise.all([beta, gamma].map((machine) => machine.start(...typed('node --join').slice(1))));
     await untilAllMeet([alpha, beta, gamma]);

@@ -9,7 +9,7 @@ import { createKnownPeers } from './known-peers.ts';
 import { gatherWrites } from './libp2p-inside.ts';
 import { findLinkProblems, type Problem } from './link-problems.ts';
 import { type NeighbourFacts, Neighbours, type NodeCard } from './neighbours.ts';
-import { createPeerDialer, type PeerDialerInit } from './peer-dialer.ts';
+import { createPeerDialer, type PeerDialerInit, type Wanted } from './peer-dialer.ts';
 
 const lookEveryMs = 1_000;
 /** Looks before a node that is not there counts as missing: time for a handshake over a slow link. */
@@ -39,6 +39,8 @@ export interface Links {
   neighbours(): readonly NeighbourFacts[];
   /** Send each neighbour a question and wait for the answers, 15 s at most. */
   askAll(): Promise<void>;
+  /** Known nodes that are being dialled, and not yet for long enough to count as missing. */
+  awaited(): readonly string[];
   problems(): readonly Problem[];
   setBootstrap(addresses: readonly string[]): void;
 }
@@ -80,6 +82,10 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
     components.onLook();
   }
 
+  /** Being connected here means that the two have yet to tell each other who they are. */
+  const isOverdue = ({ node, isConnected, isConfigured }: Wanted) =>
+    lookCount - (left.get(node)?.atLook ?? 0) > missingLooks && (isConfigured || !isConnected);
+
   function nameOf(node: NodeId | undefined): string {
     const name = neighbours.list().find((one) => one.node === node)?.name;
     const short = node === undefined ? 'A configured node' : `…${node.slice(-8)}`;
@@ -89,12 +95,15 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
   return {
     neighbours: () => neighbours.list(),
     askAll: () => neighbours.askAll(),
+    awaited: () =>
+      dialer
+        .wanted()
+        .filter((one) => !isOverdue(one) && !neighbours.list().some(({ node }) => node === one.node))
+        .map(({ node }) => nameOf(node)),
     problems: () =>
       findLinkProblems({
         neighbours: neighbours.list(),
-        wanted: dialer
-          .wanted()
-          .filter(({ node }) => lookCount - (left.get(node)?.atLook ?? 0) > missingLooks),
+        wanted: dialer.wanted().filter(isOverdue),
         isIdentified: (node) =>
           libp2p.getConnections().some((one) => identified.has(one) && toNodeId(one.remotePeer) === node),
         hasEnough: neighbours.list().length >= Math.max(1, init.connectionsWanted),
