@@ -2,7 +2,7 @@
  * The first mesh of docs/operating.md, by its own commands, on three hosts: a public one, one behind a NAT and one with
  * IPv6 only. The tests are one story; `AMPMESH_TEST_MACHINES=all` adds those that wait for real time to pass.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { buildCommand } from '../../cli/build-command.ts';

@@ -5,8 +5,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { buildCommand } from '../../cli/build-command.ts';
 import { connectAgent, createAgentKey, type MessageId, type Receipt } from '../../client/index.ts';
 import { release } from '../../node/upkeep/node-card.ts';
 import { additions } from '../../protocol/delivery/additions.ts';
@@ -71,10 +71,10 @@ test.runIf(hasHistory && process.env.AMPMESH_TEST_MACHINES === 'all')(
     const folder = resolve('.scratch', released);
     const install = `mkdir -p "$0"; git archive ${released} | tar x -C "$0"; cd "$0"; npm ci --ignore-scripts --no-audit; touch installed`;
     if (!existsSync(join(folder, 'installed'))) execFileSync('sh', ['-ec', install, folder]);
-    const [before, now] = [
-      join(folder, 'cli/ampmesh.js'),
-      fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url)),
-    ];
+    // Both run as they are published.
+    const { buildCommand: buildBefore } = await import(join(folder, 'cli/build-command.ts'));
+    const before: string = await buildBefore(join(mesh.folder, 'before'));
+    const now = await buildCommand(join(mesh.folder, 'now'));
     for (let count = 0; count < 3; count++) await mesh.start({ command: before });
     const load = await startMixedLoad(mesh.nodes, { hasFiles: false });
     onTestFinished(() => load.close());
