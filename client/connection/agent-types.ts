@@ -96,6 +96,8 @@ export interface Agent extends Queries {
   readonly isUp: boolean;
   /** The node that it is attached to, or was last. */
   readonly node: Did;
+  /** What that node says it can do. */
+  readonly nodeFeatures?: readonly string[];
   readonly blobs: BlobClient;
   /** What it announces. */
   readonly capabilities: readonly CapabilityAnnouncement[];

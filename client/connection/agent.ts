@@ -280,6 +280,9 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     get isUp() {
       return connection.isUp;
     },
+    get nodeFeatures() {
+      return current!.features ?? [];
+    },
     get node() {
       return current!.node;
     },

@@ -45,6 +45,7 @@ export interface Welcome {
   readonly meshName: string;
   readonly resume?: string;
   readonly seq: number;
+  readonly features?: readonly string[];
   /** What the node takes, by name. */
   readonly limits?: Readonly<Record<string, number>>;
 }

@@ -1,5 +1,6 @@
 /** What an agent said and nobody has settled: promised to whoever said it, and kept for another node. */
 import type { AmpError } from '../../protocol/errors.ts';
+import { limits } from '../../protocol/limits.ts';
 import type { Draft, Envelope } from '../../protocol/messages.ts';
 
 export interface Outbox {
@@ -26,6 +27,14 @@ interface Pending {
 const pendingMax = 4_096;
 /** How long an accepted message is kept for sending again at another node. */
 const acceptedMs = 120_000;
+/** Time for a message to reach a busy node. */
+const wayMs = 2_000;
+
+/** What a node has accepted and has expired since would only come back as an error. */
+function isWorthSaying({ message, isAccepted, sentAtMs }: Pending): boolean {
+  const leftMs = (message.at ?? sentAtMs) + (message.ttlMs ?? limits.ttlDefaultMs) - Date.now();
+  return !isAccepted || leftMs > wayMs;
+}
 
 export function createOutbox(): Outbox {
   const pendings = new Map<string, Pending>();
@@ -62,6 +71,6 @@ export function createOutbox(): Outbox {
       for (const { answer } of pendings.values()) answer.reject(error);
       pendings.clear();
     },
-    messages: () => [...pendings.values()].map(({ message }) => message),
+    messages: () => [...pendings.values()].filter(isWorthSaying).map(({ message }) => message),
   };
 }

@@ -106,6 +106,8 @@ export function followSpace(
 
   /** A member that restarted lacks what it heard before. A newcomer is sent the history once it is admitted. */
   async function fetchHistory(): Promise<void> {
+    // The question came with this feature; an older node would refuse it.
+    if (agent.nodeFeatures?.includes('moderation') === false) return;
     if ((await agent.query('spaces', id)).items.length === 0) return;
     const { items, explain } = await agent.query('space', id);
     record ??= explain?.members as Members | undefined;

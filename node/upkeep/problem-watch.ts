@@ -32,7 +32,11 @@ export function watchProblems(
   data: string,
   findMore: () => readonly Problem[] = () => [],
 ): () => readonly Problem[] {
-  const list = () => [...(isRemoved() ? [removed] : links.problems()), ...findDiskProblems(data), ...findMore()];
+  const list = () => [
+    ...(isRemoved() ? [removed] : links.problems()),
+    ...findDiskProblems(data),
+    ...findMore(),
+  ];
   const gauge = new Gauge({
     name: 'ampmesh_problems',
     help: 'What "ampmesh doctor" would name, by kind.',

@@ -80,7 +80,9 @@ export function createUpkeep(
   const { links } = transport;
   const { admissions } = peer.tokens;
   const isRemoved = () => admissions.of(peer.self) !== undefined && !admissions.admits(peer.self);
-  const problems = watchProblems({ clock, links, events: peer.events, registry, isRemoved }, init.data, () => findKeeperProblems(peer.keeping));
+  const problems = watchProblems({ clock, links, events: peer.events, registry, isRemoved }, init.data, () =>
+    findKeeperProblems(peer.keeping),
+  );
   // Left by a backup that was interrupted.
   for (const name of globSync('snapshot-*.sqlite', { cwd: init.data })) rmSync(join(init.data, name));
   sweepLater();
