@@ -41,7 +41,13 @@ import type { IndexChoice } from './runtime/finding/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/whereabouts/index.ts';
-import { cardOf, createUpkeep, prepareMemory, type UpkeepSettings } from './upkeep/index.ts';
+import {
+  cardOf,
+  createUpkeep,
+  prepareMemory,
+  sortFramesByMesh,
+  type UpkeepSettings,
+} from './upkeep/index.ts';
 
 /** Messages that `why` can go back over. Judgement: as many as events; about 400 bytes each on disk. */
 const trailMessagesMax = 20_000;
@@ -186,6 +192,7 @@ async function startOn(
   const did = ownDid(store, keys.create);
   const swarmKey = readSwarmKey(init.swarmKey);
   const meshId = meshIdOf(keys, init.mesh, swarmKey === undefined ? '' : toHex(keys.hash(swarmKey)));
+  sortFramesByMesh(store, meshId, keys);
   const metrics = createNodeMetrics();
   const transport = await createLibp2pTransport(
     { store, clock, rng },

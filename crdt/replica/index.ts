@@ -12,6 +12,7 @@ export {
   newerFormatOf,
   persistFrame,
   readCheckpointRow,
+  readRow,
   spaceRange,
   writerBucket,
 } from './frame-rows.ts';

@@ -4,16 +4,18 @@ import {
   frameBucket,
   newerFormatOf,
   readCheckpointRow,
+  readRow,
   spaceRange,
   writerBucket,
 } from '../../crdt/replica/index.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
-import type { Store, StoredRow } from '../../protocol/ports.ts';
+import type { Keys, Store, StoredRow } from '../../protocol/ports.ts';
 import type { SqliteStore } from '../adapters/sqlite-store.ts';
 import { newerFormat } from '../adapters/store-formats.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 
 const pageRows = 2_000;
+const asideBucket = 'frames-aside-1';
 
 /**
  * Before a node starts. Its folder may be a copy from earlier, and nothing in it would show that. So no author goes on
@@ -25,6 +27,28 @@ export function prepareMemory(store: SqliteStore): void {
     for (const format of page.map(newerFormatOf))
       if (format !== undefined) throw newerFormat(store.file, frameBucket, format);
   deleteRows(store, writerBucket);
+}
+
+/**
+ * Frames name their mesh, so after a start with another name or swarm key a replica would delete them all as damaged.
+ * They are put aside instead, and come back when the node is started in their mesh again.
+ */
+export function sortFramesByMesh(store: Store, mesh: string, keys: Pick<Keys, 'hash'>): void {
+  const isOfMesh = (row: StoredRow) =>
+    readRow(row, mesh, row.key.split('/')[0]!, (bytes) => keys.hash(bytes)) !== undefined;
+  function move(from: string, to: string, isMoved: (row: StoredRow) => boolean): void {
+    for (const page of pagesOf(store, from))
+      store.commit(
+        page.filter(isMoved).flatMap(({ key, value }) => [
+          { bucket: to, key, value },
+          { bucket: from, key, value: null },
+        ]),
+      );
+  }
+  // The usual start checks one frame.
+  if (!store.scan(frameBucket, '', '', 1).every(isOfMesh))
+    move(frameBucket, asideBucket, (row) => !isOfMesh(row));
+  move(asideBucket, frameBucket, isOfMesh);
 }
 
 /** Delete the frames that their authors have replaced by a checkpoint: only history reads them. Answers how many. */
