@@ -70,6 +70,7 @@ async function list(flags: ApprovalFlags): Promise<void> {
     print(
       one.id,
       ...field('from', nameAsker(one)),
+      ...field('token', one.tokenName ?? ''),
       ...field('question', question),
       ...field('touches', describeTarget(one)),
       ...field('options', options.join(', ')),
@@ -85,6 +86,7 @@ async function show(id: string, flags: ApprovalFlags): Promise<void> {
   const field = (label: string, value: string) => print(`${label.padEnd(9)} ${printableLine(value)}`);
   print('question', block(one.question, quoted));
   field('from', `${one.fromName ?? ''} ${one.from}`);
+  if (one.tokenName !== undefined) field('token', one.tokenName);
   if (one.why !== undefined) field('why', one.why);
   for (const option of one.options) field('option', option);
   const message = readHeld(one);

@@ -161,13 +161,8 @@ async function readIntent(
 export function exitCodeOfJob({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>): number {
   if (result.end === 'deadline') return exitCodes.timeout;
   if (result.end === 'asker') return exitCodes.interrupted;
-  const isWhole = lost.length === 0 && (result.unread ?? []).length === 0 && !isShortHanded(result);
+  const isWhole = lost.length === 0 && (result.unread ?? []).length === 0;
   return result.end === 'complete' && isWhole ? exitCodes.ok : exitCodes.failure;
-}
-
-/** An agent that might have had a part failed before it could say so. */
-function isShortHanded({ troubles = [], offers }: AskOutcome['result']): boolean {
-  return troubles.length > 0 && offers.every((one) => one.suffices !== true);
 }
 
 const endings: Readonly<Record<AskOutcome['result']['end'], string>> = {
@@ -185,14 +180,12 @@ const filesShown = 6;
 export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome): readonly string[] {
   const authors = [...new Set(answer.parts.map((part) => part.by))];
   const rest = files.length - filesShown;
-  const ending =
-    result.end === 'complete' && isShortHanded(result) ? 'Perhaps incomplete' : endings[result.end];
   const used = new Set(answer.parts.flatMap((part) => (part.isInAnswer ? part.contribution.references : [])));
   const aside = answer.parts.filter(
     (part) => !used.has(part.contribution.id) && !answer.text.includes(part.text),
   );
   return [
-    `${ending} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
+    `${endings[result.end]} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
     ...(aside.length === 0
       ? []
       : [`What ${aside.map((part) => part.by).join(', ')} said besides is in answer.md.`]),

@@ -82,7 +82,7 @@ async function revoke(name: string, flags: TokenFlags): Promise<void> {
   print(
     isRefused
       ? `${name} is revoked here and may still be good elsewhere: revoke it at the node that made it.`
-      : `${name} is revoked: its connections end. What it put into queues stays; see ampmesh queue.`,
+      : `${name} is revoked: its connections end. Work that it began goes on; see ampmesh jobs --operator, queue and approvals.`,
   );
   printUnheard(unheard);
 }

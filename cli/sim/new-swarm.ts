@@ -29,7 +29,7 @@ labels: { tells: others that each agent tells }
 # Runs each of these, with a plot: ampmesh sim sweep ${name}.yaml
 sweep: { tells: [1, 2, 3, 4] }
 # Each point is run with five seeds; a seed decides everything that chance decides.
-seeds: 1..5
+seeds: 1..6
 # One agent on each peer; $peers is the parameter from above.
 peers: $peers
 # Packets take 10 to 150 ms, and this share of them is lost.

@@ -58,10 +58,14 @@ export function watchJob(agent: Agent, space: Space, init: AskInit, watched: Wat
     }
     end();
     const troubles = watched.gathered.listTroubles();
-    space.dissolve(over.end).then(finish, finish);
+    // An agent that failed before it could offer might have had a part.
+    const isShortHanded =
+      troubles.length > 0 && ![...watched.gathered.offers.values()].some((one) => one.suffices);
+    const ended = over.end === 'complete' && isShortHanded ? ({ ...over, end: 'incomplete' } as const) : over;
+    space.dissolve(ended.end).then(finish, finish);
     function finish(): void {
       space.forget();
-      done.resolve(describeResult(space, { ...watched, ...watched.gathered, ...over!, troubles }));
+      done.resolve(describeResult(space, { ...watched, ...watched.gathered, ...ended, troubles }));
     }
   }
 

@@ -88,7 +88,8 @@ const envelopes: Record<EnvelopeType, Rule> = {
   bid: join,
   refuse: join,
   decline: join,
-  progress: join,
+  // Askers grant budgets and give signs of life by it.
+  progress: ask,
   partial: join,
   result: join,
   failure: join,

@@ -101,7 +101,8 @@ export const workingTypes = {
   cancel: betweenAgents({
     fields: { task: f.messageId, reason: f.line.optional(), ...inFull(contractBodies.cancel) },
     example: { to: did, task, reason: 'done by another' },
-    effect: 'The worker stops. No answer is expected.',
+    effect:
+      'The worker stops. No answer is expected. Sent to oneself with the id of an own `escalate` as `task`, it withdraws that question.',
   }),
   handoff: betweenAgents({
     fields: {

@@ -1,5 +1,5 @@
 /** What an experiment answers, in a sentence: its first figure, and what each parameter does to it, with the uncertainty. */
-import { type Comparison, showP } from './compare.ts';
+import { type Comparison, pairsMin, showP } from './compare.ts';
 import { findFactors, findInteractions } from './contrasts.ts';
 import type { FinishedRun } from './run-task.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
@@ -36,9 +36,12 @@ export function answerQuestion(about: ScenarioAbout, runs: readonly FinishedRun[
   const interactions = findInteractions(runs, metric)
     .filter(({ isClear }) => isClear)
     .slice(0, effectsMax);
+  const seedCount = new Set(runs.map(({ task }) => task.seed)).size;
+  const isFew = seedCount > 1 && seedCount < pairsMin;
   return [
     `${aside}${name} ${effects.map(({ words }) => words).join('; ')}.`,
     ...interactions.map((one) => describeInteraction(about, one)),
+    ...(isFew ? [`${seedCount} seeds are too few to rely on that: run ${pairsMin} or more.`] : []),
   ].join(' ');
 }
 

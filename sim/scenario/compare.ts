@@ -52,7 +52,7 @@ const power = 0.8;
  * With fewer pairs than this even a difference of one sign in all of them is chance more often than {@link level}
  * allows (2 of 2^5 cases), so that the verdict would rest on the noise being normal.
  */
-const pairsMin = 6;
+export const pairsMin = 6;
 
 type Pairs = readonly (readonly [FinishedRun, FinishedRun])[];
 

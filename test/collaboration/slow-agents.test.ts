@@ -182,7 +182,7 @@ test.concurrent('who could not judge for want of its model is named with the ans
   });
   const result = await askFor('write a text about deserts');
   expect([result.end, composeAnswer(result).open]).toEqual([
-    'complete',
+    'incomplete',
     ['Could not help: critic: the model server says 500'],
   ]);
 }, 30_000);
@@ -198,7 +198,7 @@ test.concurrent('a model that hangs leaves the others the time to answer, and is
   });
   const result = await askFor('write a text about valleys', { deadlineMs: 8_000 });
   expect([result.end, composeAnswer(result).open]).toEqual([
-    'complete',
+    'incomplete',
     ['Could not help: critic: did not say in time whether it can.'],
   ]);
 }, 30_000);

@@ -80,7 +80,9 @@ test.each([{}, { budget: { tokens: 100_000 } }])(
     expect(unmet[0]!.reason).toContain('waits for a person to allow write_file');
     expect(spent!.calls).toBe(shop.server.calls.length - before);
     await until(() => files.told.some((line) => line.includes(`before a person answered ${id}`)));
-    await answer(id, 'approve');
+    // This answer follows the withdrawal on the agent's connection.
+    await files.task(callLine('list_directory', { path: '.' }));
+    expect(await (await answer(id, 'approve')).text()).toContain('was withdrawn');
     expect(await files.task(callLine('list_directory', { path: '.' }))).not.toContain('late.md');
   },
 );

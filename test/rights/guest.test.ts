@@ -57,6 +57,7 @@ test('a guest has a job done by a team, and offers nothing itself', async () => 
     query: 'compute the mean and median of the amount column',
     files: [file],
     offerWindowMs: 8_000,
+    budget: { calls: 100 },
   });
   expect([result.end, JSON.stringify(result.contributions)]).toEqual([
     'complete',

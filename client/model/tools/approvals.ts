@@ -22,8 +22,9 @@ export function openToolApprovals(
   tellAuthor: (line: string) => void,
 ): ToolApprovals {
   const wordOf = (id: string) => journal.load<PersonsWord>(`approval ${id}`);
+  let isStopped = false;
   // An answer that waited for the agent arrives before the work that asked is taken up again.
-  const stop = agent.on('message', (message) => {
+  const stopListening = agent.on('message', (message) => {
     if (message.type !== 'approve') return;
     const { of: id, verdict, reason } = message;
     const asked = wordOf(id);
@@ -42,6 +43,15 @@ export function openToolApprovals(
     });
     journal.save(`${key} approval`, { id, node: agent.node });
     return id;
+  }
+
+  /** Work that is taken up again asks anew: no node has its question any more. */
+  async function withdraw(id: string, { key }: ToolUse): Promise<void> {
+    // An agent that stops ends its work first and its approvals next; it goes on waiting after its restart.
+    await Promise.resolve();
+    if (isStopped) return;
+    journal.save(`${key} approval`, { id, node: '' });
+    await agent.send({ type: 'cancel', to: agent.did, task: id });
   }
 
   /** `undefined` when the agent moved to another node meanwhile: the question stayed behind. */
@@ -65,12 +75,17 @@ export function openToolApprovals(
       look();
       return () => {
         for (const end of endings) end();
-        if (use.errand.signal.aborted)
-          tellAuthor(`${tool} was not called: its work ended before a person answered ${id}`);
+        if (!use.errand.signal.aborted) return;
+        tellAuthor(`${tool} was not called: its work ended before a person answered ${id}`);
+        withdraw(id, use).catch((error: unknown) => tellAuthor(`${id} stays listed: ${String(error)}`));
       };
     });
   }
 
   const ask: ToolApprovals['ask'] = async (...call) => (await askHere(...call)) ?? ask(...call);
+  function stop(): void {
+    isStopped = true;
+    stopListening();
+  }
   return { ask, stop };
 }

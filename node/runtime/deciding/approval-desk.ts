@@ -22,6 +22,8 @@ const approvalsMax = 500;
 /** Of one agent or further token, so that the others can still ask (judgement). */
 const waitingPerAgentMax = 100;
 
+const withdrawn = 'withdrawn: the work that asked has ended, and nothing was done';
+
 /** One question to a person. */
 export interface PendingApproval {
   /** Id of the `escalate` envelope, or of the decision. */
@@ -79,6 +81,8 @@ export interface ApprovalDesk {
   queue(envelope: Envelope): void;
   /** A decision of a local asker ended undecided. */
   queueDecision(asker: LocalAgent, decision: DecisionRecord, escalation: Escalation): void;
+  /** Its agent waits no longer: the question counts as denied, so that nobody approves what will not happen. */
+  withdraw(agent: Did, id: string): void;
   /** Newest first. */
   list(): readonly PendingApproval[];
   /** A person answers: the asking agent gets a signed `approve`. */
@@ -150,6 +154,12 @@ export function createApprovalDesk(
     });
   }
 
+  function withdraw(agent: Did, id: string): void {
+    const one = waiting.get(id);
+    if (one?.from !== agent || one.answer !== undefined) return;
+    keep({ ...one, answer: { verdict: 'deny', reason: withdrawn, at: core.clock.nowMs() } });
+  }
+
   function hold(agent: LocalAgent, { envelope, text }: SealedEnvelope): boolean {
     const gate = findGate(new Set(init.gates), envelope);
     if (gate === undefined) return false;
@@ -201,6 +211,7 @@ export function createApprovalDesk(
   function answer(id: string, given: Parameters<ApprovalDesk['answer']>[1]): Checked<PendingApproval> {
     const one = waiting.get(id);
     if (one === undefined) return refuse('AMP-1859', `Nothing waits under ${id}.`, 'id');
+    if (one.answer?.reason === withdrawn) return refuse('AMP-1859', `${id} was ${withdrawn}.`, 'id');
     if (one.answer !== undefined) return refuse('AMP-1859', `${id} was answered already.`, 'id');
     const { verdict, option, reason } = given;
     if (option !== undefined && !one.options.includes(option))
@@ -260,7 +271,7 @@ export function createApprovalDesk(
     return made.value.agent;
   }
 
-  return { admit, hold, queue, queueDecision, list: () => [...waiting.values()].reverse(), answer };
+  return { admit, hold, queue, queueDecision, withdraw, list: () => [...waiting.values()].reverse(), answer };
 }
 
 function withoutGaps(facts: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
