@@ -131,7 +131,7 @@ describe('a coalition on five nodes', () => {
     expect(checkSignature(realKeys(), outcomeSignature(record))).toBe(true);
     expect(checkSignature(realKeys(), outcomeSignature({ ...record, kind: 'failure' }))).toBe(false);
     expect(await eve.until('ended')).toMatchObject({ coalition: coalition.id, kind: 'result' });
-    await expect.poll(() => coalition.space.isClosed, { timeout: 10_000 }).toBe(true);
+    expect(coalition.space.isClosed).toBe(true);
   }, 60_000);
 
   test('members leave and join, a member forms a team on its own grant, who would overspend stops and says so, and an asker that restarts accepts nothing twice', async () => {
