@@ -1,13 +1,14 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { slowFiles } from './test/slow-files.ts';
 
-export default defineConfig({
+export default defineConfig(({ mode }) => ({
   test: {
     include: ['**/*.test.ts'],
-    exclude: ['**/node_modules/**', 'dist/**', '.scratch/**'],
-    // Real sockets and processes: two cores take no more than two files at a time.
-    maxWorkers: 2,
+    exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...(mode === 'everyday' ? slowFiles : [])],
+    // Real sockets and processes: while one file waits for them, two others keep two cores busy.
+    maxWorkers: 3,
     testTimeout: 30_000,
     hookTimeout: 30_000,
     // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
@@ -20,4 +21,4 @@ export default defineConfig({
       AMPMESH_EMBEDDER: 'builtin',
     },
   },
-});
+}));

@@ -3,6 +3,7 @@
  * `npm run test:long -- package files` runs these two. A test with a long variant adds its row here.
  */
 import { spawnSync } from 'node:child_process';
+import { slowFiles } from './slow-files.ts';
 
 interface LongRun {
   /** The switches, as the test's own head explains them. */
@@ -12,6 +13,7 @@ interface LongRun {
 }
 
 const longRuns: Readonly<Record<string, LongRun>> = {
+  slow: { with: {}, tests: slowFiles },
   package: { with: { AMPMESH_BIG: '1' }, tests: ['test/package'] },
   readme: { with: { AMPMESH_README: 'all' }, tests: ['test/cli/readme.test.ts'] },
   files: { with: { AMPMESH_BIG: '1' }, tests: ['test/collaboration/files.test.ts'] },

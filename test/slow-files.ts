@@ -1,0 +1,10 @@
+/** Files that mostly measure pace or size. `npm test` leaves them to `npm run test:long -- slow`; named on the command line they run. */
+export const slowFiles = [
+  'test/collaboration/volunteers.test.ts',
+  'test/discovery/dht.test.ts',
+  'test/examples/mesh-pace.test.ts',
+  'test/examples/rosters.test.ts',
+  'test/replications/replications.test.ts',
+  'test/sim-live/live-decisions.test.ts',
+  'test/sim/experiments.test.ts',
+];
