@@ -55,8 +55,8 @@ const furtherGrantsMax = 2;
 const claimedMs = 10_000;
 /** When others are nearer to a request by this factor, it is plainly theirs, and worth no call. Judgement. */
 const nearerFactor = 3;
-/** From this similarity on a node wakes any agent: then the model is asked, whoever else is nearer. */
-const nearMin = 0.2;
+/** From this similarity on the model is asked, whoever else is nearer. Judgement: a lost part costs more than a call. */
+const nearMin = 0.1;
 /** Agents that are compared. */
 const comparedMax = 20;
 /** Texts in one search. */
