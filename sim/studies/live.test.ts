@@ -36,6 +36,7 @@ test.skipIf(process.env.AMPMESH_SEEDS === undefined)(
     console.log(JSON.stringify({ live, same, other }));
     expect(deviationOf(live)).toBeGreaterThan(2 * margin);
     expect(Math.max(-same!.interval.low, same!.interval.high)).toBeLessThan(margin);
-    expect(other!.isClear).toBe(true);
+    // The same measure rejects another rule.
+    expect(Math.max(-other!.interval.low, other!.interval.high)).toBeGreaterThan(2 * margin);
   },
 );
