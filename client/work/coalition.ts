@@ -43,6 +43,9 @@ import { openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
 import { createVoice, toInput } from './voice.ts';
 
+/** Judgement: several turns of a busy node. */
+const closingMsMax = 2_000;
+
 const callBucket = 'coalition-call';
 const resultBucket = 'coalition-result';
 
@@ -285,10 +288,22 @@ function runCoalition(
     if (effect.to.some((to) => to !== agent.did))
       await agent
         .send({ type: 'dissolve', space: coalition, reason, outcome: said.outcome })
+        .then(untilClosed)
         .catch(() => undefined);
     teach(effect.outcome);
     forget();
     ended.resolve({ outcome, results: acceptedOf(outcome) });
+  }
+
+  /** The member record that closes the space may come a moment after the node accepted the end. */
+  async function untilClosed(): Promise<void> {
+    if (space.isClosed) return;
+    const closed = Promise.withResolvers<void>();
+    const timer = setTimeout(closed.resolve, closingMsMax);
+    const stop = space.onChange(() => space.isClosed && closed.resolve());
+    await closed.promise;
+    clearTimeout(timer);
+    stop();
   }
 
   function acceptedOf(outcome: UnsignedOutcome): ReadonlyMap<string, ItemResult> {

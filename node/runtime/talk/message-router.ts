@@ -162,9 +162,8 @@ export class MessageRouter {
     const { id, at } = message.envelope;
     const receivers = this.#receiversIn(space, agent, message.envelope);
     if (!receivers.ok) return sendError(agent, receivers.refusal, id);
-    // In this order: who closes a space has its last member record when it hears `accepted`, and may stop listening.
-    this.#parts.spaces.add(message);
     sendAccepted(this.#core.turn, agent, id);
+    this.#parts.spaces.add(message);
     const why = whyQuarantined(this.#parts.spaces.machine.members(space), message.envelope);
     if (why !== undefined) {
       const refusal = {
