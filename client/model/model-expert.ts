@@ -56,7 +56,7 @@ const claimedMs = 10_000;
 /** When others are nearer to a request by this factor, it is plainly theirs, and worth no call. Judgement. */
 const nearerFactor = 3;
 /** From this similarity on the model is asked, whoever else is nearer. Judgement: a lost part costs more than a call. */
-const nearMin = 0.1;
+const nearMin = 0.15;
 /** Agents that are compared. */
 const comparedMax = 20;
 /** Texts in one search. */
