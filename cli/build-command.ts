@@ -15,6 +15,7 @@ const programs = [
   'cli/supply/supplied-agent.ts',
   'cli/bench/ws-*.ts',
   'node/adapters/embedders/sentence-server.ts',
+  'node/adapters/signing/signing-worker.ts',
   'sim/{scenario,replications}/*-worker.ts',
   'examples/{agents,teams}/*.ts',
 ];

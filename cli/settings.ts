@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { multiaddr } from '@multiformats/multiaddr';
-import type { NodeInit } from '../node/start-node.ts';
+import type { NodeInit } from '../node/node-init.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { type FileValue, readSavedText, readSettingsFile } from './running/settings-file.ts';
 import { suggest } from './suggest.ts';

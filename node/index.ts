@@ -9,4 +9,5 @@
 export { createSimilarity } from '../discovery/embed/index.ts';
 export { createWordSimilarity } from './adapters/embedders/open-words.ts';
 export { openSqliteStore, type SqliteStore, type SqliteStoreInit } from './adapters/sqlite-store.ts';
-export { type NodeInit, type RunningNode, startNode } from './start-node.ts';
+export type { NodeInit } from './node-init.ts';
+export { type RunningNode, startNode } from './start-node.ts';

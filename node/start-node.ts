@@ -5,112 +5,40 @@ import { join } from 'node:path';
 import { createBuiltinEmbedder } from '../discovery/embed/index.ts';
 import type { Did, NodeId } from '../protocol/brand.ts';
 import { toHex } from '../protocol/bytes.ts';
-import { isDid } from '../protocol/did.ts';
-import { AmpError } from '../protocol/errors.ts';
 import type { JsonObject } from '../protocol/json.ts';
 import { createEd25519Keys } from './adapters/ed25519-keys.ts';
-import {
-  type EmbedderChoice,
-  type FallbackEmbedder,
-  openEmbedder,
-  openWordVectors,
-} from './adapters/embedders/index.ts';
+import { type FallbackEmbedder, openEmbedder, openWordVectors } from './adapters/embedders/index.ts';
 import { createLibp2pDirectory, type Libp2pDirectory } from './adapters/libp2p-directory.ts';
 import { createLibp2pTransport } from './adapters/libp2p-transport.ts';
 import type { Libp2pTransport } from './adapters/libp2p-transport-types.ts';
 import { createSecureRng } from './adapters/secure-rng.ts';
 import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
-import { createSystemClock, type SystemClock, type TimeSource } from './adapters/system-clock.ts';
+import { createSystemClock, type SystemClock } from './adapters/system-clock.ts';
 import { type BlobExchange, createBlobExchange } from './blobs/blob-exchange.ts';
 import { createBlobPorts } from './blobs/blob-port.ts';
 import { type BlobStore, createBlobStore } from './blobs/blob-store.ts';
 import { type ChannelDesk, createChannelDesk, createLibp2pCarrier } from './channels/index.ts';
 import { agentPath, createGateway, type Gateway } from './gateway/gateway.ts';
 import { createGuard } from './gateway/guards.ts';
-import { holdDoors, type OpenDoors } from './http/doors.ts';
+import { holdDoors } from './http/doors.ts';
 import { createNodeMetrics } from './http/metrics.ts';
 import { createHttpApp, listen } from './http/server.ts';
-import { createModelDesk, type ModelSettings, readModelSettings } from './models/index.ts';
+import { createModelDesk, readModelSettings } from './models/index.ts';
 import { ownDid } from './node-identity.ts';
+import { embedderChoice, type NodeInit, readNodes, readSwarmKey } from './node-init.ts';
 import { createSpaceOffice, createTokenOffice, MeshOffice } from './operator/index.ts';
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
 import { createBlobShares, QuotaWatch } from './quotas/index.ts';
-import { type MeshEvent, meshIdOf, topicsOf } from './runtime/core/index.ts';
-import type { VoteFault } from './runtime/deciding/index.ts';
-import type { IndexChoice } from './runtime/finding/index.ts';
+import { meshIdOf, topicsOf } from './runtime/core/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/whereabouts/index.ts';
-import {
-  cardOf,
-  createUpkeep,
-  prepareMemory,
-  sortFramesByMesh,
-  type UpkeepSettings,
-} from './upkeep/index.ts';
+import { cardOf, createUpkeep, prepareMemory, sortFramesByMesh } from './upkeep/index.ts';
 
 /** Messages that `why` can go back over. Judgement: as many as events; about 400 bytes each on disk. */
 const trailMessagesMax = 20_000;
 /** Texts whose vectors are at hand. Judgement: what is asked again is asked soon; each holds 1.3 KB. */
 const embeddedTextsMax = 1_000;
-
-export interface NodeInit extends ModelSettings, UpkeepSettings {
-  readonly name: string;
-  /** Folder of everything that the node keeps. */
-  readonly data: string;
-  readonly mesh: string;
-  /** Addresses of the agents' socket and HTTP. */
-  readonly host: readonly string[];
-  readonly port: number;
-  /** Multiaddrs for other nodes. */
-  readonly listen: readonly string[];
-  readonly announce: readonly string[];
-  readonly bootstrap: readonly string[];
-  readonly mdns: boolean;
-  readonly relay: boolean;
-  /** 64 hexadecimal digits, or empty for an open mesh. */
-  readonly swarmKey: string;
-  /** DIDs of nodes whose tokens are good here too. @default none */
-  readonly operators?: readonly string[];
-  /** DIDs of the nodes that may keep jobs and queues. @default any node */
-  readonly keepers?: readonly string[];
-  readonly hosts: readonly string[];
-  readonly origins: readonly string[];
-  readonly blobBytesMax: number;
-  /** All files together. @default 8 GiB */
-  readonly blobStoreBytesMax?: number;
-  /** How long an attachment of an agent holds, ms; renewed at half of it. @default a day */
-  readonly attachmentLifetimeMs?: number | undefined;
-  readonly messagesPerSecondMax: number;
-  readonly wakeThreshold: number;
-  /** Types of messages, and named actions, of this node's agents that wait for a person. @default none */
-  readonly gates?: readonly string[];
-  /** Longest time in which a vote is expected to arrive, ms. @default 250 */
-  readonly voteDelayMs?: number | undefined;
-  /** A Byzantine fault on purpose, for experiments and demonstrations; no setting leads here. */
-  readonly voteFault?: VoteFault | undefined;
-  /** Where records are kept and sought. @default 'gossip' */
-  readonly index?: IndexChoice;
-  /** In what supporters of a claim must differ, where a space does not say. @default 'owner' */
-  readonly independence?: 'owner' | 'model' | 'evidence';
-  /** The model for dense vectors. @default 'builtin' */
-  readonly embedder?: EmbedderChoice['kind'];
-  /** The base of an OpenAI-compatible service, its model (or the local one), its key, and a folder of models. */
-  readonly embedderUrl?: string;
-  readonly embedderModel?: string;
-  readonly embedderKey?: string;
-  readonly embedderModelsFolder?: string;
-  /** The disk refused: nothing may be acknowledged any more. */
-  readonly onFatal: (error: unknown) => void;
-  /** Hears each event of the node, also after it began anew. */
-  readonly onEvent?: ((event: MeshEvent) => void) | undefined;
-  /** Hosts that A2A's push notifications may go to. @default none */
-  readonly webhooks?: readonly string[];
-  /** What answers at `/mcp` and `/a2a`. @default nothing */
-  readonly openDoors?: OpenDoors | undefined;
-  /** Where the time comes from, for experiments. @default the machine */
-  readonly time?: TimeSource | undefined;
-}
 
 export interface RunningNode extends OwnTokens {
   readonly did: NodeId;
@@ -381,16 +309,6 @@ async function startOn(
   };
 }
 
-function embedderChoice(init: NodeInit): EmbedderChoice {
-  const { embedder: kind = 'builtin', embedderUrl: url = '', embedderModel: model = '' } = init;
-  const { embedderKey: key = '', embedderModelsFolder: modelsFolder = '' } = init;
-  if (kind === 'builtin' || kind === 'auto') return { kind };
-  if (model === '')
-    throw new AmpError('AMP-1501', `The embedder ${kind} needs a model.`, { name: 'embedderModel' });
-  if (kind === 'remote') return { kind, url, model, ...(key === '' ? {} : { key }) };
-  return { kind, model, ...(modelsFolder === '' ? {} : { modelsFolder }) };
-}
-
 interface NodeParts {
   readonly store: SqliteStore;
   readonly clock: SystemClock;
@@ -432,19 +350,6 @@ function closeServer(server: Server): Promise<void> {
     server.close(() => resolve());
     server.closeAllConnections();
   });
-}
-
-function readSwarmKey(text: string): Uint8Array | undefined {
-  if (text === '') return undefined;
-  if (!/^[0-9a-f]{64}$/i.test(text))
-    throw new AmpError('AMP-1501', 'The swarm key must be 64 hexadecimal digits.', { name: 'swarmKey' });
-  return Uint8Array.from(Buffer.from(text, 'hex'));
-}
-
-function readNodes(name: string, named: readonly string[] = []): readonly Did[] {
-  const stranger = named.find((one) => !isDid(one));
-  if (stranger !== undefined) throw new AmpError('AMP-1501', `"${stranger}" is no DID of a node.`, { name });
-  return named.filter(isDid);
 }
 
 /** The node of the agent that mentioned the file first, then every neighbour. */

@@ -1,5 +1,5 @@
 /** From untrusted text or objects to typed messages: total functions that answer with a value or a refusal. */
-import type * as z from 'zod';
+import * as z from 'zod';
 import type { Did } from './brand.ts';
 import { utf8 } from './bytes.ts';
 import { type SignatureDomain, signingBytes } from './canonical.ts';
@@ -84,9 +84,22 @@ function checkSizes<T>(message: Draft | Envelope, value: T): Checked<T> {
   return accept(value);
 }
 
+/** For each schema, how often it was used, or its compiled form. */
+const compiled = new WeakMap<z.ZodType, z.ZodType | number>();
+/** Compiling costs about as much as this many checks. */
+const usesBeforeCompiling = 16;
+
+/** A schema that is used often is compiled; what the compiled form refuses, the schema itself explains. */
+function hastened<T>(schema: z.ZodType<T>): z.ZodType<T> {
+  const known = compiled.get(schema) ?? 0;
+  if (typeof known !== 'number') return known as z.ZodType<T>;
+  compiled.set(schema, known < usesBeforeCompiling ? known + 1 : z.compile(schema));
+  return schema;
+}
+
 /** Apply a schema to what was typed here: unknown keys are refused. The refusal names the first wrong path. */
 export function matchSchema<T>(schema: z.ZodType<T>, value: unknown): Checked<T> {
-  const result = schema.safeParse(value);
+  const result = hastened(schema).safeParse(value);
   return result.success ? accept(result.data) : refuseFor(result.error.issues);
 }
 
@@ -95,7 +108,7 @@ export function matchSchema<T>(schema: z.ZodType<T>, value: unknown): Checked<T>
  * they stay where they are, so that signatures hold and the whole can be passed on.
  */
 export function matchReceived<T>(schema: z.ZodType<T>, value: unknown): Checked<T> {
-  const result = schema.safeParse(value);
+  const result = hastened(schema).safeParse(value);
   if (result.success) return accept(result.data);
   const wrong = result.error.issues.filter((issue) => !isOnlyUnknown(issue));
   return isKnownPart<T>(wrong, value) ? accept(value) : refuseFor(wrong);

@@ -36,6 +36,8 @@ export interface Keys {
    * @throws AmpError AMP-1102 when the key is not here.
    */
   sign(did: Did, bytes: Uint8Array): Uint8Array;
+  /** As `sign`, for a caller with other work to do first: it may be signed meanwhile. Call the answer exactly once. */
+  signAhead?(did: Did, bytes: Uint8Array): () => Uint8Array;
   /** Check a signature; false for a wrong one, a malformed DID or malformed bytes. Never throws. */
   verify(did: Did, bytes: Uint8Array, signature: Uint8Array): boolean;
   /** SHA-256, 32 bytes. */

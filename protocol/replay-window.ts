@@ -90,7 +90,8 @@ export class ReplayWindow {
 }
 
 function toDigits(part: number): string {
-  return part.toString(16).padStart(8, '0');
+  // In halves: V8 writes small integers several times faster.
+  return (part >>> 16).toString(16).padStart(4, '0') + (part & 0xffff).toString(16).padStart(4, '0');
 }
 
 /** Words of one entry: two of key, one of content. */

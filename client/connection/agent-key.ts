@@ -36,10 +36,15 @@ export async function readAgentKey(text: string): Promise<AgentKey> {
 }
 
 function wrap(privateKey: CryptoKey, publicKey: Uint8Array): AgentKey {
+  // In Node, WebCrypto's way to a pool thread and back costs more than the signature.
+  const inNode = globalThis.process?.getBuiltinModule?.('node:crypto');
+  const key = inNode?.KeyObject.from(privateKey);
   return {
     did: encodeDid(publicKey),
     sign: async (bytes) =>
-      new Uint8Array(await crypto.subtle.sign(algorithm, privateKey, bytes as BufferSource)),
+      inNode && key
+        ? new Uint8Array(inNode.sign(null, bytes, key))
+        : new Uint8Array(await crypto.subtle.sign(algorithm, privateKey, bytes as BufferSource)),
     async export() {
       const pkcs8 = new Uint8Array(await crypto.subtle.exportKey('pkcs8', privateKey));
       return `${toBase64Url(publicKey)}.${toBase64Url(pkcs8)}`;

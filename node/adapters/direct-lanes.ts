@@ -7,6 +7,7 @@ import type { NodeId } from '../../protocol/brand.ts';
 import type { Clock, Rng } from '../../protocol/ports.ts';
 import { planRetryMs } from './dial-plan.ts';
 import { encodeFrames, FrameReader } from './frame-reader.ts';
+import { spareWindowUpdates } from './small-packets.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** The longest direct message: a batch of envelopes and records; files go by the blob protocol. */
@@ -237,6 +238,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
       return;
     }
     inbounds.add(inbound);
+    spareWindowUpdates(stream);
     watch();
     stream.addEventListener('message', (event) => read(inbound, event.data.subarray()));
     stream.addEventListener('end', () => closeQuietly(stream));

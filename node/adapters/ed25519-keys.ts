@@ -3,7 +3,6 @@
  * the node's own store, bucket `keys`, key = DID.
  */
 import {
-  createPrivateKey,
   createPublicKey,
   type KeyObject,
   hash as nodeHash,
@@ -14,6 +13,8 @@ import type { Did } from '../../protocol/brand.ts';
 import { decodeDid, encodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Keys, Rng, Store } from '../../protocol/ports.ts';
+import { readPrivateKey } from './signing/private-key.ts';
+import { SigningThread } from './signing/signing-thread.ts';
 
 const keysBucket = 'keys';
 const signatureBytes = 64;
@@ -21,8 +22,7 @@ const signatureBytes = 64;
 const publicKeysMax = 4_096;
 const privateKeysMax = 1_024;
 
-/** What goes before the 32 bytes in the DER form of a key (RFC 8410 §7 and §4). */
-const privateKeyHeader = Buffer.from('302e020100300506032b657004220420', 'hex');
+/** What goes before the 32 bytes in the DER form of a key (RFC 8410 §4). */
 const publicKeyHeader = Buffer.from('302a300506032b6570032100', 'hex');
 
 export interface Ed25519KeysComponents {
@@ -41,13 +41,20 @@ export interface Ed25519Keys extends Keys {
 
 export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed25519Keys {
   const publicKeys = new BoundedCache<Did, KeyObject | undefined>(publicKeysMax);
-  const privateKeys = new BoundedCache<Did, KeyObject>(privateKeysMax);
+  const privateKeys = new BoundedCache<Did, { seed: Uint8Array; key: KeyObject }>(privateKeysMax);
+  const thread = new SigningThread();
 
   function exportSeed(did: Did): Uint8Array {
     const seed = store.get(keysBucket, did);
     if (seed instanceof Uint8Array) return seed;
     throw new AmpError('AMP-1102', `The private key of ${did} is not on this node.`, { did });
   }
+
+  const privateOf = (did: Did) =>
+    privateKeys.get(did, () => {
+      const seed = exportSeed(did);
+      return { seed, key: readPrivateKey(seed) };
+    });
 
   return {
     exportSeed,
@@ -58,9 +65,11 @@ export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed2551
       return did;
     },
     has: (did) => store.get(keysBucket, did) !== undefined,
-    sign(did, bytes) {
-      const key = privateKeys.get(did, () => readPrivateKey(exportSeed(did)));
-      return new Uint8Array(nodeSign(null, bytes, key));
+    sign: (did, bytes) => new Uint8Array(nodeSign(null, bytes, privateOf(did).key)),
+    signAhead(did, bytes) {
+      const { seed, key } = privateOf(did);
+      const signed = thread.begin(seed, bytes);
+      return () => signed?.() ?? new Uint8Array(nodeSign(null, bytes, key));
     },
     verify(did, bytes, signature) {
       if (signature.length !== signatureBytes) return false;
@@ -69,11 +78,6 @@ export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed2551
     },
     hash: (bytes) => new Uint8Array(nodeHash('sha256', bytes, 'buffer')),
   };
-}
-
-function readPrivateKey(seed: Uint8Array): KeyObject {
-  const der = Buffer.concat([privateKeyHeader, seed]);
-  return createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
 }
 
 function publicHalf(privateKey: KeyObject): Uint8Array {

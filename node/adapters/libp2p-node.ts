@@ -22,6 +22,7 @@ import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { createBoundedDatastore } from './bounded-datastore.ts';
 import { gossipOptions } from './gossip-settings.ts';
 import { toNodeId } from './node-id.ts';
+import { noiseCrypto } from './small-packets.ts';
 
 /** A peer may not make us hold more than this for one stream that we do not read. */
 const streamWindowBytes = 1024 * 1024;
@@ -81,7 +82,7 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
       circuitRelayTransport({ reservationConcurrency: 8, reservationCompletionTimeout: dialTimeoutMs }),
       ...optional.transports,
     ],
-    connectionEncrypters: [noise()],
+    connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [yamux({ streamOptions: { maxStreamWindowSize: streamWindowBytes } })],
     ...optional.settings,
     connectionGater: gateConnections(settings.mayConnect),

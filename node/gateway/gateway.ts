@@ -118,7 +118,7 @@ export function createGateway(
     socket.on('close', countJoined);
     const access = guard.accessOf(tokenOf(offeredProtocols(request)), addressOf(request));
     runSession(
-      { socket, peer, guard, blobs, quotas, address: addressOf(request), access },
+      { socket, stream: request.socket, peer, guard, blobs, quotas, address: addressOf(request), access },
       {
         mesh: init.mesh,
         meshName: init.meshName,

@@ -3,6 +3,7 @@
  * asked for that, and else by the pong to a ping sent after them.
  */
 
+import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
@@ -19,13 +20,17 @@ import { type Access, hasRight, judgeJoin, noAccess } from '../rights/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { AgentLink, Attached, LocalAgent } from '../runtime/whereabouts/index.ts';
 import { aboutOf, attachmentBytes, renderError } from '../runtime/whereabouts/index.ts';
+import { features } from './features.ts';
 import type { Guard } from './guards.ts';
+import { joinWrites } from './join-writes.ts';
 import { createLongTalk } from './long-talk.ts';
 import { createPacedReader } from './paced-reader.ts';
 import { readSignature } from './read-signature.ts';
 
 export interface SessionComponents {
   readonly socket: WebSocket;
+  /** The connection under the WebSocket. */
+  readonly stream: Writable;
   readonly peer: MeshPeer;
   readonly guard: Guard;
   /** For long content of agents that do not handle it themselves. */
@@ -50,23 +55,6 @@ export interface SessionInit {
   readonly onJoined: () => void;
 }
 
-export const features = [
-  'amp/1',
-  'receipts',
-  'spaces',
-  'discover',
-  'subscribe',
-  'blobs',
-  'sovereign',
-  'channels',
-  'memory',
-  'decisions',
-  'queues',
-  'slots',
-  'moderation',
-  longFeature,
-] as const;
-
 /** Bytes waiting for a slow reader before deliveries pause, and before the connection is given up. */
 const bufferedPauseBytes = 1024 * 1024;
 const bufferedMaxBytes = 4 * 1024 * 1024;
@@ -82,7 +70,7 @@ const renewalMsMin = 200;
 const normalClosure = 1000;
 
 export function runSession(
-  { socket, peer, guard, blobs, quotas, address, access: given }: SessionComponents,
+  { socket, stream, peer, guard, blobs, quotas, address, access: given }: SessionComponents,
   init: SessionInit,
 ): void {
   let agent: LocalAgent | undefined;
@@ -141,6 +129,7 @@ export function runSession(
 
   function write(text: string, mailId: string | undefined): void {
     if (isClosed) return;
+    joinWrites(stream);
     socket.send(text);
     const quota = quotaOf(text);
     if (quota !== undefined && reportQuota(quota) && !hasRight(access, 'operate'))

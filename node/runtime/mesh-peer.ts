@@ -183,6 +183,7 @@ export class MeshPeer implements TimerOwner {
     capabilities.stop();
     memory.made?.stop();
     this.keeping.made?.stop();
+    this.#rooms.delivery.mail.endGathering();
     core.turn.flush();
     this.#isStopped = true;
     core.timers.cancelAll();

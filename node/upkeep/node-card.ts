@@ -1,7 +1,7 @@
 /** What a node tells its neighbours of itself. */
 import { additionsFeature } from '../../protocol/delivery/additions.ts';
 import type { NodeCard } from '../adapters/peers/index.ts';
-import { features } from '../gateway/session.ts';
+import { features } from '../gateway/features.ts';
 
 /** The version in package.json; `test/machines/upgrade.test.ts` keeps the two equal. */
 export const release = '0.1.0';

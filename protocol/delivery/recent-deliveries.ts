@@ -42,7 +42,7 @@ class Recent {
   }
 }
 
-/** Kept, and a tenth more between two clearings. */
+/** Kept, and more between two clearings. */
 const levelsMax = 20_000;
 const awaitedMax = 4_096;
 
@@ -71,7 +71,8 @@ export class RecentDeliveries {
     recent.isOutgoing = mail.isOutgoing;
     recent.senderNode = mail.senderNode;
     recent.alsoFrom = mail.alsoFrom;
-    if (this.#awaitedCount > awaitedMax * 1.1) this.#dropAwaited();
+    // Seldom: the walk first passes all older deliveries that nobody awaits.
+    if (this.#awaitedCount > awaitedMax * 2) this.#dropAwaited();
   }
 
   unprocessed({ id, receiver }: MailKey): Awaited | undefined {
@@ -118,7 +119,7 @@ export class RecentDeliveries {
     else this.#byId.delete(id);
   }
 
-  // One walk over the front drops the oldest tenth, in place of one for each message.
+  // One walk over the front drops the oldest, in place of one for each message.
 
   #dropLevels(): void {
     for (const [id, recent] of this.#walk()) {

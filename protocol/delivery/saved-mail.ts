@@ -37,8 +37,8 @@ export function eraseDead(key: string): DeliveryEffect {
 }
 
 /** A line of facts, then the message's text as it is: a text is never escaped into another text. */
-function encodeSaved({ text, ...mail }: Mail, facts: object): string {
-  return `${JSON.stringify({ ...facts, mail })}\n${text}`;
+function encodeSaved(mail: Mail, facts: object): string {
+  return `${JSON.stringify(Object.assign(facts, { mail: { ...mail, text: undefined } }))}\n${mail.text}`;
 }
 
 export function decodeSaved(value: string): SavedMail | DeadLetter {

@@ -9,7 +9,8 @@ import { afterAll } from 'vitest';
 import { openDoors } from '../../cli/doors/index.ts';
 import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import type { Agent, AttachedAgent } from '../../client/connection/index.ts';
-import type { NodeInit, RunningNode } from '../../node/start-node.ts';
+import type { NodeInit } from '../../node/node-init.ts';
+import type { RunningNode } from '../../node/start-node.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 export const fromRoot = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));

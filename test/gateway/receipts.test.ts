@@ -9,6 +9,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
+import { createCheckingKeys } from '../../cli/commands/certificate.ts';
+import { listSignatures } from '../../protocol/decode.ts';
+import type { Envelope } from '../../protocol/messages.ts';
+import { checkSignature } from '../../protocol/signing.ts';
 import { type AgentSocket, joinAgent, type Message } from './agent-socket.ts';
 
 let folder: string;
@@ -93,6 +97,29 @@ it('an agent that drops and comes back is given everything once, in order, over 
   const contents = back.received.filter((one) => one.type === 'proposal').map((one) => one.content);
   expect(contents).toEqual(Array.from({ length: 50 }, (_, at) => `number ${at + 1}`));
   expect(back.did).toBe(receiver.did);
+});
+
+it('a flood is signed rightly and keeps its order, with answers in between and a close right behind it', async () => {
+  const near = await start('near');
+  const [sender, receiver] = [await joinAgent(near, 'sender'), await joinAgent(near, 'receiver')];
+  const ids = Array.from({ length: 3_000 }, (_, at) => idOf(at));
+  const last = receiver.next((message) => message.id === ids.at(-1));
+  for (const [at, id] of ids.entries())
+    sender.say({
+      type: 'proposal',
+      id,
+      to: receiver.did,
+      content: 'x',
+      parent: at % 300 === 50 ? ids[at - 1] : undefined,
+    });
+  sender.socket.close();
+  await last;
+  const heard = receiver.received.filter((one) => one.type === 'proposal');
+  expect(heard.map((one) => one.id)).toEqual(ids);
+  expect(heard[350]!.thread).toBe(ids[349]);
+  const keys = createCheckingKeys();
+  const signatures = heard.flatMap((one) => listSignatures(one as Envelope));
+  expect(signatures.filter((one) => !checkSignature(keys, one))).toEqual([]);
 });
 
 it('a node killed with -9 keeps what it accepted and what it stored, on both sides', async () => {

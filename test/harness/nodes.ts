@@ -10,7 +10,8 @@ import {
   connectAgent,
   createAgentKey,
 } from '../../client/index.ts';
-import type { NodeInit, RunningNode } from '../../node/start-node.ts';
+import type { NodeInit } from '../../node/node-init.ts';
+import type { RunningNode } from '../../node/start-node.ts';
 
 /** What the long runs are asked for by; taken out of the environment, where nodes look for their settings. */
 export const longRuns = {

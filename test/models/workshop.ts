@@ -9,8 +9,9 @@ import { type AuditLine, auditFileOf } from '../../cli/agent-file/audit-log.ts';
 import { openModelKind } from '../../cli/agent-file/model-kind.ts';
 import { runKind } from '../../cli/agent-file/run-kind.ts';
 import { type Did, requestTask } from '../../client/index.ts';
+import type { NodeInit } from '../../node/node-init.ts';
 import type { PendingApproval } from '../../node/runtime/deciding/index.ts';
-import type { NodeInit, RunningNode } from '../../node/start-node.ts';
+import type { RunningNode } from '../../node/start-node.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { type ModelServerInit, startModelServer } from './model-server.ts';
 

@@ -63,6 +63,11 @@ export class EnvelopeDesk {
    * @throws AmpError AMP-1011, AMP-1012 for a stated time that no node accepts.
    */
   seal(draft: Draft, signer: Signer): SealedEnvelope {
+    return this.beginSeal(draft, signer, false)();
+  }
+
+  /** {@link seal} in two steps, of which only the first throws. `isAhead`: another thread may sign in between. */
+  beginSeal(draft: Draft, signer: Signer, isAhead: boolean): () => SealedEnvelope {
     const at = this.#stamp(draft.at);
     if (draft.at !== undefined) this.#checkGivenTime(draft.at, draft.ttlMs ?? limits.ttlDefaultMs);
     const name =
@@ -83,10 +88,15 @@ export class EnvelopeDesk {
     };
     delete unsigned.sig;
     const canonical = toCanonicalJson(unsigned);
-    const sig = toBase64Url(this.#parts.keys.sign(signer.key, utf8(`${envelopeDomain}\n${canonical}`)));
-    return {
-      envelope: { ...unsigned, sig } as unknown as Verified<Envelope>,
-      text: this.#decoding.keepText(withSignature(canonical, sig)),
+    const { keys } = this.#parts;
+    const bytes = utf8(`${envelopeDomain}\n${canonical}`);
+    const signed = (isAhead && keys.signAhead?.(signer.key, bytes)) || keys.sign(signer.key, bytes);
+    return () => {
+      unsigned.sig = toBase64Url(typeof signed === 'function' ? signed() : signed);
+      return {
+        envelope: unsigned as Envelope as Verified<Envelope>,
+        text: this.#decoding.keepText(withSignature(canonical, unsigned.sig)),
+      };
     };
   }
 

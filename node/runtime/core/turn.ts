@@ -22,6 +22,7 @@ export class Turn {
   #actions: (() => void)[] = [];
   #gathers: (() => void)[] = [];
   #isScheduled = false;
+  #isRidingAlong = false;
 
   constructor({ clock, store }: TurnComponents, init: TurnInit) {
     this.#clock = clock;
@@ -29,18 +30,30 @@ export class Turn {
     this.#onStoreFailed = init.onStoreFailed;
   }
 
-  #schedule(): void {
-    if (this.#isScheduled) return;
+  /** Have a commit at the end of this loop turn. */
+  schedule(): void {
+    if (this.#isScheduled || this.#isRidingAlong) return;
     this.#isScheduled = true;
     this.#clock.defer(() => this.flush());
   }
 
+  /** What `work` writes and sends goes with the next commit, and causes none: the caller sees to it that one comes. */
+  rideAlong(work: () => void): void {
+    this.#isRidingAlong = true;
+    try {
+      work();
+    } finally {
+      this.#isRidingAlong = false;
+    }
+  }
+
   /** Commit and let go now: at a shutdown. */
   flush(): void {
-    this.#isScheduled = false;
     const toGather = this.#gathers;
     this.#gathers = [];
     for (const gather of toGather) gather();
+    this.#isScheduled = false;
+    if (this.#gathers.length > 0) this.schedule();
     const toCommit = this.#writes;
     const toRun = this.#actions;
     this.#writes = [];
@@ -62,18 +75,18 @@ export class Turn {
   /** Make a value durable with this turn's commit; `null` deletes. */
   persist(bucket: string, key: string, value: string | Uint8Array | null): void {
     this.#writes.push({ bucket, key, value });
-    this.#schedule();
+    this.schedule();
   }
 
   /** Run once, just before this turn's commit: the place to gather many small facts into one row. */
   beforeCommit(action: () => void): void {
     this.#gathers.push(action);
-    this.#schedule();
+    this.schedule();
   }
 
   /** Run after this turn's commit, in the order given. */
   afterCommit(action: () => void): void {
     this.#actions.push(action);
-    this.#schedule();
+    this.schedule();
   }
 }

@@ -14,6 +14,7 @@ import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodeMail, encodePacket, expiryOf, type SealedEnvelope } from '../core/index.ts';
 import type { WhereaboutsRoom } from '../whereabouts/index.ts';
 import { MailLog } from './mail-log.ts';
+import { MailPace, receiptsGatherMs } from './mail-pace.ts';
 
 export interface DeliveryDeskComponents {
   readonly core: PeerCore;
@@ -52,7 +53,10 @@ export class DeliveryDesk implements TimerOwner {
   readonly #mailLog: MailLog;
   readonly #waiting = new CompactMap<NodeId, Waiting>();
   readonly #told = new CompactMap<Did, Map<string, ToldLevel>>();
+  readonly #pace = new MailPace();
   #isFlushDue = false;
+  /** While true, receipts for other nodes are held back; a timer ends it. */
+  #isGathering = false;
 
   constructor(parts: DeliveryDeskComponents) {
     this.#parts = parts;
@@ -62,7 +66,21 @@ export class DeliveryDesk implements TimerOwner {
   }
 
   step(input: DeliveryInput): void {
-    for (const effect of this.machine.step(input)) this.#perform(effect);
+    const effects = this.machine.step(input);
+    const perform = () => {
+      for (const effect of effects) this.#perform(effect);
+    };
+    const isReceipt = input.type === 'agent-acknowledged' || input.type === 'receipts-arrived';
+    if (isReceipt && this.#isGathering && effects.every(({ type }) => type !== 'deliver'))
+      this.#core.turn.rideAlong(perform);
+    else perform();
+  }
+
+  /** Send the receipts that were held back, with the next commit. */
+  endGathering(): void {
+    if (!this.#isGathering) return;
+    this.#isGathering = false;
+    this.#scheduleFlush();
   }
 
   onTimer(timer: string, atMs: number): void {
@@ -155,7 +173,7 @@ export class DeliveryDesk implements TimerOwner {
   }
 
   #scheduleFlush(): void {
-    if (this.#isFlushDue) return;
+    if (this.#isFlushDue) return this.#core.turn.schedule();
     this.#isFlushDue = true;
     this.#core.turn.afterCommit(() => this.#flush());
   }
@@ -194,10 +212,18 @@ export class DeliveryDesk implements TimerOwner {
 
   #flush(): void {
     this.#isFlushDue = false;
-    for (const [node, entry] of this.#waiting) this.#sendWaiting(node, entry);
-    this.#waiting.clear();
+    for (const [node, { mails, receipts }] of this.#waiting) {
+      this.#sendMails(node, mails);
+      if (!this.#isGathering) this.#sendReceipts(node, receipts);
+    }
+    if (!this.#isGathering) this.#waiting.clear();
     for (const [sender, levels] of this.#told) this.#tellAgent(sender, [...levels.values()]);
     this.#told.clear();
+    const nowMs = this.#core.clock.nowMs();
+    if (this.#isGathering || !this.#pace.isBrisk(nowMs)) return;
+    this.#isGathering = true;
+    const timer = { type: 'set-timer', timer: 'gather', dueAtMs: nowMs + receiptsGatherMs } as const;
+    this.#core.timers.apply('receipts', timer, () => this.endGathering());
   }
 
   #tellAgent(sender: Did, levels: readonly ToldLevel[]): void {
@@ -211,8 +237,9 @@ export class DeliveryDesk implements TimerOwner {
     }
   }
 
-  #sendWaiting(node: NodeId, entry: Waiting): void {
-    for (const group of groupByBytes([...entry.mails.values()])) {
+  #sendMails(node: NodeId, mails: Waiting['mails']): void {
+    for (const group of groupByBytes([...mails.values()])) {
+      this.#pace.count('sent', this.#core.clock.nowMs());
       this.#core.transport.send(
         node,
         encodeMail(
@@ -221,12 +248,16 @@ export class DeliveryDesk implements TimerOwner {
         ),
       );
     }
-    for (let i = 0; i < entry.receipts.length; i += 512) {
+    mails.clear();
+  }
+
+  #sendReceipts(node: NodeId, receipts: readonly NodeReceipt[]): void {
+    for (let i = 0; i < receipts.length; i += 512) {
       const draft = {
         record: 'receipts' as const,
         mesh: this.#core.mesh,
         node: this.#core.self,
-        receipts: entry.receipts.slice(i, i + 512).map(({ id, receiver, level, reason }) => ({
+        receipts: receipts.slice(i, i + 512).map(({ id, receiver, level, reason }) => ({
           id,
           receiver,
           level,
@@ -279,6 +310,7 @@ export class DeliveryDesk implements TimerOwner {
     { isKnown, facts }: Arrival,
   ): void {
     const atMs = this.#core.clock.nowMs();
+    if (senderNode !== this.#core.self) this.#pace.count('arrived', atMs);
     for (const receiver of receivers) {
       const mail = { ...this.#toMail(message, receiver), ...(facts === undefined ? {} : { facts }) };
       this.step({ type: 'arrived', mail, senderNode, isKnown, atMs });

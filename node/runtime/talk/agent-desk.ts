@@ -54,6 +54,9 @@ interface SlotService {
   gone(agent: Did): void;
 }
 
+/** Judgement: enough to keep the signing thread busy, and fewer than its slots. */
+const aheadMax = 128;
+
 export class AgentDesk {
   readonly #parts: TalkComponents;
   readonly #beside: AgentDeskNeighbours;
@@ -62,6 +65,8 @@ export class AgentDesk {
   #slots: SlotService | undefined;
   /** Spaces whose members have yet to hear who belongs to them. */
   readonly #changedSpaces = new Set<SpaceId>();
+  /** Plain letters that are being signed, in their order: how each is sent on. */
+  #ahead: (() => void)[] | undefined;
 
   constructor(parts: TalkComponents, beside: AgentDeskNeighbours) {
     this.#parts = parts;
@@ -101,6 +106,7 @@ export class AgentDesk {
 
   /** `hasLeft`: the agent closed the connection itself, and does not mean to come back to it. */
   disconnect(agent: LocalAgent, link: AgentLink, hasLeft = false): void {
+    this.#catchUp();
     if (agent.link !== link) return;
     agent.link = undefined;
     this.#parts.handover.disconnected(agent.did);
@@ -144,6 +150,7 @@ export class AgentDesk {
         return true;
       }
       if (said.kind === 'draft') return this.#receiveDraft(agent, said.draft);
+      this.#catchUp();
       if (this.#slots !== undefined && (message.type === 'slot' || message.type === 'slot_end'))
         this.#slots.receive(agent, message);
       else this.#beside.edge.serve(agent, said.message);
@@ -162,13 +169,36 @@ export class AgentDesk {
   }
 
   #receiveDraft(agent: LocalAgent, draft: Draft): boolean {
-    const sealed = this.#beside.drafts.seal(agent, draft);
-    if (!sealed.ok) return this.#refuseMessage(agent, sealed.refusal, draft.id);
-    if (isChannelType(draft.type)) {
-      this.#passToChannel(agent, sealed.value);
+    const isPlain = this.#core.keys.signAhead !== undefined && isPlainLetter(draft);
+    if (!isPlain) this.#catchUp();
+    const ahead = isPlain ? this.#ahead : undefined;
+    const sealing = this.#beside.drafts.seal(agent, draft, ahead !== undefined);
+    if (!sealing.ok) return this.#refuseMessage(agent, sealing.refusal, draft.id);
+    if (ahead !== undefined) {
+      if (ahead.push(() => this.#sendOn(agent, sealing.value())) > aheadMax) ahead.shift()!();
       return true;
     }
-    const { envelope, text } = sealed.value;
+    // The first letter of a loop turn goes at once; those behind it are signed ahead.
+    if (isPlain) {
+      this.#ahead = [];
+      this.#core.clock.defer(() => this.#catchUp());
+    }
+    return this.#sendOn(agent, sealing.value());
+  }
+
+  /** Nothing that an agent says or does overtakes its letters. */
+  #catchUp(): void {
+    const ahead = this.#ahead ?? [];
+    this.#ahead = undefined;
+    for (const sendOn of ahead) sendOn();
+  }
+
+  #sendOn(agent: LocalAgent, message: SealedEnvelope): boolean {
+    const { envelope, text } = message;
+    if (isChannelType(envelope.type)) {
+      this.#passToChannel(agent, message);
+      return true;
+    }
     // Before its id counts as used: the same message may come again when a person has answered.
     const admitted = this.#parts.deciding.admit(agent, envelope);
     if (!admitted.ok) {
@@ -178,8 +208,8 @@ export class AgentDesk {
     const verdict = this.#core.replay.add(`${agent.did} ${envelope.id}`, text, envelope.at);
     if (envelope.type === 'accept' && envelope.space !== undefined)
       this.#parts.handover.accepted(agent, envelope.space as SpaceId);
-    if (verdict === 'new' && !this.#parts.deciding.holdForPerson(agent, sealed.value))
-      this.#beside.router.route(agent, sealed.value);
+    if (verdict === 'new' && !this.#parts.deciding.holdForPerson(agent, message))
+      this.#beside.router.route(agent, message);
     else if (verdict === 'new' || verdict === 'duplicate') sendAccepted(this.#core.turn, agent, envelope.id);
     else {
       const code: ErrorCode = verdict === 'conflict' ? 'AMP-1013' : 'AMP-1011';
@@ -313,6 +343,16 @@ export class AgentDesk {
   serveSlots(service: SlotService): void {
     this.#slots = service;
   }
+}
+
+/** An unsigned message to one agent, which the node completes without looking at what was said before. */
+function isPlainLetter({ sig, to, parent, space, type }: Draft): boolean {
+  return (
+    typeof to === 'string' &&
+    (sig ?? parent ?? space) === undefined &&
+    type !== 'invite' &&
+    !isChannelType(type)
+  );
 }
 
 /** The space that an agent must belong to, for its node to take the message in. */

@@ -41,16 +41,16 @@ export class DraftDesk {
     this.#core = parts.core;
   }
 
-  #openSigned(agent: LocalAgent, draft: Draft): Checked<SealedEnvelope> {
+  #openSigned(agent: LocalAgent, draft: Draft): Checked<() => SealedEnvelope> {
     if (draft.from !== agent.did)
       return refuse('AMP-1101', 'A signed message must be from the agent that sends it.', 'from');
     const opened = this.#parts.whereabouts.envelopes.open(draft as unknown as JsonObject);
-    const invited =
-      opened.ok && isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
-    return invited?.ok === false ? invited : opened;
+    if (!opened.ok) return opened;
+    const invited = isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
+    return invited?.ok === false ? invited : accept(() => opened.value);
   }
 
-  #sealHosted(agent: LocalAgent, given: Draft): Checked<SealedEnvelope> {
+  #sealHosted(agent: LocalAgent, given: Draft, isAhead: boolean): Checked<() => SealedEnvelope> {
     const draft = this.#complete(agent, given);
     const invited = isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
     if (invited?.ok === false) return invited;
@@ -62,7 +62,11 @@ export class DraftDesk {
         withOutcomeSigned(this.#core.keys, agent, { ...draft, ...members } as Draft),
       );
       return accept(
-        this.#parts.whereabouts.envelopes.seal(said, this.#parts.whereabouts.local.signerOf(agent)),
+        this.#parts.whereabouts.envelopes.beginSeal(
+          said,
+          this.#parts.whereabouts.local.signerOf(agent),
+          isAhead,
+        ),
       );
     } catch (error) {
       if (error instanceof AmpError) return refuse(error.code, error.what);
@@ -129,8 +133,8 @@ export class DraftDesk {
     return { ...draft, context: { ...draft.context, digest } } as Draft;
   }
 
-  /** The message as it may be sent, or why it may not. Never throws. */
-  seal(agent: LocalAgent, draft: Draft): Checked<SealedEnvelope> {
-    return draft.sig === undefined ? this.#sealHosted(agent, draft) : this.#openSigned(agent, draft);
+  /** How to get the message as it may be sent, or why it may not be. Never throws. @see EnvelopeDesk.beginSeal */
+  seal(agent: LocalAgent, draft: Draft, isAhead: boolean): Checked<() => SealedEnvelope> {
+    return draft.sig === undefined ? this.#sealHosted(agent, draft, isAhead) : this.#openSigned(agent, draft);
   }
 }

@@ -52,11 +52,8 @@ export class ThreadDesk {
     const missed = this.takesPart(agent, thread)
       ? []
       : this.memory
-          .thread(thread)
-          .filter(
-            ({ envelope: earlier }) =>
-              earlier.id !== message.envelope.id && earlier.from !== agent && earlier.to === undefined,
-          );
+          .thread(thread, message.envelope.id)
+          .filter(({ envelope: earlier }) => earlier.from !== agent && earlier.to === undefined);
     this.#join(agent, thread);
     this.memory.remember(message);
     if (typeof message.envelope.to === 'object') this.memory.addHearer(message.envelope.id, agent);

@@ -17,6 +17,11 @@ export function threadOf(envelope: Pick<Envelope, 'id' | 'thread'>): string {
   return envelope.thread ?? envelope.id;
 }
 
+/** Signed texts are canonical JSON: one without the word has no such field, and need not be parsed. */
+function readThread(id: string, text: string): string {
+  return text.includes('thread":') ? threadOf(JSON.parse(text) as Envelope) : id;
+}
+
 export class ThreadMemory {
   chars = 0;
   /** Signed texts, by id: what was said is read again from them when somebody asks. */
@@ -53,9 +58,10 @@ export class ThreadMemory {
     return text === undefined ? undefined : (JSON.parse(text) as Envelope);
   }
 
-  /** Messages of a thread, oldest first. */
-  thread(id: string): readonly SealedEnvelope[] {
-    return this.#idsOf(id).map((one) => {
+  /** Messages of a thread, oldest first, but for the one named. */
+  thread(id: string, without?: string): readonly SealedEnvelope[] {
+    const ids = this.#idsOf(id).filter((one) => one !== without);
+    return ids.map((one) => {
       const text = this.#messages.get(one)!;
       return { envelope: JSON.parse(text) as SealedEnvelope['envelope'], text };
     });
@@ -65,8 +71,8 @@ export class ThreadMemory {
     const listed = this.#threads.get(thread);
     if (listed !== undefined) return listed;
     // A message of that name may belong to another thread.
-    const starter = this.find(thread);
-    return starter !== undefined && threadOf(starter) === thread ? [thread] : [];
+    const text = this.#messages.get(thread);
+    return text !== undefined && readThread(thread, text) === thread ? [thread] : [];
   }
 
   /** An eighth more than the most, then down to it: the front of a map is walked seldom. */
@@ -74,7 +80,7 @@ export class ThreadMemory {
     if (this.chars <= memoryCharsMax * 1.125) return;
     for (const [id, text] of this.#messages) {
       if (this.chars <= memoryCharsMax) return;
-      const thread = threadOf(this.find(id)!);
+      const thread = readThread(id, text);
       const rest = this.#idsOf(thread).filter((one) => one !== id);
       this.#messages.delete(id);
       this.#hearers.delete(id);

@@ -1,0 +1,21 @@
+/** The signing thread: signs what waits in the slots, in their order, and ends when nothing comes for a while. */
+import { type KeyObject, sign } from 'node:crypto';
+import { workerData } from 'node:worker_threads';
+import { readPrivateKey } from './private-key.ts';
+import { openSlots, slotCount, slotStates } from './slots.ts';
+
+const idleMs = 30_000;
+const keysMax = 1_024;
+const { slots, next } = openSlots(workerData as SharedArrayBuffer);
+const keys = new Map<string, KeyObject>();
+const { waiting, signing, signed } = slotStates;
+
+for (let at = 0; Atomics.wait(next, 0, at, idleMs) !== 'timed-out'; at = (at + 1) % slotCount) {
+  const { state, length, seed, signature, message } = slots[at]!;
+  if (Atomics.compareExchange(state, 0, waiting, signing) !== waiting) continue;
+  const name = Buffer.from(seed).toString('latin1');
+  if (keys.size === keysMax) keys.clear();
+  if (!keys.has(name)) keys.set(name, readPrivateKey(seed));
+  signature.set(sign(null, message.subarray(0, length[0]), keys.get(name)!));
+  Atomics.store(state, 0, signed);
+}

@@ -1,0 +1,92 @@
+import type { Did } from '../protocol/brand.ts';
+import { isDid } from '../protocol/did.ts';
+import { AmpError } from '../protocol/errors.ts';
+import type { EmbedderChoice } from './adapters/embedders/index.ts';
+import type { TimeSource } from './adapters/system-clock.ts';
+import type { OpenDoors } from './http/doors.ts';
+import type { ModelSettings } from './models/index.ts';
+import type { MeshEvent } from './runtime/core/index.ts';
+import type { VoteFault } from './runtime/deciding/index.ts';
+import type { IndexChoice } from './runtime/finding/index.ts';
+import type { UpkeepSettings } from './upkeep/index.ts';
+
+export interface NodeInit extends ModelSettings, UpkeepSettings {
+  readonly name: string;
+  /** Folder of everything that the node keeps. */
+  readonly data: string;
+  readonly mesh: string;
+  /** Addresses of the agents' socket and HTTP. */
+  readonly host: readonly string[];
+  readonly port: number;
+  /** Multiaddrs for other nodes. */
+  readonly listen: readonly string[];
+  readonly announce: readonly string[];
+  readonly bootstrap: readonly string[];
+  readonly mdns: boolean;
+  readonly relay: boolean;
+  /** 64 hexadecimal digits, or empty for an open mesh. */
+  readonly swarmKey: string;
+  /** DIDs of nodes whose tokens are good here too. @default none */
+  readonly operators?: readonly string[];
+  /** DIDs of the nodes that may keep jobs and queues. @default any node */
+  readonly keepers?: readonly string[];
+  readonly hosts: readonly string[];
+  readonly origins: readonly string[];
+  readonly blobBytesMax: number;
+  /** All files together. @default 8 GiB */
+  readonly blobStoreBytesMax?: number;
+  /** How long an attachment of an agent holds, ms; renewed at half of it. @default a day */
+  readonly attachmentLifetimeMs?: number | undefined;
+  readonly messagesPerSecondMax: number;
+  readonly wakeThreshold: number;
+  /** Types of messages, and named actions, of this node's agents that wait for a person. @default none */
+  readonly gates?: readonly string[];
+  /** Longest time in which a vote is expected to arrive, ms. @default 250 */
+  readonly voteDelayMs?: number | undefined;
+  /** A Byzantine fault on purpose, for experiments and demonstrations; no setting leads here. */
+  readonly voteFault?: VoteFault | undefined;
+  /** Where records are kept and sought. @default 'gossip' */
+  readonly index?: IndexChoice;
+  /** In what supporters of a claim must differ, where a space does not say. @default 'owner' */
+  readonly independence?: 'owner' | 'model' | 'evidence';
+  /** The model for dense vectors. @default 'builtin' */
+  readonly embedder?: EmbedderChoice['kind'];
+  /** The base of an OpenAI-compatible service, its model (or the local one), its key, and a folder of models. */
+  readonly embedderUrl?: string;
+  readonly embedderModel?: string;
+  readonly embedderKey?: string;
+  readonly embedderModelsFolder?: string;
+  /** The disk refused: nothing may be acknowledged any more. */
+  readonly onFatal: (error: unknown) => void;
+  /** Hears each event of the node, also after it began anew. */
+  readonly onEvent?: ((event: MeshEvent) => void) | undefined;
+  /** Hosts that A2A's push notifications may go to. @default none */
+  readonly webhooks?: readonly string[];
+  /** What answers at `/mcp` and `/a2a`. @default nothing */
+  readonly openDoors?: OpenDoors | undefined;
+  /** Where the time comes from, for experiments. @default the machine */
+  readonly time?: TimeSource | undefined;
+}
+
+export function embedderChoice(init: NodeInit): EmbedderChoice {
+  const { embedder: kind = 'builtin', embedderUrl: url = '', embedderModel: model = '' } = init;
+  const { embedderKey: key = '', embedderModelsFolder: modelsFolder = '' } = init;
+  if (kind === 'builtin' || kind === 'auto') return { kind };
+  if (model === '')
+    throw new AmpError('AMP-1501', `The embedder ${kind} needs a model.`, { name: 'embedderModel' });
+  if (kind === 'remote') return { kind, url, model, ...(key === '' ? {} : { key }) };
+  return { kind, model, ...(modelsFolder === '' ? {} : { modelsFolder }) };
+}
+
+export function readSwarmKey(text: string): Uint8Array | undefined {
+  if (text === '') return undefined;
+  if (!/^[0-9a-f]{64}$/i.test(text))
+    throw new AmpError('AMP-1501', 'The swarm key must be 64 hexadecimal digits.', { name: 'swarmKey' });
+  return Uint8Array.from(Buffer.from(text, 'hex'));
+}
+
+export function readNodes(name: string, named: readonly string[] = []): readonly Did[] {
+  const stranger = named.find((one) => !isDid(one));
+  if (stranger !== undefined) throw new AmpError('AMP-1501', `"${stranger}" is no DID of a node.`, { name });
+  return named.filter(isDid);
+}
