@@ -7,6 +7,7 @@ export default defineConfig(({ mode }) => ({
   test: {
     include: ['**/*.test.ts'],
     exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...(mode === 'everyday' ? slowFiles : [])],
+    globalSetup: mode === 'everyday' ? ['test/harness/build-once.ts'] : [],
     // Real sockets and processes: while one file waits for them, two others keep two cores busy.
     maxWorkers: 3,
     testTimeout: 30_000,

@@ -2,10 +2,12 @@
  * The programs as they are published: JavaScript with all that it needs in few files, so that a node starts in half
  * the time and holds 20 to 40 MB less memory than one that strips types and reads a thousand modules.
  */
-import { copyFileSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundlePage } from './bundle-page.ts';
+
+const root = fileURLToPath(new URL('..', import.meta.url));
 
 /** What is started as a process or worker of its own. */
 const programs = [
@@ -45,7 +47,6 @@ const distUrl = import.meta.url.replace(/^(.*\\/dist\\/).*/, '$1');`;
  * @returns the path of the command.
  */
 export async function buildCommand(folder: string): Promise<string> {
-  const root = fileURLToPath(new URL('..', import.meta.url));
   const command = join(folder, 'cli/ampmesh.js');
   // The published package has no source to build from, and is built.
   if (import.meta.url.endsWith('.js')) return join(root, 'cli/ampmesh.js');
@@ -102,4 +103,13 @@ export async function buildCommand(folder: string): Promise<string> {
     if (from !== to) copyFileSync(from, to);
   }
   return command;
+}
+
+/** Put into `dist` in `folder` what commands read beside themselves. The schemas are found from outside too, and lie at the root. */
+export function copyAssets(folder: string): void {
+  for (const assets of ['examples', 'sim', 'test/data/agent-search'])
+    cpSync(join(root, assets), join(folder, 'dist', assets), {
+      recursive: true,
+      filter: (path) => !/\.(ts|md)$/.test(path) || path.includes('/data/'),
+    });
 }

@@ -3,14 +3,12 @@
  * to what was built, since Node strips no types below `node_modules`. In a clone they lead to the source.
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildCommand } from './build-command.ts';
+import { buildCommand, copyAssets } from './build-command.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-/** What commands read beside themselves; the schemas are found from outside too, and lie at the root. */
-const assets = ['examples', 'sim', 'test/data/agent-search'];
 
 const { npm_command: command = '', INIT_CWD: calledFrom = root, npm_lifecycle_event: event } = process.env;
 // `npm ci` in a clone prepares as well, and needs no build. For a dependency npm was called elsewhere.
@@ -32,11 +30,7 @@ async function buildPackage(): Promise<void> {
       stdio: 'inherit',
     },
   );
-  for (const folder of assets)
-    cpSync(join(root, folder), join(root, 'dist', folder), {
-      recursive: true,
-      filter: (path) => !/\.(ts|md)$/.test(path) || path.includes('/data/'),
-    });
+  copyAssets(root);
 }
 
 function leadExports(to: 'source' | 'built'): void {

@@ -3,11 +3,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startMesh, type TestMesh } from '../examples/mesh.ts';
+import { bin } from '../harness/command.ts';
 
-const bin = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
 let mesh: TestMesh;
 beforeAll(async () => {
   const agents = ['answer', 'statistics', 'csv-profile', 'trends', 'groups', 'report-writer'];

@@ -7,10 +7,10 @@ import { afterAll, expect, test } from 'vitest';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { outcomeDomain } from '../../protocol/coalition/index.ts';
 import { signObject } from '../../protocol/signing.ts';
+import { bin } from '../harness/command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-outcome-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
-const bin = join(import.meta.dirname, '../../cli/ampmesh.js');
 
 const rows = new Map<string, unknown>();
 const store = {

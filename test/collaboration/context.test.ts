@@ -1,6 +1,5 @@
 /** What is said carries its context, and every message can be asked why it was said. On real nodes. */
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
@@ -14,6 +13,7 @@ import {
 } from '../../client/index.ts';
 import { hashOfEntry } from '../../client/space/space.ts';
 import type { ContextDigest } from '../../protocol/context/index.ts';
+import { bin } from '../harness/command.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
 const run = promisify(execFile);
@@ -94,11 +94,7 @@ test('`why` prints the chain that led to a message, across nodes, and `events --
   await until(() => space.entries().some((entry) => entry.id === revision));
   const ask = async (...args: string[]) => {
     const { agentUrl, token } = mesh.nodes[0]!;
-    const { stdout } = await run(process.execPath, [
-      join(import.meta.dirname, '../../cli/ampmesh.js'),
-      ...args,
-      ...['--node', agentUrl, '--token', token],
-    ]);
+    const { stdout } = await run(process.execPath, [bin, ...args, ...['--node', agentUrl, '--token', token]]);
     return stdout.trim().split('\n');
   };
   const chain = (await ask('why', revision, '--json')).map(

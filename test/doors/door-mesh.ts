@@ -11,12 +11,13 @@ import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import type { Agent, AttachedAgent } from '../../client/connection/index.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
+import { bin } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 export const fromRoot = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 /** Whether the slower tests run too. */
 export const isLong = process.env.AMPMESH_TEST_DOORS === 'all';
-export const ampmesh = [process.execPath, fromRoot('cli/ampmesh.js')] as const;
+export const ampmesh = [process.execPath, bin] as const;
 
 /** Call at the top of a test file; all ends with the file. */
 export function useDoorMesh(settings: Partial<NodeInit> = {}) {

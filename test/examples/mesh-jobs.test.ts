@@ -11,6 +11,7 @@ import type { OutputFile } from '../../examples/agents/work/index.ts';
 import { leaseMs } from '../../protocol/job/coordination.ts';
 import type { JobView } from '../../protocol/job/job-view.ts';
 import { coordinate, holderOf } from '../../protocol/job/roles.ts';
+import { bin } from '../harness/command.ts';
 import { horrors } from './horrors.ts';
 import { startMesh, type TestMesh } from './mesh.ts';
 import { runApp } from './run-app.ts';
@@ -188,7 +189,7 @@ describe('apps on five nodes', () => {
     const job = finished.at(-1)!;
     const { agentUrl, token } = mesh.nodes[0]!;
     const { stdout } = await run(process.execPath, [
-      join(import.meta.dirname, '../../cli/ampmesh.js'),
+      bin,
       ...['events', '--job', job.id, '--shares', '--json', '--node', agentUrl, '--token', token],
     ]);
     const shares = JSON.parse(stdout) as { name: string; messages: number; awards: number; share: number }[];

@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { catalog, teams } from '../../examples/agents/catalog.ts';
+import { bin } from '../harness/command.ts';
 import { type Expected, isPresent } from './figures.ts';
 import { startMesh, type TestMesh } from './mesh.ts';
 
@@ -21,7 +22,6 @@ interface Question {
 }
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const bin = join(root, 'cli/ampmesh.js');
 const all = JSON.parse(readFileSync(join(root, 'test/data/questions/questions.json'), 'utf8')) as Question[];
 const asked = process.env.AMPMESH_QUESTIONS === 'all' ? all : all.filter((_, at) => at % 4 === 3);
 /** Agents whose trade is neither tables nor texts: no question here is theirs. */

@@ -8,11 +8,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
 import { createCheckingKeys } from '../../cli/commands/certificate.ts';
 import { listSignatures } from '../../protocol/decode.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import { checkSignature } from '../../protocol/signing.ts';
+import { bin as script, spawnNode } from '../harness/command.ts';
 import { type AgentSocket, joinAgent, type Message } from './agent-socket.ts';
 
 let folder: string;
@@ -182,7 +183,6 @@ async function heard(agent: AgentSocket, fits: (message: Message) => boolean): P
 }
 
 async function command(node: NodeProcess, ...args: string[]): Promise<string> {
-  const script = new URL('../../cli/ampmesh.js', import.meta.url).pathname;
   const all = [script, ...args, '--node', node.httpUrl, '--token', node.token];
   const { stdout } = await promisify(execFile)(process.execPath, all);
   return stdout.trim().split('\n').at(-1)!;

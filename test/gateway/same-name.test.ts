@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
 import {
   type Agent,
   type AgentInit,
@@ -12,6 +12,7 @@ import {
   createMemoryStore,
 } from '../../client/index.ts';
 import type { AmpError } from '../../protocol/errors.ts';
+import { spawnNode } from '../harness/command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-name-'));
 let node: NodeProcess;

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type NodeProcess, type SpawnNodeInit, spawnNode } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess, SpawnNodeInit } from '../../cli/bench/spawn-node.ts';
 import {
   type Agent,
   type AgentInit,
@@ -12,6 +12,7 @@ import {
 } from '../../client/index.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
+import { spawnNode } from './command.ts';
 
 /** What the long runs are asked for by; taken out of the environment, where nodes look for their settings. */
 export const longRuns = {

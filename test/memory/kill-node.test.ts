@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
 import { main } from '../../cli/main.ts';
 import { type Agent, type AgentKey, connectAgent, connectSpace, createAgentKey } from '../../client/index.ts';
 import { type Frame, frameName, readStoredLog } from '../../crdt/index.ts';
@@ -18,6 +18,7 @@ import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import type { Members } from '../../protocol/records.ts';
 import { membersBucket } from '../../protocol/space/space-machine.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { spawnNode } from '../harness/command.ts';
 import { until, untilKnown } from '../harness/nodes.ts';
 
 const killCount = Number(process.env.AMPMESH_NODE_KILLS ?? 4);

@@ -6,9 +6,8 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { commandFlags } from '../../cli/bench/spawn-node.ts';
 import { main } from '../../cli/main.ts';
 import { type Agent, openMemory } from '../../client/index.ts';
+import { bin as command } from '../harness/command.ts';
 import { type NodesAsProcesses, nodesAsProcesses } from '../harness/nodes.ts';
-
-const command = new URL('../../cli/ampmesh.js', import.meta.url).pathname;
 
 interface Ended {
   readonly code: number;

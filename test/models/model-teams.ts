@@ -2,11 +2,11 @@
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { openModelKind } from '../../cli/agent-file/model-kind.ts';
 import { runKind } from '../../cli/agent-file/run-kind.ts';
 import type { NodeAccess } from '../../cli/local-nodes.ts';
 import { startMesh } from '../examples/mesh.ts';
+import { bin as command } from '../harness/command.ts';
 import { type Manner, type ModelCall, type ModelServerInit, startModelServer } from './model-server.ts';
 
 export interface ModelTeamsInit extends ModelServerInit {
@@ -51,8 +51,6 @@ export interface JobSummary {
   readonly answer: string;
   readonly contributions: readonly { readonly by: string; readonly content: string }[];
 }
-
-const command = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
 
 /** What each of the three is told; the third starts last and doubts the others. */
 const roles = {

@@ -12,6 +12,7 @@ import { type Did, requestTask } from '../../client/index.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { PendingApproval } from '../../node/runtime/deciding/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
+import { bin } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { type ModelServerInit, startModelServer } from './model-server.ts';
 
@@ -81,7 +82,7 @@ export async function openWorkshop(settings: readonly Partial<NodeInit>[], init:
       AMPMESH_TOKEN: at?.agentToken,
       ...env,
     };
-    const child = spawn(process.execPath, [pathOf('cli/ampmesh.js'), ...args], { cwd, env: variables });
+    const child = spawn(process.execPath, [bin, ...args], { cwd, env: variables });
     child.stdin.end(input);
     const said = { stdout: '', stderr: '' };
     for (const stream of ['stdout', 'stderr'] as const)

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
 import { type Agent, connectAgent, createAgentKey, requestTask } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
+import { bin as command, spawnNode } from '../harness/command.ts';
 
 const run = promisify(execFile);
-const command = new URL('../../cli/ampmesh.js', import.meta.url).pathname;
 const python = '/usr/bin/python3';
 const script = new URL('../../examples/python/agent.py', import.meta.url).pathname;
 const readme = new URL('../../README.md', import.meta.url).pathname;

@@ -3,8 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
+import { spawnNode } from '../harness/command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-agents-'));
 const space = '01890a5d-ac96-774b-bcce-b302099a8057';

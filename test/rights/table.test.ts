@@ -4,13 +4,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
 import { commandModules } from '../../cli/commands/index.ts';
 import { commands, mayRole, type Operation, operations, type Role, roles } from '../../node/rights/index.ts';
 import { exampleOf, type messageTypes } from '../../protocol/message-types/index.ts';
 import { isEnvelopeType } from '../../protocol/messages.ts';
 import { isOpenAtDoor } from '../doors/knock.ts';
 import { type AgentSocket, joinAgent, type Message, openSocket } from '../gateway/agent-socket.ts';
+import { spawnNode } from '../harness/command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-rights-'));
 const space = '01890a5d-ac96-774b-bcce-b302099a8057';

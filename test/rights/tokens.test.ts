@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { commandFlags, type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
+import { commandFlags, type NodeProcess } from '../../cli/bench/spawn-node.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
+import { bin as script, spawnNode } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-tokens-'));
 const mesh = `tokens-${process.pid}`;
-const script = new URL('../../cli/ampmesh.js', import.meta.url).pathname;
 const run = promisify(execFile);
 let here: NodeProcess;
 let there: NodeProcess;

@@ -3,11 +3,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type LatencyJob, type LatencyReport, startLatencyJob } from '../../cli/demo/latency-job.ts';
+import { bin } from '../harness/command.ts';
 
-const bin = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-latency-'));
 let job: LatencyJob;
 

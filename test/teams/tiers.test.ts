@@ -1,6 +1,5 @@
 /** The three tiers, debate, the person's queue and the node's gates, from client and command line, on three real nodes. */
 import { spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type Agent,
@@ -12,9 +11,9 @@ import {
   onDebate,
 } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
+import { bin } from '../harness/command.ts';
 import { type NodesInProcess, nodesInProcess } from '../harness/nodes.ts';
 
-const bin = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
 const options = ['yes', 'no'];
 /** What each voter thinks at first, and whether another's word moves it. */
 const minds = [

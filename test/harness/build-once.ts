@@ -1,0 +1,12 @@
+/** Before all tests: build the command of `command.ts`, inside the clone so that it finds `node_modules`. */
+import { cpSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { buildCommand, copyAssets } from '../../cli/build-command.ts';
+
+export async function setup(): Promise<() => void> {
+  const folder = resolve(`.scratch/built-${process.pid}`);
+  process.env.AMPMESH_TEST_COMMAND = await buildCommand(folder);
+  copyAssets(folder);
+  cpSync('protocol/schema', `${folder}/protocol/schema`, { recursive: true });
+  return () => rmSync(folder, { recursive: true });
+}
