@@ -375,6 +375,13 @@ export const errorTable = {
   'AMP-2008': { name: 'lease-ended', todo: 'Stop working on it: nothing more of this attempt is accepted.' },
   'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name a fallback.' },
   'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the tree; nothing of it was begun.' },
+  'AMP-2601': { name: 'bad-flow', todo: 'Nothing was run; docs/flows.md lists all fields.' },
+  'AMP-2602': { name: 'step-failed', todo: '`ampmesh flow show` has each step with its reason.' },
+  'AMP-2603': { name: 'against-the-rules', todo: '`ampmesh flow rules` shows the rules of the mesh.' },
+  'AMP-2604': {
+    name: 'no-plan',
+    todo: 'Say the goal in other words, ask for less, or write the flow yourself.',
+  },
   'AMP-2101': {
     name: 'prompt-too-long',
     todo: 'Raise `model.window`, or give the agent fewer tools or shorter instructions.',

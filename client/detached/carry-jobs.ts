@@ -67,7 +67,7 @@ export function carryJobs(carrier: Agent, init: CarryJobsInit): QueueWorker {
 
 async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promise<JobResult> {
   const { state: from, files, signal } = task;
-  const { query, context, budget, needs, review = false } = task.value;
+  const { query, context, budget, needs, only, offerWindowMs, review = false } = task.value;
   const { say } = teller;
   const deadlineAtMs = Date.now() + (task.leftMs ?? 86_400_000) - deliveryMs;
   const { asker, key, space } = await becomeAsker(task, init, say);
@@ -123,6 +123,8 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
           review,
           needs,
           ...offerTimes,
+          ...(offerWindowMs && { offerWindowMs }),
+          ...(only && { only }),
           ...(context && { context }),
           ...(budget && { budget }),
         },

@@ -8,7 +8,8 @@ export const jobFormat = 1;
 /** The keepers give a job up so long after its deadline: time to deliver what there is. Judgement. */
 export const deliveryMs = 120_000;
 
-export interface JobOrder extends Pick<AskInit, 'query' | 'context' | 'budget' | 'review' | 'needs'> {
+export interface JobOrder
+  extends Pick<AskInit, 'query' | 'context' | 'budget' | 'review' | 'needs' | 'only' | 'offerWindowMs'> {
   readonly format: number;
 }
 

@@ -42,6 +42,7 @@ export class Attempt<Value, State> {
   #isOver = false;
   #isDegraded: true | undefined;
   #progress: unknown;
+  #notes: ReportAnswer['notes'];
   #step = 0;
   /** Resolves when the keepers know how it ended. Never rejects. */
   readonly reported: Promise<void>;
@@ -73,7 +74,8 @@ export class Attempt<Value, State> {
     this.#abort.abort(reason);
   }
 
-  #heed({ refused }: ReportAnswer): void {
+  #heed({ refused, notes }: ReportAnswer): void {
+    this.#notes = notes ?? this.#notes;
     if (refused !== undefined) this.#interrupt(this.#explain(refused));
   }
 
@@ -119,6 +121,7 @@ export class Attempt<Value, State> {
       ...{ id, owner, addedAt, isLastTry, leftMs, after, value, files, signal },
       attempt: fencing,
       lastProgress: progress,
+      notes: () => this.#notes ?? this.#claimed.notes ?? [],
       progress: (told) => {
         this.#progress = checkedPart('renew', { ...this.#fenced, progress: told }).progress;
       },

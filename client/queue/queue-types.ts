@@ -5,6 +5,7 @@ import type {
   QueueSettings,
   QueueStats,
   TaskClaimed,
+  TaskNote,
   TaskRecord,
   TaskSchedule,
   TaskShown,
@@ -47,6 +48,8 @@ export interface QueuedTask<Value = unknown, State = unknown>
   readonly lastProgress: unknown;
   /** Tell how it goes, in up to 8,000 characters of JSON; `show` has the latest. */
   progress(told: unknown): void;
+  /** What a flow was told, as of the last renewal of its lease. */
+  notes(): readonly TaskNote[];
   /** Keep these files with the result. */
   attach(...files: readonly FileReference[]): void;
   /** Mark the result: a part of it is missing. */

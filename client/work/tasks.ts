@@ -12,6 +12,7 @@ import type { Budget, FileReference } from '../../protocol/messages.ts';
 import { toCeiling, workMark } from '../../protocol/work/index.ts';
 import type { Agent, AgentStore, Delivered, DeliveredOf } from '../connection/index.ts';
 import { reasonOf, sendOrReport } from '../connection/index.ts';
+import { keepGivenAnswers, repeatableMark } from './given-answers.ts';
 import {
   deadlineReason,
   openGrant,
@@ -84,6 +85,7 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
   const resumed = new Set<string>();
   /** Bids of this agent's contracts, by asker and task. */
   const bids = new Set<string>();
+  const answers = keepGivenAnswers(agent, store);
   let isStopped = false;
 
   function take(message: Delivered): void {
@@ -106,7 +108,7 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
     const key = keyOf(task);
     const known = fences.get(key) ?? -1;
     if (task.fencing < known) return decline(task, 'stale-fencing');
-    if (task.fencing === known) return;
+    if (answers.repeat(award) || task.fencing === known) return;
     cancel(key);
     remember(key, task.fencing);
     if (running.size >= concurrencyMax && waiting.length >= waitingMax) return decline(task, 'busy');
@@ -202,6 +204,7 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
       isStopped = true;
       unlisten();
       unsent();
+      answers.stop();
       waiting.length = 0;
       for (const one of running.values()) one.stop('stopped');
       running.clear();
@@ -246,6 +249,10 @@ export interface RequestTaskInit {
   readonly onProgress?: (share: number | undefined, content: TaskContent | undefined) => void;
   /** Files that the task is about. */
   readonly attachments?: readonly FileReference[];
+  /** What the work may use. */
+  readonly budget?: Budget | undefined;
+  /** The worker keeps its answer: the same `task` and `fencing` again get it once more, without the work. */
+  readonly isRepeatable?: boolean;
   /** The agent has the task. */
   readonly onDelivered?: () => void;
 }
@@ -327,7 +334,11 @@ export async function requestTask(
     if (init.signal?.aborted === true) throw init.signal.reason;
     awardId = newTaskId();
     const files = init.attachments === undefined ? {} : { attachments: [...init.attachments] };
-    const award = { type: 'award', id: awardId, to, task, fencing, content, ...files } as const;
+    const terms = {
+      ...(init.budget && { budget: init.budget }),
+      ...(init.isRepeatable && { ext: { [repeatableMark]: true } }),
+    };
+    const award = { type: 'award', id: awardId, to, task, fencing, content, ...files, ...terms } as const;
     // A quick agent may answer before its award is reported as taken in.
     agent.send({ ...award, deadlineAt: Date.now() + deadlineMs, ttlMs: deadlineMs }).catch(done.reject);
     return await done.promise;

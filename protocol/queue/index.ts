@@ -5,5 +5,5 @@
 export { judgeCall, type QueueCall, type QueueRole, queueRoles } from './queue-call.ts';
 export { rowPrefixes } from './queue-rows.ts';
 export { QueueService, type ReadQueueCall } from './queue-service.ts';
-export { jobsQueue, permitBytes, readQueueRequest } from './requests.ts';
+export { flowsQueue, jobsQueue, permitBytes, readQueueRequest } from './requests.ts';
 export type { KeeperShown, QueueStats } from './task-record.ts';

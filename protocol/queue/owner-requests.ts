@@ -2,11 +2,12 @@
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { QueueBook } from './queue-book.ts';
 import { AnswerPage, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
-import { jobsQueue, type QueueWith } from './requests.ts';
+import { flowsQueue, jobsQueue, type QueueWith } from './requests.ts';
 import type { TaskRecord, TaskShown } from './task-record.ts';
 
 /** Ended tasks that are looked at for one answer. */
 const lookedAtMax = 500;
+const notesMax = 32;
 
 /** Do what the call asks to the task, and show it. Another's task that the caller may not see does not exist. */
 export function answerAboutTask(
@@ -26,10 +27,12 @@ export function answerAboutTask(
   const obstacle = found.changedBy === call.ticket ? undefined : change(book, call, found, atMs);
   if (obstacle !== undefined) return refuse('AMP-2004', `${id} ${obstacle}.`);
   const task = book.find(id)!;
+  const saved = book.name === flowsQueue ? task.checkpoints.findLast((one) => !one.isSuperseded) : undefined;
   const shown: TaskShown = {
     ...task,
     input: book.rows.readPayload(id, 'input'),
     result: task.state === 'done' ? book.rows.readPayload(id, `result-${task.fencing}`) : undefined,
+    saved: saved && book.rows.readPayload(id, `checkpoint-${saved.number}`),
     keptUntil: task.endedAt === undefined ? undefined : task.endedAt + book.settings.keepMs,
   };
   return accept({ items: [shown] });
@@ -38,7 +41,7 @@ export function answerAboutTask(
 /** Answers with what stands in the way, if something does. */
 function change(
   book: QueueBook,
-  { request, ticket }: QueueCall,
+  { request, ticket, owner, role }: QueueCall,
   task: TaskRecord,
   atMs: number,
 ): string | undefined {
@@ -46,6 +49,18 @@ function change(
   if (request.do === 'cancel' && task.state !== 'cancelled') {
     if (!isOpen) return `is ${task.state} already`;
     book.stop(task, 'cancelled', atMs);
+  }
+  if (request.do === 'tell') {
+    if (book.name !== flowsQueue) return 'is no flow';
+    if (!isOpen) return `is ${task.state} already`;
+    const { about, text } = request.with;
+    const { notes = [] } = task;
+    const number = (notes.at(-1)?.number ?? 0) + 1;
+    const note = { number, at: atMs, by: owner, isOperator: role === 'operator', about, text };
+    task.notes = [...notes.filter((one) => one.about !== about), note].slice(-notesMax);
+    task.changedBy = ticket;
+    if (task.lease === undefined) book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
+    else book.rows.saveOpen(task);
   }
   if (request.do === 'retry') {
     if (isOpen) return `is still ${task.state}`;

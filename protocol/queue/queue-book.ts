@@ -128,11 +128,11 @@ export class QueueBook {
   }
 
   #describeClaimed(task: TaskRecord, atMs: number): TaskClaimed {
-    const { id, owner, fencing, progress, addedAt } = task;
+    const { id, owner, fencing, progress, notes, addedAt } = task;
     const number = task.checkpoints.findLast((one) => one.isSuperseded !== true)?.number;
     const endAt = Math.min(timeoutAt(task), task.deadlineAt ?? Number.POSITIVE_INFINITY);
     return {
-      ...{ id, owner, fencing, progress, addedAt },
+      ...{ id, owner, fencing, progress, notes, addedAt },
       ...this.rows.readPayload(id, 'input'),
       leaseMs: this.settings.leaseMs,
       leftMs: Number.isFinite(endAt) ? Math.max(0, endAt - atMs) : undefined,
@@ -149,7 +149,7 @@ export class QueueBook {
     task.lease!.untilAt = atMs + this.settings.leaseMs;
     if (said.progress !== undefined) task.progress = said.progress;
     this.rows.saveOpen(task);
-    return { id: task.id };
+    return { id: task.id, notes: task.notes };
   }
 
   checkpoint(said: Part<'checkpoint'>, worker: string, atMs: number): ReportAnswer {
@@ -196,8 +196,10 @@ export class QueueBook {
   release(said: Part<'release'>, worker: string, atMs: number): ReportAnswer {
     const task = this.#findHeld(said, worker);
     if (task === undefined) return this.#answerLate(said, worker, 'released');
+    // Its worker may not have heard a note of this attempt's time: then it does not rest.
+    const isTold = task.notes?.some(({ at }) => at >= task.lease!.startedAt) === true;
     this.#endAttempt(task, { end: 'released' }, atMs);
-    this.#waitAgain(task, atMs + (said.delayMs ?? 0));
+    this.#waitAgain(task, isTold ? atMs : atMs + (said.delayMs ?? 0));
     return { id: task.id };
   }
 

@@ -2,7 +2,7 @@
 import type { NodeId } from '../brand.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import { packetLength } from '../keepers/index.ts';
-import { jobsQueue, type QueueRequest, type QueueVerb } from './requests.ts';
+import { flowsQueue, isMeshQueue, type QueueRequest, type QueueVerb, rulesQueue } from './requests.ts';
 
 /** By the token of the agent's connection, from the least up. */
 export const queueRoles = ['guest', 'agent', 'operator'] as const;
@@ -41,17 +41,23 @@ const leastRoles: Readonly<Record<QueueVerb, QueueRole>> = {
   },
   ...{ results: 'agent', show: 'agent', list: 'agent', stats: 'agent' },
   ...{ configure: 'agent', schedule: 'agent', unschedule: 'agent' },
-  ...{ cancel: 'operator', retry: 'operator', rollback: 'operator', recover: 'operator' },
+  ...{ cancel: 'operator', retry: 'operator', rollback: 'operator', tell: 'operator', recover: 'operator' },
 };
-const ownersVerbs: readonly QueueVerb[] = ['results', 'show', 'list', 'cancel', 'retry', 'rollback'];
+const ownersVerbs: readonly QueueVerb[] = ['results', 'show', 'list', 'cancel', 'retry', 'rollback', 'tell'];
 
 /** May the caller do this to tasks that are not its own? Jobs are their owners' and the operators' alone. */
 export function mayForAll(
   { role, request }: Pick<QueueCall, 'role' | 'request'>,
   verb = request.do,
 ): boolean {
-  const least = request.queue === jobsQueue && leastRoles[verb] === 'agent' ? 'operator' : leastRoles[verb];
-  return queueRoles.indexOf(role) >= queueRoles.indexOf(least);
+  return queueRoles.indexOf(role) >= queueRoles.indexOf(leastRoleOf(request.queue, verb));
+}
+
+function leastRoleOf(queue: string, verb: QueueVerb): QueueRole {
+  if (queue === rulesQueue) return verb === 'list' || verb === 'show' ? 'agent' : 'operator';
+  // A flow acts with an agent's rights, which a guest must not gain by it.
+  if (queue === flowsQueue && verb === 'add') return 'agent';
+  return isMeshQueue(queue) && leastRoles[verb] === 'agent' ? 'operator' : leastRoles[verb];
 }
 
 export function maySee(call: QueueCall, { owner }: { readonly owner: string }): boolean {

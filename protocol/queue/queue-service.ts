@@ -18,7 +18,7 @@ import { answerAboutTask, listTasks } from './owner-requests.ts';
 import { QueueBook } from './queue-book.ts';
 import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import { QueueRows, rowPrefixes } from './queue-rows.ts';
-import { filesOfRequest, jobsQueue, type QueueWith, queueLimits } from './requests.ts';
+import { filesOfRequest, isMeshQueue, type QueueWith, queueLimits } from './requests.ts';
 import { Schedules } from './schedules.ts';
 import type { QueueStats, TaskRecord } from './task-record.ts';
 import { WaitingCalls } from './waiting-calls.ts';
@@ -161,7 +161,7 @@ export class QueueService implements KeptService {
   #run(call: QueueCall, atMs: number): void {
     const { queue: name } = call.request;
     if (name === '') return this.#answer(call, accept(this.#describeAll(call, atMs)));
-    if (!this.#queues.has(name) && name !== jobsQueue && this.#queues.size >= queueLimits.queuesMax)
+    if (!this.#queues.has(name) && !isMeshQueue(name) && this.#queues.size >= queueLimits.queuesMax)
       return this.#answer(call, refuse('AMP-2005', `A mesh has at most ${queueLimits.queuesMax} queues.`));
     const queue = this.#open(name);
     this.#touched.add(queue);
@@ -193,6 +193,7 @@ export class QueueService implements KeptService {
       case 'cancel':
       case 'retry':
       case 'rollback':
+      case 'tell':
         return answerAboutTask(book, call, request.with.id, atMs);
       case 'list':
         return accept(listTasks(book, call, request.with));
@@ -233,7 +234,7 @@ export class QueueService implements KeptService {
       };
     const page = new AnswerPage();
     for (const stats of this.listStats(atMs)) {
-      if (stats.queue > (request.with.after ?? '') && stats.queue !== jobsQueue) page.add(stats);
+      if (stats.queue > (request.with.after ?? '') && !isMeshQueue(stats.queue)) page.add(stats);
       if (page.isFull) return { items: page.items, next: stats.queue };
     }
     return { items: page.items };

@@ -25,6 +25,14 @@ export const queueLimits = {
 
 /** Its tasks are the mesh's jobs. Only nodes work on them, and only their owners see them. */
 export const jobsQueue = '@jobs';
+/** Runs of flows, kept and carried like jobs. */
+export const flowsQueue = '@flows';
+/** The rules for all flows wait here: operators add them, and nobody works them off. */
+export const rulesQueue = '@rules';
+
+export function isMeshQueue(name: string): boolean {
+  return name === jobsQueue || name === flowsQueue || name === rulesQueue;
+}
 
 export const taskStates = ['waiting', 'working', 'done', 'dead', 'cancelled'] as const;
 
@@ -75,6 +83,8 @@ export const queueRequests = {
   cancel: z.strictObject({ id: word }),
   retry: z.strictObject({ id: word }),
   rollback: z.strictObject({ id: word, to: f.count }),
+  /** A note for whoever carries a flow. A flow that rests is due at once. */
+  tell: z.strictObject({ id: word, about: word, text: z.string().max(1_000) }),
   configure: z.strictObject({
     leaseMs: f.durationMs.min(500).optional(),
     tries: tries.optional(),
@@ -113,7 +123,7 @@ export function readQueueRequest(said: {
   const { do: verb, queue = '' } = said;
   if (!Object.hasOwn(queueRequests, verb))
     return refuse('AMP-1005', `"${verb}" is none of ${Object.keys(queueRequests).join(', ')}.`, 'do');
-  if (!/^[\w.:-]{1,64}$/.test(queue) && queue !== jobsQueue && !(queue === '' && aboutAll.includes(verb)))
+  if (!/^[\w.:-]{1,64}$/.test(queue) && !isMeshQueue(queue) && !(queue === '' && aboutAll.includes(verb)))
     return refuse(
       'AMP-1005',
       'The name of a queue is up to 64 letters, digits, ".", ":", "_", "-".',

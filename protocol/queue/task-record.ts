@@ -1,5 +1,5 @@
 /** What the keepers know of a task and of a queue. Times are integer Unix ms, by the leader's clock. */
-import { jobsQueue, type TaskPayload, type TaskTerms, type taskStates } from './requests.ts';
+import { flowsQueue, jobsQueue, type TaskPayload, type TaskTerms, type taskStates } from './requests.ts';
 
 export type QueuedState = (typeof taskStates)[number];
 
@@ -35,6 +35,17 @@ export interface TaskLease {
   step: number;
 }
 
+/** What the owner of a flow, or an operator, told it. */
+export interface TaskNote {
+  /** Counts from 1. */
+  readonly number: number;
+  readonly at: number;
+  readonly by: string;
+  readonly isOperator: boolean;
+  readonly about: string;
+  readonly text: string;
+}
+
 export interface TaskRecord extends TaskTerms {
   readonly queue: string;
   readonly id: string;
@@ -56,6 +67,8 @@ export interface TaskRecord extends TaskTerms {
   attempts: readonly TaskAttempt[];
   checkpoints: readonly TaskCheckpoint[];
   progress?: unknown;
+  /** The latest about each matter. */
+  notes?: readonly TaskNote[] | undefined;
   endedAt?: number | undefined;
   /** Why it is dead. */
   reason?: string | undefined;
@@ -69,11 +82,15 @@ export interface TaskRecord extends TaskTerms {
 export interface TaskShown extends TaskRecord {
   readonly input: TaskPayload;
   readonly result?: TaskPayload | undefined;
+  /** Of a flow: its last checkpoint. */
+  readonly saved?: TaskPayload | undefined;
   readonly keptUntil?: number | undefined;
 }
 
 /** An item of the answer to `claim`. */
-export interface TaskClaimed extends TaskPayload, Pick<TaskRecord, 'id' | 'owner' | 'fencing' | 'progress'> {
+export interface TaskClaimed
+  extends TaskPayload,
+    Pick<TaskRecord, 'id' | 'owner' | 'fencing' | 'progress' | 'notes'> {
   readonly addedAt: number;
   readonly leaseMs: number;
   /** Until this attempt times out or the deadline comes. */
@@ -85,7 +102,7 @@ export interface TaskClaimed extends TaskPayload, Pick<TaskRecord, 'id' | 'owner
 }
 
 /** An item of the answer to a worker's report. Without `refused` it was accepted. */
-export interface ReportAnswer {
+export interface ReportAnswer extends Pick<TaskRecord, 'notes'> {
   readonly id: string;
   /** `lost`: the lease has ended. `outdated`: a later checkpoint is there. */
   readonly refused?: 'lost' | 'stopped' | 'outdated' | undefined;
@@ -120,6 +137,7 @@ export function defaultSettingsOf(queue: string): QueueSettings {
     concurrency: 0,
     isPaused: false,
   };
+  if (queue === flowsQueue) return { ...usual, leaseMs: 5_000, tries: 100 };
   // Nodes answer more steadily than workers, and the agents that a job missed need time to come back.
   return queue === jobsQueue ? { ...usual, leaseMs: 10_000, pauseMs: 5_000 } : usual;
 }

@@ -7,7 +7,13 @@ import {
   nameOfKeeper,
   readKeeperPacket,
 } from '../../../protocol/keepers/index.ts';
-import { jobsQueue, type KeeperShown, type QueueStats, rowPrefixes } from '../../../protocol/queue/index.ts';
+import {
+  flowsQueue,
+  jobsQueue,
+  type KeeperShown,
+  type QueueStats,
+  rowPrefixes,
+} from '../../../protocol/queue/index.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import { KeeperDesk, type KeepingInit } from './keeper-desk.ts';
 
@@ -41,6 +47,10 @@ export class KeepingRoom {
   /** Whether this node keeps a job that has not ended. */
   get hasOpenJobs(): boolean {
     return this.#hasRow(`${rowPrefixes.open}${jobsQueue}/`);
+  }
+
+  get hasOpenFlows(): boolean {
+    return this.#hasRow(`${rowPrefixes.open}${flowsQueue}/`);
   }
 
   /** Whether a task that this node keeps names the file. */
