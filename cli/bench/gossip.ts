@@ -177,7 +177,7 @@ async function startNode(
   const signer: Signer = { agent, name: undefined, key: agent };
   const content = contentFor(desk.seal({ type: 'proposal', content: '' }, signer));
 
-  function take(event: TransportEvent): void {
+  function onTransportEvent(event: TransportEvent): void {
     if (event.type !== 'published') return;
     largest.bytes = Math.max(largest.bytes, event.bytes.length);
     const packet = readPacket(event.bytes);
@@ -186,7 +186,7 @@ async function startNode(
   }
 
   transport.subscribe(topic);
-  transport.start(take);
+  transport.start(onTransportEvent);
   await transport.listening();
   return {
     transport,

@@ -24,7 +24,7 @@ import { chooseTeam } from '../../protocol/coalition/index.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { measureDrift } from './learning-drift.ts';
-import { atLeast, atMost, type BenchReport, describeMachine, mean } from './report.ts';
+import { atLeast, atMost, type BenchReport, describeMachine, meanOfRuns } from './report.ts';
 
 export interface LearningBenchOptions {
   /**
@@ -119,14 +119,14 @@ function measureSelection(worlds: readonly number[]) {
   const rise = interval(runs.map((run) => run.playbook.late - run.playbook.early));
   const fall = interval(runs.map((run) => run.playbook.costLate - run.playbook.costEarly));
   return {
-    successPlaybook: mean(runs.map((run) => run.playbook.success)),
-    successMemoryless: mean(runs.map((run) => run.memoryless.success)),
-    successBestSoFar: mean(runs.map((run) => run.bestSoFar.success)),
+    successPlaybook: meanOfRuns(runs.map((run) => run.playbook.success)),
+    successMemoryless: meanOfRuns(runs.map((run) => run.memoryless.success)),
+    successBestSoFar: meanOfRuns(runs.map((run) => run.bestSoFar.success)),
     ...{ successOverMemoryless: overMemoryless.mean, successOverMemorylessLow: overMemoryless.low },
     ...{ successOverBestSoFar: overBest.mean, successOverBestSoFarLow: overBest.low },
-    costPlaybook: mean(runs.map((run) => run.playbook.costPerSuccess)),
-    costMemoryless: mean(runs.map((run) => run.memoryless.costPerSuccess)),
-    costBestSoFar: mean(runs.map((run) => run.bestSoFar.costPerSuccess)),
+    costPlaybook: meanOfRuns(runs.map((run) => run.playbook.costPerSuccess)),
+    costMemoryless: meanOfRuns(runs.map((run) => run.memoryless.costPerSuccess)),
+    costBestSoFar: meanOfRuns(runs.map((run) => run.bestSoFar.costPerSuccess)),
     ...{ costOverMemoryless: costMemoryless.mean, costOverMemorylessHigh: costMemoryless.high },
     ...{ costOverBestSoFar: costBest.mean, costOverBestSoFarHigh: costBest.high },
     ...{ worthOverMemoryless: worthMemoryless.mean, worthOverMemorylessLow: worthMemoryless.low },
@@ -201,8 +201,8 @@ function measureFirstTeams(worlds: readonly number[]) {
   const runs = worlds.map(runFirstTeams);
   const gain = interval(runs.map((run) => run.withBook - run.without));
   return {
-    firstTeamValueWithPlaybook: mean(runs.map((run) => run.withBook)),
-    firstTeamValueWithout: mean(runs.map((run) => run.without)),
+    firstTeamValueWithPlaybook: meanOfRuns(runs.map((run) => run.withBook)),
+    firstTeamValueWithout: meanOfRuns(runs.map((run) => run.without)),
     ...{ firstTeamGain: gain.mean, firstTeamGainLow: gain.low, firstTeamGainHigh: gain.high },
   };
 }
@@ -310,7 +310,7 @@ function clamp(value: number): number {
 
 /** The mean and its 95 % interval (normal approximation; the worlds are independent). */
 function interval(values: readonly number[]): { mean: number; low: number; high: number } {
-  const middle = mean(values);
+  const middle = meanOfRuns(values);
   const variance = values.reduce((sum, value) => sum + (value - middle) ** 2, 0) / (values.length - 1);
   const half = 1.96 * Math.sqrt(variance / values.length);
   return { mean: middle, low: middle - half, high: middle + half };

@@ -70,7 +70,7 @@ export interface BenchPart {
   readonly goals: readonly BenchGoal[];
 }
 
-export function mean(values: readonly number[]): number {
+export function meanOfRuns(values: readonly number[]): number {
   return values.reduce((a, b) => a + b, 0) / values.length;
 }
 

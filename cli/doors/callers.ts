@@ -10,7 +10,7 @@ import { hashToken } from '../../node/gateway/guards.ts';
 import type { DoorHost } from '../../node/http/doors.ts';
 import type { Access } from '../../node/rights/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Caller } from './delegate.ts';
+import type { DoorCaller } from './delegate.ts';
 
 /** What a door holds for one caller. */
 interface Held {
@@ -40,7 +40,7 @@ export function openCallers(host: DoorHost) {
   const all = fromStore(file);
   const visits = new Map<string, Visit>();
 
-  async function identify(owner: string, name: string, token: string): Promise<Caller> {
+  async function identify(owner: string, name: string, token: string): Promise<DoorCaller> {
     const fresh = await (await createAgentKey()).export();
     if (all.load(owner, name) === undefined) {
       if (all.keys(owner).length >= namesMax)
@@ -83,7 +83,7 @@ export function openCallers(host: DoorHost) {
 
   return {
     /** The answer gives what `open` made for the caller of a request, at its first call. */
-    keep<One extends Held>(door: string, open: (caller: Caller) => One) {
+    keep<One extends Held>(door: string, open: (caller: DoorCaller) => One) {
       return (response: Response, chosen?: string): Promise<One> => {
         const token = response.req.headers.authorization?.split(' ')[1] ?? '';
         const owner = `${door}/${hashToken(token)}`;

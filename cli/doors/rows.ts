@@ -2,7 +2,7 @@
 import type { AgentStore } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
-export interface Rows<Row> {
+export interface DoorRows<Row> {
   get(id: string): Row | undefined;
   /** The oldest first. */
   list(): readonly Row[];
@@ -18,11 +18,11 @@ const rowsMax = 1_000;
 const charsMax = 16_000_000;
 
 /** Ids must sort by time, as UUIDs of version 7 do. @throws AmpError AMP-1303 for rows of a newer release */
-export function openRows<Row extends { readonly id: string }>(
+export function openDoorRows<Row extends { readonly id: string }>(
   store: AgentStore,
   bucket: string,
   isFinished: (row: Row) => boolean,
-): Rows<Row> {
+): DoorRows<Row> {
   const kept = new Map<string, { readonly row: Row; readonly chars: number }>();
   for (const id of store.keys(bucket)) {
     const text = store.load(bucket, id)!;

@@ -1,7 +1,7 @@
 /** What `ampmesh sim` says at the end of an experiment: figures, thresholds, and how to look at what went wrong. */
 
 import { join } from 'node:path';
-import { answerQuestion } from '../../sim/scenario/answer.ts';
+import { answerStudyQuestion } from '../../sim/scenario/answer.ts';
 import { listCaveats } from '../../sim/scenario/caveats.ts';
 import { thresholdFailedStatus } from '../../sim/scenario/experiment.ts';
 import type { OpenedResults } from '../../sim/scenario/results-folder.ts';
@@ -70,7 +70,7 @@ function renderSummary({ record, runs }: OpenedResults, summary: Summary): reado
     summary.question,
     ...rows,
     ...verdicts,
-    ...[answerQuestion(record.about, runs)].filter((answer) => answer !== ''),
+    ...[answerStudyQuestion(record.about, runs)].filter((answer) => answer !== ''),
     `digest ${summary.digest.slice(0, 16)}, ${summary.runCount} runs`,
   ];
 }

@@ -8,7 +8,7 @@ import { randomOfAgent } from '../../sim/peers/peer-world.ts';
 import { answersOf, type PeersScenario, settingsOfAgents } from '../../sim/peers/peers-scenario.ts';
 import { connectAgents } from '../../sim/peers/topology.ts';
 import { lastJoinMs } from '../../sim/peers/workload.ts';
-import { type ModelDesk, prepareQuestion } from '../../sim/thinking/index.ts';
+import { prepareQuestion, type SimModelDesk } from '../../sim/thinking/index.ts';
 import { runBehaviourAgents } from '../run-agents.ts';
 
 /** Whole nodes that one process bears beside their agents. Judgement, on two cores. */
@@ -27,7 +27,7 @@ const virtualOnly = [
 
 export interface LiveAgentsInit {
   readonly seed: number;
-  readonly desk: ModelDesk;
+  readonly desk: SimModelDesk;
   readonly progress: (words: string) => void;
   /** Ends the run early, with the figures so far. */
   readonly signal: AbortSignal;
@@ -118,7 +118,7 @@ function beginLater(behaviour: Behaviour, begun: Promise<void>, delayMs: number)
   };
 }
 
-type Asking = Parameters<typeof prepareQuestion>[0] & { readonly desk: ModelDesk };
+type Asking = Parameters<typeof prepareQuestion>[0] & { readonly desk: SimModelDesk };
 
 /**
  * The same behaviour with `ask`, and with the random numbers of its simulated twin: what then differs is due to the nodes.

@@ -9,7 +9,7 @@ import { resolveScenario, type ScenarioFile, type Threshold } from '../../sim/sc
 import { comparePairs, describe, type SampleComparison } from '../../sim/scenario/statistics.ts';
 import { describeThreshold, findMeasured } from '../../sim/scenario/summary.ts';
 import { type Point, parseSeeds } from '../../sim/scenario/sweep.ts';
-import { ModelDesk } from '../../sim/thinking/index.ts';
+import { SimModelDesk } from '../../sim/thinking/index.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print } from '../screen.ts';
 import { noteProgress, planLive, untilInterrupted } from './calibrate.ts';
@@ -53,7 +53,7 @@ async function runBoth(
   const scenario = resolveScenario(file, point) as unknown as PeersScenario;
   checkLiveAgents(scenario);
   const callModel = createModelCaller(file.path);
-  const desk = new ModelDesk(callModel);
+  const desk = new SimModelDesk(callModel);
   const live: Figures[] = [];
   for (const seed of seeds) {
     const run = await untilInterrupted(async (signal) => {

@@ -138,7 +138,7 @@ export function openConnection(init: ConnectionInit): Connection {
       );
     });
     opened.addEventListener('message', ({ data }) => {
-      if (opened === socket) take(opened, JSON.parse(String(data)) as Record<string, unknown>);
+      if (opened === socket) dispatch(opened, JSON.parse(String(data)) as Record<string, unknown>);
     });
     opened.addEventListener('close', ({ reason }) => leave(opened, reason || 'connection closed'));
     opened.addEventListener('error', () => leave(opened, 'connection closed'));
@@ -168,7 +168,7 @@ export function openConnection(init: ConnectionInit): Connection {
     clearInterval(heartbeatTimer);
   }
 
-  function take(opened: WebSocket, message: Record<string, unknown>): void {
+  function dispatch(opened: WebSocket, message: Record<string, unknown>): void {
     silentLooks = 0;
     if (message.type === 'pong' && message.nonce === heartbeat.nonce) return;
     // At the join, and again before the attachment ends.

@@ -95,11 +95,11 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     if (effects.some((effect) => effect.type === 'ignored')) return;
     // On disk before anybody is asked for more, or told how it ended.
     store?.save(debateBucket, `${id}/${String(inputCount).padStart(6, '0')}`, JSON.stringify(input));
-    take(input);
+    applyInput(input);
     for (const effect of effects) perform(effect);
   }
 
-  function take(input: DebateInput): void {
+  function applyInput(input: DebateInput): void {
     inputCount += 1;
     if (input.type === 'contribution-received') said.push(toArgument(input.contribution));
   }
@@ -110,7 +110,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     for (const key of keys) {
       const input = JSON.parse(store!.load(debateBucket, key)!) as DebateInput;
       const effects = machine.step(input);
-      take(input);
+      applyInput(input);
       if (effects.some(({ type }) => type !== 'cancel-timer')) last = effects;
     }
     const freshMs = Date.now() + phaseMs;
@@ -196,7 +196,7 @@ export function onDebate(
   handler: (turn: DebateTurn) => DebateAnswer | Promise<DebateAnswer>,
   onProblem: (problem: Error) => void = () => undefined,
 ): () => void {
-  async function take(message: Delivered): Promise<void> {
+  async function answerTurn(message: Delivered): Promise<void> {
     if (message.type !== 'question' || message.space === undefined || typeof message.content !== 'object')
       return;
     const turn = message.content as unknown as DebateTurn;
@@ -208,7 +208,7 @@ export function onDebate(
     await agent.send({ type: 'answer', space: message.space, parent: message.id, content });
   }
 
-  const hear = (message: Delivered): void => void take(message).catch(onProblem);
+  const hear = (message: Delivered): void => void answerTurn(message).catch(onProblem);
   const endings = [agent.on('message', hear), agent.on('sent', hear)];
   return () => {
     for (const end of endings) end();

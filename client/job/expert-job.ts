@@ -83,7 +83,7 @@ export function workOnJob(run: JobRun): () => void {
   /** How many trades had no answer to an objection. */
   const passed = new Map<string, number>();
   const volunteer = createVolunteer(
-    { space, self: agent.did, claims, fitness: fitnessFor, take, onProblem },
+    { space, self: agent.did, claims, fitness: fitnessFor, take: claimAndWork, onProblem },
     init.volunteer,
   );
   const coordinator = createCoordinator({
@@ -274,7 +274,7 @@ export function workOnJob(run: JobRun): () => void {
     return fittest(open)?.fitness;
   }
 
-  async function take(open: OpenWork): Promise<boolean> {
+  async function claimAndWork(open: OpenWork): Promise<boolean> {
     note(`takes what nobody does: ${open.id}`);
     const end = signs.begin(() => [open.id]);
     try {

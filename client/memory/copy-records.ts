@@ -33,7 +33,7 @@ export interface CopyRecords extends KnownAttachments {
   owners(): readonly AgentOwner[];
 }
 
-export const membersBucket = 'copy-members';
+export const copyMembersBucket = 'copy-members';
 const attachmentBucket = 'copy-attachment';
 
 export function createCopyRecords(
@@ -48,7 +48,7 @@ export function createCopyRecords(
 
   for (const { value } of store.scan(attachmentBucket, '', '', Number.MAX_SAFE_INTEGER))
     keep(JSON.parse(value as string) as Attachment);
-  for (const { value } of store.scan(membersBucket, space, `${space}\0`, 1))
+  for (const { value } of store.scan(copyMembersBucket, space, `${space}\0`, 1))
     members = JSON.parse(value as string) as Members;
 
   function keep(attachment: Attachment): void {
@@ -85,7 +85,7 @@ export function createCopyRecords(
       return false;
     if (!(await isSigned(membersSignature(record)))) return false;
     members = record;
-    store.commit([{ bucket: membersBucket, key: space, value: JSON.stringify(record) }]);
+    store.commit([{ bucket: copyMembersBucket, key: space, value: JSON.stringify(record) }]);
     return true;
   }
 

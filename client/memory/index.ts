@@ -26,7 +26,7 @@ export type {
   SensedMark,
 } from './memory-types.ts';
 export {
-  type Contribution as MonitoredContribution,
+  type MemoryContribution as MonitoredContribution,
   type Monitor,
   type MonitorCounts,
   type MonitorInit,

@@ -9,7 +9,7 @@ import { compareText } from '../../protocol/bytes.ts';
 import type { Memory } from './memory.ts';
 import type { Claim, Known } from './memory-types.ts';
 
-export interface Contribution {
+export interface MemoryContribution {
   readonly claim: Claim;
   /** What the claim is to the change, or to another entity: `answers`, `meets`, `supports`, … */
   readonly relation?: { readonly kind: string; readonly to: string };
@@ -19,7 +19,7 @@ export interface Contribution {
 export interface Plan {
   /** What will be said, in words: announced before the work, and compared with what others said and announced. */
   readonly summary: string;
-  work(): Promise<readonly Contribution[]>;
+  work(): Promise<readonly MemoryContribution[]>;
 }
 
 export interface MonitorComponents {
@@ -190,7 +190,7 @@ export function monitorMemory(components: MonitorComponents, init: MonitorInit):
     );
   }
 
-  async function contribute(contributions: readonly Contribution[]): Promise<void> {
+  async function contribute(contributions: readonly MemoryContribution[]): Promise<void> {
     for (const { claim, relation } of contributions.slice(0, budget)) {
       budget -= 1;
       const entity = await memory.claim(claim);

@@ -15,13 +15,13 @@ export interface AnswerForm<T> {
 }
 
 /** Whether a request is the agent's trade. */
-export interface Judgement {
+export interface ModelJudgement {
   readonly isFit: boolean;
   readonly confidence: number;
   readonly offer: string;
 }
 
-export const judgementForm: AnswerForm<Judgement> = {
+export const judgementForm: AnswerForm<ModelJudgement> = {
   schema: objectOf({
     fits: { type: 'boolean' },
     confidence: { type: 'number', description: 'from 0 to 1' },
@@ -36,13 +36,13 @@ export const judgementForm: AnswerForm<Judgement> = {
 };
 
 /** What the agent thinks of others' contributions, by their numbers in the prompt. */
-export interface Opinion {
+export interface ModelOpinion {
   readonly of: number;
   readonly verdict: 'accept' | 'change' | 'concern' | 'none';
   readonly why: string;
 }
 
-export const reviewForm: AnswerForm<readonly Opinion[]> = {
+export const reviewForm: AnswerForm<readonly ModelOpinion[]> = {
   schema: objectOf({
     reviews: {
       type: 'array',

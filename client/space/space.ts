@@ -57,7 +57,7 @@ export function followSpace(
     for (const listener of listeners) listener();
   }
 
-  function take(message: Envelope): void {
+  function addEntry(message: Envelope): void {
     // Anybody may name the space in a letter to one agent or to the capable: that makes it no entry.
     const { to } = message;
     const isLetter = typeof to === 'string' || (to !== undefined && 'capability' in to);
@@ -120,8 +120,8 @@ export function followSpace(
   if (known === undefined) catchUp();
 
   const endings = [
-    agent.on('message', take),
-    agent.on('sent', take),
+    agent.on('message', addEntry),
+    agent.on('sent', addEntry),
     agent.on('members', (members) => {
       if (members.space !== id || (record !== undefined && members.version < record.version)) return;
       record = members;

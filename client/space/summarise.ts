@@ -112,7 +112,7 @@ export function serveSummaries(
   summarise: (request: SummaryRequest) => string | Promise<string>,
   onProblem: (problem: Error) => void = () => undefined,
 ): () => void {
-  async function take(message: Delivered): Promise<void> {
+  async function answerRequest(message: Delivered): Promise<void> {
     if (message.type !== 'question' || typeof message.content !== 'object') return;
     if (message.content.kind !== 'summary-request') return;
     const { entries } = message.content as unknown as SummaryRequest;
@@ -120,5 +120,5 @@ export function serveSummaries(
     const text = await summarise({ from, entries });
     await agent.send({ type: 'answer', to: from, parent: message.id, content: { kind: 'summary', text } });
   }
-  return agent.on('message', (message) => void take(message).catch(onProblem));
+  return agent.on('message', (message) => void answerRequest(message).catch(onProblem));
 }

@@ -147,7 +147,7 @@ function runCoalition(
   const store = init.store ?? createMemoryStore();
   const note = init.onEvent ?? (() => undefined);
   const judge = init.judge ?? acceptAll;
-  const voice = createVoice(agent, { space: coalition, policy: call.policy, onOwn: takeOwn });
+  const voice = createVoice(agent, { space: coalition, policy: call.policy, onOwn: hearOwn });
   const space = followSpace(agent, coalition);
   /** Who did an item for the asker's own seat. */
   const doneBy = new Map<MessageId, Did>();
@@ -244,7 +244,7 @@ function runCoalition(
       handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, onDone }) },
       budget: openSeatBudget(store, coalition, hired.grant),
       form: (inner) => formCoalition(agent, inner),
-      onOwn: takeOwn,
+      onOwn: hearOwn,
       onClose: () => undefined,
     });
     // After the asker's machine, which it speaks to.
@@ -252,9 +252,9 @@ function runCoalition(
     return seat;
   }
 
-  function takeOwn(word: WorkWord): void {
-    take(word);
-    ownSeat?.take(word);
+  function hearOwn(word: WorkWord): void {
+    onWord(word);
+    ownSeat?.onWord(word);
   }
 
   async function judgeItem(from: Did, body: Result): Promise<void> {
@@ -342,11 +342,11 @@ function runCoalition(
   const ending = agent.on('message', (message) => {
     const word = voice.hear(message);
     if (word === undefined) return;
-    take(word);
-    ownSeat?.take(word);
+    onWord(word);
+    ownSeat?.onWord(word);
   });
 
-  function take(word: WorkWord): void {
+  function onWord(word: WorkWord): void {
     const input = toInput(word, heardByAsker);
     if (input === undefined || isStopped) return;
     const effects = machine.step(input);

@@ -55,7 +55,7 @@ export type OfferAnswer = BidOffer | { readonly refuse: string } | undefined;
 
 interface Serving {
   /** An award that names the task alone is for what this agent bid. */
-  takePlainAward(award: HeardInput<'award'>, content: TeamContent | undefined): void;
+  acceptPlainAward(award: HeardInput<'award'>, content: TeamContent | undefined): void;
   step(input: ParticipantInput): void;
   stop(): void;
 }
@@ -80,7 +80,7 @@ export function serveContracts(
     const key = `${input.from}/${input.body.task}`;
     if (input.type === 'cfp-received' && !served.has(key)) open(key, input.from, input.body);
     if (message.type === 'award' && input.type === 'award-received' && word?.isPlain === true)
-      served.get(key)?.takePlainAward(input, message.content);
+      served.get(key)?.acceptPlainAward(input, message.content);
     else served.get(key)?.step(input);
   });
 
@@ -210,7 +210,7 @@ function serveOne({ agent, voice, handler, store, asker, cfp, saved }: ServeInit
   }
 
   return {
-    takePlainAward(award, content = cfp.content) {
+    acceptPlainAward(award, content = cfp.content) {
       if (bid?.offer === undefined) return;
       given = content;
       const hash = hashBid(hashing, agent.did, bid);

@@ -51,13 +51,13 @@ export function openHanding(agent: Agent, { store = createMemoryStore(), conside
         if (answer === undefined) return { refuse: 'not for me' };
         return 'refuse' in answer ? { refuse: String(answer.refuse) } : true;
       },
-      start: (task) => void take(task),
+      start: (task) => void workOnHanded(task),
       onReturn: (task, reason) => waiting.get(task)?.(reason),
     },
     { store },
   );
 
-  async function take(handed: HandedTask): Promise<void> {
+  async function workOnHanded(handed: HandedTask): Promise<void> {
     const { task: id, from, content, fencing, grant, path, isResumed } = handed;
     // Who hands on without a grant leaves the cost to whoever takes it.
     const budget = openGrant(amountKinds.some((kind) => grant[kind] > 0) ? grant : {});

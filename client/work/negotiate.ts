@@ -16,8 +16,8 @@ import {
   type Package,
   type PlannedUse,
   type QueueEffect,
-  type QueueInit,
   type QueueInput,
+  type ResourceQueueInit,
   settleConflict,
 } from '../../protocol/negotiation/index.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
@@ -41,7 +41,7 @@ function tell(agent: Agent, type: 'question' | 'answer' | 'proposal', to: Did, c
 }
 
 /** Look after a resource: give it to whoever it is worth most, and to everybody in time. The answer ends it. */
-export function stewardResource(agent: Agent, init: QueueInit): () => void {
+export function stewardResource(agent: Agent, init: ResourceQueueInit): () => void {
   const { resource } = init;
   const queue = createResourceQueue(init);
   const timers = createMachineTimers((timer) => step({ type: 'timer-fired', timer, atMs: Date.now() }));

@@ -59,7 +59,7 @@ export type InnerCoalitionInit = Omit<CoalitionInit, 'budget' | 'depth' | 'store
 export interface Seat {
   step(input: MemberInput): void;
   hear(message: Delivered): void;
-  take(word: WorkWord): void;
+  onWord(word: WorkWord): void;
   standing(): Standing;
   stop(): void;
 }
@@ -208,7 +208,7 @@ export function serveSeat(init: SeatInit): Seat {
     }
   }
 
-  function take(word: WorkWord): void {
+  function onWord(word: WorkWord): void {
     const input = toInput(word, heardByMembers);
     if (input === undefined) return;
     const isAskers = input.from === asker;
@@ -240,10 +240,10 @@ export function serveSeat(init: SeatInit): Seat {
 
   return {
     step,
-    take,
+    onWord,
     hear(message) {
       const word = voice.hear(message);
-      if (word !== undefined) take(word);
+      if (word !== undefined) onWord(word);
     },
     standing: () => standing,
     stop,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { createRandom } from '../../sim/clock/random.ts';
-import { sha256 } from '../../test/discovery/fakes.ts';
+import { hashParts } from '../../test/discovery/fakes.ts';
 import { makeSample } from '../../test/discovery/sample-vectors.ts';
 import { createBuiltinVectors } from '../builtin-vectors.ts';
 import {
@@ -40,10 +40,10 @@ describe.each(Object.entries(schemes))('bucket keys by %s', (_, keys) => {
 
 test('the key of a bucket is 32 bytes and differs between meshes, spaces and buckets', () => {
   const keys = [
-    bucketKey(sha256, 'a', 's', 'c1'),
-    bucketKey(sha256, 'b', 's', 'c1'),
-    bucketKey(sha256, 'a', 't', 'c1'),
-    bucketKey(sha256, 'a', 's', 'c2'),
+    bucketKey(hashParts, 'a', 's', 'c1'),
+    bucketKey(hashParts, 'b', 's', 'c1'),
+    bucketKey(hashParts, 'a', 't', 'c1'),
+    bucketKey(hashParts, 'a', 's', 'c2'),
   ];
   expect(keys.map((key) => key.length)).toEqual([32, 32, 32, 32]);
   expect(new Set(keys.map(String)).size).toBe(4);

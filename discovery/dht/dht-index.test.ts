@@ -4,8 +4,8 @@ import {
   createWordVectors,
   fakeMesh,
   fakeNowMs,
+  hashParts,
   sealedOf,
-  sha256,
   standInDid,
 } from '../../test/discovery/fakes.ts';
 import { packEntry } from '../index-messages.ts';
@@ -24,7 +24,7 @@ const node = (number: number) => standInDid(number, 'node') as NodeId;
 const atMs = fakeNowMs;
 
 function create(settings: Partial<DhtSettings> = {}): DhtIndex {
-  const components = { hash: sha256, vectors, buckets };
+  const components = { hash: hashParts, vectors, buckets };
   return new DhtIndex(components, {
     self: node(0),
     mesh: fakeMesh,

@@ -9,13 +9,13 @@ import { listGivenUp } from '../../protocol/job/coordination.ts';
 import type { Contribution as JobContribution } from '../../protocol/job/job-view.ts';
 import { runningIntentions } from '../../protocol/job/roles.ts';
 import { bringTogether } from './bring-together.ts';
-import { createKeeper, type Keeper, readAttachments } from './keeper.ts';
+import { createKeeper, type FileKeeper, readAttachments } from './keeper.ts';
 import type { Look } from './look-into.ts';
 import { awaitNews, think } from './patience.ts';
 import { concernOf, fitnessOf, takeOpenWork } from './volunteer.ts';
 import { kindOf, readHeard, sayContribution } from './wire.ts';
 import { formByName } from './work/file-form.ts';
-import type { Concern, Contribution, Similarity, WorkInput, WorkModule } from './work/work.ts';
+import type { Concern, Similarity, WorkedPart, WorkInput, WorkModule } from './work/work.ts';
 
 export interface ModuleExpertInit {
   readonly similarity: Similarity;
@@ -59,7 +59,7 @@ const jobsMax = 32;
 /** Make an expert of a module. */
 export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   const jobs = new Map<string, JobMemory>();
-  let keeper: Keeper | undefined;
+  let keeper: FileKeeper | undefined;
   const patienceMs = init.patienceMs ?? 2_000;
   const workMs = init.workMs ?? (module.workMs ?? 0) * (init.pace ?? 1);
 
@@ -346,7 +346,7 @@ function wasRaised(concern: Concern, { view }: Situation): boolean {
   );
 }
 
-function fingerprintOf(made: Contribution): string {
+function fingerprintOf(made: WorkedPart): string {
   const files = made.files.map((file) => [file.name, file.bytes.length, checksum(file.bytes)]);
   return JSON.stringify([made.title, made.markdown, made.data, files]);
 }

@@ -2,7 +2,7 @@
 import type { Action, Situation } from '../../client/index.ts';
 import type { Contribution as JobContribution } from '../../protocol/job/job-view.ts';
 import type { FileReference } from '../../protocol/messages.ts';
-import { type Contribution, type Finding, type HeardContribution, isSafeKey, textFile } from './work/work.ts';
+import { type Finding, type HeardContribution, isSafeKey, textFile, type WorkedPart } from './work/work.ts';
 
 /** Data with more keys than this goes as a file (a message holds 1,000 keys). */
 const inlineKeysMax = 400;
@@ -15,7 +15,7 @@ const filesMax = 60;
 
 /** The message part of a contribution; its files are kept at the node. */
 export async function sayContribution(
-  made: Contribution,
+  made: WorkedPart,
   situation: Pick<Situation, 'keep'>,
 ): Promise<Pick<Action, 'content' | 'attachments'>> {
   const json = JSON.stringify(made.data);

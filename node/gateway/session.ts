@@ -119,7 +119,7 @@ export function runSession(
     { socket, reader, blobs: blobs(() => access, address) },
     {
       bufferedBytesMax: bufferedPauseBytes,
-      onSaid: takeText,
+      onSaid: passToPeer,
       onRefused(refusal, text) {
         sendError(refusal, aboutOf(text));
         countBad();
@@ -227,11 +227,11 @@ export function runSession(
       return countBad();
     }
     const text = data.toString('utf8');
-    if (agent === undefined) return takeHandshake(text);
+    if (agent === undefined) return answerHandshake(text);
     longTalk.say(text);
   }
 
-  function takeText(text: string): void {
+  function passToPeer(text: string): void {
     if (agent === undefined || isClosed) return;
     const renewal = proposal === undefined ? undefined : readSignature(text, proposal.record.epoch);
     if (renewal !== undefined) return finishRenewal(renewal);
@@ -242,7 +242,7 @@ export function runSession(
     return quotas.report(quota, { address, agent: agent?.did, name: agent?.name }, access);
   }
 
-  function takeHandshake(text: string): void {
+  function answerHandshake(text: string): void {
     const read = readAgentMessage(text);
     if (!read.ok) return refuse(read.refusal, 1008);
     const message = read.value.kind === 'edge' ? read.value.message : undefined;

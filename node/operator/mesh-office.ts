@@ -13,7 +13,7 @@ import {
   type OperatorNews,
   otherNodes,
 } from '../runtime/tokens/index.ts';
-import { findNamed } from './find-named.ts';
+import { findByNameOrDid } from './find-named.ts';
 
 const named = z.string().min(1).max(128);
 export const meshChangeSchema = z.discriminatedUnion('change', [
@@ -169,7 +169,7 @@ export class MeshOffice {
       this.#members().filter((node) => this.nameOf(node) === undefined),
       {},
     );
-    return findNamed(this.#show([]).nodes, said, 'AMP-1220');
+    return findByNameOrDid(this.#show([]).nodes, said, 'AMP-1220');
   }
 
   #show(unheard: readonly UnheardNode[]): MeshMembers {

@@ -5,7 +5,7 @@ import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { Members } from '../../protocol/records.ts';
 import { type Moderated, type Quarantined, removedIn } from '../../protocol/space/moderation.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
-import { findNamed } from './find-named.ts';
+import { findByNameOrDid } from './find-named.ts';
 import type { MeshOffice, UnheardNode } from './mesh-office.ts';
 
 export const spaceChangeSchema = z.strictObject({
@@ -101,7 +101,7 @@ export function createSpaceOffice(peer: MeshPeer, mesh: Pick<MeshOffice, 'nameOf
       const member =
         wanted.remove === undefined
           ? accept(undefined)
-          : findNamed(describe(found.value).members, wanted.remove, 'AMP-1420');
+          : findByNameOrDid(describe(found.value).members, wanted.remove, 'AMP-1420');
       if (!member.ok) return member;
       const done = await new Promise<Checked<Moderated>>((resolve) =>
         peer.agents.moderate(owner, { ...wanted, space, remove: member.value }, resolve),

@@ -18,8 +18,8 @@ export {
   agingPerMs,
   createResourceQueue,
   type QueueEffect,
-  type QueueInit,
   type QueueInput,
+  type ResourceQueueInit,
   utilityMax,
 } from './resource-queue.ts';
 export { type Conflict, type ConflictOpinion, settleConflict } from './settle-conflict.ts';

@@ -34,13 +34,13 @@ export type QueueEffect =
   | { readonly type: 'revoke-resource'; readonly agent: Did }
   | { readonly type: 'refuse-request'; readonly agent: Did; readonly reason: 'queue-full' };
 
-export interface QueueInit {
+export interface ResourceQueueInit {
   readonly resource: string;
   readonly units: number;
   readonly leaseMs: number;
 }
 
-export function createResourceQueue(init: QueueInit): Machine<QueueInput, QueueEffect> {
+export function createResourceQueue(init: ResourceQueueInit): Machine<QueueInput, QueueEffect> {
   const holders = new Map<Did, number>();
   const waiters = new Map<Did, { utility: number; sinceMs: number }>();
   return { step };

@@ -116,7 +116,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       case 'entry-seen':
         return this.#seeEntry(input.entry, input.atMs);
       case 'packet':
-        return this.#takePacket(input.node, input.packet, input.isHolder, input.atMs);
+        return this.#answerPacket(input.node, input.packet, input.isHolder, input.atMs);
       case 'holders-found':
         return this.#greet(input.space, input.nodes);
       case 'loaded':
@@ -189,7 +189,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return ignore('author-not-known-yet');
   }
 
-  #takePacket(node: NodeId, packet: SpacePacket, isHolder: boolean, atMs: number): readonly SpaceEffect[] {
+  #answerPacket(node: NodeId, packet: SpacePacket, isHolder: boolean, atMs: number): readonly SpaceEffect[] {
     if (packet.kind === 'digest') return packet.digests.flatMap((digest) => this.#compare(node, digest));
     if (packet.kind !== 'pull') return ignore('handled-as-members-or-entries');
     const space = this.#spaces.get(packet.space);

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { answerQuestion } from '../scenario/answer.ts';
+import { answerStudyQuestion } from '../scenario/answer.ts';
 import { openScenario } from '../scenario/built-in.ts';
 import { type ExperimentResult, runExperiment } from '../scenario/experiment.ts';
 
@@ -93,7 +93,7 @@ test('a curve is the mean of all seeds, also where they begin to count at differ
 test('a misspelt metric is no finding of 0', () => {
   expect(read('report.html')).toMatch(/No agent counted or measured eatn.*<td>never measured/s);
   const { record, runs } = made.results;
-  expect(answerQuestion({ ...record.about, metrics: ['eatn'] }, runs)).toBe('');
+  expect(answerStudyQuestion({ ...record.about, metrics: ['eatn'] }, runs)).toBe('');
 });
 
 test('the methods name what all runs share, defaults of the behaviour too, and nothing that was varied', () => {

@@ -23,7 +23,7 @@ import {
   networkField,
 } from '../scenario/network-keys.ts';
 import { type Field, integer, number, optional, required, text } from '../scenario/shape.ts';
-import { type ModelSettings, modelsShape } from '../thinking/index.ts';
+import { modelsShape, type SimModelSettings } from '../thinking/index.ts';
 import { PeerWorld } from './peer-world.ts';
 import { drawSettings, type Population, populationField, settingsField } from './population.ts';
 import { type TopologySettings, topologyField } from './topology.ts';
@@ -39,7 +39,7 @@ export interface PeersScenario {
   readonly settings?: BehaviourSettings;
   readonly population?: Population;
   readonly topology?: TopologySettings;
-  readonly languageModels?: Readonly<Record<string, ModelSettings>>;
+  readonly languageModels?: Readonly<Record<string, SimModelSettings>>;
   readonly answers?: string;
   readonly workload?: Partial<WorkloadSettings>;
   readonly phases: { readonly bootMs: number; readonly runMs: number; readonly settleMs: number };

@@ -1,7 +1,7 @@
 /** Runs replications on worker threads and reports them as a table and as JSON. */
 import { Worker } from 'node:worker_threads';
 import { AmpError } from '../../protocol/errors.ts';
-import { suggest } from '../scenario/located.ts';
+import { suggestKey } from '../scenario/located.ts';
 import { replications } from './all.ts';
 import { answerSample, type SampleAnswer, type SampleTask } from './measure-sample.ts';
 import { judgeSamples, type Replication, type ReplicationResult, type Sample } from './replication.ts';
@@ -54,7 +54,7 @@ function chooseReplications(ids: readonly string[] | undefined): readonly Replic
   return ids.map((id) => {
     const found = replications.find((replication) => replication.id === id);
     if (found !== undefined) return found;
-    throw new AmpError('AMP-1903', `There is no replication ${id}. ${suggest(id, known)}`);
+    throw new AmpError('AMP-1903', `There is no replication ${id}. ${suggestKey(id, known)}`);
   });
 }
 

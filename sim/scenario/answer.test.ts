@@ -1,6 +1,6 @@
 /** The sentence that heads a page: it says what the figures say, and no more. */
 import { expect, test } from 'vitest';
-import { answerQuestion } from './answer.ts';
+import { answerStudyQuestion } from './answer.ts';
 import type { FinishedRun } from './run-task.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
 import { describeSeeds, type Point, parseSeeds } from './sweep.ts';
@@ -41,7 +41,7 @@ test('names what a parameter does with its interval, the strongest first, and wh
     grid,
     ({ size, day }, seed) => seed * 10 + Number(size) * 5 + Number(day) * noise[seed - 1]!,
   );
-  expect(answerQuestion(about, runs)).toBe(
+  expect(answerStudyQuestion(about, runs)).toBe(
     'On average over the other parameters, heat (mean temperature, °C) rises from 30 to 35 with size of the fire, kg from 1 to 2 (difference 5, 95 % interval 5 to 5); does not clearly change with day from 0 to 1 (difference 0.5, 95 % interval −1.2 to 2.2). 4 seeds are too few to rely on that: run 6 or more.',
   );
 });
@@ -49,14 +49,14 @@ test('names what a parameter does with its interval, the strongest first, and wh
 test('gives a share no interval beyond 0 and 1', () => {
   const share = { ...about, meanings: { heat: 'share of warm days' } };
   const runs = runsOf([{}], (_, seed) => seed % 2).slice(0, 2);
-  expect(answerQuestion(share, runs)).toMatch(/is 0\.5 \(95 % interval 0 to 1, 2 runs\)/);
+  expect(answerStudyQuestion(share, runs)).toMatch(/is 0\.5 \(95 % interval 0 to 1, 2 runs\)/);
 });
 
 test('gives the figure alone where nothing was varied, and says when one run is all there is', () => {
   const runs = runsOf([{}], (_, seed) => seed);
-  expect(answerQuestion(about, runs)).toMatch(/°C\) is 2\.5 \(95 % interval 0\.45 to 4\.6, 4 runs\)\.$/);
-  expect(answerQuestion(about, runs.slice(0, 1))).toMatch(/is 1 in one run\.$/);
-  expect(answerQuestion(about, [])).toBe('');
+  expect(answerStudyQuestion(about, runs)).toMatch(/°C\) is 2\.5 \(95 % interval 0\.45 to 4\.6, 4 runs\)\.$/);
+  expect(answerStudyQuestion(about, runs.slice(0, 1))).toMatch(/is 1 in one run\.$/);
+  expect(answerStudyQuestion(about, [])).toBe('');
 });
 
 test('seeds are written as they are read', () => {

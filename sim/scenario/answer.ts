@@ -15,7 +15,7 @@ interface Effect {
 }
 
 /** Of the first metric. Empty where no run has it. */
-export function answerQuestion(about: ScenarioAbout, runs: readonly FinishedRun[]): string {
+export function answerStudyQuestion(about: ScenarioAbout, runs: readonly FinishedRun[]): string {
   const metric = about.metrics[0] ?? '';
   const measured = findMeasured(runs);
   const read = (run: FinishedRun) => figureOf(run, metric, measured);

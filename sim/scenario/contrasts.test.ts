@@ -1,7 +1,7 @@
 /** Levels and interactions within one sweep. */
 import { expect, test } from 'vitest';
 import { RandomStream } from '../clock/random.ts';
-import { answerQuestion } from './answer.ts';
+import { answerStudyQuestion } from './answer.ts';
 import { compareLevels, findInteractions } from './contrasts.ts';
 import type { FinishedRun } from './run-task.ts';
 import { expandGrid } from './sweep.ts';
@@ -56,7 +56,7 @@ test('the answer names a clear interaction, and effects that only add up are non
     metrics: ['y'],
     meanings: {},
   };
-  expect(answerQuestion(about, runs)).toContain('The effect of b depends on a: 0.17 at 0, 5 at 1');
+  expect(answerStudyQuestion(about, runs)).toContain('The effect of b depends on a: 0.17 at 0, 5 at 1');
   const random = RandomStream.fromSeed(1);
   const cases = Array.from({ length: 400 }, () =>
     findInteractions(

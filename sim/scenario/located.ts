@@ -119,7 +119,7 @@ export function scenarioError(at: Position, what: string, suggestion = ''): AmpE
 }
 
 /** "Did you mean x?" for a word close to one of the known ones, else a list of those. */
-export function suggest(word: string, known: readonly string[]): string {
+export function suggestKey(word: string, known: readonly string[]): string {
   const [best] = known
     .map((candidate) => ({ candidate, distance: editDistance(word.toLowerCase(), candidate.toLowerCase()) }))
     .sort((a, b) => a.distance - b.distance || (a.candidate < b.candidate ? -1 : 1));

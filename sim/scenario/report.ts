@@ -2,7 +2,7 @@
  * One self-contained page: verdict and thresholds first, then plots, tables with intervals, who talked with whom, the
  * slowest conversations, the raw data, and how to repeat it.
  */
-import { answerQuestion } from './answer.ts';
+import { answerStudyQuestion } from './answer.ts';
 import { listCaveats } from './caveats.ts';
 import { findInteractions } from './contrasts.ts';
 import type { Figure } from './figures.ts';
@@ -45,7 +45,7 @@ export function formatReport(
 <body>
 <h1>${title} <span class="${verdict.split(' ')[0]!.toLowerCase()}">${verdict}</span></h1>
 <p>${escapeHtml(summary.question)}</p>
-<p class="answer">${escapeHtml(answerQuestion(file, runs))}</p>
+<p class="answer">${escapeHtml(answerStudyQuestion(file, runs))}</p>
 ${formatFailed(summary)}${listCaveats(file, runs)
   .map((words) => `<p class="caveat">${escapeHtml(words)}</p>`)
   .join('')}

@@ -1,7 +1,7 @@
 /** A worker thread as the runner has it: one run after the other, and an end for those that would never come to one. */
 import { Worker } from 'node:worker_threads';
 import { createPulse, findHang } from '../behaviour/index.ts';
-import type { ModelDesk } from '../thinking/index.ts';
+import type { SimModelDesk } from '../thinking/index.ts';
 import type { FilmPart } from '../watch/index.ts';
 import type { RunTask } from './run-task.ts';
 import type { WorkerAnswer, WorkerOrder } from './run-worker.ts';
@@ -12,14 +12,14 @@ const looksMax = 20;
 export class RunThread {
   #pulse = createPulse();
   readonly #lookMs: number;
-  readonly #desk: ModelDesk | undefined;
+  readonly #desk: SimModelDesk | undefined;
   #worker: Worker | undefined;
 
   /**
    * @param desk which language models' answers come from
    * @param lookMs between two looks at whether the run goes on
    */
-  constructor(desk?: ModelDesk, lookMs = 1_000) {
+  constructor(desk?: SimModelDesk, lookMs = 1_000) {
     this.#desk = desk;
     this.#lookMs = lookMs;
   }

@@ -1,7 +1,7 @@
 /** Runs the tasks of an experiment on worker threads, keeps what is finished, leaves out what already is. */
 import { AmpError } from '../../protocol/errors.ts';
 import { findChanged } from '../behaviour/index.ts';
-import { type CallModel, ModelDesk } from '../thinking/index.ts';
+import { type CallModel, SimModelDesk } from '../thinking/index.ts';
 import { builtInModels } from './built-in.ts';
 import type { RunStore } from './run-store.ts';
 import { type FailedRun, type FinishedRun, type RunTask, runTask } from './run-task.ts';
@@ -60,7 +60,7 @@ export async function runTasks(
       init.failed(run);
     },
   };
-  const desk = init.callModel === undefined ? undefined : new ModelDesk(init.callModel);
+  const desk = init.callModel === undefined ? undefined : new SimModelDesk(init.callModel);
   const workerCount = Math.max(init.workerCount ?? 0, desk === undefined ? 0 : 1);
   if (workerCount === 0) runHere(work);
   else await runOnWorkers(work, Math.min(workerCount, open.length), desk);
@@ -96,7 +96,7 @@ function runHere(work: Work): void {
   }
 }
 
-async function runOnWorkers(work: Work, workerCount: number, desk?: ModelDesk): Promise<void> {
+async function runOnWorkers(work: Work, workerCount: number, desk?: SimModelDesk): Promise<void> {
   const serve = async () => {
     const thread = new RunThread(desk);
     try {

@@ -13,7 +13,7 @@ import {
   type ScalarValue,
   scalar,
   scenarioError,
-  suggest,
+  suggestKey,
   toPlain,
 } from './located.ts';
 import type { ScenarioModel } from './model.ts';
@@ -162,7 +162,7 @@ export function resolveScenario(file: ScenarioFile, point: Point): Readonly<Reco
     if (!Object.hasOwn(file.parameters, name))
       throw new AmpError(
         'AMP-1903',
-        `The scenario ${file.name} has no parameter ${name}. ${suggest(name, Object.keys(file.parameters))}`,
+        `The scenario ${file.name} has no parameter ${name}. ${suggestKey(name, Object.keys(file.parameters))}`,
       );
   const values = { ...file.parameters, ...point };
   const entries = new Map([...file.tree.entries].filter(([key]) => Object.hasOwn(file.model.keys, key)));
@@ -171,7 +171,7 @@ export function resolveScenario(file: ScenarioFile, point: Point): Readonly<Reco
     const name = value.slice(1);
     const found = Object.hasOwn(values, name) ? values[name] : undefined;
     if (found === undefined)
-      throw scenarioError(at, `the parameter ${value} does not exist`, suggest(name, Object.keys(values)));
+      throw scenarioError(at, `the parameter ${value} does not exist`, suggestKey(name, Object.keys(values)));
     return found;
   });
   checkShape(settings, { type: 'map', keys: file.model.keys }, '');
@@ -247,7 +247,7 @@ function checkNames(file: ScenarioFile, hasOwnMetrics: boolean): void {
       throw scenarioError(
         placeOf(node, i, name) ?? file.tree.at,
         `there is no ${what} ${name}`,
-        suggest(name, known),
+        suggestKey(name, known),
       );
     });
   };
@@ -262,7 +262,7 @@ function checkNames(file: ScenarioFile, hasOwnMetrics: boolean): void {
     const known = Object.keys(file.parameters);
     for (const name of Object.keys(threshold.where ?? {}))
       if (!known.includes(name))
-        throw scenarioError(at, `there is no parameter ${name}`, suggest(name, known));
+        throw scenarioError(at, `there is no parameter ${name}`, suggestKey(name, known));
     if (threshold.atLeast !== undefined || threshold.atMost !== undefined) return;
     throw scenarioError(
       at,

@@ -1,5 +1,5 @@
 /** What a part of a scenario must look like, and the check of a located tree against it. */
-import { type Located, type LocatedMap, scenarioError, suggest } from './located.ts';
+import { type Located, type LocatedMap, scenarioError, suggestKey } from './located.ts';
 
 export type Shape =
   | { readonly type: 'number'; readonly min?: number; readonly max?: number; readonly integer?: boolean }
@@ -100,7 +100,7 @@ function checkNumber(node: Located, shape: Extract<Shape, { type: 'number' }>, p
 function checkText(node: Located, shape: Extract<Shape, { type: 'text' }>, path: string): void {
   if (node.kind !== 'scalar' || typeof node.value !== 'string') throw wrongType(node, path, 'a text');
   if (shape.oneOf !== undefined && !shape.oneOf.includes(node.value))
-    throw scenarioError(node.at, `\`${path}\` is "${node.value}"`, suggest(node.value, shape.oneOf));
+    throw scenarioError(node.at, `\`${path}\` is "${node.value}"`, suggestKey(node.value, shape.oneOf));
   if (shape.pattern !== undefined && !shape.pattern.test(node.value))
     throw scenarioError(node.at, `\`${path}\` is "${node.value}"`, `Write it like ${shape.example}.`);
 }
@@ -112,7 +112,7 @@ function checkKeys(node: LocatedMap, keys: Readonly<Record<string, Field>>, path
       throw scenarioError(
         entry.keyAt,
         `\`${join(path, key)}\` is not known${whose}`,
-        suggest(key, Object.keys(keys)),
+        suggestKey(key, Object.keys(keys)),
       );
     checkShape(entry.node, field.shape, join(path, key));
   }

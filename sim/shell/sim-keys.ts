@@ -52,7 +52,7 @@ class HashKeys implements Keys {
     const { registry, rng, store } = this.#components;
     const secret = rng.bytes(secretBytes);
     // The "public key" is a hash of the secret: 32 bytes that look like any other key.
-    const did = encodeDid(sha256(secret));
+    const did = encodeDid(hashBytes(secret));
     store.commit([{ bucket: keysBucket, key: did, value: secret }]);
     registry.secrets.set(did, toText(secret));
     this.#own.set(did, true);
@@ -77,7 +77,7 @@ class HashKeys implements Keys {
   }
 
   hash(bytes: Uint8Array): Uint8Array {
-    return sha256(bytes);
+    return hashBytes(bytes);
   }
 }
 
@@ -87,11 +87,11 @@ function keyedHash(secret: string, bytes: Uint8Array): Uint8Array {
   for (let i = 0; i < secret.length; i++) input[i] = secret.charCodeAt(i);
   input.set(bytes, secret.length);
   const signature = new Uint8Array(signatureBytes);
-  signature.set(sha256(input));
+  signature.set(hashBytes(input));
   return signature;
 }
 
-export function sha256(bytes: Uint8Array): Uint8Array {
+export function hashBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(nodeHash('sha256', bytes, 'buffer'));
 }
 

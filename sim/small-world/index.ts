@@ -8,7 +8,7 @@
  * world.run(600_000, () => team.outcome !== undefined);
  */
 
-export { sha256 } from '../shell/sim-keys.ts';
+export { hashBytes } from '../shell/sim-keys.ts';
 export { Desk } from './desk.ts';
 export { createOwnBook, type OwnBook } from './own-book.ts';
 export { SharedMemory } from './shared-memory.ts';

@@ -1,7 +1,7 @@
 /** What one asker learns from the work that it judged: a play for each piece, sealed as a node seals it. */
 import { createPlaybook, sealPlay } from '../../discovery/learning/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { sha256 } from '../shell/sim-keys.ts';
+import { hashBytes } from '../shell/sim-keys.ts';
 import type { SmallWorld } from './small-world.ts';
 import { taskId } from './task-id.ts';
 
@@ -14,9 +14,9 @@ export interface OwnBook {
 
 /** Nobody forges plays here: a hash stands for the signature. */
 const keys = {
-  hash: sha256,
+  hash: hashBytes,
   sign: (_did: Did, bytes: Uint8Array) => {
-    const half = sha256(bytes);
+    const half = hashBytes(bytes);
     return Uint8Array.from([...half, ...half]);
   },
 };

@@ -27,7 +27,7 @@ import { utf8 } from '../../protocol/bytes.ts';
 import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import type { RandomStream } from '../clock/random.ts';
-import { sha256 } from '../shell/sim-keys.ts';
+import { hashBytes } from '../shell/sim-keys.ts';
 import type { Given } from './desk.ts';
 import { envelopeBytes, type SmallWorld } from './small-world.ts';
 
@@ -113,7 +113,7 @@ export class MemoryAgent {
         return this.give({ type: 'range-requested', from, ranges: packet.ranges });
       case 'send-page': {
         const { author, epoch, run, hasMore } = packet.page;
-        const frames = decodeRun(run, { mesh, space, author, epoch }, sha256);
+        const frames = decodeRun(run, { mesh, space, author, epoch }, hashBytes);
         if (frames instanceof Refused) throw new Error(`a page of our own was refused: ${frames.reason}`);
         const verified = frames as unknown as readonly Verified<Frame>[];
         return this.give({ type: 'page-received', from, frames: verified, hasMore });
@@ -125,7 +125,7 @@ export class MemoryAgent {
     const { policy, summaryIntervalMs } = this.#memory.init;
     return {
       replica: createReplica(
-        { hash: sha256, membership: everyoneMayWrite },
+        { hash: hashBytes, membership: everyoneMayWrite },
         { mesh, space, ...(summaryIntervalMs === undefined ? {} : { summaryIntervalMs }) },
       ),
       graph: createGraph({}, policy === undefined ? {} : { policy }),
@@ -145,11 +145,11 @@ export class MemoryAgent {
       case 'load':
         return this.give({ type: 'loaded', request: effect.request, rows: this.#scan(effect) });
       case 'sign-frame': {
-        const half = sha256(Buffer.concat([utf8(effect.signer), frameSigningBytes(effect.content)]));
+        const half = hashBytes(Buffer.concat([utf8(effect.signer), frameSigningBytes(effect.content)]));
         const frame = sealFrame(
           effect.content,
           Uint8Array.from([...half, ...half]),
-          sha256,
+          hashBytes,
         ) as Verified<Frame>;
         return this.give({ type: 'frame-signed', request: effect.request, frame });
       }

@@ -14,7 +14,7 @@ import { type FaultRule, FaultRules } from '../network/faults.ts';
 import { createLinkModel, type LinkModel, type LinkSettings, lost } from '../network/link-model.ts';
 import type { PeerPlaces } from '../network/places.ts';
 import type { RunResult, SeriesPoint } from '../scenario/model.ts';
-import { sha256 } from '../shell/sim-keys.ts';
+import { hashBytes } from '../shell/sim-keys.ts';
 import { RunLog } from './run-log.ts';
 
 export interface SmallWorldInit {
@@ -84,7 +84,7 @@ export class SmallWorld {
     this.link = createLinkModel(init.link, this.random.split('link'), agentCount, init.places);
     if (init.faults !== undefined && init.faults.length > 0)
       this.faults = new FaultRules(init.faults, agentCount, this.random.split('faults'));
-    this.dids = Array.from({ length: agentCount }, (_, i) => encodeDid(sha256(utf8(`agent ${i}`))));
+    this.dids = Array.from({ length: agentCount }, (_, i) => encodeDid(hashBytes(utf8(`agent ${i}`))));
     this.#indices = new Map(this.dids.map((did, i) => [did, i]));
     this.#isUp = this.dids.map(() => true);
     this.#lives = this.dids.map(() => 0);

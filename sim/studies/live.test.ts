@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { runLiveAgents } from '../../cli/sim/live-agents.ts';
 import { type PeersScenario, runPeers } from '../peers/index.ts';
 import { comparePairs, deviationOf } from '../scenario/statistics.ts';
-import { ModelDesk } from '../thinking/index.ts';
+import { SimModelDesk } from '../thinking/index.ts';
 
 /** Short enough that hardly any run ends with all won over: there any two models would agree. */
 const scenario: PeersScenario = {
@@ -25,7 +25,7 @@ test.skipIf(process.env.AMPMESH_SEEDS === undefined)(
   'real nodes give the share of their simulation within half an agent, and not that of another rule',
   { timeout: 1_800_000 },
   async ({ signal }) => {
-    const desk = new ModelDesk(() => Promise.reject(new Error('these agents ask no model')));
+    const desk = new SimModelDesk(() => Promise.reject(new Error('these agents ask no model')));
     const live: number[] = [];
     for (const seed of seeds)
       live.push((await runLiveAgents(scenario, { seed, desk, signal, progress: () => undefined })).opinion!);

@@ -7,12 +7,12 @@
  * const thread = new RunThread({ desk });
  */
 export { readAnswers } from './answer-book.ts';
-export { type CallModel, ModelDesk } from './model-desk.ts';
+export { type CallModel, SimModelDesk } from './model-desk.ts';
 export {
   idOf,
-  type ModelSettings,
   modelsShape,
+  type SimModelSettings,
   type ThinkingAnswer,
   type ThinkingQuestion,
 } from './question.ts';
-export { prepareQuestion, Thinker, type Thought } from './thinker.ts';
+export { prepareQuestion, type SimThought, Thinker } from './thinker.ts';

@@ -3,7 +3,7 @@
  * until the answer is there; calls that it began before go on side by side meanwhile.
  */
 import { type MessagePort, receiveMessageOnPort, workerData } from 'node:worker_threads';
-import type { ModelSettings, ThinkingAnswer, ThinkingQuestion } from './question.ts';
+import type { SimModelSettings, ThinkingAnswer, ThinkingQuestion } from './question.ts';
 
 /** What a thread is given when it is started. */
 export interface LineEnd {
@@ -16,7 +16,7 @@ export interface Asked {
   readonly id: string;
   /** Of the file that keeps the answer. */
   readonly path: string;
-  readonly settings: ModelSettings;
+  readonly settings: SimModelSettings;
   readonly question: ThinkingQuestion;
 }
 

@@ -7,18 +7,18 @@ import { bulkhead, DelegateBackoff, handleWhen, type IPolicy, IterableBackoff, r
 import { AmpError } from '../../protocol/errors.ts';
 import { keepAnswer, readAnswers } from './answer-book.ts';
 import type { Answered, Asked, LineEnd } from './line.ts';
-import type { ModelSettings, ThinkingAnswer, ThinkingQuestion } from './question.ts';
+import type { SimModelSettings, ThinkingAnswer, ThinkingQuestion } from './question.ts';
 
 /**
  * @throws AmpError AMP-1507 when there is no answer; its facts say when to try again (`retryAfterMs`), or that it is in
  * vain (`isFinal`)
  */
-export type CallModel = (settings: ModelSettings, question: ThinkingQuestion) => Promise<ThinkingAnswer>;
+export type CallModel = (settings: SimModelSettings, question: ThinkingQuestion) => Promise<ThinkingAnswer>;
 
 /** Before the next attempts at a server that fails, as agents with a file of their own wait. */
 const pausesMs = [1_000, 2_000, 4_000];
 
-export class ModelDesk {
+export class SimModelDesk {
   readonly #call: CallModel;
   /** By file and id; an answer that failed is forgotten, so that the next run asks again. */
   readonly #open = new Map<string, Promise<ThinkingAnswer>>();
@@ -75,7 +75,7 @@ export class ModelDesk {
     return answer;
   }
 
-  #spend({ url, name, callsMax = 1_000 }: ModelSettings): void {
+  #spend({ url, name, callsMax = 1_000 }: SimModelSettings): void {
     const server = `${name} at ${url}`;
     const count = this.#callCounts.get(server) ?? 0;
     if (count >= callsMax) {
@@ -85,7 +85,7 @@ export class ModelDesk {
     this.#callCounts.set(server, count + 1);
   }
 
-  #policyOf({ url, name, callsAtOnce = 4 }: ModelSettings): IPolicy {
+  #policyOf({ url, name, callsAtOnce = 4 }: SimModelSettings): IPolicy {
     const server = `${name} at ${url}`;
     const known = this.#policies.get(server) ?? createPolicy(callsAtOnce);
     this.#policies.set(server, known);

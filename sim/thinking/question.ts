@@ -4,7 +4,7 @@ import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { integer, number, optional, required, type Shape, text } from '../scenario/shape.ts';
 
 /** A language model as a scenario names it. */
-export interface ModelSettings {
+export interface SimModelSettings {
   /** Of a server that speaks OpenAI's chat completions, up to `/v1`. */
   readonly url: string;
   readonly name: string;

@@ -2,10 +2,10 @@
 import { AmpError } from '../../protocol/errors.ts';
 import { readAnswers } from './answer-book.ts';
 import { type Asked, ownLine, type ThinkingLine } from './line.ts';
-import { idOf, type ModelSettings, type ThinkingAnswer, type ThinkingQuestion } from './question.ts';
+import { idOf, type SimModelSettings, type ThinkingAnswer, type ThinkingQuestion } from './question.ts';
 
 export interface ThinkerInit {
-  readonly models: Readonly<Record<string, ModelSettings>>;
+  readonly models: Readonly<Record<string, SimModelSettings>>;
   /** Where answers are kept. */
   readonly path: string;
   readonly seed: number;
@@ -14,7 +14,7 @@ export interface ThinkerInit {
 }
 
 /** A question under way. */
-export interface Thought {
+export interface SimThought {
   /** By which the agent knows the answer as that to its question. */
   readonly request: string;
   /** Virtual time until it is heard. */
@@ -48,7 +48,7 @@ export class Thinker {
   }
 
   /** The call begins now; the run goes on meanwhile. @throws AmpError AMP-1907 for a model that nobody named */
-  ask(model: string, prompt: string, system?: string): Thought {
+  ask(model: string, prompt: string, system?: string): SimThought {
     const asked = prepareQuestion(this.#init, model, prompt, system);
     const { id, path, settings } = asked;
     const { name, answerMs = answerMsDefault } = settings;

@@ -7,15 +7,15 @@ import {
 } from '../../discovery/capability-record.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import type { Verified } from '../../protocol/signing.ts';
-import { createStandInKeys, draftOf, sha256 } from '../../sim/models/discovery/stand-ins.ts';
+import { createStandInKeys, draftOf, hashParts } from '../../sim/models/discovery/stand-ins.ts';
 
 export {
   createStandInKeys,
   draftOf,
   fakeMesh,
   fakeNowMs,
+  hashParts,
   hourMs,
-  sha256,
   standInDid,
 } from '../../sim/models/discovery/stand-ins.ts';
 
@@ -27,7 +27,7 @@ export function createWordVectors(dimensions = 64): VectorSource {
     if (known !== undefined) return known;
     const direction = new Float32Array(dimensions);
     for (let i = 0; i < dimensions; i += 32)
-      for (const [at, byte] of sha256(word, String(i)).entries()) direction[i + at] = byte - 127.5;
+      for (const [at, byte] of hashParts(word, String(i)).entries()) direction[i + at] = byte - 127.5;
     words.set(word, direction);
     return direction;
   };

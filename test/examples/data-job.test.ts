@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
-  type Attachment,
+  type AttachedFile,
   charts,
   codeMetrics,
   convert,
@@ -26,23 +26,23 @@ import { dataBytesMax } from '../../examples/agents/work/work.ts';
 
 const folder = join(import.meta.dirname, '../../examples/data');
 
-function dataFile(name: string): Attachment {
+function dataFile(name: string): AttachedFile {
   return { name, mediaType: '', bytes: new Uint8Array(readFileSync(join(folder, name))) };
 }
 
-function csv(content: string, name = 'x.csv'): Attachment {
+function csv(content: string, name = 'x.csv'): AttachedFile {
   return { name, mediaType: 'text/csv', bytes: new TextEncoder().encode(content) };
 }
 
 function ask(
-  attachments: readonly Attachment[],
+  attachments: readonly AttachedFile[],
   contributions: readonly HeardContribution[] = [],
 ): WorkInput {
   return { intent: 'what stands out in this data?', attachments, contributions, concerns: [] };
 }
 
 /** All modules that fit, one after another, each hearing those before it. */
-function runAll(attachments: readonly Attachment[]): HeardContribution[] {
+function runAll(attachments: readonly AttachedFile[]): HeardContribution[] {
   const facts = attachments.map((file) => ({
     name: file.name,
     mediaType: file.mediaType,

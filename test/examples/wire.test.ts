@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { readHeard, sayContribution } from '../../examples/agents/wire.ts';
-import type { Contribution } from '../../examples/agents/work/index.ts';
+import type { WorkedPart } from '../../examples/agents/work/index.ts';
 import { composeReport } from '../../examples/agents/work/report.ts';
 import type { Contribution as JobContribution } from '../../protocol/job/job-view.ts';
 import type { FileReference } from '../../protocol/messages.ts';
@@ -41,7 +41,7 @@ function heardAs(said: Awaited<ReturnType<typeof sayContribution>>): JobContribu
   };
 }
 
-const small: Contribution = {
+const small: WorkedPart = {
   kind: 'outliers',
   title: 'T',
   markdown: 'M',

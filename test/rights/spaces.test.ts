@@ -52,7 +52,7 @@ test('a removed member neither speaks, hears nor comes back unasked, and what it
 test('a node that ignores a removal is named, and its member is heard by nobody', async () => {
   const [ann, ben] = await Promise.all([mesh.attach(0, 'ann'), mesh.attach(1, 'ben')]);
   const [anns, bens] = await meetInSpace(ann, ben);
-  const deaf = vi.spyOn(mesh.nodes[1]!.peer.spaces, 'takeMembers').mockReturnValue(false);
+  const deaf = vi.spyOn(mesh.nodes[1]!.peer.spaces, 'admitMembers').mockReturnValue(false);
   expect(await moderateSpace(ann, anns.id).remove(ben.did)).toMatchObject({ unheard: [ben.node] });
   await bens.post(proposal('still here'));
   const letter = new Promise((resolve) =>

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { checkLiveAgents, runLiveAgents } from '../../cli/sim/live-agents.ts';
 import { type PeersScenario, runPeers } from '../../sim/peers/index.ts';
-import { ModelDesk } from '../../sim/thinking/index.ts';
+import { SimModelDesk } from '../../sim/thinking/index.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-live-agents-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -54,7 +54,7 @@ function endAfter(count: number) {
 test('what agents count, measure and think on real nodes is what they do in simulation', {
   timeout: 120_000,
 }, async () => {
-  const desk = new ModelDesk((_, { prompt }) =>
+  const desk = new SimModelDesk((_, { prompt }) =>
     Promise.resolve({ text: String(Number(/\d+/.exec(prompt)![0]) * 2), tokenCount: 1 }),
   );
   const { signal, forget } = endAfter(4 * 2 + 4);

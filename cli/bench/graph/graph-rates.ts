@@ -97,7 +97,7 @@ export interface RateComparison {
 }
 
 /** `count` per second of both sides, and the ratio, over interleaved pairs after one that warms up. */
-export function comparePairs(
+export function compareRates(
   pairCount: number,
   count: number,
   sides: { readonly ours: () => number; readonly theirs: () => number },

@@ -21,7 +21,7 @@ import { openSqliteStore } from '../../../node/adapters/sqlite-store.ts';
 import { RandomStream } from '../../../sim/clock/random.ts';
 import { atLeast, atMost, type BenchReport, describeMachine, median } from '../report.ts';
 import { measureManyAuthors } from './graph-memory.ts';
-import { comparePairs, runBareVerification, runFloor, runOurs } from './graph-rates.ts';
+import { compareRates, runBareVerification, runFloor, runOurs } from './graph-rates.ts';
 import { benchClaimOf, hash, makeFrames, makeWriter, newReplica, type Signed } from './graph-workload.ts';
 
 export interface GraphBenchOptions {
@@ -47,7 +47,7 @@ export async function runGraphBench(options: GraphBenchOptions = {}): Promise<Be
   const many = makeFrames(writers, Math.max(1_000, claimCount / claimsPerFrame), claimsPerFrame);
   const single = makeFrames([makeWriter()], Math.min(4_000, claimCount), 1);
   const compare = (frames: readonly Signed[], documents?: () => Map<string, Y.Doc>) =>
-    comparePairs(pairCount, frames.length * claimsPerFrame, {
+    compareRates(pairCount, frames.length * claimsPerFrame, {
       ours: () => runOurs(frames, claimsPerFrame, documents?.()),
       theirs: () => runFloor(frames),
     });
@@ -55,7 +55,7 @@ export async function runGraphBench(options: GraphBenchOptions = {}): Promise<Be
   const oneAuthorOpened = compare(one, () => new Map());
   const manyAuthors = compare(many);
   const manyAuthorsOpened = compare(many, () => new Map());
-  const singles = comparePairs(pairCount, single.length, {
+  const singles = compareRates(pairCount, single.length, {
     ours: () => runOurs(single, 1),
     theirs: () => runBareVerification(single),
   });

@@ -6,7 +6,7 @@ import { newTaskId } from '../../../client/work/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { askForCaller, type CallerQuestion } from '../ask-for-caller.ts';
-import { type Caller, keptMs, openDelegate } from '../delegate.ts';
+import { type DoorCaller, keptMs, openDelegate } from '../delegate.ts';
 import { contentOfParts, partOfFile } from './parts.ts';
 import { type BookedTask, hasEnded, openTaskBook } from './task-book.ts';
 
@@ -15,7 +15,7 @@ const jobsMax = 64;
 
 export type CallerTasks = ReturnType<typeof openCallerTasks>;
 
-export function openCallerTasks(caller: Caller, webhookHosts: readonly string[]) {
+export function openCallerTasks(caller: DoorCaller, webhookHosts: readonly string[]) {
   const book = openTaskBook(caller, webhookHosts);
   const jobs = new Map<string, AbortController>();
   const delegate = openDelegate(caller, {

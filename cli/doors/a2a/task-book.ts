@@ -2,8 +2,8 @@
 import { EventEmitter } from 'node:events';
 import { TaskNotFoundError } from '@a2a-js/sdk/errors';
 import type { TeamContent } from '../../../client/connection/index.ts';
-import { type Caller, keptMs } from '../delegate.ts';
-import { openRows } from '../rows.ts';
+import { type DoorCaller, keptMs } from '../delegate.ts';
+import { openDoorRows } from '../rows.ts';
 import { partOfContent } from './parts.ts';
 import { createWebhookSender, type Webhook } from './webhooks.ts';
 
@@ -43,8 +43,8 @@ export function hasEnded({ status }: Pick<BookedTask, 'status'>): boolean {
   return endStates.some((state) => status.state === `TASK_STATE_${state}`);
 }
 
-export function openTaskBook(caller: Caller, webhookHosts: readonly string[]) {
-  const rows = openRows<BookedTask>(caller.store, 'a2a-tasks', hasEnded);
+export function openTaskBook(caller: DoorCaller, webhookHosts: readonly string[]) {
+  const rows = openDoorRows<BookedTask>(caller.store, 'a2a-tasks', hasEnded);
   /** By the task's id: `StreamResponse` as JSON. */
   const updates = new EventEmitter().setMaxListeners(0);
   const sender = createWebhookSender(webhookHosts, caller.onProblem);

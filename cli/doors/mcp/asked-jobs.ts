@@ -5,10 +5,10 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { askForCaller, type CallerAnswer, type CallerQuestion } from '../ask-for-caller.ts';
-import type { Caller, Delegate } from '../delegate.ts';
-import { openRows } from '../rows.ts';
+import type { Delegate, DoorCaller } from '../delegate.ts';
+import { openDoorRows } from '../rows.ts';
 
-export interface AskedJob {
+export interface AssistantJob {
   readonly id: string;
   readonly question: string;
   /** Integer Unix ms. */
@@ -29,27 +29,27 @@ const stepsMax = 200;
 export type AskedJobs = ReturnType<typeof openAskedJobs>;
 
 export function openAskedJobs(
-  { store, onProblem }: Caller,
+  { store, onProblem }: DoorCaller,
   delegate: Delegate,
-  onChange: (job: AskedJob) => void,
+  onChange: (job: AssistantJob) => void,
 ) {
-  const rows = openRows<AskedJob>(store, 'mcp-jobs', (job) => job.state !== 'running');
+  const rows = openDoorRows<AssistantJob>(store, 'mcp-jobs', (job) => job.state !== 'running');
   const running = new Map<string, AbortController>();
 
-  function find(id: string): AskedJob {
+  function find(id: string): AssistantJob {
     const job = rows.get(id);
     if (job === undefined) throw new AmpError('AMP-2202', 'You asked for no job of this id.');
     return job;
   }
 
-  function change(id: string, more: Partial<AskedJob>): void {
+  function change(id: string, more: Partial<AssistantJob>): void {
     if (!running.has(id)) return;
     rows.put({ ...find(id), ...more });
     if (more.state !== undefined) running.delete(id);
     onChange(find(id));
   }
 
-  function run({ id, at }: AskedJob, question?: CallerQuestion): void {
+  function run({ id, at }: AssistantJob, question?: CallerQuestion): void {
     const { signal } = running.set(id, new AbortController()).get(id)!;
     const onStep = (step: string, stepAt: number): void => {
       const line = `${((stepAt - at) / 1_000).toFixed(1)} s  ${oneLine(step, 300)}`;

@@ -3,9 +3,9 @@ import { EventEmitter } from 'node:events';
 import type { Agent, Delivered, DeliveredOf } from '../../../client/connection/index.ts';
 import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../../../client/work/index.ts';
 import type { AmpError } from '../../../protocol/errors.ts';
-import { type Caller, openDelegate } from '../delegate.ts';
-import { openRows } from '../rows.ts';
-import { type AskedJob, openAskedJobs } from './asked-jobs.ts';
+import { type DoorCaller, openDelegate } from '../delegate.ts';
+import { openDoorRows } from '../rows.ts';
+import { type AssistantJob, openAskedJobs } from './asked-jobs.ts';
 import { type InboxLetter, openLetters } from './letters.ts';
 
 export type Assistant = ReturnType<typeof openAssistant>;
@@ -14,10 +14,16 @@ export type Assistant = ReturnType<typeof openAssistant>;
 const unreadMsMax = 90_000;
 const offersMax = 256;
 
-export function openAssistant(caller: Caller) {
-  const news = new EventEmitter<{ letter: [InboxLetter]; job: [AskedJob]; change: [] }>().setMaxListeners(0);
+export function openAssistant(caller: DoorCaller) {
+  const news = new EventEmitter<{ letter: [InboxLetter]; job: [AssistantJob]; change: [] }>().setMaxListeners(
+    0,
+  );
   const letters = openLetters(caller.store, caller.key.did);
-  const announced = openRows<{ id: string; can: readonly string[] }>(caller.store, 'mcp-can', () => false);
+  const announced = openDoorRows<{ id: string; can: readonly string[] }>(
+    caller.store,
+    'mcp-can',
+    () => false,
+  );
   const capabilities = () =>
     (announced.get('can')?.can ?? []).map((text, at) => ({ capability: `can-${at}`, text }));
   /** The questions and task ids for which an offer went out. */

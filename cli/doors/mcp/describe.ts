@@ -2,7 +2,7 @@
 import type { AttachedAgent } from '../../../client/connection/index.ts';
 import { type ForeignText, fenceText, oneLine } from '../../../protocol/fence.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
-import type { AskedJob } from './asked-jobs.ts';
+import type { AssistantJob } from './asked-jobs.ts';
 import type { Assistant } from './assistant.ts';
 import type { InboxLetter, SentLetter } from './letters.ts';
 
@@ -72,26 +72,26 @@ export function describeReceipt({ id, to, name = to, level, reason }: SentLetter
   return `Your message ${id} to ${oneLine(name, 100)}: ${receiptWords[level]}${reason === undefined ? '' : ` (${reason})`}.`;
 }
 
-const stateWords: Partial<Record<AskedJob['state'], string>> = {
+const stateWords: Partial<Record<AssistantJob['state'], string>> = {
   deadline: 'stopped when the time was up',
   budget: 'stopped when the budget was spent',
   asker: 'cancelled',
   'nobody-left': 'stopped, since nobody was left',
 };
 
-export function describeJobs(jobs: readonly AskedJob[]): string[] {
-  const line = ({ id, state, question }: AskedJob) =>
+export function describeJobs(jobs: readonly AssistantJob[]): string[] {
+  const line = ({ id, state, question }: AssistantJob) =>
     `${id} ${stateWords[state] ?? state}: ${oneLine(question, 100)}`;
   return jobs.length === 0
     ? ['You have asked nothing yet.']
     : ['Newest first:', ...jobs.slice(-50).reverse().map(line)];
 }
 
-export function describeSteps({ id, steps }: AskedJob, count = steps.length): string {
+export function describeSteps({ id, steps }: AssistantJob, count = steps.length): string {
   return fenceText({ origin: `timeline of job ${id}`, text: steps.slice(-count).join('\n') });
 }
 
-export async function describeJob(job: AskedJob, offset: number, locate: LocateFile): Promise<string[]> {
+export async function describeJob(job: AssistantJob, offset: number, locate: LocateFile): Promise<string[]> {
   const { id, state, answer, failure = '' } = job;
   const head = `Job ${id}: ${stateWords[state] ?? state}.`;
   if (state === 'running')

@@ -4,7 +4,7 @@ import { newTaskId } from '../../../client/work/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Draft, FileReference } from '../../../protocol/messages.ts';
 import { keptMs } from '../delegate.ts';
-import { openRows } from '../rows.ts';
+import { openDoorRows } from '../rows.ts';
 
 export interface InboxLetter {
   readonly id: string;
@@ -61,8 +61,8 @@ const mailListedMax = 1_000;
 export type Letters = ReturnType<typeof openLetters>;
 
 export function openLetters(store: AgentStore, self: string) {
-  const inbox = openRows<InboxLetter>(store, 'mcp-inbox', (letter) => letter.isRead);
-  const sent = openRows<SentLetter>(store, 'mcp-sent', () => true);
+  const inbox = openDoorRows<InboxLetter>(store, 'mcp-inbox', (letter) => letter.isRead);
+  const sent = openDoorRows<SentLetter>(store, 'mcp-sent', () => true);
 
   function noteReceipt({ ids, level, reason }: Pick<SentLetter, 'level' | 'reason'> & Pick<Receipt, 'ids'>) {
     for (const letter of ids.map(sent.get))

@@ -10,7 +10,7 @@ import { fenceText } from '../../../protocol/fence.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { findAgentByName, listAllAgents } from '../agent-by-name.ts';
 import { keptMs } from '../delegate.ts';
-import type { AskedJob } from './asked-jobs.ts';
+import type { AssistantJob } from './asked-jobs.ts';
 import type { Assistant } from './assistant.ts';
 import {
   describeAgents,
@@ -210,7 +210,7 @@ async function showJob(
 ): Promise<string[]> {
   const { jobs, news, waitFor } = call.assistant;
   const isOver = () => jobs.find(id).state !== 'running';
-  const report = (job: AskedJob) => job.id === id && !isOver() && call.progress(job.steps.at(-1) ?? '');
+  const report = (job: AssistantJob) => job.id === id && !isOver() && call.progress(job.steps.at(-1) ?? '');
   news.on('job', report);
   // The first step says that the job is safe with the mesh.
   const isBegun = () => isOver() || jobs.find(id).steps.length > 0;

@@ -10,7 +10,7 @@ import { RunThread } from '../../../sim/scenario/run-thread.ts';
 import type { ScenarioFile } from '../../../sim/scenario/scenario-file.ts';
 import { describePoint } from '../../../sim/scenario/summary.ts';
 import { parseSeeds } from '../../../sim/scenario/sweep.ts';
-import { ModelDesk } from '../../../sim/thinking/index.ts';
+import { SimModelDesk } from '../../../sim/thinking/index.ts';
 import type { FilmEnd, FilmPart } from '../../../sim/watch/index.ts';
 import { exitCodes } from '../../exit.ts';
 import { note, print } from '../../screen.ts';
@@ -74,7 +74,7 @@ async function watch(scenario: string, { seed, set, port, out }: WatchFlags): Pr
 }
 
 async function film(file: ScenarioFile, task: RunTask, show: (part: FilmPart) => void): Promise<FilmEnd> {
-  const desk = new ModelDesk(createModelCaller(file.path));
+  const desk = new SimModelDesk(createModelCaller(file.path));
   const thread = new RunThread(desk);
   const answer = await thread.run(task, show);
   await Promise.all([thread.stop(), desk.finish()]);

@@ -1,11 +1,11 @@
 /** What the six experts of an app share: how they judge, how they find the plan, how they hand over files. */
 import { judgeTrade, type Trade } from '../work/judge.ts';
 import {
-  type Contribution,
   finish,
   type HeardContribution,
   type OutputFile,
   textFile,
+  type WorkedPart,
   type WorkInput,
   type WorkModule,
 } from '../work/work.ts';
@@ -113,7 +113,7 @@ export function newestOf(contributions: readonly HeardContribution[]): HeardCont
 }
 
 /** The files of the app so far, by path. A path out of the app's folder is left out; of two, the later one counts. */
-export function collectFiles(contributions: readonly Pick<Contribution, 'files'>[]): Map<string, OutputFile> {
+export function collectFiles(contributions: readonly Pick<WorkedPart, 'files'>[]): Map<string, OutputFile> {
   const files = new Map<string, OutputFile>();
   for (const { files: given } of contributions) {
     for (const file of given) if (isAppPath(file.name)) files.set(file.name, file);

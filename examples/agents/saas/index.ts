@@ -13,12 +13,12 @@ import { backend } from './backend.ts';
 import { database } from './database.ts';
 import { deployment } from './deployment.ts';
 import { frontend } from './frontend.ts';
-import { security } from './security.ts';
+import { securityExpert } from './security.ts';
 
 /** The six of the job; `apiDescription` is the newcomer that joins later. */
-export const experts = [architecture, database, backend, frontend, security, deployment] as const;
+export const experts = [architecture, database, backend, frontend, securityExpert, deployment] as const;
 export { missingKinds } from './deployment.ts';
 export { derivePlan } from './derive-plan.ts';
 export { collectFiles, isAppPath, newestOf } from './expert.ts';
 export type { AppEntity, AppField, AppPlan, AppRequirement } from './plan.ts';
-export { apiDescription, architecture, backend, database, deployment, frontend, security };
+export { apiDescription, architecture, backend, database, deployment, frontend, securityExpert };

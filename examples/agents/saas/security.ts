@@ -83,7 +83,7 @@ const checks: readonly Check[] = [
   },
 ];
 
-export const security = createExpert({
+export const securityExpert = createExpert({
   name: 'security',
   kind: 'security',
   capability:

@@ -7,7 +7,7 @@ import { type TableWords, wordsOfTable } from './answer/pieces.ts';
 import type { Understanding } from './answer/query.ts';
 import { readQuestion } from './answer/read-question.ts';
 import { runQuery } from './answer/run-query.ts';
-import { type Said, sayAnswer, sayDifference } from './answer/say-answer.ts';
+import { sayAnswer, sayDifference, type WordedAnswer } from './answer/say-answer.ts';
 import { isTabular } from './judge.ts';
 import { plain } from './markdown.ts';
 import { readTable, type Table, tableBytesMax } from './table/table.ts';
@@ -104,7 +104,7 @@ function answerFrom(table: Table, question: string): TablePart {
 }
 
 /** The sentences first, then their tables, then how all was understood. */
-function joinAnswers(said: readonly Said[]): string {
+function joinAnswers(said: readonly WordedAnswer[]): string {
   const tables = said.flatMap((one) => one.table ?? []);
   const understood = said.flatMap((one) => one.understood ?? []).join('; ');
   const last = understood === '' ? [] : [`*Understood: ${understood}.*`];

@@ -26,15 +26,15 @@ import type { WorkModule } from './work.ts';
 
 export { readTable, type Table, type TableReading } from './table/table.ts';
 export type {
-  Attachment,
+  AttachedFile,
   AttachmentFact,
   Concern,
-  Contribution,
   Finding,
   HeardContribution,
   Judgement,
   OutputFile,
   Similarity,
+  WorkedPart,
   WorkInput,
   WorkModule,
 } from './work.ts';

@@ -7,11 +7,11 @@ import type { Column } from './table/column.ts';
 import { readCorrections } from './table/corrections.ts';
 import { readTable, type Table, type TableReading } from './table/table.ts';
 import {
-  type Attachment,
-  type Contribution,
+  type AttachedFile,
   type Finding,
   finish,
   type OutputFile,
+  type WorkedPart,
   type WorkInput,
 } from './work.ts';
 
@@ -38,7 +38,7 @@ export function workOnTables(
     compares?: boolean;
     each: (table: Table) => TablePart;
   },
-): Contribution {
+): WorkedPart {
   const parts: TablePart[] = [];
   const sections: string[] = [];
   const tables: Record<string, unknown>[] = [];
@@ -119,7 +119,7 @@ const readingsMax = 16;
 const smallBytesMax = 512 * 1024;
 
 /** Read an attached table with what the question says of it. */
-export function readOnce(file: Attachment, question: string): TableReading {
+export function readOnce(file: AttachedFile, question: string): TableReading {
   if (file.reading !== undefined) return file.reading;
   const told = readCorrections(question);
   if (file.bytes.length > smallBytesMax) return readTable(file, told);

@@ -26,7 +26,7 @@ export interface AttachmentFact {
   readonly head?: Uint8Array;
 }
 
-export interface Attachment {
+export interface AttachedFile {
   readonly name: string;
   readonly mediaType: string;
   /** The first ones only, where `reading` is there. */
@@ -51,7 +51,7 @@ export interface OutputFile {
 }
 
 /** What a work module answers with: a readable part, a part for machines (≤ 48 KiB as JSON), and files. */
-export interface Contribution {
+export interface WorkedPart {
   readonly kind: string;
   readonly title: string;
   readonly markdown: string;
@@ -60,14 +60,14 @@ export interface Contribution {
 }
 
 /** A contribution as others see it: with the message it came in and the display name of who said it. */
-export interface HeardContribution extends Contribution {
+export interface HeardContribution extends WorkedPart {
   readonly id: string;
   readonly from: string;
 }
 
 export interface WorkInput {
   readonly intent: string;
-  readonly attachments: readonly Attachment[];
+  readonly attachments: readonly AttachedFile[];
   /** What others have contributed so far, in the order heard; empty is normal. */
   readonly contributions: readonly HeardContribution[];
   /** Concerns others raised about this module's earlier contribution. */
@@ -129,7 +129,7 @@ export interface WorkModule {
   /** Reads the files of what others contributed, not only what they say. */
   readonly readsFiles?: boolean;
   judge(intent: string, attachments: readonly AttachmentFact[], similarity: Similarity): Judgement | null;
-  work(input: WorkInput): Contribution;
+  work(input: WorkInput): WorkedPart;
   /** The option that its trade speaks for when a group decides; nothing to abstain. */
   votes?(question: string, options: readonly string[]): string | undefined;
   /** What this module, from its own look at the input, doubts about another's contribution. */
@@ -149,7 +149,7 @@ export const markdownCharsMax = 16 * 1024;
 const encoder = new TextEncoder();
 
 /** Close a contribution: keep `data` within {@link dataBytesMax} and `markdown` within its limit, saying so. */
-export function finish(contribution: Contribution): Contribution {
+export function finish(contribution: WorkedPart): WorkedPart {
   const { markdown } = contribution;
   return {
     ...contribution,
@@ -167,7 +167,7 @@ export function textFile(name: string, mediaType: string, text: string): OutputF
 }
 
 /** Shorten the longest lists until the whole fits; `shortened` counts the cuts. */
-function fitData(data: Contribution['data']): Contribution['data'] {
+function fitData(data: WorkedPart['data']): WorkedPart['data'] {
   const copy = JSON.parse(JSON.stringify(data)) as Record<string, unknown>;
   let cuts = 0;
   while (encoder.encode(JSON.stringify(copy)).length > dataBytesMax - 64) {
@@ -176,7 +176,7 @@ function fitData(data: Contribution['data']): Contribution['data'] {
     list.length = Math.floor(list.length / 2);
     cuts += 1;
   }
-  return { ...copy, ...(cuts > 0 ? { shortened: cuts } : {}) } as unknown as Contribution['data'];
+  return { ...copy, ...(cuts > 0 ? { shortened: cuts } : {}) } as unknown as WorkedPart['data'];
 }
 
 function largestList(value: unknown): unknown[] | null {

@@ -142,7 +142,7 @@ export class HandoverDesk {
     this.#core.turn.afterCommit(() => this.#core.transport.send(node, packet));
   }
 
-  #takeAnswer(from: NodeId, answer: Extract<z.infer<typeof bodySchema>, { kind: 'answer' }>): void {
+  #applyAnswer(from: NodeId, answer: Extract<z.infer<typeof bodySchema>, { kind: 'answer' }>): void {
     const did = answer.agent as Did;
     const one = this.#waiting.get(did);
     if (
@@ -216,7 +216,7 @@ export class HandoverDesk {
 
   // The old node.
 
-  #takeAsk(from: NodeId, attachment: Attachment): void {
+  #answerAsk(from: NodeId, attachment: Attachment): void {
     if (!this.#parts.whereabouts.attachments.admitAll([attachment]))
       return this.#core.countIgnored('handover', 'bad-attachment');
     const did = attachment.agent as Did;
@@ -374,7 +374,7 @@ export class HandoverDesk {
   onPacket(from: NodeId, body: JsonObject): void {
     const read = matchReceived(bodySchema, body);
     if (!read.ok) return this.#core.countIgnored('handover', read.refusal.code);
-    if (read.value.kind === 'ask') this.#takeAsk(from, read.value.attachment);
-    else this.#takeAnswer(from, read.value);
+    if (read.value.kind === 'ask') this.#answerAsk(from, read.value.attachment);
+    else this.#applyAnswer(from, read.value);
   }
 }

@@ -250,7 +250,7 @@ export class SpaceDesk implements TimerOwner {
   }
 
   /** Take in a member record from elsewhere; false when it is provably bad. */
-  takeMembers(record: Members): boolean {
+  admitMembers(record: Members): boolean {
     if (record.mesh !== this.#core.mesh || !isMembersAuthorized(record)) return false;
     if (
       record.attachment !== undefined &&
@@ -295,7 +295,7 @@ export class SpaceDesk implements TimerOwner {
   onModeration(from: NodeId, body: JsonObject): void {
     this.rollCall.onPacket(from, body, () => {
       const read = matchReceived(membersSchema, body.record);
-      if (!read.ok || !this.takeMembers(read.value)) return { follows: false };
+      if (!read.ok || !this.admitMembers(read.value)) return { follows: false };
       const { version, sig } = this.machine.members(read.value.space as SpaceId) ?? read.value;
       return { follows: version > read.value.version || sig === read.value.sig };
     });
@@ -328,11 +328,11 @@ export class SpaceDesk implements TimerOwner {
       return this.#core.countIgnored('space', 'bad-attachment');
     if (body.kind === 'members') {
       for (const record of body.records)
-        if (!this.takeMembers(record)) this.#core.countIgnored('space', 'bad-members');
+        if (!this.admitMembers(record)) this.#core.countIgnored('space', 'bad-members');
       return;
     }
     if (body.kind === 'entries') {
-      for (const object of body.envelopes) this.#takeEntry(node, object as JsonObject);
+      for (const object of body.envelopes) this.#admitEntry(node, object as JsonObject);
       return;
     }
     if (
@@ -350,7 +350,7 @@ export class SpaceDesk implements TimerOwner {
     });
   }
 
-  #takeEntry(node: NodeId, object: JsonObject): void {
+  #admitEntry(node: NodeId, object: JsonObject): void {
     // What was said in a space stays, beyond its time to live.
     const message = this.#parts.whereabouts.envelopes.open(object, true);
     if (message.ok)

@@ -130,7 +130,7 @@ export class EdgeDesk {
   #admitRecords(agent: LocalAgent, records: readonly JsonObject[]): void {
     for (const record of records) {
       const members = matchReceived(membersSchema, record);
-      if (members.ok && this.#parts.spaces.takeMembers(members.value)) continue;
+      if (members.ok && this.#parts.spaces.admitMembers(members.value)) continue;
       const what = 'The record is no member record with a good signature.';
       sendError(agent, { code: 'AMP-1101', message: what, path: 'records' }, undefined);
     }

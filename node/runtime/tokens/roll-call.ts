@@ -6,7 +6,7 @@ import type { JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { encodePacket, type PeerCore } from '../core/index.ts';
 
-export interface Confirmation {
+export interface RollCallResult {
   /** Whether the node acts on what it was told. */
   readonly follows: boolean;
   /** What the node calls itself. */
@@ -14,11 +14,11 @@ export interface Confirmation {
 }
 
 /** Nodes that did not answer in time are missing. */
-export type Confirmations = ReadonlyMap<NodeId, Confirmation>;
+export type Confirmations = ReadonlyMap<NodeId, RollCallResult>;
 
 interface OpenCall {
   readonly silent: Set<NodeId>;
-  readonly answers: Map<NodeId, Confirmation>;
+  readonly answers: Map<NodeId, RollCallResult>;
   readonly done: (answers: Confirmations) => void;
 }
 
@@ -59,7 +59,7 @@ export class RollCall {
   }
 
   /** Answer a packet that is a call, with what `confirm` says; count one that is an answer. */
-  onPacket(from: NodeId, { call, answers, follows, name }: JsonObject, confirm: () => Confirmation): void {
+  onPacket(from: NodeId, { call, answers, follows, name }: JsonObject, confirm: () => RollCallResult): void {
     if (typeof call === 'string') return this.send(from, { ...confirm(), answers: call.slice(0, 16) });
     if (typeof answers !== 'string') return;
     const open = this.#open.get(answers);

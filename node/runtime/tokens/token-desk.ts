@@ -159,7 +159,7 @@ export class TokenDesk {
 
   onPacket(from: NodeId, body: JsonObject): void {
     const listed = (said: unknown): unknown[] => (Array.isArray(said) ? said.slice(0, recordsPerPacket) : []);
-    const tokens = listed(body.records).map((one) => this.#take(from, one));
+    const tokens = listed(body.records).map((one) => this.#admitRecord(from, one));
     const admissions = listed(body.admissions).map((one) => this.admissions.receive(one));
     const news = admissions.flatMap((one) => (one.ok ? (one.value ?? []) : []));
     this.#spread('admissions', news, from);
@@ -168,7 +168,7 @@ export class TokenDesk {
     this.#rollCall.onPacket(from, body, () => ({ follows: refusals.length === 0, name: this.#nodeName }));
   }
 
-  #take(from: NodeId, said: unknown): Checked<unknown> {
+  #admitRecord(from: NodeId, said: unknown): Checked<unknown> {
     const read = matchReceived(tokenSchema, said);
     if (!read.ok) return read;
     const record = read.value;

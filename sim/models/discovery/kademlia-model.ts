@@ -5,7 +5,7 @@
  * @see Maymounkov and Mazières 2002, Kademlia
  */
 import type { NodeId } from '../../../protocol/brand.ts';
-import { sha256 } from './stand-ins.ts';
+import { hashParts } from './stand-ins.ts';
 
 const bucketSize = 20;
 const parallel = 3;
@@ -38,7 +38,7 @@ export class KademliaModel {
 
   /** Join through a node that is there; it looks up itself and a few others to fill both tables. */
   join(node: NodeId, bootstrap: NodeId | undefined): void {
-    const contact: Contact = { node, place: placeOf(sha256(node)), buckets: [], isAlive: true };
+    const contact: Contact = { node, place: placeOf(hashParts(node)), buckets: [], isAlive: true };
     for (let i = 0; i <= 32; i++) contact.buckets.push([]);
     this.#contacts.set(node, contact);
     const first = bootstrap === undefined ? undefined : this.#contacts.get(bootstrap);

@@ -9,7 +9,7 @@ import { encodeDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Keys } from '../../../protocol/ports.ts';
 
-export function sha256(...parts: (string | Uint8Array)[]): Uint8Array {
+export function hashParts(...parts: (string | Uint8Array)[]): Uint8Array {
   const hash = createHash('sha256');
   for (const part of parts) hash.update(part);
   return new Uint8Array(hash.digest());
@@ -17,7 +17,7 @@ export function sha256(...parts: (string | Uint8Array)[]): Uint8Array {
 
 /** A DID that a number names. */
 export function standInDid(number: number, kind = 'agent'): Did {
-  return encodeDid(sha256(`${kind} ${number}`));
+  return encodeDid(hashParts(`${kind} ${number}`));
 }
 
 /**
@@ -26,8 +26,8 @@ export function standInDid(number: number, kind = 'agent'): Did {
  */
 export function createStandInKeys(own?: ReadonlySet<Did>): Keys {
   const signatureOf = (did: Did, bytes: Uint8Array) => {
-    const first = sha256('fake', did, bytes);
-    return Uint8Array.from([...first, ...sha256('again', first)]);
+    const first = hashParts('fake', did, bytes);
+    return Uint8Array.from([...first, ...hashParts('again', first)]);
   };
   let created = 0;
   return {
@@ -41,7 +41,7 @@ export function createStandInKeys(own?: ReadonlySet<Did>): Keys {
       const right = signatureOf(did, bytes);
       return signature.length === 64 && right.every((byte, at) => byte === signature[at]);
     },
-    hash: (bytes) => sha256(bytes),
+    hash: (bytes) => hashParts(bytes),
   };
 }
 

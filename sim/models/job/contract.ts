@@ -9,7 +9,7 @@ import {
   type ParticipantEffect,
   type ParticipantInput,
 } from '../../../protocol/contract-net/index.ts';
-import { Desk, type Letter, sha256, taskId } from '../../small-world/index.ts';
+import { Desk, hashBytes, type Letter, taskId } from '../../small-world/index.ts';
 import type { Crew } from './job-crew.ts';
 import type { JobPart } from './job-plan.ts';
 
@@ -32,7 +32,7 @@ export interface ContractInit {
 /** A bidder that meanwhile took so much else, in times of the part, turns an award down. Judgement. */
 const busyShare = 0.5;
 
-const keys = { hash: sha256 };
+const keys = { hash: hashBytes };
 const endsAfterMs = 24 * 3_600_000;
 
 export class Contract {

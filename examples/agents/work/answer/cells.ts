@@ -4,7 +4,7 @@ import type { Column } from '../table/column.ts';
 import type { NamedColumn } from './columns.ts';
 import { signs } from './lexicon.ts';
 import { otherNames } from './other-names.ts';
-import { isTypo, type Word, wordsOf } from './words.ts';
+import { isTypo, questionWords, type Word } from './words.ts';
 
 export interface CellFind {
   readonly column: Column;
@@ -89,14 +89,14 @@ export function readCells(columns: readonly NamedColumn[]) {
   /** "women" for `F`, "Italian" for Italy, "unpaid" for all that is not paid. */
   function findOther(text: string): CellFinds {
     for (const other of otherNames(text)) {
-      const found = lookUp(wordsOf(other));
+      const found = lookUp(questionWords(other));
       const whole = found.entries.filter(
         (entry) => entry.cells[0]!.length > 2 || /sex|gender|country|nation|region/i.test(entry.column.name),
       );
       if (found.fit > 0.9 && whole.length > 0) return { finds: groupCells(whole), fit: 0.93 };
     }
     const opposite = /^(?:un|non|in|not )-?(\p{L}{4,})$/u.exec(text)?.[1];
-    const finds = opposite === undefined ? none : find(wordsOf(opposite));
+    const finds = opposite === undefined ? none : find(questionWords(opposite));
     if (finds.fit < 0.9) return none;
     const others = finds.finds.flatMap((one) => {
       const cells = distinctCells(one.column).filter((cell) => !one.cells.includes(cell));
@@ -130,7 +130,7 @@ function listEntries(named: NamedColumn): readonly (readonly [readonly Word[], E
   }
   if (column.type !== 'category' && column.type !== 'text') return [];
   return distinctCells(column).map((cell) => {
-    const words = wordsOf(cell).filter((word) => /[\p{L}\d]/u.test(word.plain));
+    const words = questionWords(cell).filter((word) => /[\p{L}\d]/u.test(word.plain));
     return [words, { column, cells: [cell], wordCount: words.length }];
   });
 }

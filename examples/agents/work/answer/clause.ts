@@ -3,14 +3,14 @@ import { findColumns, findPeople, type NamedColumn, pickColumn } from './columns
 import { groupOf, placeAll } from './grammar.ts';
 import type { Piece } from './piece.ts';
 import type { TableWords } from './pieces.ts';
-import type { Condition, Day, Grouping, Period, Test } from './query.ts';
-import { wordsOf } from './words.ts';
+import type { AskedPeriod, Condition, Day, Grouping, Test } from './query.ts';
+import { questionWords } from './words.ts';
 
 type Pieces = readonly Piece[];
 export type Clause = ReturnType<typeof readClause>;
 
 export const lettersOf = (pieces: Pieces): string => pieces.map((piece) => piece.tag).join('');
-export const textOf = (pieces: Pieces): string => pieces.map((piece) => piece.text).join(' ');
+export const clauseText = (pieces: Pieces): string => pieces.map((piece) => piece.text).join(' ');
 
 /** Questions in one message that are answered (judgement). */
 const clausesMax = 6;
@@ -67,7 +67,7 @@ function shareParts(own: Clause, other: Clause | undefined, said: Pieces = []): 
   const hasOwn = clause.conditions.length > 0 || clause.base.length > 0;
   const { base, listed } = hasOwn ? clause : other;
   // "How many of them", "and how many in May": of those that were just told of.
-  const isOfThem = !hasOwn || /\b(?:of (?:them|those|these)|how (?:many|much) in)\b/i.test(textOf(said));
+  const isOfThem = !hasOwn || /\b(?:of (?:them|those|these)|how (?:many|much) in)\b/i.test(clauseText(said));
   const isFree = ({ column }: Condition): boolean => clause.conditions.every((one) => one.column !== column);
   const conditions = [...(isOfThem ? other.conditions.filter(isFree) : []), ...clause.conditions];
   const measures = isBare ? other.measures : clause.measures;
@@ -126,7 +126,7 @@ function subjectOf(piece: Piece, all: Pieces, columns: readonly NamedColumn[]): 
     (isPerson ? findPeople(columns) : undefined) ??
     (isTime ? columns.find((one) => one.column.type === 'date') : undefined) ??
     (word === 'where'
-      ? ['place', 'area'].flatMap((one) => findColumns(wordsOf(one), texts))[0]?.named
+      ? ['place', 'area'].flatMap((one) => findColumns(questionWords(one), texts))[0]?.named
       : undefined);
   return named && { column: named.column };
 }
@@ -197,7 +197,7 @@ function mergeTests(one: Test, other: Test): Test | undefined {
   return { ...one, days: isOne ? [...one.days.slice(0, -1), { ...last, ...next }] : [...one.days, next] };
 }
 
-function periodOf(day: Day): Period {
+function periodOf(day: Day): AskedPeriod {
   const finest = (['weekday', 'day', 'month', 'quarter'] as const).find((part) => day[part] !== undefined);
   return finest ?? 'year';
 }

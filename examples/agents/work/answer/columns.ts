@@ -1,10 +1,10 @@
 /** Which column a few words of a question mean. */
 import { deviation, mean, sortedOf } from '../measure.ts';
 import type { Column } from '../table/column.ts';
-import { wordsOf as calendarOf } from '../table/month-names.ts';
+import { dateWords as calendarOf } from '../table/month-names.ts';
 import { levels, money, people, pieces, states } from './lexicon.ts';
 import { unitOfColumn } from './units.ts';
-import { closeness, type Word, wordsOf } from './words.ts';
+import { closeness, questionWords, type Word } from './words.ts';
 
 export type NamedColumn = Readonly<ReturnType<typeof nameColumn>>;
 
@@ -14,13 +14,13 @@ export interface ColumnFind {
   readonly fit: number;
 }
 
-const levelStems = new Set(wordsOf(levels).map((word) => word.stem));
-const stateStems = new Set(wordsOf(states).map((word) => word.stem));
-const countedStems = new Set(wordsOf(`${money} ${pieces}`).map((word) => word.stem));
+const levelStems = new Set(questionWords(levels).map((word) => word.stem));
+const stateStems = new Set(questionWords(states).map((word) => word.stem));
+const countedStems = new Set(questionWords(`${money} ${pieces}`).map((word) => word.stem));
 
 /** "Price", "level": what figures are called. */
 export function isMeasure(text: string): boolean {
-  const [word] = wordsOf(text);
+  const [word] = questionWords(text);
   return word !== undefined && (levelStems.has(word.stem) || countedStems.has(word.stem));
 }
 
@@ -42,7 +42,7 @@ function multiply(columns: readonly NamedColumn[]): readonly NamedColumn[] {
       ...price,
       column,
       asWritten: column.name,
-      words: wordsOf('revenue'),
+      words: questionWords('revenue'),
       isKey: false,
       isLevel: false,
       isProduct: true,
@@ -51,10 +51,10 @@ function multiply(columns: readonly NamedColumn[]): readonly NamedColumn[] {
 }
 
 function nameColumn(written: Column) {
-  const column = asDates(written, wordsOf(written.name));
+  const column = asDates(written, questionWords(written.name));
   const { name, type, cells, missingCount, distinctCount, top } = column;
   const unit = unitOfColumn(column);
-  const all = wordsOf(name.replace(/[([].*?[)\]]/g, ' '));
+  const all = questionWords(name.replace(/[([].*?[)\]]/g, ' '));
   const isNamedUnit = unit !== undefined && all.length > 1 && unitOfColumn({ ...column, cells: [] }) === unit;
   const words = isNamedUnit && !/[)\]]\s*$/.test(name) ? all.slice(0, -1) : all;
   const filled = cells.length - missingCount;
@@ -75,9 +75,9 @@ function nameColumn(written: Column) {
     /** Numbers of orders, years, codes. */
     isNumbering,
     /** Its name as it stands, in one word. */
-    asWritten: joinWords(wordsOf(written.name)),
+    asWritten: joinWords(questionWords(written.name)),
     /** Of its name, without the unit. */
-    words: words.length === 0 ? wordsOf(name) : words,
+    words: words.length === 0 ? questionWords(name) : words,
     /** Numbers that count or measure something. */
     isQuantity: isNumber,
     /** Adding its values up means nothing: prices, temperatures. */
@@ -186,7 +186,7 @@ export function findHinted(hints: readonly string[], columns: readonly NamedColu
   for (const hint of hints) {
     const dates = hint === '@date' ? columns.find((one) => one.column.type === 'date') : undefined;
     if (dates !== undefined) return { named: dates, isTurned: false };
-    const asked = wordsOf(hint);
+    const asked = questionWords(hint);
     const found = findColumns(asked, columns).find(({ named, fit }) => {
       // `vacation_days_left` does not tell how long something takes.
       const isHead = [named.words[0]!, named.words.at(-1)!].some((word) => closeness(asked[0]!, word) > 0);
@@ -214,7 +214,7 @@ export function usualQuantity(columns: readonly NamedColumn[], isOfGoods = false
 /** The column of persons' names. */
 export function findPeople(columns: readonly NamedColumn[]): NamedColumn | undefined {
   const names = columns.filter((one) => /text|category/.test(one.column.type));
-  return wordsOf(people)
+  return questionWords(people)
     .map((word) => {
       const fitMin = word.plain === 'name' ? 0.95 : 0.8;
       return pickColumn(findColumns([word], names).filter((one) => one.fit >= fitMin));
@@ -224,7 +224,7 @@ export function findPeople(columns: readonly NamedColumn[]): NamedColumn | undef
 
 /** What a person would call a row: its name, its number as an invoice, else the text that tells most rows apart. */
 export function nameOfRows(columns: readonly NamedColumn[], noun = ''): NamedColumn | undefined {
-  const [asked] = wordsOf(noun);
+  const [asked] = questionWords(noun);
   const all = columns.filter((one) => /text|category/.test(one.column.type));
   const known =
     all.find((one) => /^(?:full |first )?(?:name|title)$/i.test(one.column.name)) ??

@@ -1,6 +1,6 @@
 /** Numbers and dates as questions name them: "5 million", "March", "5 March 2024", "2024-03", "Q2", "Mondays". */
 import { readDate } from '../table/dates.ts';
-import { wordsOf as calendarOf } from '../table/month-names.ts';
+import { dateWords as calendarOf } from '../table/month-names.ts';
 import { numberWords, ordinals, scales, weekdays } from './lexicon.ts';
 import type { Reading } from './piece.ts';
 import type { Day } from './query.ts';
@@ -48,7 +48,7 @@ export function readDay(words: readonly Word[], at: number): readonly [day: Day,
 }
 
 /** `1,250.5`, "5 million", "20 %", and years where the table has any. */
-export function readNumber(
+export function readSpokenNumber(
   words: readonly Word[],
   before: string,
   span: readonly [number, number] | undefined,

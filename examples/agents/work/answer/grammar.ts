@@ -10,7 +10,7 @@ import type { Piece } from './piece.ts';
 import { type TableWords, tagOfColumn } from './pieces.ts';
 import type { Compare, Day, Grouping, Test } from './query.ts';
 import { convertTo, unitOf } from './units.ts';
-import { closeness, type Word, wordsOf } from './words.ts';
+import { closeness, questionWords, type Word } from './words.ts';
 
 type Parts = Readonly<Record<string, Piece | undefined>>;
 type Pieces = readonly Piece[];
@@ -121,7 +121,8 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     // "Ended in Queens" is the place of the end.
     rule('[uDN]p+V', ([word, ...rest]) => {
       const { cells = [], ...named } = rest.at(-1)!;
-      const own = cells.length > 1 ? cells.filter((one) => isNamedBy(one.column, wordsOf(word!.text))) : [];
+      const own =
+        cells.length > 1 ? cells.filter((one) => isNamedBy(one.column, questionWords(word!.text))) : [];
       return own.length > 0 ? [...rest.slice(0, -1), { ...named, cells: own }] : undefined;
     }),
     // "With a discount", "had no tip".
@@ -258,11 +259,11 @@ const find = (pieces: Pieces, tags: string): Piece => pieces.find((piece) => tag
 
 function hintsOf(said: Piece | undefined): readonly string[] {
   if (said?.tag === 'g') return said.sign!.hints!;
-  const [word] = wordsOf(said?.text ?? '').slice(-1);
+  const [word] = questionWords(said?.text ?? '').slice(-1);
   return word !== undefined && personStems.has(word.stem) ? ['age'] : [];
 }
 const personStems = new Set(
-  wordsOf(`${people} ${anybody} women men girls boys children kids adults`).map((word) => word.stem),
+  questionWords(`${people} ${anybody} women men girls boys children kids adults`).map((word) => word.stem),
 );
 
 const turned = { equal: 'equal', above: 'below', below: 'above', from: 'upto', upto: 'from' } as const;
@@ -290,14 +291,14 @@ function conditionOf({ column }: Pick<NamedColumn, 'column'>, tests: readonly Te
 function placeCells(piece: Piece, all: Pieces, isNot: boolean): Pieces | undefined {
   const { cells = [], text } = piece;
   const taken = all.flatMap((one) => one.conditions ?? []).map((one) => one.column);
-  const before = wordsOf(all[all.indexOf(piece) - 1]?.text ?? '');
+  const before = questionWords(all[all.indexOf(piece) - 1]?.text ?? '');
   const named = cells.find(({ column }) => isNamedBy(column, before));
   const find = named ?? cells.find(({ column }) => !taken.includes(column)) ?? cells[0];
   return find && [conditionOf(find, [{ type: 'cells', cells: find.cells, said: text }], isNot)];
 }
 
 function isNamedBy({ name }: Column, words: readonly Word[]): boolean {
-  return wordsOf(name).some((named) => words.some((word) => closeness(word, named) >= 0.8));
+  return questionWords(name).some((named) => words.some((word) => closeness(word, named) >= 0.8));
 }
 
 /** "Without a phone number", "no absences", "not returned". */

@@ -1,6 +1,6 @@
 /** English words about tables: what people call columns, and what asks for a figure. Data only. */
 import { stopWords } from '../../../../discovery/lexicon/common-words.ts';
-import type { Aggregate, Compare, Period } from './query.ts';
+import type { Aggregate, AskedPeriod, Compare } from './query.ts';
 
 /** Words that name the same kind of column, between commas. */
 export const synonyms = `
@@ -88,7 +88,7 @@ export interface Sign {
   readonly aggregates?: readonly Aggregate[];
   readonly order?: 'most' | 'least';
   readonly compare?: Compare;
-  readonly period?: Period;
+  readonly period?: AskedPeriod;
   /** Columns that the words speak of, as in {@link adjectives}. */
   readonly hints?: readonly string[];
   /** By how often it occurs. */
@@ -186,7 +186,7 @@ for (const [forms = '', hints = ''] of pairsOf(verbs))
 for (const [words, sign] of plainSigns) put(words.split('|'), sign);
 for (const [tag, words = ''] of pairsOf(grammar)) put(words.split(', '), { tag: tag as Tag });
 for (const [name, words = ''] of pairsOf(periods))
-  put(words.split(', '), { tag: 'd', period: name as Period });
+  put(words.split(', '), { tag: 'd', period: name as AskedPeriod });
 // People leave the apostrophe out.
 for (const [phrase, sign] of [...signs]) if (phrase.endsWith("n't")) put([phrase.replace("'", '')], sign);
 for (const [words = '', columns = ''] of pairsOf(adjectives))

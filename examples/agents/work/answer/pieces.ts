@@ -11,12 +11,12 @@ import {
   nameColumns,
   usualQuantity,
 } from './columns.ts';
-import { readDay, readNumber } from './days.ts';
+import { readDay, readSpokenNumber } from './days.ts';
 import { readDebt } from './debts.ts';
 import { anybody, money, ordinals, people, signs, type Tag } from './lexicon.ts';
 import type { Piece, Reading } from './piece.ts';
 import { currencyOf, unitOf } from './units.ts';
-import { closeness, isTypo, type Word, wordsOf } from './words.ts';
+import { closeness, isTypo, questionWords, type Word } from './words.ts';
 
 export type TableWords = Readonly<ReturnType<typeof wordsOfTable>>;
 
@@ -29,19 +29,19 @@ export function wordsOfTable(table: Pick<Table, 'name' | 'columns'>) {
     words.length === 1 && !isQuantity && !isNumbering && !/^\S*\d\S*$/.test(column.top[0]?.text ?? '');
   const names = columns.filter((one) => one.isKey || isName(one));
   const keys = names.flatMap((one) => one.words.map((word) => word.stem));
-  const file = wordsOf(table.name.replace(/(\.\w+)+$/, ''));
+  const file = questionWords(table.name.replace(/(\.\w+)+$/, ''));
   const head = file.findLast((word) => /\p{L}/u.test(word.plain));
   const persons = findPeople(columns);
   const isOfPersons =
     persons ?? columns.find((one) => /(?:\b|_)(?:age|sex|gender)(?:\b|_)/i.test(one.column.name));
   const everybody = persons?.isKey === false ? people : `${people} ${anybody}`;
-  const called = wordsOf(isOfPersons === undefined ? '' : everybody);
+  const called = questionWords(isOfPersons === undefined ? '' : everybody);
   // "Customers" are no rows where a customer has several.
   const others = columns.filter((one) => !one.isKey && !one.isQuantity).flatMap((one) => one.words);
   const rows = called.filter((word) => others.every((other) => closeness(word, other) < 0.8));
-  const nouns = [...wordsOf('row record entry line case observation transaction'), ...rows, ...file];
+  const nouns = [...questionWords('row record entry line case observation transaction'), ...rows, ...file];
   // "Stock" is what `In stock` counts, whatever the file is called.
-  const amounts = new Set([...counted, ...wordsOf(money).map((word) => word.stem)]);
+  const amounts = new Set([...counted, ...questionWords(money).map((word) => word.stem)]);
   const dates = columns.filter(({ column, isMonths }) => column.type === 'date' && !isMonths);
   const times = sortedOf(dates.flatMap(({ column }) => [...column.values!]));
   const cells = readCells(columns);
@@ -74,7 +74,7 @@ export function cutQuestion(question: string, table: TableWords): readonly Piece
     .replace(/(?<=\p{L})\s+[-–—]+\s+(?=\p{L})/gu, ': ')
     .replace(/[^.?!:,;]*\b(?:to know|wondering|curious)\b/gi, '')
     .replace(wholeTable, '');
-  const words = wordsOf(asked).slice(0, questionWordsMax);
+  const words = questionWords(asked).slice(0, questionWordsMax);
   /** The likeliest way to read all from each word on. */
   const best: { total: number; pieces: readonly Piece[] }[] = [];
   best[words.length] = { total: 0, pieces: [] };
@@ -120,7 +120,7 @@ function readSpan(
     own === undefined
       ? undefined
       : { piece: { tag: own.tag, sign: own }, fit: certainty[count > 1 ? 1 : 0]! },
-    readNumber(span, before, table.span),
+    readSpokenNumber(span, before, table.span),
     readUnit(span, before, table),
     readDebt(text, table.columns),
     count === 1 ? readWord(words, at, table) : readNamedCell(span, table),

@@ -5,12 +5,12 @@ import type { Column } from '../table/column.ts';
 export type Aggregate = Summary | 'count' | 'distinct' | 'value';
 type Summary = 'sum' | 'mean' | 'median' | 'min' | 'max' | 'deviation' | 'correlation';
 
-export type Period = 'decade' | 'year' | 'quarter' | 'month' | 'week' | 'day' | 'weekday' | 'hour';
+export type AskedPeriod = 'decade' | 'year' | 'quarter' | 'month' | 'week' | 'day' | 'weekday' | 'hour';
 
 /** One column's cells, or the periods that its dates fall into. */
 export interface Grouping {
   readonly column: Column;
-  readonly period?: Period | undefined;
+  readonly period?: AskedPeriod | undefined;
   /** Each of these within each of those. */
   readonly and?: Grouping | undefined;
 }
@@ -68,7 +68,7 @@ export interface Query {
   /** The total is divided by that of this column. */
   readonly per?: Column | undefined;
   /** Between the first and the last of these periods, by the dates in `other`. */
-  readonly change?: Period;
+  readonly change?: AskedPeriod;
   /** As the question names it. */
   readonly unit?: string | undefined;
   /** How people call a row, where the question says so: "orders". */

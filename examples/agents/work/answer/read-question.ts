@@ -1,6 +1,6 @@
 /** A question in plain words to queries over one table; what cannot be placed is named, never guessed around. */
 import { sortedOf } from '../measure.ts';
-import { type Clause, lettersOf, pickNamed, readClauses, textOf } from './clause.ts';
+import { type Clause, clauseText, lettersOf, pickNamed, readClauses } from './clause.ts';
 import { findColumns, findHinted, type NamedColumn, nameOfRows, usualQuantity } from './columns.ts';
 import { owing } from './debts.ts';
 import { money, pieces as stock } from './lexicon.ts';
@@ -9,7 +9,7 @@ import type { Piece } from './piece.ts';
 import { cutQuestion, type TableWords } from './pieces.ts';
 import type { Aggregate, Condition, Grouping, Query, Understanding } from './query.ts';
 import { unitOf } from './units.ts';
-import { closeness, wordsOf } from './words.ts';
+import { closeness, questionWords } from './words.ts';
 
 /** `null` when no figure of this table is asked for. */
 export function readQuestion(question: string, table: TableWords): Understanding | null {
@@ -21,7 +21,7 @@ export function readQuestion(question: string, table: TableWords): Understanding
   const made = clauses.map(queriesOf);
   const problems = made.flatMap(({ queries, problem = '' }, at) => {
     const isOpen = queries.length === 0 && made.some((one) => one.queries.length > 0);
-    return isOpen ? `I left open “${textOf(clauses[at]!.said)}”. ${problem}` : problem || [];
+    return isOpen ? `I left open “${clauseText(clauses[at]!.said)}”. ${problem}` : problem || [];
   });
   return {
     queries: made.flatMap((one) => one.queries),
@@ -145,7 +145,7 @@ function readParts(clause: Clause): Parts {
   const measure = measureOf(clause) ?? usualQuantity(clause.columns);
   if (measure === undefined) return 'How much of what?';
   // "How much is it", "how much does it cost": a price, no total.
-  const text = textOf(pieces);
+  const text = clauseText(pieces);
   const isPriced = measure.isLevel || conditions.some((one) => isOfGoods(one.column.name));
   const isPrice =
     /^how much (?:does|do)\b.*\bcost\b/i.test(text) || (isPriced && /^how much (?:is|are)\b/i.test(text));
@@ -166,7 +166,7 @@ function readTypical(clause: Clause): Parts | undefined {
       subjects: clause.subjects.filter((one) => one.column !== each.column),
     });
   const measure = measureOf(clause) ?? usualQuantity(columns);
-  const isOfOne = measure === undefined || measure.isLevel || /\bcosts?\b/i.test(textOf(pieces));
+  const isOfOne = measure === undefined || measure.isLevel || /\bcosts?\b/i.test(clauseText(pieces));
   return isOfOne ? undefined : [{ aggregate: 'sum', measure: measure.column, group, over: 'mean' }];
 }
 
@@ -236,7 +236,7 @@ function readCount(clause: Clause): Parts {
   const [subject] = /h(?:R|u(?!N))/.test(letters) ? [] : subjects;
   // "How many chairs were sold?" asks for pieces, "how many drinks does each branch sell" for different ones.
   const counted = pieces[pieces.findIndex((piece) => piece.tag === 'h') + 1];
-  const isSold = /^how many \S+ (?:did|have|has|were)\b.*\bs(?:ell|old)\b/i.test(textOf(pieces));
+  const isSold = /^how many \S+ (?:did|have|has|were)\b.*\bs(?:ell|old)\b/i.test(clauseText(pieces));
   const stock = isSold ? usualPieces(columns) : subject === undefined ? piecesOf(clause, counted) : undefined;
   // "How many people died?" of a table that has their number.
   const verb = pieces.find((piece) => piece.tag === 'g' && piece.sign?.isCount === true);
@@ -320,7 +320,7 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const isBest = measures.length === 0 && /^(?:most|least|best|worst)$/i.test(piece.text);
   const name = rowNoun !== undefined && (isCount || isBest) ? nameOfRows(columns) : undefined;
   // "What did I spend the most on?"
-  const [kind] = /op$/.test(letters) && isMany ? findColumns(wordsOf('category'), columns) : [];
+  const [kind] = /op$/.test(letters) && isMany ? findColumns(questionWords('category'), columns) : [];
   const usualName = name?.isKey === false ? name : kind?.named;
   const entity: Grouping | undefined =
     named[0] ?? clause.group ?? clause.listed ?? (usualName && { column: usualName.column });
@@ -388,6 +388,6 @@ const isEven = ({ column: { top, distinctCount, cells } }: Grouping): boolean =>
 
 /** Things that are sold or kept by the piece. */
 function isOfGoods(name = ''): boolean {
-  const [goods] = wordsOf('product');
-  return wordsOf(name).some((word) => closeness(goods!, word) >= 0.85);
+  const [goods] = questionWords('product');
+  return questionWords(name).some((word) => closeness(goods!, word) >= 0.85);
 }

@@ -4,7 +4,7 @@ import { correlation, deviation, mean, quantile, sortedOf, sum } from '../measur
 import type { Column } from '../table/column.ts';
 import type { Table } from '../table/table.ts';
 import { nameColumns, nameOfRows } from './columns.ts';
-import type { Aggregate, Compare, Condition, Day, Grouping, Period, Query } from './query.ts';
+import type { Aggregate, AskedPeriod, Compare, Condition, Day, Grouping, Query } from './query.ts';
 
 export interface Entry {
   readonly name: string;
@@ -13,7 +13,7 @@ export interface Entry {
   readonly text?: string;
 }
 
-export interface Outcome {
+export interface QueryOutcome {
   /** What was computed in the end: `value` becomes a total or an average where many rows are meant. */
   readonly aggregate: Aggregate;
   /** Rows that meet the conditions. */
@@ -28,12 +28,12 @@ export interface Outcome {
 type Figure = Pick<Query, 'aggregate' | 'measure' | 'other' | 'change'>;
 
 /** `undefined` where only a sample of the rows is held and the figure would be a guess. */
-export function runQuery(query: Query, table: Table): Outcome | undefined {
+export function runQuery(query: Query, table: Table): QueryOutcome | undefined {
   return table.sampleCount === undefined ? runOnRows(query, table) : lookUpWhole(query, table);
 }
 
 /** What is known of all rows of a table too large to hold: their number, and the figures of whole columns. */
-function lookUpWhole(query: Query, { rowCount }: Table): Outcome | undefined {
+function lookUpWhole(query: Query, { rowCount }: Table): QueryOutcome | undefined {
   const { aggregate, measure } = query;
   if (query.conditions.length > 0 || query.group !== undefined || query.order !== undefined) return undefined;
   const known = measure?.whole?.statistics;
@@ -44,7 +44,7 @@ function lookUpWhole(query: Query, { rowCount }: Table): Outcome | undefined {
   return value === undefined ? undefined : { aggregate, matched: rowCount, kind: 'figure', value };
 }
 
-function runOnRows(query: Query, table: Table): Outcome {
+function runOnRows(query: Query, table: Table): QueryOutcome {
   const { measure, group, shareOf, having, order } = query;
   const rows = filterRows(query.conditions, table.rowCount);
   const aggregate = settle(query, rows);
@@ -166,14 +166,14 @@ function nameGroup({ column: { cells, values }, period, and }: Grouping, row: nu
   return and === undefined ? name : other && `${name}, ${other}`;
 }
 
-function namePeriod(atMs: number, cell: string, period: Period): string {
+function namePeriod(atMs: number, cell: string, period: AskedPeriod): string {
   if (Number.isNaN(atMs)) return '';
   // "March" without a year, and a year alone.
   if (/^(?:\p{L}+|\d{4})$/u.test(cell) && /day|month|year/.test(period)) return cell;
   const [date, text] = [new Date(atMs), new Date(atMs).toISOString()];
   const monday = new Date(atMs - ((date.getUTCDay() + 6) % 7) * 86_400_000);
   const [decade, year, month, day] = [3, 4, 7, 10].map((length) => text.slice(0, length));
-  const names: Record<Period, string> = {
+  const names: Record<AskedPeriod, string> = {
     ...{ decade: `${decade}0s`, year: year!, month: month!, day: day! },
     quarter: `${text.slice(0, 4)} Q${Math.ceil((date.getUTCMonth() + 1) / 3)}`,
     week: `week of ${monday.toISOString().slice(0, 10)}`,

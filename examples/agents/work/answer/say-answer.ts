@@ -3,17 +3,17 @@ import { figure, plain, tableOf } from '../markdown.ts';
 import { countOf, type Table } from '../table/table.ts';
 import { ordinals } from './lexicon.ts';
 import type { Aggregate, Compare, Condition, Day, Grouping, Query } from './query.ts';
-import type { Entry, Outcome } from './run-query.ts';
+import type { Entry, QueryOutcome } from './run-query.ts';
 import { createFigures, digits } from './units.ts';
 
-export interface Said {
+export interface WordedAnswer {
   readonly sentence: string;
   readonly table?: string | undefined;
   readonly understood?: string;
 }
 
 /** Between two groups, or two figures. */
-export function sayDifference(queries: readonly Query[], outcomes: readonly (Outcome | undefined)[]) {
+export function sayDifference(queries: readonly Query[], outcomes: readonly (QueryOutcome | undefined)[]) {
   const [one, other, ...more] = outcomes.flatMap((outcome) =>
     outcome?.kind === 'groups' ? outcome.entries!.map((entry) => entry.value) : figureOf(outcome),
   );
@@ -24,12 +24,17 @@ export function sayDifference(queries: readonly Query[], outcomes: readonly (Out
   return `It ${other < one ? 'fell' : 'rose'} by ${difference}, or **${figure(Math.abs(other / one - 1) * 100)} %**.`;
 }
 
-const figureOf = (outcome?: Outcome): number => outcome?.value ?? outcome?.entries?.[0]?.value ?? Number.NaN;
+const figureOf = (outcome?: QueryOutcome): number =>
+  outcome?.value ?? outcome?.entries?.[0]?.value ?? Number.NaN;
 
 /** Groups in the table beside a sentence, where only the first was asked for, and in the sentence (judgement). */
 const [shownMax, rivalsMax, toldMax] = [12, 5, 6];
 
-export function sayAnswer(query: Query, outcome: Outcome | undefined, { name, rowCount }: Table): Said {
+export function sayAnswer(
+  query: Query,
+  outcome: QueryOutcome | undefined,
+  { name, rowCount }: Table,
+): WordedAnswer {
   // Only a sample of the rows is held.
   if (outcome === undefined)
     return { sentence: `${plain(name)} has ${figure(rowCount)} rows: too many to answer that exactly here.` };
@@ -109,7 +114,7 @@ const aggregateNames: Record<Aggregate, string> = {
 };
 
 /** "average price, for each cut where color is E (120 rows)". */
-function sayQuery(query: Query, outcome: Outcome): string {
+function sayQuery(query: Query, outcome: QueryOutcome): string {
   const { group, order, limit, shareOf } = query;
   return [
     sayWhat(query, outcome),
@@ -126,7 +131,7 @@ function sayQuery(query: Query, outcome: Outcome): string {
 }
 
 /** "average price", "number of orders", "share of total revenue". */
-function sayWhat(query: Query, { aggregate, kind, entries, matched }: Outcome): string {
+function sayWhat(query: Query, { aggregate, kind, entries, matched }: QueryOutcome): string {
   const isRows = aggregate === 'count' || query.measure === undefined;
   const whole = plain(isRows ? nounOf(query) : query.measure.name);
   if (query.over !== undefined)

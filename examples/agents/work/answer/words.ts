@@ -15,7 +15,7 @@ export interface Word {
 const tokens =
   /\b(?:[kcm]?m|ft|mi)[23]\b|\d{4}-\d\d(?:-\d\d)?|\d{1,2}[./]\d{1,2}[./]\d{4}|\d[\d.,]*\d(?![\d.,]*\p{L}{2})|\d+|[\p{L}\p{M}]+(?:['’][\p{L}\p{M}]+)?|[%&?;°$€£]|[,.!:](?=\s|$)/gu;
 
-export function wordsOf(text: string): readonly Word[] {
+export function questionWords(text: string): readonly Word[] {
   const spaced = text.replace(/(\p{Ll}{2})(\p{Lu}\p{Ll})/gu, '$1 $2').replace(/[_\s]+/g, ' ');
   return (spaced.match(tokens) ?? []).map(wordOf);
 }

@@ -22,7 +22,7 @@ const numericDate =
 const namedDate = /^[\p{L}\p{M}\d\s.,،/'’ʼ()-]+$/u;
 
 /** Take a cell apart, or `null` when it has no form of a date. */
-export function readParts(cell: string): DateParts | null {
+export function readDateParts(cell: string): DateParts | null {
   if (cell.length < 4 || cell.length > 80 || !/\d/.test(toAsciiDigits(cell))) return null;
   const text = inOrder(toAsciiDigits(cell.replace(/\p{Cf}/gu, '').replace(/[\u00a0\u202f]/g, ' ')).trim());
   const packed = packedDate.exec(text);

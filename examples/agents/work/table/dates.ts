@@ -3,8 +3,8 @@
  * column proves decides; where it proves nothing, the reading that keeps the days closest together.
  */
 
-import { type DateParts, isoDate, readParts, timeOf } from './date-parts.ts';
-import { type CalendarWords, languagesOf, wordsOf } from './month-names.ts';
+import { type DateParts, isoDate, readDateParts, timeOf } from './date-parts.ts';
+import { type CalendarWords, dateWords, languagesOf } from './month-names.ts';
 
 /** For `03/04/2025` and `24-03-18`: what stands where. */
 export type DayOrder = 'day-first' | 'month-first' | 'year-first';
@@ -77,7 +77,7 @@ export function readDateAs(cell: string, form: DateForm): number {
   const iso = isoDate.exec(cell);
   if (iso !== null)
     return dayOf([iso[1]!, iso[2]!, iso[3]!], usualFirstYear) + timeOf(iso[4] ?? '0', iso[5] ?? '0', iso[6]);
-  const parts = readParts(cell);
+  const parts = readDateParts(cell);
   return parts === null ? Number.NaN : momentOf(parts, form);
 }
 
@@ -85,7 +85,7 @@ export function readDateAs(cell: string, form: DateForm): number {
 export function readDate(cell: string, order: DayOrder): number {
   return /^\s*\d*\s*$/.test(cell)
     ? Number.NaN
-    : readDateAs(cell, { order, words: wordsOf('en'), firstYear: usualFirstYear });
+    : readDateAs(cell, { order, words: dateWords('en'), firstYear: usualFirstYear });
 }
 
 export interface DateSurvey {
@@ -100,7 +100,7 @@ export interface DateSurvey {
 
 /** Find the form that makes most cells a date. `told` is what other columns of the file prove. */
 export function surveyDates(cells: readonly string[], told?: DayOrder): DateSurvey | null {
-  const parts = cells.map(readParts).filter((one) => one !== null);
+  const parts = cells.map(readDateParts).filter((one) => one !== null);
   if (parts.length === 0 || parts.length < cells.length * 0.5) return null;
   const words = chooseWords(parts);
   const orders = (['day-first', 'month-first', 'year-first'] as const).map((order) => {
@@ -161,11 +161,11 @@ function chooseWords(parts: readonly DateParts[]): CalendarWords | null {
     named.filter(
       (one) => !Number.isNaN(momentOf(one, { order: 'day-first', words, firstYear: usualFirstYear })),
     ).length;
-  let best = { words: wordsOf('en'), count: countOf(wordsOf('en')) };
+  let best = { words: dateWords('en'), count: countOf(dateWords('en')) };
   const all = new Set(named.flatMap((one) => one.words));
   if (best.count === named.length || all.size > wordsMax) return best.words;
   for (const language of languagesOf(all)) {
-    const words = wordsOf(language);
+    const words = dateWords(language);
     const count = countOf(words);
     if (count > best.count) best = { words, count };
     if (count === named.length) break;

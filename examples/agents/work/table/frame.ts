@@ -4,7 +4,7 @@ import { isMissing, isMissingWord, readBoolean, shapeOf } from './values.ts';
 
 type Row = readonly string[];
 
-export interface Frame {
+export interface TableFrame {
   /** Index of the first record that is a row of data. */
   readonly first: number;
   /** Cells of the header; `null` when the file has none. */
@@ -25,7 +25,7 @@ const aboveMax = 40;
 const sampleRecords = 500;
 
 /** Find the table among the records. */
-export function findFrame(records: readonly Row[]): Frame {
+export function findFrame(records: readonly Row[]): TableFrame {
   const notes: string[] = [];
   const width = usualWidth(records.slice(0, sampleRecords));
   const kinds = typedKinds(records.slice(0, sampleRecords), width);

@@ -12,7 +12,7 @@ const known = new Map<string, CalendarWords>();
 let longMonths: ReadonlyMap<string, readonly string[]> | undefined;
 
 /** The words of one language; the first look takes some milliseconds. */
-export function wordsOf(language: string): CalendarWords {
+export function dateWords(language: string): CalendarWords {
   const words = known.get(language) ?? readLanguage(language);
   known.set(language, words);
   return words;

@@ -6,7 +6,7 @@ import { type Column, surveyColumn, typeColumn, weighEvidence } from './column.t
 import type { Corrections } from './corrections.ts';
 import { decodeText, nameBinary } from './decode.ts';
 import { parseRecords, sniffDialect } from './dialect.ts';
-import { areNames, countFilled, type Frame, findFrame, usualWidth } from './frame.ts';
+import { areNames, countFilled, findFrame, type TableFrame, usualWidth } from './frame.ts';
 import { readJsonRecords } from './json-records.ts';
 import type { DecimalMark } from './numbers.ts';
 import { readSheets } from './spreadsheet.ts';
@@ -110,7 +110,7 @@ export interface Records {
 export function buildTable(name: string, read: Records): TableReading {
   const { records } = read;
   const notes = [...read.notes];
-  const frame: Frame =
+  const frame: TableFrame =
     read.isNamed === true || read.told?.isNamed === true
       ? { first: 1, header: records[0]!, groups: null, units: null, kinds: [], notes: [] }
       : findFrame(records);
@@ -210,7 +210,7 @@ function shorten(text: string): string {
 /** Header cells made distinct and non-empty; as wide as the header or as a usual row, whichever is wider. */
 function nameColumns(
   records: readonly (readonly string[])[],
-  { first, header, groups, units }: Frame,
+  { first, header, groups, units }: TableFrame,
   notes: string[],
 ): string[] {
   if (records.every((record) => countFilled(record) === 0)) return [];
@@ -248,7 +248,7 @@ function nameColumns(
 
 function keepRows(
   records: readonly (readonly string[])[],
-  { frame, width, notes }: { frame: Frame; width: number; notes: string[] },
+  { frame, width, notes }: { frame: TableFrame; width: number; notes: string[] },
 ): { records: (readonly string[])[]; numbers: number[] } {
   const kept: (readonly string[])[] = [];
   const numbers: number[] = [];

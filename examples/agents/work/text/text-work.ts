@@ -1,7 +1,7 @@
 /** What the text agents share: run over each attached text, name what could not be read, put the parts together. */
 import { factOf, isProse } from '../judge.ts';
 import { plain } from '../markdown.ts';
-import { type Contribution, type Finding, finish, type OutputFile, type WorkInput } from '../work.ts';
+import { type Finding, finish, type OutputFile, type WorkedPart, type WorkInput } from '../work.ts';
 import { readProse } from './tokens.ts';
 
 export interface TextPart {
@@ -18,7 +18,7 @@ const textsMax = 6;
 export function workOnTexts(
   input: WorkInput,
   told: { kind: string; title: string; each: (text: string, name: string) => TextPart },
-): Contribution {
+): WorkedPart {
   const sections: string[] = [];
   const parts: TextPart[] = [];
   const texts: Record<string, unknown>[] = [];
