@@ -1,23 +1,16 @@
 /** What the commands `token`, `mesh`, `space` and `quotas` share. */
 import type { Command } from 'commander';
 import type { UnheardNode } from '../node/operator/index.ts';
+import type { NodeChoice } from './local-nodes.ts';
 import { findNodes } from './local-nodes.ts';
 import { readView } from './node-client.ts';
+import { addNodeFlags } from './node-flags.ts';
 import { print } from './screen.ts';
 
-export interface OperatorFlags {
-  readonly node?: string;
-  readonly token?: string;
-  readonly tokenFile?: string;
-  readonly json?: boolean;
-}
+export type OperatorFlags = NodeChoice;
 
 export function withOperatorFlags(command: Command): Command {
-  return command
-    .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
-    .option('--token <token>', "the operator's key (AMPMESH_TOKEN)")
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
-    .option('--json', 'one line of JSON');
+  return addNodeFlags(command, "the operator's key");
 }
 
 /** @param route as `POST /tokens` */

@@ -105,9 +105,9 @@ function mapTypes<Key extends string, Value>(
 export const envelopeTypes = Object.keys(envelopeBodies) as EnvelopeType[];
 export const edgeTypes = Object.keys(edgeBodies) as EdgeType[];
 
-export const envelopeSchemas = mapTypes(envelopeTypes, envelopeSchema) as unknown as EnvelopeSchemas;
-export const draftSchemas = mapTypes(envelopeTypes, draftSchema) as unknown as DraftSchemas;
-export const edgeSchemas = mapTypes(edgeTypes, edgeSchema) as unknown as EdgeSchemas;
+export const envelopeSchemas = mapTypes(envelopeTypes, envelopeSchema) as EnvelopeSchemas;
+export const draftSchemas = mapTypes(envelopeTypes, draftSchema) as DraftSchemas;
+export const edgeSchemas = mapTypes(edgeTypes, edgeSchema) as EdgeSchemas;
 
 /** A signed message of one type. */
 export type EnvelopeOf<Type extends EnvelopeType> = z.infer<EnvelopeSchemas[Type]>;

@@ -53,7 +53,7 @@ export interface Write {
 
 export type StoreValue = string | Uint8Array;
 
-export interface StoredRow {
+export type StoredRow = {
   readonly key: string;
   readonly value: StoreValue;
 }

@@ -30,7 +30,7 @@ interface Run {
  * one seed: the best counts, and the first is shown beside it.
  */
 export function measureFaultyPeers(peers: number): BenchPart {
-  const heavy = resolveScenario(openScenario('peers-faults'), { peers }) as unknown as PeersScenario;
+  const heavy = resolveScenario(openScenario('peers-faults'), { peers }) as PeersScenario;
   const runs = Array.from({ length: runCount }, () => measureRun(toStandardWorkload(heavy)));
   const [first, best] = [runs[0]!, bestOf(runs)];
   const own = measureRun(heavy);

@@ -5,15 +5,13 @@ import type { PendingApproval } from '../../node/runtime/deciding/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import { printableLine } from '../../protocol/printable.ts';
+import type { NodeChoice } from '../local-nodes.ts';
 import { findNodes, type NodeAccess } from '../local-nodes.ts';
 import { readView, request } from '../node-client.ts';
+import { addNodeFlags } from '../node-flags.ts';
 import { block, json, print } from '../screen.ts';
 
-interface ApprovalFlags {
-  readonly node?: string;
-  readonly token?: string;
-  readonly tokenFile?: string;
-  readonly json?: boolean;
+interface ApprovalFlags extends NodeChoice {
   readonly all?: boolean;
   readonly option?: string;
   readonly reason?: string;
@@ -37,25 +35,17 @@ export function addApprovalsCommand(program: Command): void {
   ampmesh approvals deny 01890a5d --reason "not on a Friday"
 `,
     );
-  withNode(approvals.command('list', { isDefault: true }).summary('what waits'))
+  addNodeFlags(approvals.command('list', { isDefault: true }).summary('what waits'))
     .option('--all', 'answered ones too')
     .action(list);
-  withNode(approvals.command('show <id>').summary('one question, its options and opinions')).action(show);
+  addNodeFlags(approvals.command('show <id>').summary('one question, its options and opinions')).action(show);
   for (const verdict of ['approve', 'deny'] as const) {
-    const command = withNode(approvals.command(`${verdict} <id>`).summary(`${verdict} it`));
+    const command = addNodeFlags(approvals.command(`${verdict} <id>`).summary(`${verdict} it`));
     command.option('--reason <text>', 'why');
     if (verdict === 'approve')
       command.option('--option <text>', 'the option chosen, where there is a choice');
     command.action((id: string, flags: ApprovalFlags) => answer(id, verdict, flags));
   }
-}
-
-function withNode(command: Command): Command {
-  return command
-    .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
-    .option('--json', 'one line of JSON');
 }
 
 async function list(flags: ApprovalFlags): Promise<void> {

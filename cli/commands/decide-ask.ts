@@ -13,10 +13,11 @@ import type { Did } from '../../protocol/brand.ts';
 import { tiers } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
+import type { NodeChoice } from '../local-nodes.ts';
 import { findNodes } from '../local-nodes.ts';
 import { json, note, print } from '../screen.ts';
 
-interface AskFlags {
+interface AskFlags extends NodeChoice {
   readonly option: readonly string[];
   readonly who: string;
   readonly count: string;
@@ -27,10 +28,6 @@ interface AskFlags {
   readonly ballotSeconds: string;
   readonly phaseSeconds: string;
   readonly certificate?: string;
-  readonly node?: string;
-  readonly token?: string;
-  readonly tokenFile?: string;
-  readonly json?: boolean;
 }
 
 export function addDecideAskCommand(decisions: Command): void {

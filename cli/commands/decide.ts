@@ -4,16 +4,14 @@ import type { Command } from 'commander';
 import type { DecisionOutcome } from '../../node/runtime/deciding/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
+import type { NodeChoice } from '../local-nodes.ts';
 import { findNodes } from '../local-nodes.ts';
 import { readView } from '../node-client.ts';
+import { addNodeFlags } from '../node-flags.ts';
 import { json, print, table } from '../screen.ts';
 import { addDecideAskCommand } from './decide-ask.ts';
 
-interface DecisionFlags {
-  readonly node?: string;
-  readonly token?: string;
-  readonly tokenFile?: string;
-  readonly json?: boolean;
+interface DecisionFlags extends NodeChoice {
   readonly certificate?: string;
 }
 
@@ -31,12 +29,8 @@ export function addDecideCommand(program: Command): void {
 `,
     )
     .option('--certificate <file>', 'write the certificate of this decision to a file')
-    .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
-    .option('--json', 'one line of JSON')
     .action(runCommand);
-  addDecideAskCommand(decisions);
+  addDecideAskCommand(addNodeFlags(decisions));
 }
 
 type Listed = Partial<DecisionOutcome> & Pick<DecisionOutcome, 'decision' | 'outcome'>;

@@ -8,29 +8,19 @@ import type { OutcomeEvidence } from '../../node/runtime/experience/index.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { followEvents } from '../follow-events.ts';
 import { readFullTexts } from '../full-texts.ts';
+import type { NodeChoice } from '../local-nodes.ts';
 import { type CommandSpeaker, findNodes, type NodeAccess } from '../local-nodes.ts';
 import { readView } from '../node-client.ts';
+import { addNodeFlags } from '../node-flags.ts';
 import { json, note, print, table } from '../screen.ts';
 import { createTimeline } from '../timeline.ts';
 
 const mailPageLength = 200;
 
-interface LookFlags {
-  readonly node?: string;
-  readonly token?: string;
-  readonly tokenFile?: string;
-  readonly json?: boolean;
-}
-
 function addLook(program: Command, name: string, summary: string, example: string): Command {
-  return program
-    .command(name)
-    .summary(summary)
-    .addHelpText('before', `Examples:\n${example}\n`)
-    .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
-    .option('--json', 'one line of JSON');
+  return addNodeFlags(
+    program.command(name).summary(summary).addHelpText('before', `Examples:\n${example}\n`),
+  );
 }
 
 export function addLookCommands(program: Command): void {
@@ -39,7 +29,7 @@ export function addLookCommands(program: Command): void {
     'status',
     'what a node is doing',
     '  ampmesh status\n  ampmesh status --json | jq .mail',
-  ).action(async (flags: LookFlags) => {
+  ).action(async (flags: NodeChoice) => {
     const status = await readView<{ problems?: Problem[] }>(firstNode(flags), '/status');
     if (flags.json === true) return print(json(status));
     const { problems = [], ...facts } = status;
@@ -52,7 +42,7 @@ export function addLookCommands(program: Command): void {
     'peers',
     'nodes that a node is connected to',
     '  ampmesh peers\n  ampmesh peers --node n1 --json',
-  ).action(async (flags: LookFlags) => {
+  ).action(async (flags: NodeChoice) => {
     const peers = await readView<{ node: string; address: string; direction: string }[]>(
       firstNode(flags),
       '/peers',
@@ -68,7 +58,7 @@ export function addLookCommands(program: Command): void {
     'agents',
     'agents known in the mesh',
     '  ampmesh agents\n  ampmesh agents --json | jq ".[].name"',
-  ).action(async (flags: LookFlags) => {
+  ).action(async (flags: NodeChoice) => {
     const agents = await readView<
       { name: string; did: string; node: string; isOnline: boolean; capabilities: string[] }[]
     >(firstNode(flags), '/agents');
@@ -92,7 +82,7 @@ export function addLookCommands(program: Command): void {
   )
     .option('--resend <id>', 'try a dead letter again')
     .option('--page <number>', `which ${mailPageLength} to show; JSON has all unless a page is named`)
-    .action(async (flags: LookFlags & { readonly resend?: string; readonly page?: string }) => {
+    .action(async (flags: NodeChoice & { readonly resend?: string; readonly page?: string }) => {
       const node = firstNode(flags);
       if (flags.resend !== undefined)
         return print(json(await readView(node, `/mail/${flags.resend}/resend`, { method: 'POST' })));
@@ -145,11 +135,11 @@ export function addLookCommands(program: Command): void {
     .action(discover);
 }
 
-function firstNode(flags: LookFlags, speaker: CommandSpeaker = 'operator'): NodeAccess {
+function firstNode(flags: NodeChoice, speaker: CommandSpeaker = 'operator'): NodeAccess {
   return findNodes(flags, speaker)[0]!;
 }
 
-interface EventsFlags extends LookFlags {
+interface EventsFlags extends NodeChoice {
   readonly follow?: boolean;
   readonly job?: string;
   readonly full?: boolean;
@@ -262,7 +252,7 @@ function aboutJob(events: readonly MeshEvent[], job: string): (event: MeshEvent)
 
 async function discover(
   text: string,
-  flags: LookFlags & {
+  flags: NodeChoice & {
     readonly explain?: boolean;
     readonly limit: string;
     readonly via?: string;

@@ -1,13 +1,11 @@
 /** What `graph`, `traces` and `why` share: asking a node about a space. */
 import type { Command } from 'commander';
+import type { NodeChoice } from '../local-nodes.ts';
 import { findNodes, type NodeAccess } from '../local-nodes.ts';
 import { readView } from '../node-client.ts';
+import { addNodeFlags } from '../node-flags.ts';
 
-export interface MemoryFlags {
-  readonly node?: string;
-  readonly token?: string;
-  readonly tokenFile?: string;
-  readonly json?: boolean;
+export interface MemoryFlags extends NodeChoice {
   readonly space: string;
 }
 
@@ -18,14 +16,6 @@ export interface MemoryView {
 
 export function addMemoryFlags(command: Command): Command {
   return addNodeFlags(command.option('--space <id>', 'the space', 'commons'));
-}
-
-export function addNodeFlags(command: Command): Command {
-  return command
-    .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
-    .option('--json', 'one line of JSON');
 }
 
 export function askSpace(

@@ -6,8 +6,8 @@ import { openAnswerFiles } from '../knowing/answer-files.ts';
 import { type AgentFlags, asAgent, findNamed } from '../knowing/as-agent.ts';
 import { findAsked } from '../knowing/remembering.ts';
 import { judgeTrial, readCases, scoreCase } from '../knowing/trial.ts';
+import { addNodeFlags } from '../node-flags.ts';
 import { json, note, print } from '../screen.ts';
-import { addNodeFlags } from './memory-access.ts';
 
 export function addRateCommands(program: Command): void {
   addNodeFlags(

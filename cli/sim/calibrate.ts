@@ -83,7 +83,7 @@ export function planLive(scenario: string, point: Point, seed: number): LivePlan
       'AMP-1903',
       `Live mode runs gossip scenarios; ${file.name} is one of the model ${file.model.name}.`,
     );
-  return planGossip(resolveScenario(file, point) as unknown as GossipScenario, seed);
+  return planGossip(resolveScenario(file, point) as GossipScenario, seed);
 }
 
 /** Run until done or until an interrupt, which lets go of the worker processes. */

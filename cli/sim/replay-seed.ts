@@ -14,7 +14,7 @@ export interface Replayed {
 export function replaySeed(file: ScenarioFile, point: Point, seed: number, repeats: number): Replayed {
   const settings = resolveScenario(file, point);
   if (file.model === peersModel) {
-    const scenario = settings as unknown as PeersScenario;
+    const scenario = settings as PeersScenario;
     const outcome = compareRuns((log) => {
       const { result, world } = runPeers(scenario, seed, { log });
       for (const [figure, value] of Object.entries(result.metrics))

@@ -50,7 +50,7 @@ async function runBoth(
   }: { readonly point: Point; readonly seeds: readonly number[]; readonly isJson: boolean },
 ): Promise<void> {
   const { checkLiveAgents, runLiveAgents } = await import('./live-agents.ts');
-  const scenario = resolveScenario(file, point) as unknown as PeersScenario;
+  const scenario = resolveScenario(file, point) as PeersScenario;
   checkLiveAgents(scenario);
   const callModel = createModelCaller(file.path);
   const desk = new SimModelDesk(callModel);

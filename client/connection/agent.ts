@@ -125,7 +125,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
 
   function dispatch(message: Record<string, unknown>): void {
     const isTalk = typeof message.sig === 'string' && !isChannelType(String(message.type));
-    if (isTalk) return open(message as unknown as Delivered, emitMessage);
+    if (isTalk) return open(message as Delivered, emitMessage);
     dispatchWord(message);
     if (message.type !== 'ping' && message.type !== 'pong') init.hear?.(message);
   }
@@ -138,8 +138,8 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
 
   async function openLong(message: Delivered): Promise<Delivered> {
     try {
-      const given = message as unknown as JsonObject & LongDelivery;
-      return (await unpackLong(given, blobPort)) as unknown as Delivered;
+      const given = message as JsonObject & LongDelivery;
+      return (await unpackLong(given, blobPort)) as Delivered;
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       const what = `Of message ${message.id} only the beginning could be read: ${reason}`;
@@ -166,7 +166,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
         return void connection.send({ type: 'pong', nonce: message.nonce });
       default:
         // Anything else is a word of a newer node to newer clients.
-        if (isChannelType(String(message.type))) emit('channel', message as unknown as ChannelEnvelope);
+        if (isChannelType(String(message.type))) emit('channel', message as ChannelEnvelope);
     }
   }
 

@@ -29,7 +29,7 @@ export interface ThreadSummary {
 }
 
 /** What a summariser gets: the entries in their order, each with its author. */
-export interface SummaryRequest {
+export type SummaryRequest = {
   readonly from: Did;
   readonly entries: readonly {
     readonly id: string;
@@ -115,7 +115,7 @@ export function serveSummaries(
   async function answerRequest(message: Delivered): Promise<void> {
     if (message.type !== 'question' || typeof message.content !== 'object') return;
     if (message.content.kind !== 'summary-request') return;
-    const { entries } = message.content as unknown as SummaryRequest;
+    const { entries } = message.content as SummaryRequest;
     const from = message.from as Did;
     const text = await summarise({ from, entries });
     await agent.send({ type: 'answer', to: from, parent: message.id, content: { kind: 'summary', text } });

@@ -8,8 +8,7 @@
  * @see Shehory and Kraus, Methods for task allocation via agent coalition formation, 1998
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
-import { type Amount, amountMax } from '../../protocol/budget/amount.ts';
-import { amountKinds, type Ceiling, createLedger, type LedgerInput } from '../../protocol/budget/index.ts';
+import type { LedgerInput } from '../../protocol/budget/index.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import { signingBytes } from '../../protocol/canonical.ts';
 import {
@@ -22,12 +21,11 @@ import {
   outcomeDomain,
   type TeamOutcome,
   type UnsignedOutcome,
-  type WorkItem,
 } from '../../protocol/coalition/index.ts';
 import type { Result } from '../../protocol/contract-net/index.ts';
 import type { WorkWord } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
-import { type AgentStore, createMachineTimers, createMemoryStore, makeId } from '../connection/index.ts';
+import { type AgentStore, createMachineTimers, createMemoryStore } from '../connection/index.ts';
 import { followSpace } from '../space/index.ts';
 import {
   gatherBids,
@@ -39,32 +37,20 @@ import {
 } from './coalition-call.ts';
 import type { Coalition, CoalitionEnd, CoalitionInit, ItemResult, ItemVerdict } from './coalition-types.ts';
 import { giveToWorkers, type Hired, hirePlain } from './hired-seat.ts';
+import {
+  callBucket,
+  loadResults,
+  openLedger,
+  resultBucket,
+  type SavedCall,
+  toCall,
+} from './saved-coalition.ts';
 import { openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
 import { createVoice, toInput } from './voice.ts';
 
 /** Judgement: several turns of a busy node. */
 const closingMsMax = 2_000;
-
-const callBucket = 'coalition-call';
-const resultBucket = 'coalition-result';
-
-/** What a restart needs beside the machine's own state. */
-interface SavedCall {
-  readonly coalition: MessageId;
-  readonly goal: string;
-  readonly items: readonly WorkItem[];
-  readonly budget: Ceiling;
-  readonly sizeMax: number;
-  readonly formingMs: number;
-  readonly leaseMs: number;
-  readonly itemMs: number;
-  readonly endsAt: number;
-  readonly depth: number;
-  readonly policy: Readonly<Record<string, unknown>> | undefined;
-  /** Who works for the asker's own seat. */
-  readonly hired?: Hired | undefined;
-}
 
 /**
  * Call for places, choose the team, and set it to work. Resolves when the team was chosen and invited; `ended` says
@@ -91,20 +77,6 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
   const running = runCoalition(agent, { ...call, hired: plain?.hired }, init, ratings);
   running.step({ type: 'form-team', atMs: Date.now(), candidates });
   return running.coalition;
-}
-
-function toCall(init: CoalitionInit): SavedCall {
-  const items = init.skills.map((one) => ({
-    task: makeId(),
-    ...(typeof one === 'string' ? { skill: one } : one),
-  }));
-  return {
-    ...{ coalition: makeId(), goal: init.goal, items, budget: init.budget ?? {} },
-    sizeMax: init.sizeMax ?? items.length,
-    ...{ formingMs: init.formingMs ?? 3_000, leaseMs: init.leaseMs ?? 5_000 },
-    ...{ itemMs: init.itemMs ?? 60_000, endsAt: Date.now() + (init.endMs ?? 300_000) },
-    ...{ depth: init.depth ?? 0, policy: init.policy },
-  };
 }
 
 export type ResumeInit = Pick<CoalitionInit, 'judge' | 'onEvent'> & { readonly store: AgentStore };
@@ -280,7 +252,7 @@ function runCoalition(
     account({ type: 'close-ledger', atMs: Date.now() });
     timers.cancelAll();
     ending();
-    const said = { ...effect.body, outcome: outcome as unknown as Record<string, unknown> };
+    const said = { ...effect.body, outcome: outcome as Record<string, unknown> };
     const inSpace = new Set(space.members());
     const outside = effect.to.filter((to) => !inSpace.has(to) || to === agent.did);
     voice.say(outside, { type: 'dissolve', body: said });
@@ -385,21 +357,6 @@ const partialScore = 0.5;
 /** What is complete is good; what stopped early is taken as what there is. */
 function acceptAll({ complete }: ItemResult): ItemVerdict {
   return { verdict: 'accept', quality: complete ? 1 : partialScore };
-}
-
-function loadResults(store: AgentStore, { coalition }: SavedCall): Map<string, ItemResult> {
-  const rows = store.keys(resultBucket).filter((key) => key.startsWith(`${coalition}/`));
-  const results = rows.map((key) => JSON.parse(store.load(resultBucket, key)!) as ItemResult);
-  return new Map(results.map((result) => [`${result.task}/${result.fencing}`, result]));
-}
-
-function openLedger(store: AgentStore, { coalition, budget }: SavedCall) {
-  const saved = store.load('ledger', coalition);
-  const granted = Object.fromEntries(amountKinds.map((kind) => [kind, budget[kind] ?? amountMax]));
-  return createLedger({
-    ...{ key: coalition, granted: granted as unknown as Amount },
-    ...(saved === undefined ? {} : { saved }),
-  });
 }
 
 async function signOutcome(agent: Agent, outcome: UnsignedOutcome): Promise<UnsignedOutcome | TeamOutcome> {

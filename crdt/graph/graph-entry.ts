@@ -48,7 +48,7 @@ export type RelationKind = (typeof relationKinds)[number];
 export const stances = ['support', 'dispute', 'abstain'] as const;
 export type Stance = (typeof stances)[number];
 
-export interface EntityBody {
+export type EntityBody = {
   readonly type: EntityType;
   readonly text: string;
   readonly subject?: string;
@@ -73,7 +73,7 @@ export interface EntityBody {
   readonly at?: number;
 }
 
-export interface RelationBody {
+export type RelationBody = {
   readonly kind: RelationKind;
   /** Ids of entities. */
   readonly from: string;
@@ -81,7 +81,7 @@ export interface RelationBody {
   readonly at?: number;
 }
 
-export interface AttestationBody {
+export type AttestationBody = {
   /** Id of the entity. */
   readonly target: string;
   readonly stance: Stance;
@@ -98,7 +98,7 @@ export interface RetractionBody {
   readonly at?: number;
 }
 
-export interface ResolutionBody {
+export type ResolutionBody = {
   /** Id of the conflict. */
   readonly conflict: string;
   /** Id of the entity to keep. */
@@ -108,7 +108,7 @@ export interface ResolutionBody {
 }
 
 /** A claim of another author, repeated. */
-export interface QuoteBody {
+export type QuoteBody = {
   /** Id of the entity. */
   readonly target: string;
   readonly body: EntityBody;
@@ -160,7 +160,7 @@ function findWrongEntityField(body: Fields): string | undefined {
 export function readEntity(value: EntryValue | undefined): EntityBody | undefined {
   const body = fieldsOf(value);
   return body !== undefined && findWrongEntityField(body) === undefined
-    ? (body as unknown as EntityBody)
+    ? (body as EntityBody)
     : undefined;
 }
 
@@ -172,7 +172,7 @@ export function readRelation(value: EntryValue | undefined): RelationBody | unde
     isText(body.from, idLengthMax) &&
     isText(body.to, idLengthMax) &&
     isTimeOrNone(body.at);
-  return isWhole ? (body as unknown as RelationBody) : undefined;
+  return isWhole ? (body as RelationBody) : undefined;
 }
 
 export function readAttestation(value: EntryValue | undefined): AttestationBody | undefined {
@@ -186,7 +186,7 @@ export function readAttestation(value: EntryValue | undefined): AttestationBody 
     isTextOrNone(body.model, texts.model) &&
     isTextOrNone(body.content, 64) &&
     isTimeOrNone(body.at);
-  return isWhole ? (body as unknown as AttestationBody) : undefined;
+  return isWhole ? (body as AttestationBody) : undefined;
 }
 
 export function readRetraction(value: EntryValue | undefined): RetractionBody | undefined {
@@ -203,7 +203,7 @@ export function readResolution(value: EntryValue | undefined): ResolutionBody | 
     isText(body.keep, idLengthMax) &&
     isTextOrNone(body.reason, 1_024) &&
     isTimeOrNone(body.at);
-  return isWhole ? (body as unknown as ResolutionBody) : undefined;
+  return isWhole ? (body as ResolutionBody) : undefined;
 }
 
 export function readQuote(value: EntryValue | undefined): QuoteBody | undefined {
@@ -212,7 +212,7 @@ export function readQuote(value: EntryValue | undefined): QuoteBody | undefined 
     quote !== undefined &&
     isText(quote.target, idLengthMax) &&
     readEntity(quote.body as EntryValue | undefined) !== undefined;
-  return isWhole ? (quote as unknown as QuoteBody) : undefined;
+  return isWhole ? (quote as QuoteBody) : undefined;
 }
 
 function isText(value: unknown, lengthMax: number): boolean {

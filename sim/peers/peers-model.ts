@@ -50,7 +50,7 @@ export const peersModel: ScenarioModel = {
   ownMetricsKeys: ['behaviour', 'program'],
   program: loadProgram,
   run: (settings, seed, program) =>
-    runPeers(settings as unknown as PeersScenario, seed, program === undefined ? {} : { program }).result,
+    runPeers(settings as PeersScenario, seed, program === undefined ? {} : { program }).result,
 };
 
 export interface PeersRunInit {

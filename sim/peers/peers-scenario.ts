@@ -29,7 +29,7 @@ import { drawSettings, type Population, populationField, settingsField } from '.
 import { type TopologySettings, topologyField } from './topology.ts';
 import type { WorkloadSettings } from './workload.ts';
 
-export interface PeersScenario {
+export type PeersScenario = {
   readonly peers: number;
   readonly network: LinkSettings;
   /** Default by size: {@link chooseIndex}. */
@@ -147,7 +147,7 @@ const behaviourKeys = [
 /** Contradictions, and a behaviour that cannot be run. */
 export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) => {
   checkFaults(settings, fail);
-  const scenario = settings as unknown as PeersScenario;
+  const scenario = settings as PeersScenario;
   const { program, behaviour = program } = scenario;
   const unfit = program === undefined ? undefined : behaviourKeys.find((key) => key in settings);
   if (unfit !== undefined) fail(unfit, `\`${unfit}\` does not go with \`program\``, 'Remove one of the two.');

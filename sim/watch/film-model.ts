@@ -13,7 +13,7 @@ export function filmModel(model: ScenarioModel, show: Show): ScenarioModel {
   return {
     ...model,
     run(settings, seed, program) {
-      const scenario = settings as unknown as PeersScenario;
+      const scenario = settings as PeersScenario;
       let camera: PeersCamera | undefined;
       try {
         return runPeers(scenario, seed, {

@@ -37,8 +37,6 @@ export interface BookedTask {
 /** Judgement: a long conversation. */
 const historyMax = 100;
 
-export type TaskBook = ReturnType<typeof openTaskBook>;
-
 export function hasEnded({ status }: Pick<BookedTask, 'status'>): boolean {
   return endStates.some((state) => status.state === `TASK_STATE_${state}`);
 }

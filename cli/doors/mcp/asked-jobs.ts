@@ -26,8 +26,6 @@ export interface AssistantJob {
 const runningMax = 16;
 const stepsMax = 200;
 
-export type AskedJobs = ReturnType<typeof openAskedJobs>;
-
 export function openAskedJobs(
   { store, onProblem }: DoorCaller,
   delegate: Delegate,

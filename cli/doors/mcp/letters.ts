@@ -58,8 +58,6 @@ const taskEndTypes = new Set<string>(['result', 'failure', 'decline']);
 const textCharsMax = 1_000_000;
 const mailListedMax = 1_000;
 
-export type Letters = ReturnType<typeof openLetters>;
-
 export function openLetters(store: AgentStore, self: string) {
   const inbox = openDoorRows<InboxLetter>(store, 'mcp-inbox', (letter) => letter.isRead);
   const sent = openDoorRows<SentLetter>(store, 'mcp-sent', () => true);

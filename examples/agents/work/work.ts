@@ -176,7 +176,7 @@ function fitData(data: WorkedPart['data']): WorkedPart['data'] {
     list.length = Math.floor(list.length / 2);
     cuts += 1;
   }
-  return { ...copy, ...(cuts > 0 ? { shortened: cuts } : {}) } as unknown as WorkedPart['data'];
+  return { ...copy, ...(cuts > 0 ? { shortened: cuts } : {}) } as WorkedPart['data'];
 }
 
 function largestList(value: unknown): unknown[] | null {

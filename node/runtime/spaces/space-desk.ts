@@ -107,7 +107,7 @@ export class SpaceDesk implements TimerOwner {
 
   #send(node: NodeId, packet: SpacePacket): void {
     if (packet.kind !== 'entries') {
-      const body = packet as unknown as PacketOf<'space'>['body'];
+      const body = packet as PacketOf<'space'>['body'];
       return this.#core.transport.send(node, encodePacket({ packet: 'space', attachments: [], body }));
     }
     const authors = packet.texts.map((text) => (JSON.parse(text) as { from: Did }).from);

@@ -44,7 +44,7 @@ export class DraftDesk {
   #openSigned(agent: LocalAgent, draft: Draft): Checked<() => SealedEnvelope> {
     if (draft.from !== agent.did)
       return refuse('AMP-1101', 'A signed message must be from the agent that sends it.', 'from');
-    const opened = this.#parts.whereabouts.envelopes.open(draft as unknown as JsonObject);
+    const opened = this.#parts.whereabouts.envelopes.open(draft as JsonObject);
     if (!opened.ok) return opened;
     const invited = isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
     return invited?.ok === false ? invited : accept(() => opened.value);
@@ -55,7 +55,7 @@ export class DraftDesk {
     const invited = isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
     if (invited?.ok === false) return invited;
     const members =
-      invited === undefined ? {} : { members: invited.value as unknown as Record<string, unknown> };
+      invited === undefined ? {} : { members: invited.value as Record<string, unknown> };
     try {
       const said = this.#withDigest(
         agent,

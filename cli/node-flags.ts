@@ -1,0 +1,10 @@
+/** The flags of every command that asks a node. */
+import type { Command } from 'commander';
+
+export function addNodeFlags(command: Command, token = 'its token'): Command {
+  return command
+    .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
+    .option('--token <token>', `${token} (AMPMESH_TOKEN)`)
+    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .option('--json', 'one line of JSON');
+}

@@ -1,0 +1,58 @@
+/** What the asker of a coalition keeps in its store, so that its next start carries on. */
+import type { MessageId } from '../../protocol/brand.ts';
+import { type Amount, amountMax } from '../../protocol/budget/amount.ts';
+import { amountKinds, type Ceiling, createLedger } from '../../protocol/budget/index.ts';
+import type { WorkItem } from '../../protocol/coalition/index.ts';
+import { type AgentStore, makeId } from '../connection/index.ts';
+import type { CoalitionInit, ItemResult } from './coalition-types.ts';
+import type { Hired } from './hired-seat.ts';
+
+export const callBucket = 'coalition-call';
+
+export const resultBucket = 'coalition-result';
+
+/** What a restart needs beside the machine's own state. */
+export interface SavedCall {
+  readonly coalition: MessageId;
+  readonly goal: string;
+  readonly items: readonly WorkItem[];
+  readonly budget: Ceiling;
+  readonly sizeMax: number;
+  readonly formingMs: number;
+  readonly leaseMs: number;
+  readonly itemMs: number;
+  readonly endsAt: number;
+  readonly depth: number;
+  readonly policy: Readonly<Record<string, unknown>> | undefined;
+  /** Who works for the asker's own seat. */
+  readonly hired?: Hired | undefined;
+}
+
+export function toCall(init: CoalitionInit): SavedCall {
+  const items = init.skills.map((one) => ({
+    task: makeId(),
+    ...(typeof one === 'string' ? { skill: one } : one),
+  }));
+  return {
+    ...{ coalition: makeId(), goal: init.goal, items, budget: init.budget ?? {} },
+    sizeMax: init.sizeMax ?? items.length,
+    ...{ formingMs: init.formingMs ?? 3_000, leaseMs: init.leaseMs ?? 5_000 },
+    ...{ itemMs: init.itemMs ?? 60_000, endsAt: Date.now() + (init.endMs ?? 300_000) },
+    ...{ depth: init.depth ?? 0, policy: init.policy },
+  };
+}
+
+export function loadResults(store: AgentStore, { coalition }: SavedCall): Map<string, ItemResult> {
+  const rows = store.keys(resultBucket).filter((key) => key.startsWith(`${coalition}/`));
+  const results = rows.map((key) => JSON.parse(store.load(resultBucket, key)!) as ItemResult);
+  return new Map(results.map((result) => [`${result.task}/${result.fencing}`, result]));
+}
+
+export function openLedger(store: AgentStore, { coalition, budget }: SavedCall) {
+  const saved = store.load('ledger', coalition);
+  const granted = Object.fromEntries(amountKinds.map((kind) => [kind, budget[kind] ?? amountMax]));
+  return createLedger({
+    ...{ key: coalition, granted: granted as Amount },
+    ...(saved === undefined ? {} : { saved }),
+  });
+}
