@@ -6,7 +6,7 @@ import type { Heard, Said } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import { addCareCommands } from '../agent-care/index.ts';
-import { startOwnNode } from '../agent-care/own-node.ts';
+import { startOwnNode } from '../agent-care/start-local-node.ts';
 import type { AgentKind, AgentWay } from '../agent-file/agent-kind.ts';
 import { runKind } from '../agent-file/run-kind.ts';
 import { memberWay } from '../doors/members/member-way.ts';

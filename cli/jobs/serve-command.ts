@@ -1,5 +1,5 @@
 /** `ampmesh queue serve`: any program as a worker, started once for each task, without a shell. */
-import { spawn } from 'node:child_process';
+
 import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
@@ -10,6 +10,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { createFileNames } from '../ask/file-names.ts';
+import { checkStartable } from '../doors/members/command-worker.ts';
+import { runToEnd } from '../doors/members/member-process.ts';
 import { findNodes } from '../local-nodes.ts';
 import { note } from '../screen.ts';
 import { type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
@@ -19,10 +21,8 @@ export interface ServeFlags extends PersonFlags {
   readonly checkpoint?: string;
 }
 
-/** Of a failed program's stderr, the end is its attempt's error. */
-const errorTailLength = 400;
-
 export async function serveCommand(name: string, words: readonly string[], flags: ServeFlags): Promise<void> {
+  checkStartable(words[0] ?? '');
   const concurrency = readWhole('--concurrency', flags.concurrency);
   const checkpointMs = readSpanMs('--checkpoint', flags.checkpoint);
   const agent = await connectAgent({
@@ -40,13 +40,10 @@ export async function serveCommand(name: string, words: readonly string[], flags
   try {
     const worker = agent.queue(name).serve<string>(
       (task) =>
-        runInFolder(agent, task, words).catch((error: NodeJS.ErrnoException) => {
-          if (
-            error.syscall?.startsWith('spawn ') === true &&
-            ['ENOENT', 'EACCES'].includes(error.code ?? '')
-          ) {
-            // No fault of the task: a mistyped program must not turn the queue into dead letters.
-            unstartable = new AmpError('AMP-1502', `"${words[0]}" cannot be started (${error.code}).`);
+        runInFolder(agent, task, words).catch((error: Error) => {
+          if (error.cause === 'ENOENT' || error.cause === 'EACCES') {
+            // No fault of the task: a missing interpreter must not turn the queue into dead letters.
+            unstartable = new AmpError('AMP-2205', `"${words[0]}": ${error.message}.`);
             void worker.stop({ giveBack: true });
           } else note(`${task.id} attempt ${task.attempt}: ${error.message}`);
           throw error;
@@ -129,42 +126,15 @@ export async function runInFolder(
   }
 }
 
-function runProgram(
-  task: QueuedTask<unknown, string>,
-  [program, ...args]: readonly string[],
-  places: object,
+async function runProgram(
+  { id, attempt, value, signal }: QueuedTask<unknown, string>,
+  words: readonly string[],
+  places: Readonly<Record<string, string>>,
 ): Promise<string> {
-  task.signal.throwIfAborted();
-  const { promise, resolve, reject } = Promise.withResolvers<string>();
-  const text = typeof task.value === 'string' ? task.value : JSON.stringify(task.value ?? null);
-  // In a group of its own: Ctrl-C lets it finish, and its end is the end of all that it started.
-  const child = spawn(
-    program!,
-    args.map((word) => (word === '{}' ? text : word)),
-    {
-      env: { ...process.env, ...places, TASK_ID: task.id, TASK_ATTEMPT: String(task.attempt) },
-      detached: true,
-    },
-  );
-  function end(reason: unknown): void {
-    reject(reason);
-    if (child.pid !== undefined && child.exitCode === null && child.signalCode === null)
-      process.kill(-child.pid, 'SIGKILL');
-  }
-  let [output, errors] = ['', ''];
-  child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-    if (output.length <= limits.longBytesMax) output += chunk;
-    else end(new Error('printed more than 64 MiB: write files to $TASK_OUT instead'));
-  });
-  child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
-    errors = `${errors}${chunk}`.slice(-errorTailLength);
-  });
-  // A program need not read its input.
-  child.stdin.on('error', () => undefined).end(`${text}\n`);
-  task.signal.addEventListener('abort', () => end(task.signal.reason));
-  child.on('error', reject).on('close', (code, signal) => {
-    if (code === 0) resolve(output.replace(/\r?\n$/, ''));
-    else reject(new Error(`ended with ${code ?? signal}${errors.trim() === '' ? '' : `: ${errors.trim()}`}`));
-  });
-  return promise;
+  const line = typeof value === 'string' ? value : JSON.stringify(value ?? null);
+  const command = words.map((word, at) => (at > 0 && word === '{}' ? line : word));
+  const env = { ...places, TASK_ID: id, TASK_ATTEMPT: String(attempt) };
+  const advice = 'write files to $TASK_OUT instead';
+  const printed = await runToEnd(command, { line, env, signal, bytesMax: limits.longBytesMax, advice });
+  return printed.replace(/\r?\n$/, '');
 }

@@ -7,6 +7,7 @@ import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import { fromStore, reasonOf } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceText } from '../../../protocol/fence.ts';
+import { startLastingNode } from '../../agent-care/start-local-node.ts';
 import { keepKey } from '../../agent-file/agent-home.ts';
 import { checkAttachments, upload } from '../../ask/attachments.ts';
 import { findNodes, listLocalNodes, type NodeChoice } from '../../local-nodes.ts';
@@ -15,7 +16,6 @@ import { saveFile } from '../fetch-file.ts';
 import { type Assistant, openAssistant } from './assistant.ts';
 import { openAssistantHome } from './assistant-home.ts';
 import { describeWaiting, originOf } from './describe.ts';
-import { startLastingNode } from './lasting-node.ts';
 import { type AssistantDisk, createAssistantServer } from './server.ts';
 
 export interface McpFlags extends NodeChoice {

@@ -4,7 +4,7 @@ import { delimiter, join, parse } from 'node:path';
 import type { TeamContent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { OutsideTask, OutsideWorker } from './member-kind.ts';
-import { startMemberProcess } from './member-process.ts';
+import { runToEnd } from './member-process.ts';
 
 /** Judgement: more belongs into a file. */
 const printedBytesMax = 16 * 2 ** 20;
@@ -12,10 +12,15 @@ const printedBytesMax = 16 * 2 ** 20;
 /** @throws AmpError AMP-2205 for a command that cannot be started */
 export function openCommandWorker(command: readonly string[]): OutsideWorker {
   const [program = '', script = ''] = command;
-  const trouble = process.platform === 'win32' ? undefined : findStartTrouble(program);
-  if (trouble !== undefined) throw new AmpError('AMP-2205', `"${program}" ${trouble}.`);
+  checkStartable(program);
   const { name } = parse(!program.includes('./') && existsSync(script) ? script : program);
   return { name, concurrencyMax: 4, work: (task) => runFor(command, task) };
+}
+
+/** @throws AmpError AMP-2205 */
+export function checkStartable(program: string): void {
+  const trouble = process.platform === 'win32' ? undefined : findStartTrouble(program);
+  if (trouble !== undefined) throw new AmpError('AMP-2205', `"${program}" ${trouble}.`);
 }
 
 function findStartTrouble(program: string): string | undefined {
@@ -38,29 +43,15 @@ async function runFor(
   { work, text, files, out }: OutsideTask,
 ): Promise<TeamContent> {
   const { id, from, content, deadlineAt, isResumed, revise, signal } = work;
-  const running = startMemberProcess(command, { signal });
-  running.stdin.end(
-    `${JSON.stringify({ id, from, text, content, files, out, deadlineAt, isResumed, revise })}\n`,
+  const line = JSON.stringify({ id, from, text, content, files, out, deadlineAt, isResumed, revise });
+  const advice = 'write that into the folder `out`';
+  return readPrinted(
+    (await runToEnd(command, { line, signal, bytesMax: printedBytesMax, advice })).trimEnd(),
   );
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  running.stdout.on('data', (chunk: Buffer) => {
-    bytes += chunk.length;
-    if (bytes > printedBytesMax) running.stop();
-    else chunks.push(chunk);
-  });
-  const failure = await running.failure;
-  if (bytes > printedBytesMax)
-    throw new Error('it printed more than 16 MiB: write that into the folder `out`');
-  if (failure !== undefined) throw new Error(failure);
-  return readPrinted(Buffer.concat(chunks));
 }
 
 /** A JSON object is data; all else is text. */
-function readPrinted(bytes: Buffer): TeamContent {
-  const text = new TextDecoder(bytes.toString('hex', 0, 2) === 'fffe' ? 'utf-16le' : 'utf-8')
-    .decode(bytes)
-    .trimEnd();
+function readPrinted(text: string): TeamContent {
   try {
     return text.trimStart().startsWith('{') ? (JSON.parse(text) as Record<string, unknown>) : text;
   } catch {
