@@ -56,7 +56,9 @@ async function change(flags: OperatorFlags, wanted: object): Promise<void> {
   printMembers(changed);
   printUnheard(changed.unheard);
   if ('change' in wanted && wanted.change === 'remove')
-    print('If it kept jobs and queues, fewer keepers may now be lost: "ampmesh doctor" says how many.');
+    print(
+      'If it kept jobs and queues, fewer keepers may now be lost: "ampmesh queue keepers" says how many.',
+    );
 }
 
 function printMembers({ nodes, invitedOnly }: MeshMembers): void {

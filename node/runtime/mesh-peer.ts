@@ -113,7 +113,7 @@ function makeRooms(components: MeshPeerComponents, init: MeshPeerInit): Rooms {
     { core, whereabouts, spaces, handover, vectors, dense: capabilities.dense, speaker: above },
     init,
   );
-  const keeping = new KeepingRoom(core, init);
+  const keeping = new KeepingRoom(core, tokens, init);
   const talk = new TalkRoom(
     { core, whereabouts, delivery, spaces, handover, capabilities, experience, deciding, memory, keeping },
     init,

@@ -16,7 +16,7 @@ export function findKeeperProblems(keeping: KeepingRoom): readonly Problem[] {
       kind: 'keepers',
       level: spare > 0 ? 'note' : 'fault',
       what: `${describeKeeping(counts)} Silent: ${silent.join(', ')}.`,
-      todo: `Start what is down. If it is gone or removed for good, ${otherwise}.`,
+      todo: `Start what is down. If it is gone for good, ${otherwise}.`,
     },
   ];
 }

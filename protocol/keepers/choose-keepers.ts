@@ -5,16 +5,22 @@ export interface KeeperFacts {
   readonly keepers: readonly NodeId[];
   /** Keepers that have been silent for long. */
   readonly gone: readonly NodeId[];
+  /** Keepers that an operator has removed from the mesh: nobody waits for them. */
+  readonly removed: readonly NodeId[];
   /** Other nodes that could keep, best first. */
   readonly spare: readonly NodeId[];
 }
 
 export const keepersMax = 5;
-/** A group that had three never goes below: a keeper that comes back makes it whole again. */
+/** Silence never takes a group below three: a keeper that comes back makes it whole again. */
 const shrunkMin = 3;
 
 /** An even number bears no more losses than the odd one below it, so the group aims at one, three or five. */
-export function planKeepers({ keepers, gone, spare }: KeeperFacts): { add?: NodeId; remove?: NodeId } {
+export function planKeepers({ keepers, gone, removed, spare }: KeeperFacts): {
+  add?: NodeId;
+  remove?: NodeId;
+} {
+  if (removed[0] !== undefined) return { remove: removed[0] };
   const liveCount = keepers.length - gone.length;
   const possible = Math.min(keepersMax, liveCount + spare.length);
   const wanted = possible % 2 === 0 ? possible - 1 : possible;

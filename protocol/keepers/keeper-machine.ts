@@ -57,6 +57,8 @@ export interface KeptServiceParts {
 
 export interface KeeperMachineInit<Service> extends GroupFinderInit {
   readonly createService: (parts: KeptServiceParts) => Service;
+  /** Whether an operator has shut the node out of the mesh. */
+  readonly isRemoved: (node: NodeId) => boolean;
   /** Folded entries that stay for keepers that are behind, in characters. @default 32 Mi */
   readonly foldedLengthMax?: number | undefined;
 }
@@ -66,6 +68,8 @@ interface Office<Service> {
   readonly rows: LeaderRows;
   readonly service: Service;
   readonly sinceTick: number;
+  /** The last entry that the end of a turn made. */
+  sealed: number;
   isLoaded: boolean;
   isOpen: boolean;
   isMoving: boolean;
@@ -254,18 +258,32 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
       isTrusted: (node) => this.isTrusted(node),
     });
     const isMoving = rows.get(movingKey) === this.group!.id;
-    return { leadership, rows, service, isMoving, sinceTick: this.#tick, isLoaded: false, isOpen: false };
+    return {
+      leadership,
+      rows,
+      service,
+      isMoving,
+      sinceTick: this.#tick,
+      sealed: 0,
+      isLoaded: false,
+      isOpen: false,
+    };
   }
 
   #lead(office: Office<Service>, atMs: number): void {
     const { leadership, rows, service } = office;
     office.isLoaded ||= service.load(atMs);
-    this.service?.beforeSeal(atMs);
-    rows.seal();
     leadership.countStored();
+    // What comes while an entry is on its way shares the next one, and with it one sync of each disk.
+    if (leadership.committed >= office.sealed || office.isMoving) {
+      this.service?.beforeSeal(atMs);
+      rows.seal();
+      office.sealed = this.disk.lastIndex;
+      leadership.countStored();
+    }
     rows.release();
     service.endTurn();
-    leadership.regroup(this.#candidates);
+    leadership.regroup(this.#candidates, this.#init.isRemoved);
     leadership.send();
     // A new group gathers its keepers before it promises anything.
     const isGathered = leadership.isSettled || this.#tick - office.sinceTick > 2 * keeperTicks.silence;

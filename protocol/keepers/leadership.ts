@@ -28,6 +28,8 @@ interface Follower {
   stored: number;
   copy: { readonly at: EntryPosition; readonly keepers: readonly NodeId[]; from: string } | undefined;
   isAwaited: boolean;
+  /** The last packet could not hold all that it lacks. */
+  isFarBehind: boolean;
   sentAtTick: number;
   heardAtTick: number;
   toldCommitted: number;
@@ -87,13 +89,16 @@ export class Leadership {
     if (word.kind === 'stored') {
       if (word.index <= follower.stored || word.index > lastIndex) return;
       Object.assign(follower, { after: word.index, stored: word.index, copy: undefined });
+      // Followers stand in the order of their confirmations.
+      this.#followers.delete(from);
+      this.#followers.set(from, follower);
     } else if (word.kind === 'copied') {
       if (copy?.at.index !== word.at.index || copy.from === word.to) return;
       copy.from = word.to;
     } else {
       const after = word.index ?? -1;
       if (copy !== undefined || after >= follower.after) return;
-      Object.assign(follower, { after, stored: Math.min(follower.stored, after - 1) });
+      Object.assign(follower, { after, stored: Math.min(follower.stored, after - 1), isFarBehind: true });
     }
     follower.isAwaited = false;
   }
@@ -109,13 +114,14 @@ export class Leadership {
   }
 
   /** Take one step towards the keepers that there should be. `candidates` answered lately, best first. */
-  regroup(candidates: readonly NodeId[]): void {
+  regroup(candidates: readonly NodeId[], isRemoved: (node: NodeId) => boolean): void {
     if (this.committed < this.#changeIndex) return;
     const { keepers } = this.#parts.disk;
     const { add, remove } = planKeepers({
       keepers,
       gone: keepers.filter((node) => !this.isHeard(node, keeperTicks.gone)),
-      spare: candidates.filter((node) => !keepers.includes(node)),
+      removed: keepers.filter((node) => node !== this.#parts.self && isRemoved(node)),
+      spare: candidates.filter((node) => !keepers.includes(node) && !isRemoved(node)),
     });
     if (this.#learner !== undefined && this.#learner !== add) this.#followers.delete(this.#learner);
     this.#learner = add;
@@ -130,11 +136,20 @@ export class Leadership {
     this.#changeIndex = this.append([], [...keepers, add]);
   }
 
-  /** One packet at a time is on its way to each: what comes meanwhile leaves together. */
+  /**
+   * One packet at a time is on its way to each: what comes meanwhile leaves together. The quickest that make a majority get
+   * each entry at once, the others once in a tick. So a quick one that stalls costs a tick, and is overtaken.
+   */
   send(): void {
-    const { lastIndex } = this.#parts.disk;
+    const { lastIndex, keepers } = this.#parts.disk;
+    const spare = [...this.#followers]
+      .filter(([node]) => keepers.includes(node))
+      .map(([, follower]) => follower)
+      .sort((a, b) => b.stored - a.stored)
+      .slice(Math.floor(keepers.length / 2));
     for (const [node, follower] of this.#followers) {
       const idleTicks = this.#tick - follower.sentAtTick;
+      if (idleTicks === 0 && spare.includes(follower) && !follower.isFarBehind) continue;
       const isUntold = follower.toldCommitted < this.committed && idleTicks > 0;
       const isDue = follower.isAwaited
         ? idleTicks >= keeperTicks.resend
@@ -154,6 +169,7 @@ export class Leadership {
       // Who is silent is only asked where it stands.
       Object.assign(follower, { after: disk.lastIndex, copy: undefined });
     } else if (follower.after < dropped.index) {
+      follower.isFarBehind = true;
       follower.copy ??= { at: disk.positionAt(disk.folded), keepers, from: '' };
       const { rows, to } = disk.readPage(follower.copy.from);
       const page = { ...follower.copy, keepers: [...follower.copy.keepers], to };
@@ -166,6 +182,7 @@ export class Leadership {
       if (entries.length > 0 && length > 2 * packetLength) break;
       entries.push(entry);
     }
+    follower.isFarBehind = follower.after + entries.length < disk.lastIndex;
     effects.send(
       node,
       { kind: 'append', group, term, after: disk.positionAt(follower.after), committed },
@@ -175,7 +192,13 @@ export class Leadership {
 
   #follow(node: NodeId): Follower {
     const follower = {
-      ...{ after: this.#parts.disk.lastIndex, stored: -1, copy: undefined, isAwaited: false },
+      ...{
+        after: this.#parts.disk.lastIndex,
+        stored: -1,
+        copy: undefined,
+        isAwaited: false,
+        isFarBehind: false,
+      },
       ...{ sentAtTick: this.#tick, heardAtTick: this.#tick, toldCommitted: 0 },
     };
     this.#followers.set(node, follower);

@@ -55,6 +55,18 @@ test('a silent keeper is named at each node, with how many more may be lost', ()
   expect(tell()).toEqual([]);
 });
 
+test('a keeper that is removed from the mesh leaves the group at once, also when nobody can take its place', () => {
+  const { world, join, findLeader } = createQueueWorld({ nodeCount: 3 });
+  join(0, 'q').call('add', some('a', 1));
+  const { node } = world.places[findLeader()]!;
+  const others = world.places.filter((place) => place.node !== node);
+  for (const { peer } of others) peer!.tokens.admit([{ node, admitted: false }]);
+  world.run(10_000);
+  const agent = join(others[0]!.index, 'q');
+  expect(agent.call('keepers')).toMatchObject([{ isHeard: true }, { isHeard: true }]);
+  expect(agent.call('stats')).toMatchObject([{ waiting: 1 }]);
+});
+
 test('a minority waits; its operator can give the others up, and they fall in when they come back', () => {
   const { world, join, crash, boot } = createQueueWorld({ nodeCount: 3 });
   const agent = join(0, 'q');

@@ -32,6 +32,8 @@ const answerSchema = z.object({
 const giveUpMs = 13_000;
 const recoverMs = 10_000;
 const resendMs = 1_500;
+/** How long a request waits for others to share its packet. Judgement: a few turns of a busy agent. */
+const gatherMs = 5;
 /** Of all requests that wait here, in characters. */
 const pendingLengthMax = 32 * 1024 * 1024;
 const pendingOverhead = 1_024;
@@ -44,6 +46,8 @@ export class CallRelay {
   #count = 0;
   #length = 0;
   #sentTo = '';
+  /** Answers since the last packet to the leader. */
+  #answeredCount = 0;
 
   constructor(core: PeerCore) {
     this.#core = core;
@@ -79,11 +83,19 @@ export class CallRelay {
     this.#due.add(id);
   }
 
+  /** Agents that were answered together mostly ask again together: the first waits a moment for the others. */
+  get gatherUntilMs(): number {
+    const [first] = this.#due;
+    if (first === undefined || this.#due.size >= this.#answeredCount) return 0;
+    return this.#pending.get(first)!.sendAtMs + gatherMs;
+  }
+
   /** The lines to send now: all of them when the leader is a new one. */
   drain({ id: group, term }: KeeperGroup, atMs: number): readonly string[] {
     const ids = this.#sentTo === `${group} ${term}` ? [...this.#due] : [...this.#pending.keys()];
     this.#sentTo = `${group} ${term}`;
     this.#due.clear();
+    if (ids.length > 0) this.#answeredCount = 0;
     return ids.map((id) => {
       const pending = this.#pending.get(id)!;
       const { agent, role, message, sinceMs, waitMs } = pending;
@@ -104,6 +116,7 @@ export class CallRelay {
     }
     const pending = this.#remove(id);
     if (pending === undefined) return;
+    this.#answeredCount += 1;
     const { request, do: what } = pending.message;
     const explain = { keeperCount: keepers.length, next, leader };
     pending.link?.send(

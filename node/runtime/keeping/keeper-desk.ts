@@ -13,6 +13,7 @@ import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import { judgeCall, type QueueRole, QueueService, readQueueRequest } from '../../../protocol/queue/index.ts';
 import { agentAccess, hasRight } from '../../rights/index.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
+import type { TokenDesk } from '../tokens/index.ts';
 import { type LocalAgent, sendError } from '../whereabouts/index.ts';
 import { createCallReader } from './call-reader.ts';
 import { CallRelay } from './call-relay.ts';
@@ -38,7 +39,11 @@ export class KeeperDesk implements TimerOwner {
   isStopped = false;
   #noted = '';
 
-  constructor(core: PeerCore, init: KeepingInit, sinceMs: number) {
+  constructor(
+    core: PeerCore,
+    init: KeepingInit,
+    { sinceMs, tokens }: { sinceMs: number; tokens: TokenDesk },
+  ) {
     this.#core = core;
     this.#relay = new CallRelay(core);
     const fetch = init.fetchKeptFile ?? ((_file, _from, done) => core.clock.defer(() => done()));
@@ -51,6 +56,7 @@ export class KeeperDesk implements TimerOwner {
       name: init.nodeName.slice(0, 64),
       trusted: (init.keepers ?? []) as readonly string[] as readonly NodeId[],
       peers: () => core.transport.peers(),
+      isRemoved: (node) => tokens.admissions.of(node) !== undefined && !tokens.admissions.admits(node),
       foldedLengthMax: init.keptEntriesLengthMax,
       createService: (parts) => new QueueService(parts, createCallReader(core, parts.isTrusted)),
     });
@@ -90,7 +96,8 @@ export class KeeperDesk implements TimerOwner {
     else for (const line of lines) this.#relay.hearAnswer(line, group);
   }
 
-  onTimer(_timer: string, atMs: number): void {
+  onTimer(timer: string, atMs: number): void {
+    if (timer === 'gather') return this.#openTurn();
     this.#isTicking = false;
     this.#files.tick(atMs);
     const isWanted = this.#relay.tick(this.machine.group, atMs);
@@ -150,6 +157,8 @@ export class KeeperDesk implements TimerOwner {
   #sendCalls(atMs: number): void {
     const { group } = this.machine;
     if (group?.leader === undefined) return;
+    const dueAtMs = this.#relay.gatherUntilMs;
+    if (dueAtMs > atMs) return this.#core.timers.apply('keepers', { type: 'set-timer', timer: 'gather', dueAtMs }, this);
     for (const lines of packLines(this.#relay.drain(group, atMs))) {
       const packet = { word: { kind: 'calls' }, lines } as const;
       if (group.leader === this.#core.self) this.hear(group.leader, packet);

@@ -15,22 +15,25 @@ import {
   rowPrefixes,
 } from '../../../protocol/queue/index.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
+import type { TokenDesk } from '../tokens/index.ts';
 import { KeeperDesk, type KeepingInit } from './keeper-desk.ts';
 
 export class KeepingRoom {
   readonly #core: PeerCore;
+  readonly #tokens: TokenDesk;
   readonly #init: KeepingInit;
   readonly #sinceMs: number;
   made: KeeperDesk | undefined;
 
-  constructor(core: PeerCore, init: KeepingInit) {
+  constructor(core: PeerCore, tokens: TokenDesk, init: KeepingInit) {
+    this.#tokens = tokens;
     this.#core = core;
     this.#init = init;
     this.#sinceMs = Math.max(0, core.clock.nowMs());
   }
 
   get desk(): KeeperDesk {
-    this.made ??= new KeeperDesk(this.#core, this.#init, this.#sinceMs);
+    this.made ??= new KeeperDesk(this.#core, this.#init, { sinceMs: this.#sinceMs, tokens: this.#tokens });
     return this.made;
   }
 
