@@ -76,7 +76,7 @@ const reasonLengthMax = 500;
  * from when it was written: a busy sender may come to writing it late.
  */
 export function listIntentions(ordered: readonly Envelope[]): readonly Intention[] {
-  return notesOf(ordered).flatMap(({ entry, content }) => {
+  return notesOf(ordered, 'intention').flatMap(({ entry, content }) => {
     const said = content.intention as { about?: unknown; untilMs?: unknown; forMs?: unknown } | undefined;
     const endMs = typeof said?.forMs === 'number' ? entry.at + said.forMs : said?.untilMs;
     if (typeof endMs !== 'number' || !Array.isArray(said?.about)) return [];
@@ -88,7 +88,7 @@ export function listIntentions(ordered: readonly Envelope[]): readonly Intention
 /** `{ blocked: { about, on } }`; an empty `on` takes it back. */
 export function listBlocked(ordered: readonly Envelope[]): readonly Blocked[] {
   const latest = new Map<string, Blocked>();
-  for (const { entry, content } of notesOf(ordered)) {
+  for (const { entry, content } of notesOf(ordered, 'blocked')) {
     const said = content.blocked as { about?: unknown; on?: unknown } | undefined;
     if (typeof said !== 'object' || said === null) continue;
     const one = { agent: entry.from as Did, about: namesIn(said.about), on: namesIn(said.on) };
@@ -99,7 +99,7 @@ export function listBlocked(ordered: readonly Envelope[]): readonly Blocked[] {
 
 /** `{ closing: { missing, concerns } }` */
 export function listClosings(ordered: readonly Envelope[]): readonly Closing[] {
-  return notesOf(ordered).flatMap(({ entry, content }) => {
+  return notesOf(ordered, 'closing').flatMap(({ entry, content }) => {
     const said = content.closing as { missing?: unknown; concerns?: unknown } | undefined;
     if (typeof said !== 'object' || said === null) return [];
     const [missing, concerns] = [namesIn(said.missing), namesIn(said.concerns)];
@@ -109,7 +109,7 @@ export function listClosings(ordered: readonly Envelope[]): readonly Closing[] {
 
 /** `{ gaveUp: { about, reason, budget? } }`, by a member for itself, or by the asker for an agent that it hired. */
 export function listGaveUps(ordered: readonly Envelope[], asker: Did | undefined): readonly GaveUp[] {
-  return notesOf(ordered).flatMap(({ entry, content }) => {
+  return notesOf(ordered, 'gaveUp').flatMap(({ entry, content }) => {
     const said = content.gaveUp as { about?: unknown; reason?: unknown; budget?: unknown } | undefined;
     if (typeof said !== 'object' || said === null) return [];
     const about = namesIn(said.about);
@@ -135,7 +135,7 @@ export function speakerOf(
 
 /** `{ confirmed: { contribution, on } }` */
 export function listConfirmations(ordered: readonly Envelope[]): readonly Confirmation[] {
-  return notesOf(ordered).flatMap(({ entry, content }) => {
+  return notesOf(ordered, 'confirmed').flatMap(({ entry, content }) => {
     const said = content.confirmed as { contribution?: unknown; on?: unknown } | undefined;
     if (typeof said !== 'object' || said === null || typeof said.contribution !== 'string') return [];
     return [{ author: entry.from as Did, contribution: said.contribution, on: namesIn(said.on) }];
@@ -167,10 +167,12 @@ function teamOf(goal: EnvelopeOf<'broadcast'>): {
   return typeof team === 'object' && team !== null ? team : {};
 }
 
-function notesOf(ordered: readonly Envelope[]) {
-  return ordered.flatMap((entry) =>
-    entry.type === 'progress' && typeof entry.content === 'object' ? [{ entry, content: entry.content }] : [],
-  );
+function notesOf(ordered: readonly Envelope[], kind: string) {
+  const notes = [];
+  for (const entry of ordered)
+    if (entry.type === 'progress' && typeof entry.content === 'object' && kind in entry.content)
+      notes.push({ entry, content: entry.content });
+  return notes;
 }
 
 function namesIn(value: unknown): readonly string[] {

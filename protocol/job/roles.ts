@@ -69,20 +69,26 @@ export function holderOf(view: JobView, about: string, nowMs: number): Did | und
   return runningIntentions(view, nowMs).find((one) => one.about.includes(about))?.agent;
 }
 
-export function runningIntentions(view: JobView, nowMs: number): readonly Intention[] {
-  // An agent that announces again extends its own lease and keeps its place.
-  const first = new Map<string, Intention>();
-  for (const one of view.intentions) {
+/** Hours of work leave thousands of announcements, and each view is asked many times. */
+const leasesOf = new WeakMap<readonly Intention[], readonly Intention[]>();
+
+export function runningIntentions({ intentions }: JobView, nowMs: number): readonly Intention[] {
+  if (!leasesOf.has(intentions)) leasesOf.set(intentions, mergeIntentions(intentions));
+  return leasesOf.get(intentions)!.filter((one) => one.untilMs > nowMs);
+}
+
+/** An agent that announces again extends its own lease and keeps its place. */
+function mergeIntentions(intentions: readonly Intention[]): readonly Intention[] {
+  const first = new Map<string, Intention & { untilMs: number }>();
+  for (const one of intentions) {
     for (const about of one.about) {
       const key = `${one.agent} ${about}`;
       const known = first.get(key);
-      const continues = known !== undefined && one.at <= known.untilMs;
-      first.set(key, continues ? { ...known, untilMs: one.untilMs } : { ...one, about: [about] });
+      if (known !== undefined && one.at <= known.untilMs) known.untilMs = one.untilMs;
+      else first.set(key, { ...one, about: [about] });
     }
   }
-  return [...first.values()]
-    .filter((one) => one.untilMs > nowMs)
-    .sort((a, b) => a.at - b.at || compareText(a.agent, b.agent));
+  return [...first.values()].sort((a, b) => a.at - b.at || compareText(a.agent, b.agent));
 }
 
 /** Contributions that stand: not superseded. */
