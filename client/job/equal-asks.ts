@@ -18,6 +18,7 @@ import { followSpace, type Space } from '../space/index.ts';
 import { askDeadlineMs, runJob } from './ask.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 import type { JobOffer } from './gather-offers.ts';
+import { watchAsker } from './watch-asker.ts';
 import { describeResult } from './watch-job.ts';
 
 /** Who reads along in one job; more ask by themselves. Judgement: so that a space stays one of direct sends. */
@@ -353,7 +354,11 @@ async function readToEnd(
   };
   const onAbort = () => stopReading('asker');
   const timer = setTimeout(() => stopReading('deadline'), Math.max(0, endAtMs - Date.now()));
-  const stops = [space.onChange(look), agent.on('over', (error) => done.reject(error))];
+  const stops = [
+    space.onChange(look),
+    agent.on('over', (error) => done.reject(error)),
+    watchAsker({ agent, space }, () => done.resolve({ end: 'asker', by: 'job' })),
+  ];
   signal?.addEventListener('abort', onAbort, { once: true });
   if (signal?.aborted === true) onAbort();
   look();

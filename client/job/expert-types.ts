@@ -137,6 +137,8 @@ export interface ExpertInit extends CallsInit {
   readonly reviewGraceMs?: number;
   /** How much of what happens is kept for the expert to take. */
   readonly inbox?: Omit<InboxInit, 'space'>;
+  /** It leaves a job whose asker has been away for so long, ms. @default 60,000 */
+  readonly askerAwayMs?: number;
   readonly onJobEnd?: (space: string) => void;
   /** How long others have for what is theirs, before one volunteers. */
   readonly volunteer?: VolunteerInit;

@@ -16,6 +16,7 @@ import { keepOpenJobs } from './open-jobs.ts';
 import { tellOnce } from './tell-once.ts';
 import { errorTextOf } from './tries.ts';
 import { sayReads } from './unread-files.ts';
+import { watchAsker } from './watch-asker.ts';
 
 /** An equal ask of one asker within this time is the same ask. Judgement. */
 const repeatedMs = 500;
@@ -129,7 +130,13 @@ export function runExpert(
 
   function enter(space: Space, provides: readonly (readonly string[])[], digest?: ContextDigest): void {
     if (jobs.has(space.id) || stopped.signal.aborted) return space.forget();
+    const stopWatching = watchAsker({ agent, space, awayMs: init.askerAwayMs }, () => {
+      note('leaves a job: its asker has gone');
+      space.leave('the asker has gone').catch((error: unknown) => note(errorTextOf(error)));
+      jobs.get(space.id)?.();
+    });
     const onEnd = (): void => {
+      stopWatching();
       jobs.delete(space.id);
       if (!stopped.signal.aborted) kept.forget(space.id);
     };

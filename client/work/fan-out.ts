@@ -122,7 +122,7 @@ export async function fanOut(
 
 const quorumReached = new Error('quorum');
 
-export async function findCapable(
+async function findCapable(
   agent: Agent,
   targets: Extract<FanOutTargets, { capability: string }>,
 ): Promise<readonly Did[]> {

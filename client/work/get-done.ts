@@ -1,11 +1,13 @@
 /** One task, whoever fails: tried again with growing pauses, at another agent where there is one, and last at a fallback. */
 import { ExponentialBackoff, handleWhen, retry } from 'cockatiel';
 import type { Did } from '../../protocol/brand.ts';
+import type { Amount } from '../../protocol/budget/amount.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { needing } from '../../protocol/own-marks.ts';
-import { Breakers } from '../../protocol/work/index.ts';
+import { Breakers, readWork, toAmount } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
-import { type FanOutTargets, findCapable } from './fan-out.ts';
+import type { FanOutTargets } from './fan-out.ts';
+import { onceGone } from './once-gone.ts';
 import { newTaskId, type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
 
 export interface GetDoneInit extends Omit<RequestTaskInit, 'fencing'> {
@@ -15,16 +17,23 @@ export interface GetDoneInit extends Omit<RequestTaskInit, 'fencing'> {
   readonly pauseMs?: number;
   /** Gets one try when the others have failed. */
   readonly fallback?: FanOutTargets;
+  /** A try fails when its worker has been away for so long, ms. @default 60,000 */
+  readonly awayMs?: number;
+  /** After each try. One that ends without a result counts with its whole `budget`, unless it was declined. */
+  readonly onSpent?: (spent: Amount) => void;
 }
 
 export interface DoneTask extends TaskResult {
-  /** It is the fallback's. */
+  /** It is the fallback's, or was cut short by the budget. */
   readonly isDegraded: boolean;
   /** What went wrong before. */
   readonly errors: readonly string[];
 }
 
-const breakers = new WeakMap<Agent, Breakers>();
+/** Of each asker: its breakers, and the worker of each task that is under way. */
+const askers = new WeakMap<Agent, { readonly breaker: Breakers; readonly busy: Did[] }>();
+/** Agents that fit within this share of the first are of its kind. Judgement. */
+const sameKindShare = 0.95;
 const othersFaults: readonly string[] = ['AMP-1406', 'AMP-1407', 'AMP-1408', 'AMP-1505'];
 /** How long `agent serve` has to start somebody, when nobody is found. Judgement. */
 const supplyMs = 10_000;
@@ -38,21 +47,24 @@ export async function getDone(
   init: GetDoneInit = {},
 ): Promise<DoneTask> {
   const { tries = 3, pauseMs = 500, fallback, task = newTaskId(), ...rest } = init;
-  const breaker = breakers.get(agent) ?? new Breakers();
-  breakers.set(agent, breaker);
+  if (!askers.has(agent)) askers.set(agent, { breaker: new Breakers(), busy: [] });
+  const { breaker, busy } = askers.get(agent)!;
+  const countBusy = (did: Did) => busy.filter((one) => one === did).length;
   const tried: Did[] = [];
   const errors: string[] = [];
 
   async function tryOnce(targets: FanOutTargets, isDegraded: boolean): Promise<DoneTask> {
     let to: Did | undefined;
     try {
-      const found = await findOrCall(agent, targets, errors.length === 0 || isDegraded, init.signal);
+      const [best, others] = await findOrCall(agent, targets, errors.length === 0 || isDegraded, init.signal);
+      const found = [...best.toSorted((a, b) => countBusy(a) - countBusy(b)), ...others];
       const closed = found.filter((did) => !breaker.isOpen(agent.did, did, Date.now()));
       [to] = closed.sort((a, b) => tried.lastIndexOf(a) - tried.lastIndexOf(b));
       if (to === undefined) throw new AmpError('AMP-2009', `${found.join(', ')} failed five times in a row.`);
-      const result = await requestTask(agent, to, content, { ...rest, task, fencing: tried.push(to) });
+      busy.push(to);
+      const result = await watchTry(agent, to, content, { ...rest, task, fencing: tried.push(to) });
       breaker.note(agent.did, to, false, Date.now());
-      return { ...result, isDegraded, errors };
+      return { ...result, isDegraded: isDegraded || result.isDegraded, errors };
     } catch (error) {
       if (!(error instanceof AmpError) || init.signal?.aborted === true) throw error;
       // Who is busy has not failed.
@@ -60,6 +72,8 @@ export async function getDone(
         breaker.note(agent.did, to, true, Date.now());
       errors.push(error.what);
       throw new AmpError(error.code, error.what, { ...error.facts, errors }, error);
+    } finally {
+      if (to !== undefined) busy.splice(busy.indexOf(to), 1);
     }
   }
 
@@ -75,21 +89,52 @@ export async function getDone(
   }
 }
 
+/** One try, which ends early when its worker has gone, and tells what it cost. */
+async function watchTry(agent: Agent, to: Did, content: TaskContent, init: GetDoneInit & RequestTaskInit) {
+  const gone = new AbortController();
+  const signal = AbortSignal.any([gone.signal, ...(init.signal === undefined ? [] : [init.signal])]);
+  let end = { spent: toAmount(init.budget), complete: true };
+  const endings = [
+    onceGone(agent, { did: to, awayMs: init.awayMs }, () =>
+      gone.abort(new AmpError('AMP-1408', `${to} went away.`, { to })),
+    ),
+    agent.on('message', (message) => {
+      const word =
+        message.from === to && 'task' in message && message.task === init.task
+          ? readWork(message)
+          : undefined;
+      if (word?.type === 'result') end = word.body;
+      if (word?.type === 'decline') end.spent = toAmount(undefined);
+    }),
+  ];
+  try {
+    return { ...(await requestTask(agent, to, content, { ...init, signal })), isDegraded: !end.complete };
+  } finally {
+    for (const stop of endings) stop();
+    init.onSpent?.(end.spent);
+  }
+}
+
 function isOthersFault(error: unknown): boolean {
   return error instanceof AmpError && othersFaults.includes(error.code);
 }
 
+/** The agents of the kind that fits best, and the others. A list of DIDs keeps its order. */
 async function findOrCall(
   agent: Agent,
   targets: FanOutTargets,
   mayCall: boolean,
   signal: AbortSignal | undefined,
-): Promise<readonly Did[]> {
+): Promise<readonly [readonly Did[], readonly Did[]]> {
   if (!('capability' in targets)) {
     if (targets.length === 0) throw new AmpError('AMP-1502', 'There is no agent to give the task to.');
-    return targets;
+    return [[], targets];
   }
-  const find = () => findCapable(agent, { count: 8, min: 0.3, ...targets });
+  const { capability, needs, count: limit = 8, min: similarityMin = 0.3 } = targets;
+  const find = async () =>
+    (await agent.discover(capability, { limit, needs, similarityMin, without: [agent.did] })).flatMap(
+      ({ hits }) => hits,
+    );
   let found = await find();
   if (found.length === 0 && mayCall) {
     await agent.broadcast(targets.capability, needing(targets.needs));
@@ -103,5 +148,8 @@ async function findOrCall(
     }
   }
   if (found.length === 0) throw new AmpError('AMP-1406', `No agent is found for "${targets.capability}".`);
-  return found;
+  const { best = [], other = [] } = Object.groupBy(found, ({ factors }) =>
+    factors.similarity >= found[0]!.factors.similarity * sameKindShare ? 'best' : 'other',
+  );
+  return [best.map((hit) => hit.agent), other.map((hit) => hit.agent)];
 }

@@ -70,6 +70,7 @@ export {
   settleOrAsk,
   stewardResource,
 } from './negotiate.ts';
+export { onceGone } from './once-gone.ts';
 export {
   findOwnSkills,
   fitMin,

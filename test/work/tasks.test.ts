@@ -1,10 +1,11 @@
 /** Retries, breakers, trees of tasks, needs and topics over two real nodes. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { parseNeeds } from '../../cli/ask/needs.ts';
 import {
   type Agent,
   ask,
   divideWork,
+  type Expert,
   fanOut,
   getDone,
   needing,
@@ -20,7 +21,9 @@ import { stepCapability, stepExpert } from './step-expert.ts';
 const mesh = nodesInProcess();
 const capability = stepCapability[0]!.text;
 const begun: string[] = [];
-let [asker, broken, strong] = [] as unknown as [Agent, Agent, Agent];
+let asker: Agent;
+let broken: Agent;
+let strong: Agent;
 let failureCount = 0;
 
 beforeAll(async () => {
@@ -106,6 +109,30 @@ test('a tree is put together upwards, without an optional part, and what was sav
   await expect(
     divideWork(asker, node('x', { parts: [node('y', { by: [broken.did] })] }), { tries: 1 }),
   ).rejects.toThrow('x: y:');
+});
+
+test('a task whose worker has gone moves on long before its deadline', async () => {
+  const dying = await mesh.attach(0, 'dying');
+  serveTasks(dying, () => new Promise(() => dying.close()));
+  expect(await getDone(asker, [dying.did, strong.did], 'x', { awayMs: 1_000, pauseMs: 1 })).toMatchObject({
+    from: strong.did,
+    errors: [expect.stringContaining('went away')],
+  });
+});
+
+test('an expert stops its work when the asker has gone, and not while messages still reach it', async () => {
+  const [dying, slow] = [await mesh.attach(0, 'dying'), await mesh.attach(0, 'slow')];
+  // As in a mesh so large that a node does not hear of far agents.
+  const look = vi.spyOn(slow, 'listAgents').mockResolvedValue([]);
+  let work: AbortSignal | undefined;
+  const contribute: Expert['contribute'] = ({ signal }) => new Promise(() => (work = signal));
+  runExpert(slow, { ...stepExpert('sheep', 1, String), contribute }, { askerAwayMs: 2_000 });
+  const asking = ask(dying, { query: 'Count for ever', only: [slow.did], firstOfferMs: 20_000 });
+  await until(() => look.mock.calls.length > 6 || work?.aborted === true);
+  expect(work!.aborted).toBe(false);
+  dying.close();
+  await expect(asking).rejects.toThrow();
+  await until(() => work!.aborted);
 });
 
 test('a topic is heard on another node by those who named it', async () => {

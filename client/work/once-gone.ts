@@ -1,0 +1,60 @@
+/** Notices that an agent has gone for good, such as an asker or a worker that was killed. */
+import type { Did } from '../../protocol/brand.ts';
+import type { Agent } from '../connection/index.ts';
+import { newTaskId } from './tasks.ts';
+
+/** Judgement: twice as long as an agent looks for another node. */
+const goneMs = 60_000;
+const lookCount = 6;
+
+/**
+ * Calls `onGone` once the other was attached nowhere for `awayMs`; the answer ends the watch. A node does not hear of every
+ * far agent, so at half time the other is sent a message, and counts as there if that is delivered.
+ */
+export function onceGone(
+  agent: Agent,
+  { did, awayMs = goneMs }: { readonly did: Did; readonly awayMs?: number | undefined },
+  onGone: () => void,
+): () => void {
+  let missedCount = 0;
+  let probe = '';
+  let isStopped = false;
+
+  async function look(): Promise<void> {
+    const isThere = (await agent.listAgents([did])).some((one) => one.did === did && one.isOnline);
+    if (isStopped) return;
+    missedCount = isThere ? 0 : missedCount + 1;
+    if (missedCount >= lookCount) {
+      stop();
+      onGone();
+    } else if (missedCount === lookCount / 2) {
+      probe = newTaskId();
+      await agent.send({
+        type: 'progress',
+        id: probe,
+        to: did,
+        task: probe,
+        fencing: 0,
+        ttlMs: Math.max(1_000, awayMs),
+      });
+    }
+  }
+
+  function stop(): void {
+    isStopped = true;
+    clearInterval(timer);
+    for (const end of endings) end();
+  }
+
+  const timer = setInterval(() => {
+    // An own node that does not answer says nothing about the other: the next look decides.
+    if (agent.isUp) void Promise.allSettled([look()]);
+  }, awayMs / lookCount);
+  const endings = [
+    agent.on('receipt', ({ level, ids }) => {
+      if (level === 'delivered' && ids.includes(probe)) missedCount = 0;
+    }),
+    agent.on('over', stop),
+  ];
+  return stop;
+}
