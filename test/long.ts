@@ -36,6 +36,7 @@ const longRuns: Readonly<Record<string, LongRun>> = {
   'work-kills': { with: { AMPMESH_BIG: '1' }, tests: ['test/work/kills.test.ts'] },
   'long-job': { with: { AMPMESH_BIG: '1' }, tests: ['test/work/long-job.test.ts'] },
   supply: { with: { AMPMESH_BIG: '1' }, tests: ['test/work/supply.test.ts'] },
+  'model-work': { with: { AMPMESH_BIG: '1' }, tests: ['test/work/model-work.test.ts'] },
   claims: { with: { AMPMESH_SEEDS: '50000' }, tests: ['protocol/job/claims.test.ts'] },
   schedules: { with: { AMPMESH_SEEDS: '100000' }, tests: ['test/crdt/schedules.test.ts'] },
   mutants: {

@@ -152,6 +152,8 @@ export const agentFields = fields(
     models: listOf(oneModel).optional(),
     tools: listOf(toolEntry).optional(),
     code: z.boolean({ error: 'must be true or false' }).optional(),
+    divide: z.boolean({ error: 'must be true or false' }).optional(),
+    checkpoints: oneOf(['own', 'shared']).optional(),
     memory: z
       .preprocess((given) => (given === true ? {} : given === false ? undefined : given), memory.optional())
       .optional(),

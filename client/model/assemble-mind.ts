@@ -15,6 +15,7 @@ import { type LastingMemoryInit, openLastingMemory } from './memory/lasting-memo
 import { createMind } from './mind.ts';
 import { openToolApprovals } from './tools/approvals.ts';
 import { createCodeTools, type Sandbox } from './tools/code-tools.ts';
+import { createDivideTool } from './tools/divide-tool.ts';
 import { guardTools } from './tools/guard-tools.ts';
 import type { AgentTool } from './tools/tool.ts';
 
@@ -37,6 +38,10 @@ export interface ModelAgentInit {
   readonly findTools?: (signal: AbortSignal) => Promise<readonly AgentTool[]>;
   /** With it the model calls its tools from programs that it writes. */
   readonly sandbox?: Sandbox | undefined;
+  /** It may split its part of a job into tasks for other agents. Tasks are not split further. @default false */
+  readonly divide?: boolean | undefined;
+  /** `shared`: its steps are also saved in the job, where all members read them, so that another agent can go on. @default 'own' */
+  readonly checkpoints?: 'own' | 'shared' | undefined;
   /** Without it the agent remembers nothing from one request to the next. */
   readonly memory?: LastingMemoryInit | undefined;
   /** Where memory and unfinished answers are kept. @default as long as the program */
@@ -86,10 +91,11 @@ export function assembleMind(agent: Agent, init: ModelAgentInit) {
   const memory =
     init.memory && openLastingMemory({ agent, store, usage, similarity, summarise, onProblem }, init.memory);
 
-  async function listTools({ signal }: Errand): Promise<readonly AgentTool[]> {
+  async function listTools({ signal, job }: Errand): Promise<readonly AgentTool[]> {
     const outer = nameApart([...(init.tools ?? []), ...((await init.findTools?.(signal)) ?? [])]);
     return nameApart([
       ...(memory?.tools ?? []),
+      ...(init.divide === true && job !== undefined ? [createDivideTool(agent, journal)] : []),
       ...(sandbox === undefined ? outer : createCodeTools(outer, sandbox, callTool)),
     ]);
   }

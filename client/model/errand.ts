@@ -1,4 +1,5 @@
 /** What calls to models and tools are made for, and how they are accounted. */
+import type { FileReference } from '../../protocol/messages.ts';
 import type { Spending } from '../job/index.ts';
 
 /** A job, a task or a ballot, as far as calls need to know it. */
@@ -19,6 +20,10 @@ export interface Errand {
   readonly isBilledAtEnd?: boolean;
   /** Tell whoever waits what the agent is at, in a line. */
   onDoing?(line: string): void;
+  /** Save a finished step for whoever goes on after a crash. */
+  onStep?(text: string): Promise<void>;
+  /** Only of a part of a job. */
+  readonly job?: { readonly files: readonly FileReference[] };
 }
 
 /** One call, without its words. */

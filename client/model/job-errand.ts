@@ -46,6 +46,7 @@ export function errandOfJob(situation: Situation, journal: Rows, onNote?: (line:
     asker,
     request: goal,
     space: space?.id,
+    job: { files: view.files },
     trace: journal.load(traceKey(asker, goal)),
     signal,
     left() {

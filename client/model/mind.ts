@@ -151,6 +151,9 @@ export function createMind(parts: MindComponents): Mind {
       const { text, isError } = await parts.callTool(tools, call, use);
       results.push(`${isError === true ? 'Error: ' : ''}${clipToTokens(text, parts.resultTokensMax)}`);
       journal.save(key, progress);
+      await errand.onStep?.(
+        `${call.name} ${clipToTokens(JSON.stringify(call.input ?? {}), 200)}\n${results.at(-1)}`,
+      );
     }
   }
 

@@ -35,6 +35,7 @@ import { digestJson } from './journal.ts';
 import type { Mind } from './mind.ts';
 import { findPart, holdPart, isHeldByOther, listComing, partIdOf } from './part-order.ts';
 import type { Block } from './prompt.ts';
+import { withSharedSteps } from './shared-steps.ts';
 
 /** What one agent remembers of one job. */
 interface JobMemory {
@@ -110,7 +111,13 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
 
   function write(step: string, blocks: readonly Block[], situation: Situation): Promise<string> {
     return think(situation, async (errand) => {
-      const text = await mind.write({ step, blocks, onText: errand.onText }, errand);
+      const writeFor = (one: JobErrand, earlier: readonly Block[] = []) =>
+        mind.write({ step, blocks: [...blocks, ...earlier], onText: one.onText }, one);
+      const isShared =
+        init.checkpoints === 'shared' && !situation.mine.some((one) => one.meets.includes(own));
+      const text = await (isShared
+        ? withSharedSteps({ situation, part: own, errand }, writeFor)
+        : writeFor(errand));
       if (Object.values(signalWords).every((word) => lineAfter(word, text) === undefined))
         mind.remember(text, errand);
       return text;
