@@ -158,6 +158,7 @@ long('100,000 tasks have one accepted result each after 50 kills of nodes and wo
     if (kind !== 'workers') await killAndRestart(kind === 'leaders' ? leader : (leader + 1 + (at % 4)) % 5);
     else if (workers[at]!.kill('SIGKILL')) workers[at] = startWorker(at);
     ids.push(...(await adding));
+    if (round % 5 === 4) console.log(`${round + 1} kills, ${told.length} results`);
   }
   const results: [number, number][] = [];
   while (results.length < ids.length)

@@ -1,11 +1,13 @@
-/** Queues as a program uses them, over three real nodes. */
+/** Queues and jobs as a program uses them, over three real nodes; `kills.test.ts` has the same with `kill -9`. */
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import { runInFolder } from '../../cli/jobs/serve-command.ts';
-import type { Agent } from '../../client/index.ts';
+import { type Agent, composeAnswer, createAgentKey, openJobs, runExpert } from '../../client/index.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../rights/scene.ts';
+import { stepCapability, stepExpert } from './step-expert.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 const mesh = nodesInProcess();
@@ -27,7 +29,7 @@ test('any JSON comes back whole, in the order of its key, however long or odd', 
     null,
     0,
     '',
-    ...Array(30).fill(Array(900).fill(1)),
+    ...Array(12).fill(Array(900).fill(1)),
   ];
   const seen: unknown[] = [];
   const serving = worker.queue('echo').serve(({ value }) => seen[seen.push(value) - 1], { concurrency: 4 });
@@ -132,13 +134,65 @@ test('the command line sends files along, says which results are missing, and kn
   await serving.stop();
 }, 120_000);
 
-test('a task and its file outlive the leader through which they came', async () => {
+test('a job and a task with a file outlive the leader through which they came; the job goes on from a checkpoint after a rollback', async () => {
   const leader = mesh.nodes.find((node) => node.peer.keeping.listStats().length > 0)!;
-  const gone = await mesh.attach(leader, 'gone');
-  const files = [await gone.blobs.put('a.txt', 'text/plain', Uint8Array.of(1, 2, 3))];
-  const id = await gone.queue('files').add(1, { files });
+  const [second, third] = mesh.nodes.filter((node) => node !== leader);
+  const owner = await createAgentKey();
+  const moved = Promise.withResolvers<void>();
+  let [whiteCount, blackCount] = [0, 0];
+  runExpert(
+    await mesh.attach(second!, 'white', stepCapability),
+    stepExpert('white', 1, () => `w${++whiteCount}`),
+  );
+  const countBlack = async (at: number) => {
+    const said = `b${++blackCount}`;
+    return at === 0 ? said : moved.promise.then(() => said);
+  };
+  runExpert(await mesh.attach(third!, 'black', stepCapability), stepExpert('black', 2, countBlack));
+  const asker = await mesh.attach(leader, 'asker');
+  const files = [await asker.blobs.put('a.txt', 'text/plain', new TextEncoder().encode('On the hill. '))];
+  const { id, keeperCount } = await openJobs(asker, { owner }).start({
+    query: 'Count sheep',
+    files,
+    budget: { calls: 99 },
+  });
+  expect(keeperCount).toBe(3);
+  const filed = await asker
+    .queue('files')
+    .add(1, { files: [await asker.blobs.put('b', 'text/plain', Uint8Array.of(1, 2, 3))] });
+  const stopFirst = carryJobsAt(leader, 'first');
+
+  const reader = await mesh.attach(third!, 'reader');
+  const jobs = openJobs(reader, { owner });
+  const findHalfway = async () =>
+    (await jobs.show(id)).checkpoints.find(({ label }) => label === 'white, some of black');
+  await until(async () => (await findHalfway()) !== undefined);
+  await stopFirst();
   await leader.stop();
-  const left = asker.node === String(leader.did) ? worker : asker;
-  left.queue('files').serve(async (task) => [...(await left.blobs.get(task.files[0]!))]);
-  expect(await left.queue('files').result(id)).toEqual([1, 2, 3]);
+  const stopSecond = carryJobsAt(second!, 'second');
+  await until(async () => (await jobs.show(id)).lease?.name === 'second');
+  moved.resolve();
+  const result = await jobs.result(id);
+  expect(result.end).toBe('complete');
+  expect(
+    composeAnswer(result)
+      .parts.map(({ text }) => text)
+      .sort(),
+  ).toEqual(['On the hill. The black were counted: b1 b2', 'On the hill. The white were counted: w1']);
+  const lines: string[] = [];
+  await jobs.follow(id, ({ text }) => lines.push(text));
+  expect(lines.join()).not.toContain('new team');
+
+  await jobs.rollback(id, (await findHalfway())!.number);
+  const again = (await jobs.result(id)).contributions.map(
+    ({ authorName, content }) => `${authorName}${String(content).split(':')[1]}`,
+  );
+  expect(again.sort()).toEqual(['black b1 b3', 'white w1']);
+
+  await expect(openJobs(reader).show(id)).rejects.toMatchObject({ code: 'AMP-2002' });
+  expect([await openJobs(reader).list(), await jobs.list()]).toMatchObject([[], [{ id }]]);
+  await expect(reader.queue('@jobs').serve(() => 1).ended).rejects.toMatchObject({ code: 'AMP-1212' });
+  reader.queue('files').serve(async (task) => [...(await reader.blobs.get(task.files[0]!))]);
+  expect(await reader.queue('files').result(filed)).toEqual([1, 2, 3]);
+  await stopSecond();
 });

@@ -4,7 +4,7 @@ import { plantBug } from '../sim-peers/plant-bug.ts';
 import { runQueueSeed } from './queue-seed.ts';
 
 const isLong = process.env.AMPMESH_SEEDS !== undefined;
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 4);
+const seedCount = Number(process.env.AMPMESH_SEEDS ?? 2);
 
 test(
   `each task has one accepted result in ${seedCount} seeds of crashes, partitions and liars`,

@@ -48,7 +48,7 @@ afterAll(async () => {
   if (longRuns.isBig) console.log(lines.filter((line) => !line.includes('failed:')).join('\n'));
 });
 
-test('an unmet need starts an agent on the one machine that has what it needs, and a version that fails half is rolled back', async () => {
+test('an unmet need starts an agent on the one machine that has what it needs', async () => {
   const offers: unknown[] = [];
   asker.on('message', ({ type, name }) => type === 'capability_match' && offers.push(name));
   await asker.askNode({
@@ -59,14 +59,16 @@ test('an unmet need starts an agent on the one machine that has what it needs, a
   const tookMs = await until(() => offers.length > 0);
   lines.push(`offered after ${Math.round(tookMs)} ms`);
   expect(said(/started/)).toEqual([expect.stringMatching(/^n2 scribe: started scribe-0/)]);
+  if (longRuns.isBig) expect(tookMs).toBeLessThan(5_000);
+});
 
+long('a version that fails half its tasks is rolled back', async () => {
   const work = async () => (await getDone(asker, { capability }, 'x', { pauseMs: 1, tries: 9 })).content;
   expect(await work()).toBe('first');
   writeScribe('rm turn || { touch turn; exit 1; }; echo second');
   await until(() => said(/started scribe/).length === 2);
   while (said(/is rolled/).length === 0) await work();
   expect(said(/is rolled/)).toEqual([expect.stringContaining('rolled back')]);
-  if (longRuns.isBig) expect.soft(tookMs).toBeLessThan(5_000);
 });
 
 long('a good version replaces the old one, and a killed agent comes back', async () => {
