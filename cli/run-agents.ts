@@ -57,7 +57,7 @@ export async function runBehaviourAgents(init: RunAgentsInit): Promise<AgentsRep
   const figures: Record<string, number> = {};
   const measured = new Map<string, Map<string, number>>();
   const ended = Promise.withResolvers<void>();
-  // Whoever waits hears of it; one that ends while others join is no crash.
+  // The caller awaits this later; an agent that ends while others still join must not crash the process.
   ended.promise.catch(() => undefined);
   const stop = () => ended.resolve();
   init.signal.addEventListener('abort', stop);

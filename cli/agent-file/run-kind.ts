@@ -38,7 +38,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
   const endings: (() => void | Promise<void>)[] = [() => kind.close?.()];
   const agents: RanAgent[] = [];
   const ended = Promise.withResolvers<void>();
-  // Whoever waits hears of it; one that ends while others join is no crash.
+  // The caller awaits this later; an agent that ends while others still join must not crash the process.
   ended.promise.catch(() => undefined);
   const stop = (): void => ended.resolve();
   init.signal.addEventListener('abort', stop);

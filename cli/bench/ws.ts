@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { buildCommand } from '../build-command.ts';
 import { atLeast, type BenchReport, describeMachine, median, spread } from './report.ts';
 import { commandFlags, spawnNode } from './spawn-node.ts';
 import type { DriverResult, DriverRun } from './ws-driver.ts';
@@ -21,7 +22,7 @@ export interface WsBenchOptions {
   readonly execArgv?: readonly string[];
 }
 
-const ratioGoal = 0.6;
+const ratioGoal = 0.85;
 const outstandingMax = 256;
 const contentBytes = 256;
 const warmUpRounds = 2;
@@ -33,6 +34,8 @@ export async function runWsBench(options: WsBenchOptions = {}): Promise<BenchRep
     name: 'bench',
     data: join(folder, 'node'),
     mesh: `bench-ws-${process.pid}`,
+    // As it is published.
+    command: await buildCommand(join(folder, 'package')),
     flags: ['--messages-per-second-max', '1000000'],
     ...(options.execArgv === undefined ? {} : { execArgv: options.execArgv }),
   });

@@ -81,7 +81,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     keep: blobPort.keep,
   });
 
-  /** Whoever waits for an answer hears that none comes. */
+  /** Reject every pending send and query. */
   function end(error: AmpError): void {
     if (over !== undefined) return;
     over = error;
@@ -335,7 +335,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
   return agent;
 }
 
-/** Whoever waits hears of a failure; nobody waiting is no crash: `error` tells it too. */
+/** Keep a rejection that no caller awaits from crashing the process: the `error` event reports it too. */
 function unwatched<Value>(promise: Promise<Value>): Promise<Value> {
   promise.catch(() => undefined);
   return promise;

@@ -94,7 +94,7 @@ export function openConnection(init: ConnectionInit): Connection {
   let silentLooks = 0;
   let lastRefusal: AmpError | undefined;
   const first = Promise.withResolvers<Welcome>();
-  // Whoever waits hears of it; nobody waiting is no crash.
+  // Callers that await it get the rejection; without one it must not crash the process.
   first.promise.catch(() => undefined);
   let up = Promise.withResolvers<void>();
   up.promise.catch(() => undefined);

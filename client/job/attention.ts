@@ -103,7 +103,7 @@ export function createVolunteer(components: VolunteerComponents, init: Volunteer
     return listOpenWork({ view, self, nowMs, openSinceMs });
   }
 
-  /** Whoever announced may fall silent: what it held is open again then. */
+  /** Look again when an announcement expires, since its work is open again if its agent fell silent. */
   function lookAt(nextAtMs: number, nowMs: number): void {
     clearTimeout(next);
     const ends = space.view().intentions.flatMap((one) => (one.untilMs > nowMs ? [one.untilMs] : []));

@@ -48,7 +48,7 @@ export function createCalls(init: CallsInit = {}): Calls {
     }
   }
 
-  /** Whoever waits longest takes over the place. */
+  /** End a call, and give its place to the call that has waited longest. */
   function exit(): void {
     const [next] = waiting;
     if (next === undefined) {

@@ -57,7 +57,7 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
     timer = setTimeout(() => void lookNow(), Math.max(5, atMs - Date.now()));
   }
 
-  /** One look at a time: what it says is in the view before the next. */
+  /** Checks run one after another, so that each sees the entries that the last one wrote. */
   async function lookNow(): Promise<void> {
     dueMs = Number.POSITIVE_INFINITY;
     if (isStopped || space.isClosed || space.view().isDissolved) return;

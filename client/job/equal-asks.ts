@@ -60,7 +60,7 @@ const ownJobs = new WeakMap<Agent, Map<string, OwnJob>>();
  * @throws AmpError AMP-1406 when nobody offers.
  */
 export function ask(agent: Agent, init: AskInit): Promise<JobResult> {
-  // One that runs already may not be reviewed as this one is to be.
+  // An equal job that runs already may lack the privacy, review or agents that this ask wants.
   if (init.isPrivate === true || init.review === true || (init.only ?? init.needs) !== undefined)
     return runAlone(agent, { ...init, isPrivate: true });
   if (init.signal !== undefined) return askAmongOthers(agent, init);
@@ -178,7 +178,7 @@ async function runOwn(
   } finally {
     clearInterval(waiting);
     own.delete(id);
-    // Whoever waits for a space that never came asks elsewhere.
+    // This job got no space: tell the askers that wanted to join it to ask by themselves.
     if (job.space === undefined)
       for (const reader of job.readers)
         void answer(agent, id, reader, { equalAsk: 'over' }).catch(init.onProblem);
@@ -284,7 +284,7 @@ async function joinJob(
       invited.reject(error);
     }),
   ];
-  // Whoever waits hears of it; nobody waiting is no crash.
+  // Callers that await it get the rejection; without one it must not crash the process.
   invited.promise.catch(() => undefined);
   try {
     const request = await agent.send({

@@ -65,7 +65,7 @@ export function runExpert(
   async function hear(message: DeliveredOf<'broadcast'>): Promise<void> {
     if (message.job !== true || message.space !== undefined || message.delivery?.history === true) return;
     const ask = message.thread ?? message.id;
-    // Whoever looks for latecomers does not know who heard it before.
+    // An ask is broadcast again for latecomers; this agent judges it only once.
     if (judged.has(ask)) return;
     if (isRepeated(message)) return note(`was asked that a moment ago: "${message.query.slice(0, 60)}"`);
     remember(ask, []);

@@ -20,7 +20,7 @@ interface ReadingOffer {
   readonly reads?: readonly string[] | undefined;
 }
 
-/** None without offers, and as long as one leaves open what it reads. */
+/** Attached files that no offer reads. Empty without offers, or while an offer does not say what it reads. */
 export function listUnread(
   files: readonly FileReference[],
   offers: readonly ReadingOffer[],

@@ -26,7 +26,7 @@ export interface Errand {
   readonly job?: { readonly files: readonly FileReference[] };
 }
 
-/** One call, without its words. */
+/** A model call for the audit log, without prompt and answer. */
 export interface AuditedCall {
   readonly kind: 'model' | 'tool';
   readonly name: string;

@@ -81,7 +81,7 @@ export function serveCoalitions(
   for (const key of store.keys(memberBucket)) {
     const saved = store.load(memberBucket, key)!;
     const { roster } = JSON.parse(saved) as { readonly roster: Invite | null };
-    // Its own teams are the asker's to take up.
+    // Teams that this agent asked for are resumed by `resumeCoalitions`.
     if (roster?.asker === agent.did) continue;
     const isOver = roster === null || roster.endsAt + roster.leaseMs <= Date.now();
     if (isOver) store.save(memberBucket, key, null);

@@ -71,7 +71,7 @@ export interface HandoffHandler {
     offer: Handoff,
     from: Did,
   ): true | { readonly refuse: string } | Promise<true | { readonly refuse: string }>;
-  /** It is this agent's now; nobody else works on it. */
+  /** Called once the task belongs to this agent and no other works on it. */
   start(task: HandedTask): void;
   /** Stop: this agent gave it back. */
   stop?(task: MessageId): void;

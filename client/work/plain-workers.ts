@@ -36,7 +36,7 @@ export function createPlainWorkers(agent: Agent, { cfp, known, onSign }: PlainWo
         const { content, endsAt: deadlineAt } = cfp;
         agent
           .send({ type: 'award', to: winner, task, fencing, content, deadlineAt })
-          // Whoever cannot be told gives no sign of life either.
+          // A worker that this cannot reach sends no sign of life, and loses the work by that.
           .catch(() => undefined);
         stop = watchPresence(
           agent,

@@ -67,7 +67,7 @@ export class UpwardCalls
     for (const space of spaces.desk.spacesOf(agent)) spaces.desk.greet(space, node);
   }
 
-  /** Whoever speaks for an agent says it as the agent would. */
+  /** Send a message in an agent's name, through the same checks as its own messages. */
   post(agent: LocalAgent, said: Draft | JsonObject): void {
     this.#rooms.talk.agents.receive(agent, JSON.stringify(said));
   }

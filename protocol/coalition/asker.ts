@@ -297,7 +297,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     const skill = state.items.find((item) => !item.accepted && item.skill in candidate.qualities)?.skill;
     if (skill === undefined) return ignore('no-use');
     state.candidates = [...state.candidates.filter((one) => one.agent !== candidate.agent), candidate];
-    // Whoever is granted twice would be settled twice.
+    // An agent gets one grant of budget only: a second would be settled twice.
     if (!isWanted || seated !== undefined || state.phase !== 'working') return [persist()];
     state.refused = state.refused.filter((agent) => agent !== candidate.agent);
     const effects = seatBest(atMs, skill, [candidate]);

@@ -82,7 +82,7 @@ export class RecentDeliveries {
     return { id, receiver, from, isOutgoing, senderNode, alsoFrom };
   }
 
-  /** Nobody waits any more. */
+  /** Stop keeping whom to tell when this message is processed. */
   forgetUnprocessed(mail: MailKey): void {
     const recent = this.#find(mail);
     if (recent?.isAwaited !== true) return;

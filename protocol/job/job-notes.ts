@@ -23,7 +23,7 @@ export interface Blocked {
   readonly on: readonly string[];
 }
 
-/** Whoever coordinated said that nobody will do these any more. */
+/** The coordinator's statement that these requirements will stay unmet. */
 export interface Closing {
   readonly id: string;
   readonly author: Did;

@@ -24,7 +24,7 @@ export const keeperTicks = { heartbeat: 5, resend: 3, silence: 20, gone: 300 } a
 interface Follower {
   /** Entries are sent after this one. */
   after: number;
-  /** It has confirmed all up to this one. */
+  /** The last entry that this keeper has confirmed as stored. */
   stored: number;
   copy: { readonly at: EntryPosition; readonly keepers: readonly NodeId[]; from: string } | undefined;
   isAwaited: boolean;

@@ -56,7 +56,7 @@ export interface TaskRecord extends TaskTerms {
   seq: number;
   /** Its place when it was added, once it has been sent again. */
   firstSeq?: number;
-  /** It begins no earlier. */
+  /** The earliest moment at which the task may begin. */
   dueAt: number;
   deadlineAt?: number | undefined;
   /** Grows with each attempt; only the latest is heard. */

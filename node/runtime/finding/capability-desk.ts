@@ -382,7 +382,7 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
     this.dht?.sendFailed(node);
   }
 
-  /** Nobody heard what was published. */
+  /** The transport found no neighbour for a publication on this topic. */
   publishFailed(topic: string): void {
     if (topic === this.#core.topics.presence)
       this.step({ type: 'beacon-unheard', atMs: this.#core.clock.nowMs() });

@@ -64,7 +64,7 @@ export class CommonsDesk {
       .filter((agent) => this.#hasWhatItNeeds(agent.did, message));
     const dids = others.map((agent) => agent.did);
     const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);
-    // One word alone is near too much.
+    // A wish of a single word is similar to too many capabilities.
     const wishes = envelope.job === true ? listWishes(envelope.query).filter((one) => one.includes(' ')) : [];
     const byWish = wishes.map(match);
     const usual = others.some((agent) => agent.threshold === undefined)
