@@ -95,6 +95,7 @@ export async function buildCommand(folder: string): Promise<string> {
     'cli/ampmesh.js': 'cli/ampmesh.js',
     'package.json': 'package.json',
     'dist/discovery/embed/table/words.bin': 'discovery/embed/table/words.bin',
+    'dist/discovery/embed/table/synonyms.txt': 'discovery/embed/table/synonyms.txt',
     'dist/discovery/embed/table/README.md': 'discovery/embed/table/README.md',
   };
   for (const [copy, original] of Object.entries(copies)) {

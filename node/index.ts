@@ -7,6 +7,7 @@
  * similarity('book a flight', 'Finds cheap airfares'); // 0 to 1
  */
 export { createSimilarity } from '../discovery/embed/index.ts';
+export { openSynonyms } from './adapters/embedders/open-synonyms.ts';
 export { createWordSimilarity } from './adapters/embedders/open-words.ts';
 export { openSqliteStore, type SqliteStore, type SqliteStoreInit } from './adapters/sqlite-store.ts';
 export type { NodeInit } from './node-init.ts';

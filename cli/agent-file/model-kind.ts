@@ -1,4 +1,5 @@
 /** The kind of agent that a file describes: it thinks with a language model. */
+import { hash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describeToolCapabilities, type ModelOption, serveModel } from '../../client/model/index.ts';
@@ -39,9 +40,11 @@ export async function openModelKind(
   const tools = await openFileTools(file.tools ?? [], { folder: dirname(path), secrets, warn });
   const similarity = createSimilarity();
   const resources = { models: models.slice(0, 16).map((model) => model.name.slice(0, 64)) };
+  // Askers see by it that the file was edited, and take no answer from before.
+  const version = { name: hash('sha256', JSON.stringify(file)).slice(0, 12), trafficShare: 1 };
   return {
     name,
-    capabilities: [{ text: can, resources }, ...describeToolCapabilities(tools.own)],
+    capabilities: [{ text: can, resources, version }, ...describeToolCapabilities(tools.own)],
     // It hears every request and judges for itself.
     threshold: 0,
     place: (nodes) => placeAgents(file, nodes),

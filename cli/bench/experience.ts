@@ -26,24 +26,29 @@ const kinds = [
   ['Plan a trip with flights and hotels', 'Find flights and a hotel for my trip'],
   ['Suggest a vegetarian dinner recipe', 'A recipe for a vegetarian dinner'],
 ] as const;
+/** Nothing was chosen on the seeds from here on. */
+const firstSeed = 101;
 const jobCount = 200;
 /** In between the node is off: a week of its idle timers would cost minutes, and what it learned must last on disk. */
 const jobsAtATime = 20;
 const weekMs = 7 * 24 * 3_600_000;
 
-export async function runExperienceBench(seedCount = 5): Promise<BenchReport> {
+export async function runExperienceBench(seedCount = 30): Promise<BenchReport> {
   const vectors = openWordVectors();
   const figures: Record<string, number> = {};
   for (const [name, skills] of Object.entries(spreads)) {
     const weeks: number[] = [];
-    for (let seed = 1; seed <= seedCount; seed++) weeks.push(await runWeek(vectors, skills, seed));
+    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++)
+      weeks.push(await runWeek(vectors, skills, seed));
     const [random, knowing] = [meanOf(skills), Math.max(...skills)];
     const closed = weeks.map((learned) => (learned - random) / (knowing - random));
+    const variance = meanOf(closed.map((one) => (one - meanOf(closed)) ** 2));
     const found = {
       random,
       learned: meanOf(weeks),
       knowing,
       gapClosed: meanOf(closed),
+      'gapClosed.standardError': Math.sqrt(variance / Math.max(1, seedCount - 1)),
       'gapClosed.worst': Math.min(...closed),
     };
     for (const [figure, value] of Object.entries(found)) figures[`${name}.${figure}`] = value;

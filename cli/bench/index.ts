@@ -57,6 +57,9 @@ export const benches: Readonly<Record<string, Bench>> = {
     run: async ({ progress }) =>
       (await import('./discovery/discovery-dht.ts')).runDhtBench({
         layers: 'model',
+        // Nothing was chosen on these.
+        seed: 101,
+        textSeed: 101,
         nodeCounts: [200],
         progress,
       }),

@@ -13,6 +13,7 @@ import { deliver } from '../ask/deliver.ts';
 import { exitCodes } from '../exit.ts';
 import { addPersonCommand, asPerson, type PersonFlags, readWhole } from '../jobs/as-person.ts';
 import { describeTaskState, printTask, printTasks, showMoment } from '../jobs/show-task.ts';
+import { fetchRemembering } from '../knowing/detached-answers.ts';
 import { command, json, note, print } from '../screen.ts';
 import { exitCodeOfJob, printOutcome } from './ask.ts';
 
@@ -90,7 +91,7 @@ async function fetchResult(jobs: Jobs, id: string, flags: JobsFlags, agent: Agen
   const job = await jobs.show(id);
   if (job.endedAt === undefined)
     note(`The job is ${describeTaskState(job)}. Waiting; it goes on if you stop here.`);
-  const result = await jobs.result(id);
+  const result = await fetchRemembering(agent, jobs, id);
   const intent = result.view.goal;
   const outcome = { result, ...(await deliver(agent, result, { intent, out: flags.out })) };
   printOutcome(outcome, intent, flags.json === true);

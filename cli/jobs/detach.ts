@@ -2,19 +2,25 @@
 import { openJobs, type StartJobInit } from '../../client/detached/index.ts';
 import { describeKeeping } from '../../protocol/keepers/redundancy.ts';
 import { checkAttachments, upload } from '../ask/attachments.ts';
+import { startRemembering } from '../knowing/detached-answers.ts';
 import { command, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readWhole } from './as-person.ts';
 
 export async function detachJob(
   order: StartJobInit,
   attach: readonly string[],
-  flags: PersonFlags & { readonly priority?: string },
+  flags: PersonFlags & { readonly priority?: string; readonly fresh?: boolean },
 ): Promise<void> {
   const attached = checkAttachments(attach);
   const priority = readWhole('--priority', flags.priority);
   await asPerson(flags, async (agent, init) => {
     const files = await Promise.all(attached.map((file) => upload(agent, file)));
-    const started = await openJobs(agent, init).start({ ...order, files, priority });
+    const started = await startRemembering(
+      agent,
+      openJobs(agent, init),
+      { ...order, files, priority },
+      flags.fresh,
+    );
     if (flags.json === true) return print(json(started));
     print(started.id);
     note(

@@ -9,6 +9,7 @@ import {
   type RecalledResult,
   type RecallInit,
 } from '../../client/index.ts';
+import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 import { openAnswerFiles } from './answer-files.ts';
 
 export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared'>;
@@ -25,13 +26,18 @@ const bucket = 'asked-1';
 
 export async function askRemembering(agent: Agent, key: AgentKey, init: RecallInit): Promise<JobResult> {
   const answers = openAnswerFiles();
-  const result = await askOrRecall(agent, { ...init, answers, onNote: (note) => init.onProblem?.(note) });
+  const result = await askOrRecall(agent, {
+    ...init,
+    answers,
+    synonyms: openSynonyms(),
+    onNote: (note) => init.onProblem?.(note),
+  });
   const { id, space, contributions } = result;
   const asked: AskedJob = {
     mesh: agent.mesh,
     key: await key.export(),
     job: { id, space, contributions: contributions.map(({ author }) => ({ author })) },
-    asked: { query: init.query, files: init.files ?? [] },
+    asked: { query: result.remembered?.question ?? init.query, files: init.files ?? [] },
   };
   try {
     const text = answers.load(bucket, id) ?? JSON.stringify(asked);
@@ -47,9 +53,9 @@ export function findAsked(job = 'last'): AskedJob | undefined {
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-/** Source, age and who verified it; no line for an answer that was worked out just now. */
-export function describeRemembered({ id, remembered }: RecalledResult): readonly string[] {
-  if (remembered === undefined) return [];
+/** Source, age and who verified it; or why the memory was of no use. */
+export function describeRemembered({ id, remembered, notRemembered }: RecalledResult): readonly string[] {
+  if (remembered === undefined) return notRemembered === undefined ? [] : [`Memory: ${notRemembered}.`];
   const { question, at, verifiedBy, restsOn, sharedBy } = remembered;
   const seconds = Math.max(0, Math.round((Date.now() - at) / 1_000));
   const age =
@@ -59,7 +65,7 @@ export function describeRemembered({ id, remembered }: RecalledResult): readonly
         ? `${Math.round(seconds / 60)} min`
         : `${Math.round(seconds / 3_600)} h`;
   return [
-    `Remembered from ${sharedBy === undefined ? 'your' : 'the'} job ${id} of ${age} ago: "${question.slice(0, 200)}"`,
+    `Remembered from ${sharedBy === undefined ? 'your' : 'the'} job ${remembered.job ?? id} of ${age} ago: "${question.slice(0, 200)}"`,
     ...(sharedBy === undefined ? [] : [`Shared by ${sharedBy}.`]),
     ...restsOn.map((one) => `It rests on "${one.text}"`),
     `Verified by ${verifiedBy.join(', ') || 'nobody'}. --fresh works it out anew.`,

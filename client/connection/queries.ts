@@ -55,6 +55,8 @@ export interface AttachedAgent {
   readonly isHere: boolean;
   readonly isOnline: boolean;
   readonly capabilities: readonly string[];
+  /** Of the capabilities that name one. */
+  readonly versions?: readonly string[];
   /** When its attachment ends unless it is renewed, Unix ms. */
   readonly expiresAt: number;
 }

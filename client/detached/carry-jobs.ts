@@ -17,6 +17,7 @@ import {
   deliveryMs,
   type JobOrder,
   jobFormat,
+  restoreJobResult,
   type StoredJobResult,
   storeJobResult,
 } from './job-forms.ts';
@@ -52,6 +53,8 @@ export function carryJobs(carrier: Agent, init: CarryJobsInit): QueueWorker {
         task.attempt === 1 ? 'carries the job' : `carries the job on (attempt ${task.attempt})`,
       );
       const before = task.state;
+      if (task.value.answer !== undefined)
+        return storeJobResult(conclude(task, restoreJobResult(task.value.answer), before));
       try {
         return storeJobResult(conclude(task, await carry(task, init, teller), before));
       } catch (error) {

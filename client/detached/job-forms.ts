@@ -11,6 +11,8 @@ export const deliveryMs = 120_000;
 export interface JobOrder
   extends Pick<AskInit, 'query' | 'context' | 'budget' | 'review' | 'needs' | 'only' | 'offerWindowMs'> {
   readonly format: number;
+  /** The owner remembers the answer: no team is called. Its files are among the job's. */
+  readonly answer?: StoredJobResult;
 }
 
 /** A line of a job's timeline. */

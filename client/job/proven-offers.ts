@@ -11,8 +11,8 @@ interface Expectation {
 }
 
 /**
- * The offers without those that are passed over. Of those who suffice alone, the most promising stays: its mean score
- * and 1.5 deviations, so that who is little known gets a turn. Of those who offer the same parts all stay, to review and
+ * The offers without those that are passed over. Of those who suffice alone, the most promising stays
+ * (`discovery/learning/estimate-promise.ts`). Of those who offer the same parts all stay, to review and
  * to stand in, except who has clearly done worse.
  */
 export async function keepProven<Offer extends Rival>(
@@ -28,13 +28,18 @@ export async function keepProven<Offer extends Rival>(
   const found = await agent.query('experience', query.slice(0, 2_000), { agents }).catch(() => undefined);
   if (found?.explain?.kind === undefined) return offers;
   const known = new Map(
-    (found.items as { agent: Did; expectation: Expectation }[]).map((one) => [one.agent, one.expectation]),
+    (found.items as { agent: Did; expectation: Expectation; promise?: number }[]).map((one) => [
+      one.agent,
+      one,
+    ]),
   );
   const bound = (offer: Rival, deviations: number): number => {
-    const { mean = 0.5, deviation = 0 } = known.get(offer.agent) ?? {};
+    const { mean = 0.5, deviation = 0 } = known.get(offer.agent)?.expectation ?? {};
     return mean + deviations * deviation;
   };
-  const promise = (offer: Rival): number => bound(offer, 1.5) * (1 + offer.confidence);
+  // An older node names no promise.
+  const promise = (offer: Rival): number =>
+    (known.get(offer.agent)?.promise ?? bound(offer, 1.5)) * (1 + offer.confidence);
   return offers.filter((offer) =>
     rivalsOf(offer).every((other) =>
       offer.suffices === true ? promise(offer) >= promise(other) : bound(offer, 1) >= bound(other, -1),

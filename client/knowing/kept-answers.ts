@@ -11,7 +11,8 @@ import { type Agent, type AgentStore, sha256 } from '../connection/index.ts';
 import type { AskInit, JobResult } from '../job/index.ts';
 import type { Known, Memory } from '../memory/index.ts';
 import type { GivenClaim } from './known-claims.ts';
-import { listQuestionTerms } from './same-question.ts';
+import type { Maker } from './makers.ts';
+import { rewordedCharsMax } from './same-question.ts';
 
 export type AnswerStore = Pick<AgentStore, 'load' | 'save'>;
 
@@ -24,6 +25,8 @@ export interface Remembered {
   /** Who judged a part of it in the job; of a shared one, who supports its claim. */
   readonly verifiedBy: readonly string[];
   readonly restsOn: readonly GivenClaim[];
+  /** The job that worked it out, when a detached job with an id of its own gives it again. */
+  readonly job?: string;
   /** Its claim, when it is shared. */
   readonly entity?: string;
   /** Whose word it is, when it is not from the asker's own store. */
@@ -32,23 +35,38 @@ export interface Remembered {
 
 export interface KeptAnswer extends Remembered {
   readonly result: JobResult;
+  readonly makers: readonly Maker[];
 }
 
-/** The version is part of both names: a release reads only what it knows. */
-const bucket = 'answer-1';
-const predicatePrefix = 'answer-1/';
+/** The version is part of the names: a release reads only what it knows. */
+const bucket = 'answer-2';
+const listBucket = 'questions-2';
+const predicatePrefix = 'answer-2/';
 /** Of a shared answer as JSON: every node of the mesh keeps it. */
 const sharedBytesMax = 24 * 1024;
 
-/** The same for rewordings of a question with the same files, under the same names, and the same context. */
-export function keyOfAnswer(agent: Pick<Agent, 'mesh'>, { query, files = [], context }: AskInit): string {
-  const said = JSON.stringify([agent.mesh, listQuestionTerms(query), files.map((file) => file.name)]);
+/** Of one topic, the latest. A word-for-word repeat of an older one is still found. */
+const questionsMax = 200;
+
+/** What answers are filed under: the mesh, the files with their names, and the context. */
+export function topicOfAsk(agent: Pick<Agent, 'mesh'>, { files = [], context }: AskInit): string {
+  const said = JSON.stringify([agent.mesh, files.map((file) => file.name)]);
   return toHex(sha256(askBytes({ query: said, files, context })));
 }
 
-/** `undefined` forgets what is kept. */
-export function saveOwn(store: AnswerStore, key: string, kept: KeptAnswer | undefined): void {
-  if (kept === undefined) return store.save(bucket, key, null);
+function keyOf(topic: string, question: string): string {
+  return toHex(sha256(utf8(topic + question)));
+}
+
+export function listOwnQuestions(store: AnswerStore, topic: string): readonly string[] {
+  return JSON.parse(store.load(listBucket, topic) ?? '[]');
+}
+
+export function forgetOwn(store: AnswerStore, topic: string, question: string): void {
+  store.save(bucket, keyOf(topic, question), null);
+}
+
+export function saveOwn(store: AnswerStore, topic: string, kept: KeptAnswer): void {
   const { names, view, deliverable } = kept.result;
   const result = {
     ...kept.result,
@@ -56,11 +74,14 @@ export function saveOwn(store: AnswerStore, key: string, kept: KeptAnswer | unde
     view: { ...view, providers: [...view.providers] },
     deliverable: deliverable?.id,
   };
-  store.save(bucket, key, JSON.stringify({ ...kept, result }));
+  store.save(bucket, keyOf(topic, kept.question), JSON.stringify({ ...kept, result }));
+  if (kept.question.length > rewordedCharsMax) return;
+  const questions = new Set([kept.question, ...listOwnQuestions(store, topic)]);
+  store.save(listBucket, topic, JSON.stringify([...questions].slice(0, questionsMax)));
 }
 
-export function loadOwn(store: AnswerStore, key: string): KeptAnswer | undefined {
-  const text = store.load(bucket, key);
+export function loadOwn(store: AnswerStore, topic: string, question: string): KeptAnswer | undefined {
+  const text = store.load(bucket, keyOf(topic, question));
   if (text === undefined) return undefined;
   const { result, ...source } = JSON.parse(text);
   const view = { ...result.view, providers: new Map(result.view.providers) };
@@ -73,18 +94,19 @@ const sharedSchema = z.object({
   space: f.spaceId,
   answer: z.string(),
   files: z.array(z.object({ sha256: f.sha256, bytes: f.count, mediaType: f.line, name: f.line })),
+  makers: z.array(z.object({ did: f.did, name: z.string(), edition: z.string() })),
   restsOn: z.array(z.object({ id: z.string(), text: z.string(), status: z.string() })),
 });
 
 /** Resolves with the claim's id. @throws AmpError AMP-2402 for an answer that is too long. */
 export async function share(
   memory: Memory,
-  key: string,
-  { question, restsOn, result, at }: KeptAnswer,
+  topic: string,
+  { question, makers, restsOn, result, at }: KeptAnswer,
 ): Promise<string> {
   const { text, parts } = composeAnswer(result);
   const files = parts.flatMap((part) => (part.isInAnswer ? part.contribution.attachments : []));
-  const value = { job: result.id, space: result.space, answer: text, files, restsOn };
+  const value = { job: result.id, space: result.space, answer: text, files, restsOn, makers };
   if (utf8(JSON.stringify([question, value])).length > sharedBytesMax)
     throw new AmpError(
       'AMP-2402',
@@ -94,7 +116,7 @@ export async function share(
   const claim = {
     type: 'solution',
     text: question,
-    subject: key,
+    subject: topic,
     predicate: predicatePrefix + result.id,
     value,
     at,
@@ -102,14 +124,18 @@ export async function share(
   return memory.claim(claim);
 }
 
-/** Shared answers that are neither retracted nor disputed. */
+/** Shared answers to near questions that are neither retracted nor disputed. */
 export async function findShared(
   memory: Memory,
-  key: string,
+  topic: string,
+  question: string,
   fromMs: number,
 ): Promise<readonly KeptAnswer[]> {
   const found = await memory.query({
-    subject: key,
+    subject: topic,
+    // With `min` the node goes by its table of words, and waits for no model.
+    text: question.slice(0, 2_000),
+    min: 0.1,
     types: ['solution'],
     statuses: ['fact', 'hypothesis'],
     fromMs,
@@ -124,7 +150,7 @@ export async function findShared(
 function readShared({ id, author, at, body, attestations, support }: Known): KeptAnswer[] {
   const read = sharedSchema.safeParse(body.value);
   if (!read.success || body.predicate?.startsWith(predicatePrefix) !== true) return [];
-  const { job, space, answer, files, restsOn } = read.data;
+  const { job, space, answer, files, restsOn, makers } = read.data;
   const deliverable: Contribution = {
     id: job,
     author: author as Did,
@@ -167,6 +193,7 @@ function readShared({ id, author, at, body, attestations, support }: Known): Kep
       question: body.text,
       at,
       restsOn,
+      makers,
       result,
       entity: id,
       sharedBy: author,

@@ -3,11 +3,12 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import type { JobResult } from '../job/index.ts';
 import { openMemory } from '../memory/index.ts';
-import type { RecallInit } from './ask-or-recall.ts';
-import { findShared, keyOfAnswer, saveOwn } from './kept-answers.ts';
+import type { RecallInit } from './find-earlier.ts';
+import { findShared, forgetOwn, topicOfAsk } from './kept-answers.ts';
 
 export type RatedJob = Pick<JobResult, 'id' | 'space'> & {
   readonly contributions: readonly { readonly author: string }[];
+  readonly remembered?: { readonly question: string };
 };
 
 /**
@@ -29,10 +30,11 @@ export async function rateAnswer(
   // A node answers in order: after this it has taken the scores.
   await agent.listAgents([agent.did]);
   if (asked === undefined || score >= 0.5) return;
-  const key = keyOfAnswer(agent, asked);
-  if (asked.answers !== undefined) saveOwn(asked.answers, key, undefined);
+  const question = job.remembered?.question ?? asked.query;
+  const topic = topicOfAsk(agent, asked);
+  if (asked.answers !== undefined) forgetOwn(asked.answers, topic, question);
   const memory = openMemory(agent, asked.memory ?? 'commons');
-  for (const { entity, sharedBy, result } of await findShared(memory, key, 0))
+  for (const { entity, sharedBy, result } of await findShared(memory, topic, question, 0))
     if (entity !== undefined && result.id === job.id)
       await (sharedBy === agent.did ? memory.retract(entity, 'rated bad') : memory.attest(entity, 'dispute'));
 }

@@ -1,83 +1,137 @@
 /**
- * Whether two questions ask the same. Nearness in meaning cannot tell: "the highest price in May" lies nearer to "the
- * lowest price in May" than to most of its own rewordings. So every word must have its counterpart in the other
- * question. In doubt they differ, which costs a job and never a wrong answer.
+ * Whether two questions ask the same. Nearness of whole sentences cannot tell: "the highest price in May" lies nearer to
+ * "the lowest price in May" than to most of its own rewordings. So both are turned into their plainer forms, and in one
+ * pair of those each word must have its counterpart at the same place. In doubt they differ, which costs only a job.
  */
-import {
-  aboutWords,
-  constructions,
-  deeds,
-  fleeting,
-  inquiry,
-  wordings,
-  wordingWordsMax,
-} from './wordings.ts';
+import { anyOf } from './lasting.ts';
+import { compareWords, isPastForm, type Synonyms, type WordRules } from './same-word.ts';
+import { turns, wordings, wordingWordsMax } from './wordings.ts';
 
 /** A longer request holds material beside the question. Judgement. */
-const rewordedCharsMax = 400;
+export const rewordedCharsMax = 400;
+const readingsMax = 96;
+/** The request is about its own words: unless quotes or a colon say which, none may be exchanged. */
+const aboutWords =
+  anyOf(`translate translation spell spelled rewrite rephrase proofread correct grammar rhymes? anagram pronounced?
+  synonyms? antonym opposite words? letters characters syllables plural etymology sentence phrase regex say means meaning define definition called named titled
+  in\\s(english|french|german|spanish|italian|portuguese|dutch|latin|russian|arabic|chinese|japanese)`);
+const quoted = /"[^"]*"|[“„«][^”“»]*[”“»]|`[^`]*`|(?<=^|\s)['‘].*['’](?!\p{L})|(?::\s|\n).*/gsu;
 
-/** Whether an answer to it may be given again: it asks for knowledge, and not of the moment. */
-export function isLasting(question: string): boolean {
-  const asksPlainly = /[?？]\s*$/.test(question) && !/\b(you|please)\b/i.test(question);
-  const isOneQuestion = /^(what|which|who|where|when|why|how)\b[^.?!;,]*\??$/i.test(question);
+export interface ReadQuestion {
+  readonly readings: readonly (readonly string[])[];
+  /** What stands in quotes or behind a colon. */
+  readonly material: string;
+  readonly tense: 'past' | 'present' | undefined;
+  readonly text: string;
+}
+
+/** The pairs of words that were taken for synonyms; `undefined` when the questions differ. */
+export function matchQuestions(
+  one: ReadQuestion,
+  other: ReadQuestion,
+  synonyms?: Synonyms,
+): readonly (readonly [string, string])[] | undefined {
+  if (one.text === other.text) return [];
+  if (one.material !== other.material || (one.tense && other.tense && one.tense !== other.tense))
+    return undefined;
+  const both = `${one.text} ${other.text}`;
+  const rules: WordRules = {
+    // "Is a turtle a tortoise?" is about the very difference.
+    synonyms: (a, b) =>
+      synonyms?.(a, b) === true &&
+      ![one, other].some(({ text }) => anyOf(`${a}s?`).test(text) && anyOf(`${b}s?`).test(text)),
+    isNumberKept:
+      /\b(\w+est|most|least|worst|top|first|last|write|draft|compose|draw|(name|me|list|find|show|suggest) an?)\b/i.test(
+        both,
+      ),
+    hasDid: /\bdid\b/i.test(one.text) !== /\bdid\b/i.test(other.text),
+  };
+  // Who types no capital at all writes names small too.
+  const isCaseFree = [one, other].some(({ text }) => !/\p{Lu}/u.test(text));
+  const fold = (word: string) => (isCaseFree && /^\p{Lu}\p{Ll}{2,}$/u.test(word) ? word.toLowerCase() : word);
+  for (const left of one.readings)
+    for (const right of other.readings) {
+      if (left.length !== right.length) continue;
+      const exchanged: [string, string][] = [];
+      const isSame = left.every((word, at) => {
+        if (fold(word) === fold(right[at]!) || isSameJoint(word, right[at]!, left[at + 1])) return true;
+        const kinship = compareWords(word, right[at]!, rules);
+        if (kinship === 'synonym') exchanged.push([word, right[at]!]);
+        return kinship !== undefined;
+      });
+      if (isSame) return exchanged;
+    }
+  return undefined;
+}
+
+/** "Sales of May" are "sales in May"; "in 5 days" is not "for 5 days". */
+function isSameJoint(one: string, other: string, next = ''): boolean {
   return (
-    (asksPlainly || inquiry.test(question)) &&
-    !fleeting.test(question) &&
-    (isOneQuestion || !deeds.test(question))
+    /^(in of|for of|of on|at of|at in|for in)$/.test([one, other].sort().join(' ')) &&
+    /^(\p{L}|\d{4}$)/u.test(next)
   );
 }
 
-/** Equal for questions that are the same, and for few others: what answers are filed under. */
-export function listQuestionTerms(question: string): readonly string[] {
-  return readTerms(question)
-    .filter((term) => term !== 'of')
-    .sort();
-}
-
-export function isSameQuestion(one: string, other: string): boolean {
-  const [left, right] = [one, other].map((question) => listReadings(readTerms(question)));
-  return left!.includes(right![0]!) || right!.includes(left![0]!);
-}
-
-/** The terms as they stand, and without one "of": "average of price" is "average price", "capital of France" is "France capital". */
-function listReadings(terms: readonly string[]): readonly string[] {
-  const readings = terms.flatMap((term, at) => {
-    const [before, after] = [terms[at - 1], terms[at + 1]];
-    if (term !== 'of' || before === undefined || after === undefined || /\d/.test(before + after)) return [];
-    return [
-      /^(average|total|maximum|minimum|median)$/.test(before)
-        ? terms.toSpliced(at, 1)
-        : terms.toSpliced(at - 1, 3, after, before),
-    ];
-  });
-  return [terms, ...readings].map((reading) => reading.join(' '));
-}
-
-function readTerms(question: string): string[] {
+export function readQuestion(question: string): ReadQuestion {
   const text = question.normalize('NFC').trim();
-  if (
-    text.length > rewordedCharsMax ||
-    /["“„«`:\n]|(^|\s)['‘]|\bmean\W*$/.test(text) ||
-    aboutWords.test(text)
-  )
-    return [text];
-  const words = text.split(/(?<=\p{L}[.?!])\s+/u).flatMap(splitSentence);
+  if (text.length > rewordedCharsMax) return { text, material: text, readings: [], tense: undefined };
+  const marked = text.replace(
+    /^(?:what does (.+) mean|(?:what(?: is|['’]s) the (?:meaning|definition) of|define) (.+?))[?.]?$/i,
+    'define "$1$2"',
+  );
+  const material = marked.match(quoted) ?? [];
+  const words = marked
+    .replace(quoted, ' ¶ ')
+    .split(/(?<=\p{L}[.?!])\s+/u)
+    .flatMap(splitSentence);
+  const isLiteral = material.length === 0 && aboutWords.test(text);
+  const readings = isLiteral ? [[words.join(' ')]] : listReadings(words);
+  return { text, material: JSON.stringify(material), readings, tense: readTense(words) };
+}
+
+/** None where it says nothing: in an order, beside a year, and of who made a work. */
+function readTense(words: readonly string[]): ReadQuestion['tense'] {
+  const said = words.join(' ').replace('do you know', '');
+  if (/\b(in \d{4}|(author|writer|inventor|founder|painter|composer|creator) of)\b/.test(said))
+    return undefined;
+  if (/\b(was|were|did|had)(nt)?\b/.test(said)) return 'past';
+  if (/\b(is|are|do|does|has|have|whats|whos|wheres)(nt)?\b/.test(said)) return 'present';
+  if (!/^(who|what|which)\b/.test(said)) return undefined;
+  return words.some(isPastForm) ? 'past' : 'present';
+}
+
+function listReadings(words: readonly string[]): readonly (readonly string[])[] {
+  // "Is the pump broken?" wants a yes or no, "Which pump is broken?" does not.
+  const isYesOrNo =
+    /^(is|are|was|were|does|did|do(?! you know)|has|have|had|(can|could|will|would)(?! you)|should|must|may)(nt)?\b(?! anything| there (anything|(any )?(outliers|anomalies)))/.test(
+      words.join(' '),
+    );
+  const readings = new Set([[...(isYesOrNo ? ['yes/no', 'if'] : []), ...readTerms(words)].join(' ')]);
+  for (const reading of readings)
+    for (const [form, plainer] of turns)
+      if (readings.size < readingsMax) readings.add(reading.replace(form, plainer));
+  readings.delete('');
+  // "Be" says something only before a verb or a thing: "who was paid" is not "who paid".
+  return [...readings].map((reading) =>
+    reading.replace(/ be(?= (in|on|at|per|above|below) |$)/g, '').split(' '),
+  );
+}
+
+function readTerms(words: readonly string[]): string[] {
   const terms: string[] = [];
   for (let at = 0; at < words.length; ) {
     let count = Math.min(wordingWordsMax, words.length - at);
     const wording = () => words.slice(at, at + count).join(' ');
     while (count > 1 && !wordings.has(wording())) count--;
-    const term = wordings.get(wording());
+    // No article: "vitamin a", "a + b", "plan a in May".
+    const isLetter = wording() === 'a' && /^(\W.*|in|of|and|or|is|per|few|)$/.test(words[at + 1] ?? '');
+    // "Name a cat" wants an example, "What is a cat?" does not.
+    if (/^(name|find|list|me|show) an?$/.test(`${words[at - 1]} ${wording()}`)) terms.push('one');
+    const term = isLetter ? 'a' : wordings.get(wording());
     if (term !== '-') terms.push(term ?? wording());
     at += count;
   }
-  // "Is the pump broken?" wants a yes or no, "Which pump is broken?" does not.
-  const isYesOrNo =
-    /^(is|are|does|do(?! you know)|has|have)\b(?! anything| there (anything|(any )?(outliers|anomalies)))/i.test(
-      text,
-    );
-  const said = constructions.reduce((sofar, [form, plain]) => sofar.replace(form, plain), terms.join(' '));
-  return terms.length === 0 ? [text] : [...(isYesOrNo ? ['whether'] : []), ...said.split(' ')];
+  return terms;
 }
 
 /** Words and signs. A capital inside a sentence stays, so that no name is taken for a word: "Max", "The Who". */
@@ -86,6 +140,7 @@ function splitSentence(sentence: string): string[] {
     .replace(/(\?|\.|(?<=\p{L}{2})!)+$/u, '')
     .replace(/^\p{Lu}(?=\p{Ll})|\bI(?=['’]d| \p{Ll})/gu, (letter) => letter.toLowerCase())
     .replace(/^((?:in|for|per|on) [^,]+), (.+)$/, '$2 $1')
+    .replace(/\b(what|who|where|how|when)['’]s\b/g, '$1 is')
     .replace(/(?<=\p{L})['’]s\b|(?<=\p{L})['’](?=\p{L})|,(?= please)|(?<=please),/gu, '');
   return plain.match(/[\p{L}\p{M}\p{N}_]+(?:[-./][\p{L}\p{N}_]+)*|\S/gu) ?? [];
 }

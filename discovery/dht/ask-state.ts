@@ -41,6 +41,8 @@ export interface Search {
   /** Holders of the ring that have not been asked yet; the first is asked alone, so that the others can be brief. */
   next: NodeId[];
   readonly waiting: Set<NodeId>;
+  /** Records that each of those was asked for. */
+  wantedCount: number;
   answeredCount: number;
   fullCount: number;
 }
@@ -76,7 +78,7 @@ export interface Ask {
 export function newSearch(bucket: string): Search {
   return {
     ...{ bucket, ring: 0, state: 'looking', request: '', dueAtMs: 0, next: [] },
-    ...{ waiting: new Set<NodeId>(), answeredCount: 0, fullCount: 0 },
+    ...{ waiting: new Set<NodeId>(), wantedCount: 0, answeredCount: 0, fullCount: 0 },
   };
 }
 
@@ -93,18 +95,4 @@ export function sortCandidates(skill: Skill) {
   return [...skill.candidates.values()]
     .filter(({ capability }) => capability.body.withdrawn !== true)
     .sort((a, b) => b.similarity - a.similarity || (a.capability.id < b.capability.id ? -1 : 1));
-}
-
-/**
- * What a query will have cost after one more ring, while `openCount` searches are still under way. A lookup asks
- * about four nodes more than it finds, and an answer names 20 nodes (README.md); holders are asked and answer.
- */
-export function estimateCost(ask: Ask, ring: number, ringSize: number, openCount: number) {
-  const lookedUpCount = ringSize * (ring + 1) + 4;
-  // Measured with 256 dimensions; further ones travel to each holder, and back with records.
-  const ringBytes = 6 * 1_024 + 8 * Math.max(0, (ask.skills[0]?.vector.length ?? 0) - 256);
-  return {
-    messages: ask.messageCount + 2 * lookedUpCount + 2 * ringSize * (openCount + 1),
-    bytes: ask.byteCount + 1_700 * lookedUpCount + ringBytes * (openCount + 1),
-  };
 }

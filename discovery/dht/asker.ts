@@ -19,10 +19,10 @@ import { embedLayers, embedRecord } from '../layered-vector.ts';
 import { passesFilter, queryDefaults, type SearchQuery, skillsOf } from '../query.ts';
 import type { VectorSource } from '../vector-source.ts';
 import type { FindClosest } from './announcer.ts';
+import { countAffordable, estimateCost, usualBytes } from './ask-budget.ts';
 import {
   type Ask,
   type DhtFound,
-  estimateCost,
   newSearch,
   poolSize,
   type Search,
@@ -278,16 +278,24 @@ export class Asker {
   ): readonly DhtAskerEffect[] {
     const { settings, vectors } = this.#components;
     search.dueAtMs = nowMs + settings.answerMs;
-    const best = sortCandidates(skill).slice(0, poolSize(ask));
-    const isPoolFull = best.length >= poolSize(ask);
-    // With the model's vector a record is nearly three times as long: a holder sends one to spare.
-    const wanted = skill.vector.length > vectors.dimensions ? ask.limit + 1 : poolSize(ask);
+    const hasModel = skill.vector.length > vectors.dimensions;
+    const known = sortCandidates(skill).slice(0, poolSize(ask));
+    // With the model's vector a record is twice as long: only one to spare is fetched.
+    const enoughCount = hasModel ? Math.min(ask.limit + 1, poolSize(ask)) : poolSize(ask);
+    const asking = { holderCount: holders.length, ringSize: settings.ringSize, hasModel };
+    const isRationed = vectors.common !== undefined && holders.length < settings.ringSize;
+    const shareCount = Math.ceil(settings.bytesMax / usualBytes.record / holders.length);
+    search.wantedCount = Math.min(
+      enoughCount,
+      shareCount,
+      isRationed ? countAffordable(ask, skill, asking) : 100,
+    );
     const message: IndexMessageOf<'query'> = {
       ...{ kind: 'query', request: search.request },
       ...writeQueryVector(vectors, search.bucket, skill.vector),
-      limit: Math.min(100, wanted, Math.ceil(settings.bytesMax / entryBytesUsual / holders.length)),
-      similarityMin: isPoolFull ? best.at(-1)!.similarity : similarityMinOf(ask),
-      have: best.map(({ capability }) => capability.id.slice(0, shortIdLength)).slice(0, 500),
+      limit: search.wantedCount,
+      similarityMin: known[enoughCount - 1]?.similarity ?? similarityMinOf(ask),
+      have: known.map(({ capability }) => capability.id.slice(0, shortIdLength)),
       ...(ask.query.filter === undefined ? {} : { filter: ask.query.filter }),
     };
     const byteCount = writeIndexMessage(message).length;
@@ -391,7 +399,5 @@ export class Asker {
   }
 }
 
-/** A record with the attachment of a session key, as base64url. */
-const entryBytesUsual = 1_600;
 /** Messages that are kept for probing. */
 const probeReserve = 24;

@@ -12,6 +12,9 @@ export interface BucketKeys {
   probesFor(vector: Float32Array, count: number): readonly string[];
 }
 
+/** Begins the name of a wide bucket, which holds a whole domain. */
+export const domainMark = 'd';
+
 /** The 32 bytes that Kademlia routes a bucket by. Mesh and embedding space are part of it. */
 export function bucketKey(hash: Keys['hash'], mesh: string, space: string, bucket: string): Uint8Array {
   return hash(utf8(`amp/1/bucket\n${mesh}\n${space}\n${bucket}`));
@@ -21,13 +24,17 @@ export function bucketKey(hash: Keys['hash'], mesh: string, space: string, bucke
  * A codebook: each bucket is a direction, and a record is kept with the `copyCount` directions that it points
  * to most. Every node must use the same directions in the same order.
  */
-export function createCodebookKeys(codebook: readonly Float32Array[], copyCount: number): BucketKeys {
+export function createCodebookKeys(
+  codebook: readonly Float32Array[],
+  copyCount: number,
+  mark = 'c',
+): BucketKeys {
   const nearest = (vector: Float32Array, count: number) => {
     const scored = codebook.map((direction, at) => ({ at, similarity: dot(direction, vector) }));
     return scored
       .sort((a, b) => b.similarity - a.similarity || a.at - b.at)
       .slice(0, count)
-      .map(({ at }) => `c${at}`);
+      .map(({ at }) => `${mark}${at}`);
   };
   return {
     bucketsOf: (vector) => nearest(vector, copyCount),

@@ -2,9 +2,9 @@
  * A codebook that every node can build alone: one direction for each concept of the shipped lexicon. It is
  * trained on nothing, so no data can skew it, and any embedder that answers at once can build its own.
  */
-import { lexiconSources, readLexicon } from '../lexicon/index.ts';
+import { type LexiconConcept, lexiconSources, readLexicon } from '../lexicon/index.ts';
 import type { VectorSource } from '../vector-source.ts';
-import { type BucketKeys, createCodebookKeys, dot } from './bucket-keys.ts';
+import { type BucketKeys, createCodebookKeys, domainMark, dot, toUnit } from './bucket-keys.ts';
 
 /** Terms of a concept that make its direction: the first ones say it best. */
 const termsPerConcept = 4;
@@ -20,25 +20,61 @@ export function createConceptCodebook(vectors: VectorSource): readonly Float32Ar
 }
 
 /**
- * A record lies in the buckets nearest by all its layers, where this release looks, and in those nearest by the first
- * layer alone, where the last release does. Most are the same: together they are about one more.
+ * The last release keeps and seeks a record with the concepts nearest by the lexicon alone. With the table it also lies
+ * with those nearest by both layers, mostly the same, and with its nearest domains. A concept holds close matches in a
+ * mesh of any size; a domain, of about eight concepts, also holds what only the sentence model sees as near.
  */
 export function createConceptKeys(vectors: VectorSource, copyCount: number): BucketKeys {
-  const own = createCodebookKeys(createConceptCodebook(vectors), copyCount);
-  if (vectors.common === undefined) return own;
+  if (vectors.common === undefined) return createCodebookKeys(createConceptCodebook(vectors), copyCount);
+  const concepts = createCodebookKeys(createConceptCodebook(vectors), copyCount - 1);
   const common = createCodebookKeys(createConceptCodebook(vectors.common), copyCount);
+  const domains = createCodebookKeys(embedDomains(vectors), copyCount, domainMark);
   const { dimensions } = vectors.common;
   return {
-    ...own,
     bucketsOf: (vector) => [
-      ...new Set([...common.bucketsOf(vector.subarray(0, dimensions)), ...own.bucketsOf(vector)]),
+      ...new Set([
+        ...common.bucketsOf(vector.subarray(0, dimensions)),
+        ...concepts.bucketsOf(vector),
+        ...domains.bucketsOf(vector),
+      ]),
     ],
+    probesFor(vector, count) {
+      const byLexicon = common.probesFor(vector.subarray(0, dimensions), count);
+      const narrow = [
+        ...new Set(concepts.probesFor(vector, count).flatMap((one, at) => [one, byLexicon[at]!])),
+      ];
+      return domains
+        .probesFor(vector, count)
+        .flatMap((wide, at) => [narrow[at]!, wide])
+        .slice(0, count);
+    },
   };
+}
+
+/** The mean direction of each domain's concepts, in the lexicon's order. */
+function embedDomains(vectors: VectorSource): readonly Float32Array[] {
+  const sums = new Map<string, Float32Array>();
+  for (const concept of readLexicon(lexiconSources)) {
+    const sum = sums.get(concept.domain);
+    sums.set(
+      concept.domain,
+      embedConcept(vectors, concept).map((value, at) => value + (sum?.[at] ?? 0)),
+    );
+  }
+  return [...sums.values()].map(toUnit);
+}
+
+function embedConcept(vectors: VectorSource, { terms }: LexiconConcept): Float32Array {
+  return vectors.embed(
+    terms
+      .slice(0, termsPerConcept)
+      .map((term) => term.text)
+      .join(', '),
+  );
 }
 
 function embedConcepts(vectors: VectorSource): readonly Float32Array[] {
   return readLexicon(lexiconSources)
-    .map((concept) => concept.terms.slice(0, termsPerConcept).map((term) => term.text))
-    .map((terms) => vectors.embed(terms.join(', ')))
+    .map((concept) => embedConcept(vectors, concept))
     .filter((vector) => dot(vector, vector) > 0);
 }

@@ -263,8 +263,8 @@ export class DhtIndex
 
   #limitHolder(nodeCount: number, recordCount: number): void {
     const { copyCount, ringSize, fairSharesMax, fairShareMin, holderRecordsMax } = this.settings;
-    // Further layers add about one bucket to a record.
-    const copies = copyCount + (this.vectors.common === undefined ? 0 : 1);
+    // Further layers about double the buckets of a record.
+    const copies = copyCount * (this.vectors.common === undefined ? 1 : 2);
     const fairShare = (recordCount * copies * ringSize) / Math.max(1, nodeCount);
     const recordsMax = Math.max(fairShareMin, Math.ceil(fairShare * fairSharesMax));
     this.#holder.limitTo(Math.min(holderRecordsMax, recordsMax));
@@ -277,8 +277,10 @@ export class DhtIndex
     const { limit, similarityMin, filter } = message;
     const have = new Set(message.have);
     const store = bucket === ownBucket ? this.#own : this.#holder;
+    // What is near by further layers may lie in any bucket, and looking into all costs no message.
+    const isLayered = vector.length > commonOf(this.vectors).dimensions;
     const ranked = store
-      .query({ bucket: bucket!, vector, limit, similarityMin, have, filter }, atMs)
+      .query({ bucket: isLayered ? undefined : bucket, vector, limit, similarityMin, have, filter }, atMs)
       .filter(
         ({ entry: { capability } }) => bucket !== ownBucket || this.#attached.has(capability.body.agent),
       );

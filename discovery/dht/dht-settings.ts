@@ -15,6 +15,8 @@ export const dhtDefaults = {
   ringsMax: 6,
   /** Records of one bucket that one holder takes. */
   bucketRecordsMax: 80,
+  /** The same for the bucket of a domain. */
+  domainRecordsMax: 240,
   /** Records that one holder takes in all. */
   holderRecordsMax: 4_000,
   /**

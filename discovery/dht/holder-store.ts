@@ -1,10 +1,11 @@
 /** What a node keeps for others: signed records by bucket; bounded, expiring, never going back in a line. */
 import { CompactMap } from '../../protocol/compact-map.ts';
-import type { CapabilityRecord } from '../capability-record.ts';
+import { type CapabilityRecord, capabilityKey } from '../capability-record.ts';
 import { compareQuantized } from '../embed/index.ts';
 import type { OpenedEntry } from '../index-messages.ts';
 import { shortIdLength } from '../index-messages.ts';
 import { passesFilter, type QueryFilter } from '../query.ts';
+import { domainMark } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 
 class Held {
@@ -29,7 +30,8 @@ class Held {
 export type PutVerdict = 'taken' | 'full' | 'quota' | 'old' | 'expired';
 
 export interface HolderQuery {
-  readonly bucket: string;
+  /** `undefined`: all that is held here. */
+  readonly bucket: string | undefined;
   readonly vector: Int8Array;
   readonly limit: number;
   readonly similarityMin: number;
@@ -84,7 +86,7 @@ export class HolderStore {
 
   query(query: HolderQuery, nowMs: number): readonly RankedEntry[] {
     const ranked: RankedEntry[] = [];
-    for (const held of this.#buckets.get(query.bucket) ?? []) {
+    for (const held of this.#list(query.bucket)) {
       const { vector, untilMs } = held;
       const { body, id } = held.capability;
       if (untilMs <= nowMs) continue;
@@ -97,10 +99,26 @@ export class HolderStore {
     return ranked.sort(byRank).slice(0, query.limit);
   }
 
+  #list(bucket: string | undefined): Iterable<Held> {
+    if (bucket !== undefined) return this.#buckets.get(bucket) ?? [];
+    const latest = new Map<string, Held>();
+    for (const held of [...this.#buckets.values()].flat()) {
+      const { body } = held.capability;
+      const known = latest.get(capabilityKey(body));
+      if (known === undefined || (body.seq - known.capability.body.seq || held.untilMs - known.untilMs) > 0)
+        latest.set(capabilityKey(body), held);
+    }
+    return latest.values();
+  }
+
   /** Whether new records of this bucket are turned away. */
   isFull(bucket: string): boolean {
     const heldCount = this.#buckets.get(bucket)?.length ?? 0;
-    return heldCount >= this.#settings.bucketRecordsMax || this.#recordCount >= this.#recordsMax;
+    const { bucketRecordsMax, domainRecordsMax } = this.#settings;
+    return (
+      heldCount >= (bucket.startsWith(domainMark) ? domainRecordsMax : bucketRecordsMax) ||
+      this.#recordCount >= this.#recordsMax
+    );
   }
 
   /** Take no more than this many records in all; what is held already stays until it is over. */

@@ -8,7 +8,7 @@ import { commonOf, type VectorSource } from '../vector-source.ts';
 
 type Asked = Pick<IndexMessageOf<'query'>, 'buckets' | 'space' | 'vector'>;
 
-/** Stands before the layers, and names them: `embed/layers.ts` as of `words-1` and `minilm-1`. */
+/** Stands before the layers, and names them: `embed/layers.ts` as of `words-2` and `minilm-1`. */
 const layersMark = 'layers-1';
 
 export function writeQueryVector(vectors: VectorSource, bucket: string, vector: Int8Array): Asked {

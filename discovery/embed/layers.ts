@@ -3,20 +3,20 @@
  * have, so nodes with and without the model, and of the last release, understand each other.
  *
  *   builtin-1   lexicon 256
- *   words-1     lexicon 256 │ word table 256
+ *   words-2     lexicon 256 │ word table 256
  *   minilm-1    lexicon 256 │ word table 256 │ sentence model 384
  *
- * The cosine of such vectors is the weighted mean of the layers' cosines.
+ * The cosine of such vectors is a weighted sum of the layers' cosines.
  */
 import { quantizeDense } from './quantize.ts';
 
-export const wordsSpace = 'words-1';
+export const wordsSpace = 'words-2';
 /** all-MiniLM-L6-v2, mean of its tokens. An annex of this space carries the third layer alone. */
 export const sentenceSpace = 'minilm-1';
 export const sentenceDimensions = 384;
 
-/** What a layer weighs against all before it. Chosen on the sets for tuning; see docs/meaning.md. */
-export const layerShares = { table: 0.65, sentence: 0.6 } as const;
+/** What the model weighs against the layers before it. Chosen on the sets for tuning; see docs/meaning.md. */
+const sentenceShare = 0.6;
 
 /** A unit vector in which `added` has `share` of the energy; a part without a direction leaves all to the other. */
 export function addLayer(before: ArrayLike<number>, added: ArrayLike<number>, share: number): Float32Array {
@@ -31,7 +31,7 @@ export function addLayer(before: ArrayLike<number>, added: ArrayLike<number>, sh
 
 /** All three layers, a byte a dimension. */
 export function addSentence(words: Float32Array, sentence: ArrayLike<number>): Int8Array {
-  return quantizeDense(addLayer(words, sentence, layerShares.sentence));
+  return quantizeDense(addLayer(words, sentence, sentenceShare));
 }
 
 function squaresOf(vector: ArrayLike<number>): number {

@@ -1,6 +1,6 @@
 /** The embedder of every node: the lexicon's vector, and behind it the sum of the words' vectors from the table. */
 import { type BuiltinEmbedder, builtinSettings } from './builtin.ts';
-import { addLayer, layerShares, wordsSpace } from './layers.ts';
+import { addLayer, wordsSpace } from './layers.ts';
 import { phraseScopes } from './negation.ts';
 import { discountSettings } from './setting.ts';
 import { clauseMark, tokenize } from './tokenize.ts';
@@ -21,8 +21,17 @@ export function createWordsEmbedder(builtin: BuiltinEmbedder, table: WordTable):
   return {
     space: wordsSpace,
     dimensions: builtin.dimensions + wordDimensions,
-    embed: (text) => addLayer(builtin.embed(text), sumWords(text, table), layerShares.table),
+    embed: (text) => addLayer(builtin.embed(text), sumWords(text, table), 1 - weighLexicon(builtin, text)),
   };
+}
+
+/**
+ * The lexicon counts as far as it knows the text. In a trade that it was not written for it meets a word or two by
+ * chance, and would lead away from what the table finds. The numbers were chosen on the sets for tuning.
+ */
+function weighLexicon(builtin: BuiltinEmbedder, text: string): number {
+  const strength = Math.sqrt(builtin.explain(text).reduce((sum, { weight }) => sum + weight * weight, 0));
+  return Math.min(0.4, Math.max(0.05, 0.12 * strength));
 }
 
 /** What the text rules out counts against it, as in the lexicon's layer; a word said four times counts twice. */

@@ -9,6 +9,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { type Ignored, ignore, type Machine, type Persist } from '../../protocol/machine.ts';
 import type { Verified } from '../../protocol/signing.ts';
+import { estimatePromise } from './estimate-promise.ts';
 import { type Play, playAgeMaxMs, type SealedPlay } from './play-record.ts';
 
 /** A play counts half after this long. Judgement: as reputation does. */
@@ -50,6 +51,8 @@ export interface Playbook extends Machine<PlaybookInput, PlaybookEffect> {
   readonly playCount: number;
   /** What to expect of an agent at a kind of task, given what it claims (0 to 1). */
   expect(kind: string, agent: Did, claim: number, nowMs: number): Expectation;
+  /** What each of these rivals promises at a kind of task: the highest is the one to take next. */
+  promise(kind: string, rivals: readonly Did[], nowMs: number): readonly number[];
   /** What a pair adds beyond its two members, −0.2 to 0.2; 0 when unknown. */
   synergy(kind: string, a: Did, b: Did, nowMs: number): number;
   /** The form of work that paid best for this kind, when there is evidence for more than one. */
@@ -80,6 +83,13 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
   return {
     step,
     expect,
+    promise: (kind, rivals, nowMs) =>
+      estimatePromise(
+        rivals.map((agent) => ({
+          here: faded(tallies.get(agentKey(kind, agent)), nowMs),
+          anywhere: faded(tallies.get(agent), nowMs),
+        })),
+      ),
     synergy,
     bestForm,
     playOf: (asker, coalition) => seen.get(`${asker} ${coalition}`)?.play,
@@ -207,6 +217,8 @@ function listKeys(play: PlayFacts): readonly string[] {
   const pairs = agents.flatMap((a, i) => agents.slice(i + 1).map((b) => pairKey(play.kind, a, b)));
   return [
     ...agents.map((agent) => agentKey(play.kind, agent)),
+    // Under its name alone stands what an agent did at all kinds.
+    ...agents,
     ...pairs,
     formKey(play.kind, play.talk),
     formKey(play.kind, play.proposals),

@@ -38,14 +38,14 @@ test.skipIf(!isSentenceModelInstalled())(
         skills: ['mice in the loft', 'my pants are too long'],
       });
       return [
-        /minilm-1|words-1/.exec(JSON.stringify(explain))?.[0],
+        /minilm-1|words-2/.exec(JSON.stringify(explain))?.[0],
         ...(items as { hits: { agent: string }[] }[]).map(({ hits }) => hits[0]?.agent),
       ];
     };
     const patient = { timeout: 40_000, interval: 200 };
     for (const via of ['gossip', 'dht']) {
       await expect.poll(() => find(asker, via), patient).toEqual(['minilm-1', ratter.did, tailor.did]);
-      await expect.poll(() => find(tailor, via), patient).toEqual(['words-1', ratter.did, tailor.did]);
+      await expect.poll(() => find(tailor, via), patient).toEqual(['words-2', ratter.did, tailor.did]);
     }
 
     // The same words in another order: only the model tells them apart.

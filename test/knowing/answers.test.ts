@@ -13,6 +13,7 @@ import {
   rateAnswer,
   runExpert,
 } from '../../client/index.ts';
+import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { runCommand } from '../rights/scene.ts';
 
@@ -22,9 +23,10 @@ let ann: Agent;
 let bob: Agent;
 
 /** Answers with its name and what it was given as known. */
-async function startExpert(name: string, can: string, confidence = 0.9): Promise<void> {
+async function startExpert(name: string, can: string, confidence = 0.9): Promise<Agent> {
+  const expert = await mesh.attach(0, name, [{ text: can }]);
   stops.push(
-    runExpert(await mesh.attach(0, name, [{ text: can }]), {
+    runExpert(expert, {
       judge: () => ({
         confidence,
         offer: can,
@@ -43,6 +45,7 @@ async function startExpert(name: string, can: string, confidence = 0.9): Promise
             ],
     }),
   );
+  return expert;
 }
 
 beforeAll(async () => {
@@ -124,6 +127,25 @@ test.concurrent('other files, another context, another order of names and `isFre
   ];
   const results = await Promise.all(others.map((other) => ask(bob, query, { ...same, ...other })));
   expect(results.map((one) => one.remembered !== undefined)).toEqual([true, false, false, false, false]);
+}, 90_000);
+
+test.concurrent('synonyms that both stand in the file, an edited agent and the moment each cost a job, and say so', async ({
+  expect,
+}) => {
+  const text = 'Knows lawyers, attorneys and courts';
+  const clerk = await startExpert('clerk', text);
+  const file = await ann.blobs.put('a.csv', 'text/csv', new TextEncoder().encode('Lawyer,Attorney'));
+  const own = { answers: createMemoryStore(), synonyms: openSynonyms(), files: [file] };
+  const whyNot = async (query: string) => (await ask(ann, query, own)).notRemembered;
+  await ask(ann, 'How do I choose a lawyer?', own);
+  expect((await ask(ann, 'How do I select a lawyer?', own)).remembered).toBeDefined();
+  expect(await whyNot('How do I choose an attorney?')).toContain('may be two things');
+  clerk.announce({ text, version: { name: '2', trafficShare: 1 } });
+  await expect
+    .poll(() => ann.listAgents([clerk.did]), { timeout: 30_000 })
+    .toMatchObject([{ versions: ['2'] }]);
+  expect(await whyNot('How do I choose an attorney?')).toContain('clerk has been edited');
+  expect(await whyNot('Which lawyer is in court today?')).toContain('with "today"');
 }, 90_000);
 
 const run = (...words: string[]) => runCommand(mesh.nodes[0]!, ...words);

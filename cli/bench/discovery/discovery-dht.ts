@@ -27,6 +27,8 @@ export interface DhtBenchOptions {
   readonly warmUpMs?: number;
   readonly settings?: Partial<DhtSettings>;
   readonly seed?: number;
+  /** Of the texts that the model reads beforehand. */
+  readonly textSeed?: number;
   /** What nodes have beside the lexicon. */
   readonly layers?: 'words' | 'model';
   readonly progress?: ((line: string) => void) | undefined;
@@ -64,9 +66,9 @@ type Texts = Pick<DhtSimulationInit, 'makeText' | 'sentences'>;
 /** The model cannot be asked in virtual time: it reads a text for each agent beforehand, and newcomers take them again. */
 async function embedTexts(
   nodeCount: number,
-  { agentsPerNode = 5, progress }: DhtBenchOptions,
+  { agentsPerNode = 5, textSeed = 1, progress }: DhtBenchOptions,
 ): Promise<Texts> {
-  const random = createRandom(1);
+  const random = createRandom(textSeed);
   const texts = Array.from({ length: nodeCount * agentsPerNode }, () => makeCapabilityText(random));
   const questions = tasks.flatMap(({ task }) => [`who ${task[0]}?`, task[1]]);
   const sentences = await embedByModel([...texts, ...questions], progress);

@@ -71,6 +71,8 @@ export interface Experience {
   readonly agents: readonly {
     readonly agent: Did;
     readonly expectation: Expectation;
+    /** Among those asked about, the highest is the one to take next. */
+    readonly promise: number;
     readonly rankFactor: number;
     readonly roles: readonly Omit<RoleFinding, 'agent'>[];
   }[];
@@ -292,14 +294,16 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
     const nowMs = core.clock.nowMs();
     const kind = nearestKind(task);
     const roles = detectRoles([...behaviours.values()]);
+    const promises = book.promise(kind ?? '', asked, nowMs);
     const pairs = asked
       .flatMap((a, at) => asked.slice(at + 1).map((b) => ({ a, b })))
       .map(({ a, b }) => ({ a, b, synergy: kind === undefined ? 0 : book.synergy(kind, a, b, nowMs) }))
       .filter(({ synergy }) => synergy !== 0);
     return {
       ...(kind === undefined ? {} : { kind }),
-      agents: asked.map((agent) => ({
+      agents: asked.map((agent, at) => ({
         agent,
+        promise: promises[at]!,
         expectation: book.expect(kind ?? '', agent, unknownClaim, nowMs),
         rankFactor: rankFactorOf(agent),
         roles: roles.filter((one) => one.agent === agent).map(({ role, strength }) => ({ role, strength })),

@@ -1,6 +1,7 @@
 /** What an agent may ask its node: `query` answered by `found`. */
 
 import * as z from 'zod';
+import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import { querySchema } from '../../../discovery/query.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
@@ -89,23 +90,26 @@ export function listAgents({
   whereabouts: { registry, local },
   core,
 }: TalkComponents): readonly Record<string, unknown>[] {
-  const texts = new Map<string, string[]>();
+  const records = new Map<string, CapabilityRecord[]>();
   for (const { body } of capabilities.index.records()) {
     if (body.audience !== 'mesh') continue;
-    const known = texts.get(body.agent) ?? [];
-    known.push(body.text);
-    texts.set(body.agent, known);
+    const known = records.get(body.agent) ?? [];
+    known.push(body);
+    records.set(body.agent, known);
   }
   return registry.list().map(({ agent, node, name, expiresAt }) => {
     const mine = node === core.self ? local.get(agent as never) : undefined;
     const load = capabilities.index.loadOf(agent, node, core.clock.nowMs());
+    const offered = records.get(agent) ?? [];
+    const versions = offered.flatMap(({ version }) => version?.name ?? []);
     return {
       did: agent,
       name,
       node,
       isHere: node === core.self,
       isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
-      capabilities: texts.get(agent) ?? [],
+      capabilities: offered.map(({ text }) => text),
+      ...(versions.length > 0 && { versions }),
       expiresAt,
     };
   });

@@ -1,0 +1,85 @@
+/** The person's memory for detached jobs: it is asked when one starts, and gets the answer when that is fetched. */
+import { type Jobs, type StartJobInit, storeJobResult } from '../../client/detached/index.ts';
+import type { Agent, AskInit } from '../../client/index.ts';
+import {
+  type GivenClaim,
+  keepAnswer,
+  listMakers,
+  type Maker,
+  type RecalledResult,
+  recallAnswer,
+} from '../../client/knowing/index.ts';
+import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
+import { note } from '../screen.ts';
+import { openAnswerFiles } from './answer-files.ts';
+import { describeRemembered } from './remembering.ts';
+
+/** What was so when a job began. */
+interface Begun {
+  readonly asked: Pick<AskInit, 'query' | 'files' | 'review'>;
+  readonly at: number;
+  readonly restsOn: readonly GivenClaim[];
+  readonly before: readonly Maker[];
+}
+
+const bucket = 'begun-1';
+
+function onProblem(problem: unknown): undefined {
+  note(`The memory of answers failed: ${String(problem)}`);
+}
+
+function openOwnMemory() {
+  return {
+    answers: openAnswerFiles(),
+    synonyms: openSynonyms(),
+    onProblem,
+    onNote: (line: string) => note(`The asker ${line}`),
+  };
+}
+
+/** A remembered answer becomes a job too, which ends at once: its id serves every command, on every machine. */
+export async function startRemembering(
+  agent: Agent,
+  jobs: Jobs,
+  order: StartJobInit,
+  isFresh = false,
+): ReturnType<Jobs['start']> {
+  const own = openOwnMemory();
+  const { query, files = [], review = false } = order;
+  const asked = { query, files, review };
+  const { earlier, restsOn, given } = await recallAnswer(agent, {
+    ...asked,
+    ...own,
+    isFresh: isFresh || order.needs !== undefined,
+  });
+  if (earlier?.remembered !== undefined) {
+    note(...describeRemembered(earlier));
+    const again: RecalledResult = { ...earlier, remembered: { ...earlier.remembered, job: earlier.id } };
+    const made = earlier.contributions.flatMap(({ attachments }) => attachments);
+    return jobs.start({ ...order, files: [...files, ...made], answer: storeJobResult(again) });
+  }
+  const begun: Begun = { asked, at: Date.now(), restsOn, before: await listMakers(agent) };
+  const started = await jobs.start({ ...order, ...given });
+  try {
+    own.answers.save(bucket, started.id, JSON.stringify(begun));
+  } catch (problem) {
+    onProblem(problem);
+  }
+  return started;
+}
+
+export async function fetchRemembering(agent: Agent, jobs: Jobs, id: string): Promise<RecalledResult> {
+  const result = await jobs.result(id);
+  const notRemembered = await keepFetched(agent, result).catch(onProblem);
+  return notRemembered === undefined ? result : { ...result, notRemembered };
+}
+
+/** Only the first time: an answer that was rated bad since does not come back by being fetched. */
+async function keepFetched(agent: Agent, result: RecalledResult): Promise<string | undefined> {
+  const own = openOwnMemory();
+  const text = own.answers.load(bucket, result.id);
+  if (text === undefined) return undefined;
+  const { asked, ...begun }: Begun = JSON.parse(text);
+  own.answers.save(bucket, result.id, null);
+  return keepAnswer(agent, { ...asked, ...own }, { ...begun, result });
+}

@@ -1,0 +1,37 @@
+/** Who made an answer, and whether one of them has been edited since. */
+import type { Did } from '../../protocol/brand.ts';
+import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { type Agent, type AttachedAgent, sha256 } from '../connection/index.ts';
+
+export interface Maker {
+  readonly did: string;
+  readonly name: string;
+  /** A digest of what it says it can do, and of the versions that it names. */
+  readonly edition: string;
+}
+
+/** These agents, or the first hundred that the node knows; without those whose capabilities it does not hold. */
+export async function listMakers(agent: Agent, named?: readonly Did[]): Promise<readonly Maker[]> {
+  return (await agent.listAgents(named)).flatMap(readMaker);
+}
+
+/** In words; `undefined` when all are as they were, or merely away. */
+export async function describeEdit(agent: Agent, makers: readonly Maker[]): Promise<string | undefined> {
+  if (makers.length === 0) return undefined;
+  const now = await agent.listAgents(makers.map(({ did }) => did as Did));
+  const editions = new Map(now.flatMap(readMaker).map(({ did, edition }) => [did, edition]));
+  const edited = makers.find(({ did, edition }) => (editions.get(did) ?? edition) !== edition);
+  if (edited !== undefined) return `${edited.name} has been edited`;
+  const away = makers.filter(({ did }) => !now.some((one) => one.did === did && one.isOnline));
+  if (away.length === 0) return undefined;
+  // A program that was changed and started again often comes with a new key.
+  const successor = (await agent.listAgents()).find(
+    (one) => one.isOnline && away.some(({ name }) => name === one.name),
+  );
+  return successor && `another agent has taken the place of ${successor.name}`;
+}
+
+function readMaker({ did, name, capabilities, versions = [] }: AttachedAgent): Maker[] {
+  const said = JSON.stringify([capabilities.toSorted(), versions.toSorted()]);
+  return capabilities.length === 0 ? [] : [{ did, name, edition: toHex(sha256(utf8(said))).slice(0, 16) }];
+}

@@ -1,0 +1,19 @@
+/** Words that mean the same by the table of words and by WordNet: `discovery/embed/table/synonyms.txt`. */
+import { readFileSync } from 'node:fs';
+
+const file = new URL('../../../discovery/embed/table/synonyms.txt', import.meta.url);
+
+/** For `askOrRecall`. The file is read at the first question. */
+export function openSynonyms(): (one: string, other: string) => boolean {
+  /** A line holds a word, and its synonyms that come later in the alphabet. */
+  let lines: ReadonlyMap<string, string> | undefined;
+  return (one, other) => {
+    lines ??= new Map(
+      readFileSync(file, 'utf8')
+        .split(/\r?\n/)
+        .map((line) => [line.split(' ', 1)[0]!, `${line} `]),
+    );
+    const [first, second] = one < other ? [one, other] : [other, one];
+    return lines.get(first)?.includes(` ${second} `) === true;
+  };
+}
