@@ -10,7 +10,7 @@ import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import { bucketOf } from '../gossip/record-table.ts';
 import { type IndexMessageOf, type OpenedEntry, packEntry } from '../index-messages.ts';
 import type { VectorSource } from '../vector-source.ts';
-import type { BucketKeys } from './bucket-keys.ts';
+import { type BucketKeys, domainMark } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 
 export interface FindClosest {
@@ -63,6 +63,7 @@ export class Announcer {
   readonly #entries = new CompactMap<string, OpenedEntry>();
   /** A few for each record of this node's agents. */
   #placements: readonly Placement[] = [];
+  #usesDomains = false;
 
   constructor(components: AnnouncerComponents) {
     this.#components = components;
@@ -76,7 +77,16 @@ export class Announcer {
   /** The buckets of a record that is announced here. */
   bucketsOf(entry: OpenedEntry): readonly string[] {
     const { vectors, buckets } = this.#components;
-    return buckets.bucketsOf(vectors.embed(capabilityText(entry.capability.body)));
+    return buckets
+      .bucketsOf(vectors.embed(capabilityText(entry.capability.body)))
+      .filter((bucket) => this.#usesDomains || !bucket.startsWith(domainMark));
+  }
+
+  /** The mesh is too large to ask everybody: from now on records lie with their domains too. */
+  useDomains(nowMs: number): readonly AnnouncerEffect[] {
+    if (this.#usesDomains || this.#components.vectors.common === undefined) return [];
+    this.#usesDomains = true;
+    return [...this.#entries.values()].flatMap((entry) => this.announce(entry, nowMs));
   }
 
   /** Start to keep a record, a new version of it, or its withdrawal. */

@@ -256,9 +256,10 @@ export class DhtIndex
    */
   #meshSize(nodeCount: number, recordCount: number, atMs: number): readonly DhtIndexEffect[] {
     this.#limitHolder(nodeCount, recordCount);
-    if (nodeCount < 2 * this.#announcedAtNodeCount) return [];
+    const widened = nodeCount > this.settings.everybodyMax ? this.#announcer.useDomains(atMs) : [];
+    if (nodeCount < 2 * this.#announcedAtNodeCount) return widened;
     this.#announcedAtNodeCount = nodeCount;
-    return this.#announcer.again(atMs);
+    return [...widened, ...this.#announcer.again(atMs)];
   }
 
   #limitHolder(nodeCount: number, recordCount: number): void {
