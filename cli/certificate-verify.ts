@@ -1,8 +1,11 @@
 /** `ampmesh certificate verify <file>`: check an outcome with its file alone, without a node and a network. */
+
+import type { Did } from '../protocol/brand.ts';
+import { signingBytes } from '../protocol/canonical.ts';
 import { outcomeSignature, type TeamOutcome, teamOutcomeSchema } from '../protocol/coalition/index.ts';
 import { type VerifiedAgreement, verifyAgreement } from '../protocol/consensus/index.ts';
 import { type BallotCertificate, verifyBallotCertificate } from '../protocol/decisions/index.ts';
-import { matchSchema } from '../protocol/decode.ts';
+import { envelopeDomain, matchSchema } from '../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import { readJsonObject } from '../protocol/json.ts';
 import type { Keys } from '../protocol/ports.ts';
@@ -17,6 +20,7 @@ const lineCharsMax = 500;
 export type VerifiedCertificate =
   | { readonly type: 'agreement'; readonly agreement: VerifiedAgreement; readonly text: string }
   | { readonly type: 'team-outcome'; readonly team: TeamOutcome; readonly text: string }
+  | { readonly type: 'result'; readonly text: string }
   | { readonly type: 'ballots'; readonly ballots: BallotCertificate; readonly text: string };
 
 /** Verify the JSON text of a certificate file. `text` of the answer says in a few lines what it proves. */
@@ -33,10 +37,31 @@ export function verifyCertificateFile(
       : ballots;
   }
   if (object.value.record === 'team-outcome') return verifyTeamOutcome(object.value, keys);
+  if (object.value.type === 'result') return verifyResult(object.value, keys);
   const agreement = verifyAgreement(keys, object.value);
   return agreement.ok
     ? accept({ type: 'agreement', agreement: agreement.value, text: describeAgreement(agreement.value) })
     : agreement;
+}
+
+/** A worker's answer to a task, as a flow keeps it. */
+function verifyResult(
+  result: Readonly<Record<string, unknown>>,
+  keys: Pick<Keys, 'verify'>,
+): Checked<VerifiedCertificate> {
+  const { from, name, task, content, sig } = result;
+  if (
+    !checkSignature(keys, {
+      signer: String(from) as Did,
+      bytes: signingBytes(envelopeDomain, result),
+      sig: String(sig),
+    })
+  )
+    return refuse('AMP-1101', `The signature is not that of ${from}.`, 'sig');
+  return accept({
+    type: 'result',
+    text: inLines([`result of task ${task}: ${JSON.stringify(content)}`, `signed by ${from} (${name})`]),
+  });
 }
 
 /** What became of a team, in the words of its asker: one signature, by the agent that the record names. */

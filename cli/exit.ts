@@ -21,7 +21,7 @@ export function exitCodeOf(error: unknown): number {
   if (error.code === 'AMP-1503') return exitCodes.unreachable;
   if (error.code === 'AMP-1505') return exitCodes.timeout;
   if (deniedCodes.has(error.code)) return exitCodes.denied;
-  return error.code.startsWith('AMP-15') ? exitCodes.usage : exitCodes.failure;
+  return error.code.startsWith('AMP-15') || error.code === 'AMP-2601' ? exitCodes.usage : exitCodes.failure;
 }
 
 /** Tell people on stderr, or programs on stdout. */

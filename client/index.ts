@@ -104,6 +104,25 @@ export {
   openJobs,
   type StartJobInit,
 } from './detached/index.ts';
+export {
+  carryFlows,
+  checkFlow,
+  type FlowReport,
+  type FlowShown,
+  type Flows,
+  openFlows,
+  readMeshRules,
+  runConcurrent,
+  runFlow,
+  runGroupChat,
+  runHandoff,
+  runSequence,
+  runSupervisor,
+  type StepReport,
+  setMeshRules,
+  type WrittenFlow,
+  type WrittenStep,
+} from './flow/index.ts';
 export type {
   AskInit,
   JobOffer,

@@ -34,6 +34,7 @@ const longRuns: Readonly<Record<string, LongRun>> = {
   },
   'queue-seeds': { with: { AMPMESH_SEEDS: '1000' }, tests: ['test/work/seeds.test.ts'] },
   'work-kills': { with: { AMPMESH_BIG: '1' }, tests: ['test/work/kills.test.ts'] },
+  flows: { with: { AMPMESH_BIG: '1', AMPMESH_SEEDS: '1000' }, tests: ['test/flows'] },
   'long-job': { with: { AMPMESH_BIG: '1' }, tests: ['test/work/long-job.test.ts'] },
   supply: { with: { AMPMESH_BIG: '1' }, tests: ['test/work/supply.test.ts'] },
   'model-work': { with: { AMPMESH_BIG: '1' }, tests: ['test/work/model-work.test.ts'] },

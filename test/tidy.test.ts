@@ -114,6 +114,7 @@ const rooms: Record<string, readonly string[]> = {
     'job',
     'knowing',
     'detached',
+    'flow',
     'model',
   ],
 };

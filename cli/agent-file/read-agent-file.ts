@@ -45,7 +45,7 @@ function chooseIssue(issues: readonly z.core.$ZodIssue[]): z.core.$ZodIssue {
 }
 
 /** Where a field stands; for a missing one, what it is missing from. */
-function offsetOf(node: unknown, [step, ...rest]: readonly PropertyKey[]): number {
+export function offsetOf(node: unknown, [step, ...rest]: readonly PropertyKey[]): number {
   if (typeof step === 'number') return offsetOf(isSeq(node) ? node.items[step] : node, rest);
   const pair = isMap(node)
     ? node.items.find(({ key }) => isScalar(key) && String(key.value) === step)

@@ -51,6 +51,7 @@ function describe(verified: VerifiedCertificate): {
   readonly text: string;
   readonly [fact: string]: unknown;
 } {
+  if (verified.type === 'result') return verified;
   if (verified.type === 'ballots') {
     const { decision, outcome } = verified.ballots;
     return { type: 'ballots', question: decision.question, outcome, text: verified.text };

@@ -23,6 +23,7 @@ export const commandModules: readonly CommandModule[] = [
   { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
   { names: ['jobs'], load: async () => (await import('./jobs.ts')).addJobsCommand },
   { names: ['queue'], load: async () => (await import('./queue.ts')).addQueueCommand },
+  { names: ['flow'], load: async () => (await import('./flow.ts')).addFlowCommand },
   { names: ['rate', 'trial'], load: async () => (await import('./rate.ts')).addRateCommands },
   { names: ['demo'], load: async () => (await import('./demo.ts')).addDemoCommand },
   {

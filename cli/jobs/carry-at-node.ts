@@ -1,4 +1,4 @@
-/** A node that keeps a job also offers to carry it. The client is loaded only then. */
+/** A node that keeps a job or a flow also offers to carry it. The client is loaded only then. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RunningNode } from '../../node/start-node.ts';
 
@@ -13,6 +13,17 @@ export function carryJobsAt(
   name = 'carrier',
   onProblem: (problem: string) => void = (problem) => process.emitWarning(problem),
 ): () => Promise<void> {
+  const stops = (['Jobs', 'Flows'] as const).map((what) => carryAt(node, { what, name, onProblem }));
+  return async () => void (await Promise.all(stops.map((stop) => stop())));
+}
+
+interface Carrying {
+  readonly what: 'Jobs' | 'Flows';
+  readonly name: string;
+  readonly onProblem: (problem: string) => void;
+}
+
+function carryAt(node: RunningNode, { what, name, onProblem }: Carrying): () => Promise<void> {
   const stopped = Promise.withResolvers<void>();
   let carrying: Promise<void> | undefined;
 
@@ -22,6 +33,8 @@ export function carryJobsAt(
       import('../../client/detached/index.ts'),
       import('../ask/job-timeline.ts'),
     ]);
+    const serve: typeof carryJobs =
+      what === 'Jobs' ? carryJobs : (await import('../../client/flow/index.ts')).carryFlows;
     const by = (token: string) => [{ url: node.agentUrl, token }];
     const carrier = await connectAgent({
       nodes: by(node.token),
@@ -29,7 +42,7 @@ export function carryJobsAt(
       key: await createAgentKey(),
     });
     try {
-      const worker = carryJobs(carrier, {
+      const worker = serve(carrier, {
         connect: (key) => connectAgent({ nodes: by(node.agentToken), name: 'asker', key }),
         narrate: followJob,
       });
@@ -41,7 +54,7 @@ export function carryJobsAt(
   }
 
   const timer = setInterval(() => {
-    if (carrying !== undefined || !node.peer.keeping.hasOpenJobs) return;
+    if (carrying !== undefined || !node.peer.keeping[`hasOpen${what}`]) return;
     carrying = carry().catch((error: Error) => {
       onProblem(error.message);
       setTimeout(() => (carrying = undefined), againMs).unref();

@@ -11,6 +11,7 @@
  */
 
 export { type Awareness, openAwareness, type Shown } from './awareness.ts';
+export { createChecker } from './checker.ts';
 export { claimBallot } from './claim-ballot.ts';
 export { type FollowInit, followMemory, type MemoryCopy } from './copy.ts';
 export type { CopyStore } from './copy-records.ts';

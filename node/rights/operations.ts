@@ -211,6 +211,7 @@ export const commands = {
   ask: 'say broadcast',
   jobs: 'say queue',
   queue: 'say queue',
+  flow: 'say queue',
   rate: 'say judge',
   trial: 'say broadcast',
   agents: 'GET /agents',

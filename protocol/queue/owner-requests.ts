@@ -69,6 +69,8 @@ function change(
     book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
   }
   if (request.do === 'rollback') {
+    // An approval would count a second time.
+    if (book.name === flowsQueue) return 'is a flow, which is undone and never rolled back';
     const { to } = request.with;
     const numbers = task.checkpoints.map(({ number }) => number);
     const kept = numbers.length === 0 ? 'none' : `${numbers[0]} to ${numbers.at(-1)}`;

@@ -7,6 +7,8 @@
  * - `Insist on "encryption"`: it asks for a change of every text without that word.
  */
 
+import { answerFlowTask } from './flow-answers.ts';
+
 export interface ScriptedPrompt {
   readonly system: string;
   /** All that was not said as the system, or by a tool. */
@@ -39,7 +41,8 @@ export function answerPlausibly(
   if (prompt.text.includes('{"fits"')) return json(judge(prompt, quoted));
   if (prompt.text.includes('{"reviews"')) return json(review(prompt, quoted, isNeverContent));
   if (prompt.text.includes('{"choice"')) return json(vote(prompt, quoted));
-  return { text: wait(prompt, quoted) ?? write(prompt, quoted), isJson: false };
+  const inFlow = answerFlowTask(textUnder(quoted, 'the request'), quotedWords(prompt.system, 'Insist on'));
+  return { text: inFlow ?? wait(prompt, quoted) ?? write(prompt, quoted), isJson: false };
 }
 
 export function readQuoted(prompt: string): readonly Quoted[] {

@@ -10,7 +10,6 @@ import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { createMessageId } from '../../../protocol/message-id.ts';
 import type { Draft, Envelope } from '../../../protocol/messages.ts';
 import { signObject } from '../../../protocol/signing.ts';
-import { operatorName } from '../../rights/index.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
 import { type LocalAgent, type LocalAgents, type Speaker, sendError } from '../whereabouts/index.ts';
@@ -65,6 +64,7 @@ export interface ApprovalDeskComponents {
   readonly local: LocalAgents;
   readonly speaker: Speaker;
   readonly heldListener: HeldListener;
+  readonly findOperator: () => LocalAgent;
 }
 
 export interface ApprovalDeskInit {
@@ -93,7 +93,7 @@ export interface ApprovalDesk {
 }
 
 export function createApprovalDesk(
-  { core, local, speaker, heldListener }: ApprovalDeskComponents,
+  { core, local, speaker, heldListener, findOperator }: ApprovalDeskComponents,
   init: ApprovalDeskInit = {},
 ): ApprovalDesk {
   const waiting = new Map<string, PendingApproval>();
@@ -261,14 +261,6 @@ export function createApprovalDesk(
       ...(reason === undefined ? {} : { reason }),
       at,
     });
-  }
-
-  function findOperator(): LocalAgent {
-    const known = local.list().find((agent) => agent.isHosted && agent.name === operatorName);
-    if (known !== undefined) return known;
-    const made = local.attachHosted(operatorName, undefined);
-    if (!made.ok) throw new Error(made.refusal.message);
-    return made.value.agent;
   }
 
   return { admit, hold, queue, queueDecision, withdraw, list: () => [...waiting.values()].reverse(), answer };

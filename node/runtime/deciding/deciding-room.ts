@@ -1,9 +1,11 @@
 /** The desks of this room. What waits for a person and what a group decides have desks only where there is some. */
+
 import { accept, type Checked } from '../../../protocol/errors.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { hasRows, type PeerCore, type SealedEnvelope } from '../core/index.ts';
 import type { SpaceDesk } from '../spaces/index.ts';
 import type { LocalAgent, Speaker, WhereaboutsRoom } from '../whereabouts/index.ts';
+import { findOperatorAgent } from '../whereabouts/index.ts';
 import {
   type ApprovalDesk,
   type ApprovalDeskInit,
@@ -39,7 +41,11 @@ export class DecidingRoom {
 
   get approvals(): ApprovalDesk {
     this.#approvals ??= createApprovalDesk(
-      { ...this.#parts, local: this.#parts.whereabouts.local },
+      {
+        ...this.#parts,
+        local: this.#parts.whereabouts.local,
+        findOperator: () => findOperatorAgent(this.#parts.whereabouts),
+      },
       this.#init,
     );
     return this.#approvals;

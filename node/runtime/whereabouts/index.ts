@@ -11,5 +11,6 @@ export {
   type LocalAgents,
   type Speaker,
 } from './local-agents.ts';
+export { findOperatorAgent } from './operator-agent.ts';
 export { aboutOf, renderError } from './render-error.ts';
 export { type LocationListener, WhereaboutsRoom } from './whereabouts-room.ts';

@@ -1,0 +1,214 @@
+/** `ampmesh flow`: fixed ways of working, from a file. */
+import type { Command } from 'commander';
+import type { Agent } from '../../client/connection/index.ts';
+import { type FlowShown, type Flows, openFlows } from '../../client/flow/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import {
+  checkFlowFile,
+  type FlowFlags,
+  planFlowFile,
+  printPlans,
+  printSuggestion,
+  runFlowFile,
+  showOrSetRules,
+} from '../flows/file-commands.ts';
+import { deliverFlow, followFlow } from '../flows/follow-flow.ts';
+import { describeFlowQuestion, describeFlowState, printFlow, printFlowStep } from '../flows/show-flow.ts';
+import { addPersonCommand, asPerson } from '../jobs/as-person.ts';
+import { showMoment } from '../jobs/show-task.ts';
+import { command, json, note, print, table } from '../screen.ts';
+
+interface AboutRun {
+  readonly agent: Agent;
+  readonly flows: Flows;
+  readonly shown: FlowShown;
+  readonly owner: string | undefined;
+  /** The argument after the run's id. */
+  readonly word: string | undefined;
+  readonly flags: FlowFlags & { readonly option?: string; readonly reason?: string };
+}
+
+const examples = `Examples:
+  ampmesh flow check release.yaml --set version=1.4    its mistakes, its order, and who would do what
+  ampmesh flow run release.yaml --set version=1.4      goes on without this terminal
+  ampmesh flow approve release                         a run by its id, or by its flow's name
+  ampmesh flow show release notes                      one step's input, output and cost
+  ampmesh flow suggest "route tickets to the right team"
+  ampmesh flow plan "publish a report on tea" --must "person before publish"
+`;
+const several = (one: string, all: readonly string[] = []) => [...all, one];
+
+export function addFlowCommand(program: Command): void {
+  const parent = program
+    .command('flow')
+    .summary('fixed ways of working, from a file: pipelines, reviews, discussions, loops')
+    .addHelpText('before', examples);
+  const withValues = (usage: string, summary: string) =>
+    addPersonCommand(parent, usage, summary).option(
+      '--set <name=value>',
+      'a value for {{name}}; may be repeated',
+      several,
+    );
+  const out = ['--out <folder>', "write each step's output, files and certificates there"] as const;
+  const aboutRun = (usage: string, summary: string, act: (about: AboutRun) => unknown) =>
+    addPersonCommand(parent, usage, summary).action(function (this: Command) {
+      const [[run, word], flags] = [this.args, this.opts()];
+      return asPerson(flags, async (agent, init) => {
+        const flows = openFlows(agent, init);
+        await act({
+          agent,
+          flows,
+          word,
+          flags,
+          owner: init.owner?.did,
+          shown: await flows.show(await findRun(flows, run!)),
+        });
+      });
+    });
+
+  withValues('run <file>', 'start it on the mesh, and follow it')
+    .option('--attach <file>', 'a file for its steps; may be repeated', several)
+    .option('--detach', 'print its id and return')
+    .option('--id <id>', 'start it once, however often this is said')
+    .option(...out)
+    .action(runFlowFile);
+  withValues('check <file>', 'find its mistakes; run nothing').action(checkFlowFile);
+  addPersonCommand(parent, 'list', 'your runs').action((flags: FlowFlags) =>
+    asPerson(flags, (agent, init) => list(openFlows(agent, init), flags)),
+  );
+  aboutRun('show <run> [step]', 'its steps, or one of them in full', ({ shown, word, flags }) => {
+    if (word !== undefined) return printFlowStep(shown, word, flags.json === true);
+    return flags.json === true ? print(json(shown)) : printFlow(shown);
+  });
+  aboutRun('follow <run>', 'what happens, then its result', (about) => follow(about, about.shown.id))
+    .alias('result')
+    .option(...out);
+  aboutRun('approve <run> [question]', 'let it go on', (about) => answer(about, 'approve'))
+    .option('--option <text>', 'the option chosen')
+    .option('--reason <text>', 'why');
+  aboutRun('deny <run> [question]', 'refuse: the step fails', (about) => answer(about, 'deny')).option(
+    '--reason <text>',
+    'why',
+  );
+  aboutRun('cancel <run>', 'stop it, and undo what was done', async ({ flows, shown: { id }, flags }) => {
+    await flows.cancel(id);
+    print(flags.json === true ? json({ id }) : `${id} stops; steps that have an undo are undone.`);
+    note(command('ampmesh', 'flow', 'follow', id));
+  });
+  aboutRun('retry <run>', 'run a failed one again, with the steps that still stand', async (about) => {
+    const id = await about.flows.retry(about.shown.id);
+    note(`It goes on as the run ${id}.`);
+    await follow(about, id);
+  }).option(...out);
+  aboutRun(
+    'wake <run> [event]',
+    'have a flow with "on" run a round now',
+    async ({ flows, shown: { id, order }, word, flags }) => {
+      if (order.flow.on === undefined) throw new AmpError('AMP-1502', `${id} has no "on": it runs once.`);
+      await flows.wake(id, word);
+      print(flags.json === true ? json({ id }) : `${id} runs a round.`);
+    },
+  );
+  addPersonCommand(
+    parent,
+    'rules [file]',
+    'the rules for all flows of the mesh; with a file, an operator signs and sets them',
+  ).action(showOrSetRules);
+  parent
+    .command('suggest <goal>')
+    .summary('the fitting pattern, why, and its price')
+    .option('--json', 'one line of JSON')
+    .action(printSuggestion);
+  withValues('plan <goal>', 'write a flow for a goal: from one that worked, else by a model')
+    .option('--must <condition>', 'such as "person before publish"; may be repeated', several)
+    .option('--by <who>', 'what the planning agent can do', 'Plans work in steps')
+    .option('--save <file>', 'where the flow goes', 'plan.yaml')
+    .option('--fresh', 'take no earlier flow')
+    .option('--run', 'run it at once')
+    .action(planFlowFile);
+  parent
+    .command('plans')
+    .summary('flows that reached a goal, with their record')
+    .option('--json', 'JSON, one line for each')
+    .action(printPlans);
+}
+
+/** By its id or the beginning of that; by its flow's name, the one that runs or else the latest. */
+async function findRun(flows: Flows, said: string): Promise<string> {
+  const all = await flows.list();
+  if (all.some(({ id }) => id === said)) return said;
+  const named = all.filter(({ label }) => label === said.replace(/\.ya?ml$/, ''));
+  const open = named.filter(({ endedAt }) => endedAt === undefined);
+  const found =
+    [open, named.slice(-1), all.filter(({ id }) => said !== '' && id.startsWith(said))].find(
+      (some) => some.length > 0,
+    ) ?? [];
+  if (found.length === 1) return found[0]!.id;
+  if (found.length > 1)
+    throw new AmpError('AMP-1502', `"${said}" may be ${found.map(({ id }) => id).join(' or ')}: name one.`);
+  throw new AmpError(
+    'AMP-1502',
+    `You have no run "${said}". \`ampmesh flow list\` has yours, and with --operator those of others.`,
+  );
+}
+
+async function list(flows: Flows, flags: FlowFlags): Promise<void> {
+  const runs = [];
+  for (const { id, label = '', addedAt, reason } of await flows.list())
+    runs.push({
+      id,
+      flow: label,
+      addedAt,
+      state: reason === undefined ? describeFlowState(await flows.show(id)) : `failed: ${reason}`,
+    });
+  if (flags.json === true) for (const run of runs) print(json(run));
+  else
+    print(
+      runs.length === 0
+        ? 'none'
+        : table(
+            ['id', 'flow', 'began', 'state'],
+            runs.map((run) => [run.id, run.flow, showMoment(run.addedAt), run.state]),
+          ),
+    );
+}
+
+async function follow({ agent, flows, owner, flags }: AboutRun, id: string): Promise<void> {
+  await deliverFlow(agent, await followFlow(flows, id, owner), flags);
+}
+
+async function answer({ flows, shown, word, flags }: AboutRun, verdict: 'approve' | 'deny'): Promise<void> {
+  const [asked, other] = shown.questions.filter(
+    ({ id, step }) => word === undefined || word === id || word === step,
+  );
+  if (asked === undefined || other !== undefined) {
+    for (const one of shown.questions) note(...describeFlowQuestion(shown, one));
+    throw new AmpError(
+      'AMP-1502',
+      other
+        ? 'Several questions wait: name one.'
+        : `No ${word ? 'such ' : ''}question waits in ${shown.id}; its state: ${describeFlowState(shown)}.`,
+    );
+  }
+  const { options, needsOperator, question } = asked;
+  if (
+    verdict === 'approve' &&
+    (options ?? flags.option) !== undefined &&
+    !options?.includes(flags.option ?? '')
+  )
+    throw new AmpError(
+      'AMP-1502',
+      options ? `--option must be one of ${options.join(', ')}.` : 'The question has no options.',
+    );
+  await flows.answer(shown.id, asked.id, verdict, flags.option ?? flags.reason);
+  if (needsOperator && (await flows.show(shown.id)).questions.some(({ id }) => id === asked.id))
+    throw new AmpError(
+      'AMP-1212',
+      "The mesh's rules leave this to an operator: say it with --operator, on the machine of a node.",
+    );
+  print(
+    flags.json === true
+      ? json({ ...asked, verdict })
+      : `${verdict === 'approve' ? 'approved' : 'denied'}: ${question}`,
+  );
+}

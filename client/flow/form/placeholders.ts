@@ -1,0 +1,73 @@
+/** `{{name.field}}` in a step's texts, and the conditions of `if`. What is filled in is never read as a placeholder again. */
+import { AmpError } from '../../../protocol/errors.ts';
+
+/** Values, and the outputs of earlier steps, by name. `null` stands for a step that gave none. */
+export type FlowScope = ReadonlyMap<string, unknown>;
+
+const placeholder = /\{\{\s*([\p{L}\p{N}_.-]+)\s*\}\}/gu;
+
+export function listPlaceholders(text: string): readonly string[] {
+  return [...text.matchAll(placeholder)].map((match) => match[1]!);
+}
+
+export function outputText(value: unknown): string {
+  return typeof value === 'string' ? value : value == null ? '' : JSON.stringify(value);
+}
+
+export function fillIn(text: string, scope: FlowScope): string {
+  return text.replaceAll(placeholder, (_, path: string) => outputText(lookUpPath(path, scope)));
+}
+
+/** JSON in a model's text, fenced or not; any other value as it is. */
+export function readOutputData(value: unknown): unknown {
+  if (typeof value !== 'string') return value;
+  try {
+    return JSON.parse(/```(?:json)?([\s\S]*?)```/.exec(value)?.[1] ?? value);
+  } catch {
+    return value;
+  }
+}
+
+/** @throws AmpError AMP-2602 for a field that is not there. */
+export function lookUpPath(path: string, scope: FlowScope): unknown {
+  const [name = '', ...inner] = path.split('.');
+  return inner.reduce((value, field) => {
+    const data = readOutputData(value);
+    if (data === null) return null;
+    if (typeof data === 'object' && Object.hasOwn(data, field)) return Reflect.get(data, field);
+    throw new AmpError(
+      'AMP-2602',
+      `There is no ${path}: ${name} gave ${outputText(scope.get(name)).slice(0, 200)}`,
+    );
+  }, scope.get(name));
+}
+
+/** For comparing answers: without case, and without the marks that models put around a word. */
+export function plainAnswer(value: unknown): string {
+  return outputText(value)
+    .toLowerCase()
+    .replace(/^[\s*"'`]+|(?<![\s*"'`.!])[\s*"'`.!]+$/g, '');
+}
+
+export function readCondition(said: string) {
+  const [, path, test = '', wanted = ''] =
+    /^(?:\{\{)?([\p{L}\p{N}_.-]+)(?:\}\})? +(is not|is|contains|lacks|[<>]=?) +(.+)$/u.exec(said) ?? [];
+  return path === undefined ? undefined : { path, test, wanted };
+}
+
+/** @throws AmpError AMP-2602 when something that is no number is compared as one. */
+export function conditionHolds(said: string, scope: FlowScope): boolean {
+  const { path, test, wanted } = readCondition(said)!;
+  const value = lookUpPath(path, scope);
+  const [left, right] = [plainAnswer(value), plainAnswer(fillIn(wanted, scope))];
+  if (test === 'is' || test === 'is not') return (left === right) === (test === 'is');
+  if (test === 'contains' || test === 'lacks') return left.includes(right) === (test === 'contains');
+  if (value === null) return false;
+  const difference = Number(left || Number.NaN) - Number(right);
+  if (Number.isNaN(difference))
+    throw new AmpError(
+      'AMP-2602',
+      `"${said}" compares numbers, not "${left.slice(0, 80)}" and "${right.slice(0, 80)}".`,
+    );
+  return difference === 0 ? test.endsWith('=') : difference > 0 === test.startsWith('>');
+}

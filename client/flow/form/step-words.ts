@@ -1,0 +1,47 @@
+/** What a step says and whom it names, whatever its kind. */
+import type { FlowStep } from './flow-fields.ts';
+import { listPlaceholders, readCondition } from './placeholders.ts';
+
+export interface FlowMember {
+  readonly who: string;
+  readonly team?: Readonly<Record<string, FlowMember>> | undefined;
+}
+
+/** The text under the field that gives the step its kind. */
+export function taskOfStep(step: FlowStep): string {
+  return Reflect.get(step, step.kind);
+}
+
+/** Those whom it looks for by meaning. */
+export function listSought(step: FlowStep): readonly { readonly who: string; readonly count?: number }[] {
+  const withTeam = (one: FlowMember): readonly FlowMember[] => [
+    one,
+    ...Object.values(one.team ?? {}).flatMap(withTeam),
+  ];
+  const by = 'by' in step && typeof step.by === 'string' ? [{ who: step.by }] : [];
+  if (step.kind === 'ask') return [...(step.who ?? [{ who: step.ask }]), ...by];
+  if (step.kind === 'review') return step.by;
+  if (step.kind === 'supervise') return withTeam(step);
+  return 'among' in step ? [...Object.values(step.among), ...by] : [];
+}
+
+/** The steps and values that it reads, each with the field that names it. */
+export function listUsedNames(step: FlowStep): readonly (readonly [field: string, name: string])[] {
+  const paths: Record<string, readonly string[]> = {};
+  for (const [field, value] of Object.entries(step))
+    paths[field] = listPlaceholders(JSON.stringify(value) ?? '');
+  paths.if = [...(paths.if ?? []), ...(step.if ?? []).flatMap((one) => readCondition(one)?.path ?? [])];
+  paths.with = step.with ?? [];
+  if (step.kind === 'handoff')
+    paths.among = [...paths.among!, ...Object.values(step.among).flatMap(({ sees }) => sees ?? [])];
+  if (step.kind === 'ask' && typeof step.each === 'string' && paths.each!.length === 0)
+    paths.each = [step.each];
+  return Object.entries(paths).flatMap(([field, all]) =>
+    all.map((path) => [field, path.split('.')[0]!] as const),
+  );
+}
+
+/** Whether it changes the world: then it is neither repeated nor broken off unless its file says so. */
+export function hasEffect(step: FlowStep): boolean {
+  return step.does !== undefined || (step.kind === 'ask' && step.undo !== undefined);
+}

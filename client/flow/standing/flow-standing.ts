@@ -1,0 +1,97 @@
+/** What a standing flow remembers from round to round, and what it says of a day. */
+import type { FlowCost, FlowQuestion } from '../running/flow-journal.ts';
+
+export interface LoopGap {
+  /** The number of the one who saw it, and its name for it. */
+  readonly looker: number;
+  readonly id: string;
+  /** As first told: what a person approves cannot be exchanged afterwards. */
+  readonly what: string;
+  readonly action: string;
+  readonly weight: number;
+  readonly sinceRound: number;
+  tries: number;
+  /** Ids of the questions about this try that a person approved. */
+  allowed: string[];
+  question?: FlowQuestion | undefined;
+  /** Why it is left to a person. */
+  left?: string;
+  /** The last try, until a look has shown whether it helped. */
+  unchecked?: { readonly by: readonly string[] } | undefined;
+}
+
+export interface FlowDay {
+  readonly date: string;
+  rounds: number;
+  quietRounds: number;
+  spent: FlowCost;
+  /** How often each thing happened. */
+  counts: Record<string, number>;
+  /** The first of them in words. */
+  lines: string[];
+}
+
+export interface FlowStanding {
+  round: number;
+  /** While a round is at work: why it began, and whether it only tells a person. */
+  current?: { readonly event: string; readonly isTelling: boolean } | undefined;
+  /** Integer Unix ms. */
+  nextAt?: number | undefined;
+  /** What memory, queue and notes were like at the last look. */
+  marks: Record<string, string>;
+  gaps: LoopGap[];
+  /** Tries that helped, and all, by action and by "action agent"; older ones count less. */
+  record: [key: string, good: number, all: number][];
+  today: FlowDay;
+  /** The last days in words. */
+  reports: string[];
+  /** The latest; `newsCount` is the number of all so far. */
+  news: string[];
+  newsCount: number;
+  /** What `tell` has not delivered yet. */
+  untold: string[];
+}
+
+/** All small, so that a checkpoint mostly fits a message. */
+const keptMax = { lines: 10, news: 10, reports: 7, untold: 200 } as const;
+
+export function beginDay(date: string): FlowDay {
+  return { date, rounds: 0, quietRounds: 0, spent: { cost: 0, tokens: 0, tasks: 0 }, counts: {}, lines: [] };
+}
+
+/** Into the day's report; what `isUrgent` is also told at once. */
+export function noteNews(standing: FlowStanding, kind: string, text: string, isUrgent = false): void {
+  const { counts, lines } = standing.today;
+  const line = `${kind}: ${text}`.toWellFormed();
+  counts[kind] = (counts[kind] ?? 0) + 1;
+  if (lines.length < keptMax.lines) lines.push(line.slice(0, 120).toWellFormed());
+  publish(standing, line, isUrgent);
+}
+
+export function closeDay(standing: FlowStanding, next: string): void {
+  const { date, rounds, quietRounds, spent, counts, lines } = standing.today;
+  const more = Object.values(counts).reduce((sum, count) => sum + count, 0) - lines.length;
+  const facts = {
+    rounds,
+    'with nothing to do': quietRounds,
+    ...counts,
+    'still open': standing.gaps.length,
+    ...spent,
+  };
+  const head = Object.entries(facts).map(([what, count]) => `${what} ${Number(count.toFixed(6))}`);
+  const report = [
+    `Report of ${date}: ${head.join(', ')}.`,
+    ...lines,
+    ...(more > 0 ? [`and ${more} more`] : []),
+  ].join('\n');
+  standing.reports = [...standing.reports, report].slice(-keptMax.reports);
+  standing.today = beginDay(next);
+  publish(standing, report, true);
+}
+
+function publish(standing: FlowStanding, text: string, isUrgent: boolean): void {
+  standing.news = [...standing.news, text].slice(-keptMax.news);
+  standing.newsCount += 1;
+  if (isUrgent && standing.untold.push(text) > keptMax.untold)
+    standing.untold.splice(0, 2, 'Earlier news could not be delivered.');
+}
