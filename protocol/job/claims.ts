@@ -258,7 +258,7 @@ function compareClaims(a: Heard, b: Heard): number {
   return a.writtenAt - b.writtenAt || compareText(a.agent, b.agent) || compareText(a.claim, b.claim);
 }
 
-/** Join effects for the same receiver, to send fewer messages. */
+/** Join effects of one type about one claim, to send fewer messages. */
 function merge(effects: readonly ClaimEffect[]): readonly ClaimEffect[] {
   const merged = new Map<string, ClaimEffect>();
   for (const effect of effects) {
