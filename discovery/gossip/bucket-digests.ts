@@ -71,6 +71,7 @@ export class BucketDigests<Name extends string> {
     if (names.length === 0) return '';
     const { hash, describe } = this.#components;
     const lines = names.toSorted(compareText).map(describe);
-    return toHex(hash(utf8(lines.join('\n')))).slice(0, shortIdLength);
+    // Cut as bytes: a slice of the text would keep the whole text alive.
+    return toHex(hash(utf8(lines.join('\n'))).subarray(0, shortIdLength / 2));
   }
 }

@@ -79,7 +79,8 @@ export class SortedRows {
       cells.push(key, values.get(key)!);
     }
     for (; place < before.length; place += 2) cells.push(before[place]!, before[place + 1]!);
-    this.#cells = cells;
+    // A copy has no room to spare.
+    this.#cells = cells.slice();
   }
 
   /** Where `key` is, or would be. */
