@@ -116,6 +116,25 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: [],
     about: 'hosts, or host:port, that A2A push notifications may go to',
   },
+  otlpUrl: {
+    kind: 'text',
+    fallback: '',
+    about: 'OpenTelemetry collector for traces, such as http://127.0.0.1:4318',
+  },
+  otlpHeaders: { kind: 'list', fallback: [], about: 'headers for it, each name=value', isSecret: true },
+  notifyUrl: {
+    kind: 'text',
+    fallback: '',
+    about: 'webhook that is told when something waits for a person',
+    isSecret: true,
+  },
+  notifyCommand: { kind: 'text', fallback: '', about: 'command that is told so on its standard input' },
+  agentFolder: {
+    kind: 'text',
+    fallback: '',
+    about: "folder of agents' files that the operator may edit and start on the page",
+    isPath: true,
+  },
   blobBytesMax: { kind: 'count', fallback: 2 * 2 ** 30, about: 'largest file, in bytes' },
   blobStoreBytesMax: { kind: 'count', fallback: 8 * 2 ** 30, about: 'all files together, in bytes' },
   messagesPerSecondMax: {

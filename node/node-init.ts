@@ -4,13 +4,14 @@ import { AmpError } from '../protocol/errors.ts';
 import type { EmbedderChoice } from './adapters/embedders/index.ts';
 import type { TimeSource } from './adapters/system-clock.ts';
 import type { OpenDoors } from './http/doors.ts';
+import type { InsightSettings } from './insight/index.ts';
 import type { ModelSettings } from './models/index.ts';
 import type { MeshEvent } from './runtime/core/index.ts';
 import type { VoteFault } from './runtime/deciding/index.ts';
 import type { IndexChoice } from './runtime/finding/index.ts';
 import type { UpkeepSettings } from './upkeep/index.ts';
 
-export interface NodeInit extends ModelSettings, UpkeepSettings {
+export interface NodeInit extends ModelSettings, UpkeepSettings, InsightSettings {
   readonly name: string;
   /** Folder of everything that the node keeps. */
   readonly data: string;

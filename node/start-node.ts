@@ -22,7 +22,9 @@ import { agentPath, createGateway, type Gateway } from './gateway/gateway.ts';
 import { createGuard } from './gateway/guards.ts';
 import { holdDoors } from './http/doors.ts';
 import { createNodeMetrics } from './http/metrics.ts';
+import { createPageSessions } from './http/page-sessions.ts';
 import { createHttpApp, listen } from './http/server.ts';
+import { checkInsightSettings, openInsight } from './insight/index.ts';
 import { createModelDesk, readModelSettings } from './models/index.ts';
 import { ownDid } from './node-identity.ts';
 import { embedderChoice, type NodeInit, readNodes, readSwarmKey } from './node-init.ts';
@@ -113,6 +115,7 @@ async function startOn(
   init: NodeInit,
   onAhead: BeginAnew,
 ): Promise<RunningNode> {
+  checkInsightSettings(init);
   const modelRules = readModelSettings(init);
   const clock = createSystemClock({ time: init.time, onAhead });
   const rng = createSecureRng();
@@ -234,7 +237,8 @@ async function startOn(
   }));
   metrics.observe(peer, transport, () => gateway.connectionCount);
   const upkeep = createUpkeep({ ...parts, registry: metrics.registry }, init);
-  const doors = holdDoors(init, peer.events, (): readonly Server[] => servers);
+  const insight = await openInsight({ ...parts, registry: metrics.registry, mesh, upkeep }, init);
+  const doors = holdDoors({ ...init, insight }, peer.events, (): readonly Server[] => servers);
   const app = createHttpApp(
     {
       guard,
@@ -267,6 +271,7 @@ async function startOn(
       offices: { mesh, quotas, spaces: createSpaceOffice(peer, mesh) },
       blobShares,
       door: doors.door,
+      sessions: createPageSessions(store, did),
     },
     { blobBytesMax: init.blobBytesMax },
   );
@@ -305,7 +310,11 @@ async function startOn(
     agentUrl: `ws://${host}:${port}${agentPath}`,
     httpUrl: `http://${host}:${port}`,
     ...tokens,
-    stop: () => (stopping ??= doors.close().then(() => stopAll(parts, gateway, servers))),
+    stop: () =>
+      (stopping ??= doors
+        .close()
+        .then(insight.close)
+        .then(() => stopAll(parts, gateway, servers))),
   };
 }
 

@@ -420,6 +420,9 @@ export const errorTable = {
   },
   'AMP-2403': { name: 'too-few-opinions', todo: 'Name at least two agents that take tasks.' },
   'AMP-2404': { name: 'no-answer-to-rate', todo: 'Rate within a week, as the user who ran `ampmesh ask`.' },
+  'AMP-2501': { name: 'link-spent', todo: 'Get a new link: `ampmesh open`.' },
+  'AMP-2502': { name: 'job-not-shown', todo: 'Open the page of the node where it was asked.' },
+  'AMP-2503': { name: 'changed-meanwhile', todo: 'Look at how it stands now.' },
 } as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;
 
 export type ErrorCode = keyof typeof errorTable;

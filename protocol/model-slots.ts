@@ -9,6 +9,8 @@ export type CallPriority = (typeof callPriorities)[number];
 const usage = z.strictObject({
   model: f.line,
   tokens: f.count,
+  /** Those of them that the model wrote. Only to nodes with the feature `written-tokens`. */
+  written: f.count.optional(),
   /** In units of the mesh's currency. */
   cost: z.number().min(0).max(1e12),
   isFailed: z.boolean(),

@@ -19,6 +19,7 @@ const longRuns: Readonly<Record<string, LongRun>> = {
   files: { with: { AMPMESH_BIG: '1' }, tests: ['test/collaboration/files.test.ts'] },
   models: { with: { AMPMESH_MODELS: 'slow' }, tests: ['test/models'] },
   doors: { with: { AMPMESH_TEST_DOORS: 'all' }, tests: ['test/doors', 'test/python'] },
+  page: { with: { AMPMESH_TEST_PAGE: 'all' }, tests: ['test/page', '--maxWorkers=1'] },
   pace: {
     with: { AMPMESH_BENCH_STRICT: '1' },
     tests: ['test/examples/mesh-pace.test.ts', 'test/examples/travel.test.ts'],

@@ -4,6 +4,8 @@ export const slowFiles = [
   'test/discovery/dht.test.ts',
   'test/examples/mesh-pace.test.ts',
   'test/examples/rosters.test.ts',
+  'test/page/pace.test.ts',
+  'test/page/take-part.test.ts',
   'test/replications/replications.test.ts',
   'test/sim-live/live-decisions.test.ts',
   'test/sim/experiments.test.ts',

@@ -73,6 +73,10 @@ const mediaTypes: Readonly<Record<string, string>> = {
   '.zip': 'application/zip',
 };
 
+export function mediaTypeOfName(name: string): string {
+  return mediaTypes[extname(name).toLowerCase()] ?? 'application/octet-stream';
+}
+
 /** Stream a file to the node; memory stays flat whatever its size. */
 export async function upload(agent: Agent, { path, bytes, name }: AttachedFile): Promise<FileReference> {
   const hash = createHash('sha256');
@@ -91,7 +95,7 @@ export async function upload(agent: Agent, { path, bytes, name }: AttachedFile):
   return {
     sha256,
     bytes,
-    mediaType: mediaTypes[extname(path).toLowerCase()] ?? 'application/octet-stream',
+    mediaType: mediaTypeOfName(path),
     name,
   };
 }

@@ -38,7 +38,7 @@ export function addConfigCommand(program: Command): void {
       });
       const shown = settingNames.map((name) => ({
         name,
-        value: settings[name].isSecret === true && values[name] !== '' ? '(secret)' : values[name],
+        value: settings[name].isSecret === true && String(values[name]) !== '' ? '(secret)' : values[name],
         origin: origins[name],
         flag: `--${toFlag(name)}`,
         variable: toVariable(name),

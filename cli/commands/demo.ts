@@ -227,6 +227,7 @@ function describeRest(apps: readonly AppCheck[]): string {
     ...apps.map((app) => `\nThe app runs at ${app.url} until you end this.`),
     '\nThe mesh stays up for your own questions. In another terminal:',
     '  npx ampmesh ask "what stands out in this data?" --attach your.csv',
+    '  npx ampmesh open',
     '  npx ampmesh agents',
     '  npx ampmesh events -f',
     'Ctrl-C ends it.',

@@ -20,6 +20,7 @@ export const commandModules: readonly CommandModule[] = [
     names: ['link', 'backup', 'restore', 'compact', 'forget'],
     load: async () => (await import('./upkeep.ts')).addUpkeepCommands,
   },
+  { names: ['open'], load: async () => (await import('./open.ts')).addOpenCommand },
   { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
   { names: ['jobs'], load: async () => (await import('./jobs.ts')).addJobsCommand },
   { names: ['queue'], load: async () => (await import('./queue.ts')).addQueueCommand },

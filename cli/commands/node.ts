@@ -176,6 +176,7 @@ function printBanner(node: RunningNode, values: NodeSettings, readyMs: number): 
     '',
     'Next, in another terminal:',
     commandLine('ampmesh', 'doctor'),
+    `${commandLine('ampmesh', 'open')}    # a link to its page`,
     commandLine('ampmesh', 'ask', 'what stands out in this data?', '--attach', 'your.csv'),
     ...(outside.length > 0
       ? [`${commandLine('ampmesh', 'link')}    # what further nodes join with`]

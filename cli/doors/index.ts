@@ -10,10 +10,18 @@ import type { Door, DoorHost, Doors } from '../../node/http/doors.ts';
 /** A door's code is loaded at its first call. */
 export async function openDoors(host: DoorHost): Promise<Doors> {
   const callers = (await import('./callers.ts')).openCallers(host);
+  let closePage: (() => unknown) | undefined;
   return {
     mcp: atFirstCall(async () => (await import('./mcp/http.ts')).openMcpDoor(callers)),
     a2a: atFirstCall(async () => (await import('./a2a/http.ts')).openA2aDoor(callers, host)),
-    close: callers.close,
+    pageFiles: atFirstCall(async () => (await import('../page/server/files.ts')).openPageFiles()),
+    page: atFirstCall(async () =>
+      (await import('../page/server/door.ts')).openPageDoor(callers, host, (end) => (closePage = end)),
+    ),
+    async close() {
+      await closePage?.();
+      await callers.close();
+    },
   };
 }
 

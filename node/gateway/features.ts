@@ -13,6 +13,7 @@ export const features = [
   'decisions',
   'queues',
   'slots',
+  'written-tokens',
   'moderation',
   longFeature,
 ] as const;

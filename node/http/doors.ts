@@ -1,8 +1,9 @@
-/** Where other protocols attach to a node. Whoever starts the node brings them; they are loaded at their first call. */
+/** Where other protocols and the page attach to a node. Whoever starts the node brings them; they are loaded at their first call. */
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Request, Response } from 'express';
 import { agentPath } from '../gateway/gateway.ts';
+import type { Insight } from '../insight/index.ts';
 import type { doorRoutes } from '../rights/door-operations.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 
@@ -16,6 +17,8 @@ export interface DoorHost {
   readonly data: string;
   readonly mesh: string;
   readonly webhooks?: readonly string[];
+  readonly agentFolder?: string;
+  readonly insight: Insight;
   /** The node's own socket, as this machine reaches it. */
   readonly agentUrl: string;
   onProblem(problem: unknown): void;
@@ -38,9 +41,9 @@ export function holdDoors(
       (name: DoorName): Door =>
       async (request, response) => {
         if (openDoors === undefined)
-          return void response
-            .status(404)
-            .json({ error: `Only a node that "ampmesh node" started speaks ${name}.` });
+          return void response.status(404).json({
+            error: `Only a node that "ampmesh node" started ${name.startsWith('page') ? 'has a page' : `speaks ${name}`}.`,
+          });
         doors ??= openDoors({ ...host, agentUrl: ownUrl(servers()), onProblem });
         return (await doors)[name](request, response);
       },

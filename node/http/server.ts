@@ -25,6 +25,7 @@ import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
 import { choreSchema, streamEvents, type Upkeep } from '../upkeep/index.ts';
 import type { Door, DoorName } from './doors.ts';
 import { allowPageFiles } from './page-files.ts';
+import type { createPageSessions } from './page-sessions.ts';
 
 const approvalRequest = z.strictObject({
   verdict: z.enum(['approve', 'deny']),
@@ -78,6 +79,7 @@ export interface HttpComponents {
     revoke(name: string): Promise<Checked<unknown>>;
   };
   readonly door: (name: DoorName) => Door;
+  readonly sessions: ReturnType<typeof createPageSessions>;
   /** A question to a shared space of this node. */
   readonly askMemory: (question: MemoryRequest) => Promise<Checked<unknown>>;
 }
@@ -90,11 +92,12 @@ export interface HttpInit {
 }
 
 export function createHttpApp(components: HttpComponents, init: HttpInit): Express {
-  const { guard, blobs, exchange, views, events, tokens } = components;
+  const { guard, blobs, exchange, views, events, tokens, sessions } = components;
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
   app.use((request, response, next) => admit(guard, request, response, next));
+  app.use(sessions.recognise);
 
   /** A route that the table of rights does not name does not compile. */
   function serve(route: Route, ...handlers: RequestHandler<Record<string, string>>[]): void {
@@ -163,6 +166,9 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     const read = matchSchema(choreSchema, body);
     answer(read.ok ? await components.upkeep.run(read.value) : read, response);
   });
+  serve('POST /page/links', express.json({ limit: '1kb' }), sessions.makeLink);
+  serve('POST /page/session', express.json({ limit: '1kb' }), sessions.enter);
+  serve('DELETE /page/session', sessions.leave);
   serveOffices(components.offices, serve, answer);
   for (const [route, { door }] of Object.entries(doorRoutes)) serve(route as Route, components.door(door));
   app.use('/blobs', allowPageFiles);

@@ -6,16 +6,16 @@ const shownMax = 50;
 /** `events` are oldest first. */
 export function EventList({
   events,
+  formatTime = (atMs) => `${(atMs / 1_000).toFixed(3)} s`,
 }: {
   readonly events: readonly { readonly atMs: number; readonly text: string }[];
+  readonly formatTime?: (atMs: number) => string;
 }) {
   const rows = events.slice(-shownMax).reverse();
   return h(
     'ol',
     { class: 'events', tabIndex: 0, 'aria-label': 'Latest events' },
     rows.length === 0 && h('li', null, 'Nothing was said yet.'),
-    rows.map(({ atMs, text }) =>
-      h('li', null, h('small', null, `${(atMs / 1_000).toFixed(3)} s`), h('bdi', null, text)),
-    ),
+    rows.map(({ atMs, text }) => h('li', null, h('small', null, formatTime(atMs)), h('bdi', null, text))),
   );
 }

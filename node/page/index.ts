@@ -7,6 +7,6 @@
  */
 export { CurveView } from './curve-view.ts';
 export { EventList } from './event-list.ts';
-export { layOutDots, MeshView } from './mesh-view.ts';
+export { type Dot, type DotGroup, layOutDots, MeshView } from './mesh-view.ts';
 export { pageStyle } from './page-style.ts';
 export { TimeBar, usePlayer } from './time-bar.ts';

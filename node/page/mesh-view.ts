@@ -7,11 +7,23 @@ interface Spot {
   readonly y: number;
 }
 
-interface Dot extends Spot {
+export interface Dot extends Spot {
   readonly name: string;
   /** Its colour, from 0 to 1; `undefined` for a white one. */
   readonly shade: number | undefined;
   readonly isDown: boolean;
+  /** Stands below it, in a picture with a `frame`. */
+  readonly label?: string | undefined;
+}
+
+/** A box around dots, such as the agents of one node. In pixels. */
+export interface DotGroup extends Spot {
+  readonly width: number;
+  readonly height: number;
+  readonly name: string;
+  readonly note: string;
+  readonly isDown: boolean;
+  readonly href: string;
 }
 
 interface MeshViewProps {
@@ -19,6 +31,10 @@ interface MeshViewProps {
   readonly edges: readonly (readonly [number, number])[];
   /** `share` of its way lies behind the message. */
   readonly passes: readonly { readonly from: number; readonly to: number; readonly share: number }[];
+  /** The size of the picture and of a dot. With it, places are in pixels. */
+  readonly frame?: { readonly width: number; readonly height: number; readonly radius: number };
+  readonly groups?: readonly DotGroup[];
+  readonly title?: string;
   readonly chosen: number | undefined;
   onChoose(dot: number | undefined): void;
 }
@@ -30,9 +46,10 @@ const circleMax = 150;
 const namedMax = 50;
 const goldenAngle = Math.PI * (3 - Math.sqrt(5));
 
-export function MeshView({ dots, edges, passes, chosen, onChoose }: MeshViewProps) {
-  const radius = dots.length <= namedMax ? 16 : dots.length <= circleMax ? 800 / dots.length : 8;
-  const spots = dots.map(({ x, y }) => ({ x: Math.round(x * size), y: Math.round(y * size) }));
+export function MeshView({ dots, edges, passes, chosen, onChoose, frame, groups, title }: MeshViewProps) {
+  const radius =
+    frame?.radius ?? (dots.length <= namedMax ? 16 : dots.length <= circleMax ? 800 / dots.length : 8);
+  const spots = frame ? dots : dots.map(({ x, y }) => ({ x: Math.round(x * size), y: Math.round(y * size) }));
   const way = (from: number, to: number) =>
     `M${spots[from]!.x} ${spots[from]!.y}L${spots[to]!.x} ${spots[to]!.y}`;
   const drawPass = ({ from, to, share }: MeshViewProps['passes'][number]) => {
@@ -41,7 +58,7 @@ export function MeshView({ dots, edges, passes, chosen, onChoose }: MeshViewProp
     const at = { cx: a.x + (b.x - a.x) * share, cy: a.y + (b.y - a.y) * share };
     return h('g', { class: 'pass' }, h('path', { d: way(from, to) }), h('circle', { ...at, r: 3.5 }));
   };
-  const drawDot = ({ name, shade, isDown }: Dot, i: number) =>
+  const drawDot = ({ name, shade, isDown, label }: Dot, i: number) =>
     h(
       'g',
       {
@@ -52,20 +69,68 @@ export function MeshView({ dots, edges, passes, chosen, onChoose }: MeshViewProp
       h('title', null, isDown ? `${name}, down` : name),
       h('circle', {
         r: radius,
-        fill:
-          shade === undefined
-            ? '#fff'
-            : `color-mix(in oklab, var(--high) ${Math.round(shade * 100)}%, var(--low))`,
+        fill: colourOf(shade),
       }),
-      dots.length <= namedMax && h('text', { y: 4, fill: (shade ?? 0) > 0.55 ? '#fff' : '#111' }, name),
+      label !== undefined && h('text', { class: 'label', y: radius + 14 }, label),
+      !frame &&
+        dots.length <= namedMax &&
+        h('text', { y: 4, fill: (shade ?? 0) > 0.55 ? '#fff' : '#111' }, name),
     );
-  const viewBox = `${-margin} ${-margin} ${size + 2 * margin} ${size + 2 * margin}`;
+  const viewBox = frame
+    ? `0 0 ${frame.width} ${frame.height}`
+    : `${-margin} ${-margin} ${size + 2 * margin} ${size + 2 * margin}`;
   return h(
     'svg',
-    { class: 'mesh', viewBox, role: 'img', 'aria-label': 'Agents and their messages' },
-    h('path', { class: 'edges', d: edges.map(([a, b]) => way(a, b)).join('') }),
+    {
+      class: 'mesh',
+      viewBox,
+      role: groups ? 'group' : 'img',
+      'aria-label': title ?? 'Agents and their messages',
+    },
+    groups?.map(drawGroup),
+    h('path', {
+      class: 'edges',
+      d: edges.map(([a, b]) => (groups ? arc(spots[a]!, spots[b]!) : way(a, b))).join(''),
+    }),
     passes.map(drawPass),
-    dots.map(drawDot),
+    frame && dots.length > circleMax ? drawCrowd(dots, radius) : dots.map(drawDot),
+  );
+}
+
+/** Between dots that stand in rows, a straight line would run through the others. */
+function arc(a: Spot, b: Spot): string {
+  const sag = Math.min(50, Math.abs(a.x - b.x) / 3);
+  return `M${a.x} ${a.y}Q${(a.x + b.x) / 2 + Math.min(50, Math.abs(a.y - b.y) / 3)} ${(a.y + b.y) / 2 - sag} ${b.x} ${b.y}`;
+}
+
+function colourOf(shade: number | undefined): string {
+  return shade === undefined
+    ? '#fff'
+    : `color-mix(in oklab, var(--high) ${Math.round(shade * 100)}%, var(--low))`;
+}
+
+function drawGroup({ x, y, width, height, name, note, isDown, href }: DotGroup) {
+  return h(
+    'a',
+    { class: `group${isDown ? ' down' : ''}`, href },
+    h('rect', { x, y, width, height, rx: 10 }),
+    h('text', { x: x + 12, y: y + 21, class: 'name' }, name),
+    h('text', { x: x + 12, y: y + 37 }, note),
+  );
+}
+
+/** One path for all dots of a colour: hundreds of elements would take a frame's time. */
+function drawCrowd(dots: readonly Dot[], radius: number) {
+  const alike = Map.groupBy(dots, ({ isDown, shade = 0 }) =>
+    isDown ? 'var(--bad)' : colourOf(Math.ceil(shade * 4) / 4),
+  );
+  return [...alike].map(([stroke, some]) =>
+    h('path', {
+      class: 'crowd',
+      stroke,
+      'stroke-width': 2 * radius,
+      d: some.map(({ x, y }) => `M${x} ${y}h0`).join(''),
+    }),
   );
 }
 

@@ -1,14 +1,22 @@
 /** The look of the parts in this folder, for a `style` element. */
 export const pageStyle = `
-:root { --low: #fde9a8; --high: #00538a; --accent: #d55e00; --line: #d0d4d9 }
-body { font: 15px/1.45 system-ui, sans-serif; max-width: 76rem; margin: 0 auto; padding: 1rem; color: #1a1a1a; background: #fff; overflow-wrap: anywhere }
-h1 { font-size: 1.25rem; margin: 0 }
+:root {
+  --ink: light-dark(#171c2b, #e6e9f2); --quiet: light-dark(#586074, #a3abc0); --paper: light-dark(#fff, #181d2c);
+  --ground: light-dark(#f5f6fa, #10141f); --line: light-dark(#dde0e9, #30374c); --brand: light-dark(#3049c9, #9db0ff);
+  --good: light-dark(#0a6b45, #62d6a4); --warn: light-dark(#8a4d00, #f3bd63); --bad: light-dark(#b3261e, #ff9b93);
+  --low: light-dark(#c3cffb, #44528c); --high: light-dark(#22349b, #d0daff); --accent: #d55e00;
+}
+body { font: 14px/1.5 system-ui, sans-serif; max-width: 76rem; margin: 0 auto; padding: 1rem; color: var(--ink); background: var(--paper); overflow-wrap: anywhere }
+h1 { font-size: 1.35rem; line-height: 1.3; margin: 0 }
 p { margin: .4rem 0 }
-small { color: #555 }
-button, select { font: inherit; padding: .3rem .7rem; max-width: 100% }
-.failed { color: #b3261e; font-weight: 600 }
+small { color: var(--quiet); font-size: .88em }
+button, select { font: inherit; padding: .35rem .75rem; max-width: 100%; color: inherit; background: var(--paper); border: 1px solid var(--line); border-radius: 6px; cursor: pointer; overflow-wrap: normal }
+button:hover { border-color: var(--brand) }
+input { accent-color: var(--brand) }
+:focus-visible { outline: 2px solid var(--brand); outline-offset: 2px }
+.failed { color: var(--bad); font-weight: 600 }
 .columns { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(24rem, 100%), 1fr)); gap: 1.5rem }
-.time-bar { display: flex; flex-wrap: wrap; gap: .4rem; align-items: center; padding: .5rem 0; position: sticky; top: 0; background: #fff }
+.time-bar { display: flex; flex-wrap: wrap; gap: .4rem; align-items: center; padding: .5rem 0; position: sticky; top: 0; background: var(--paper) }
 .time-bar button { min-width: 6.6rem }
 .time-bar input { flex: 1 1 10rem }
 .time-bar time { min-width: 8rem; text-align: right; font-variant-numeric: tabular-nums }
@@ -17,14 +25,22 @@ button, select { font: inherit; padding: .3rem .7rem; max-width: 100% }
 .pass { fill: var(--accent) }
 .pass path { stroke: var(--accent); opacity: .35 }
 .dot { cursor: pointer; font-size: 12px; text-anchor: middle }
-.dot circle { stroke: #555 }
+.dot circle { stroke: var(--quiet) }
 .dot.down { opacity: .3; stroke-dasharray: 3 }
 .dot.chosen circle { stroke: var(--accent); stroke-width: 4 }
+.label { fill: var(--ink); font-size: 11px; paint-order: stroke; stroke: var(--ground); stroke-width: 3; stroke-dasharray: none }
+.crowd { stroke-linecap: round; pointer-events: none }
+.group rect { fill: var(--ground); stroke: var(--line) }
+.group:hover rect { stroke: var(--brand) }
+.group text { fill: var(--quiet); font-size: 11px }
+.group .name { fill: var(--ink); font-size: 13px; font-weight: 600 }
+.group.down rect { stroke: var(--bad); stroke-dasharray: 5 4 }
+.group.down text { fill: var(--bad) }
 .shades { display: inline-block; width: 5rem; height: .8rem; margin: 0 .4rem; background: linear-gradient(to right in oklab, var(--low), var(--high)) }
 .curves { display: grid; grid-template-columns: repeat(auto-fit, minmax(16rem, 1fr)); gap: .6rem; max-height: 40vh; overflow-y: auto }
 .curve { margin: 0 }
 .curve small { float: right }
-.curve svg { display: block; width: 100%; height: 4.5rem; background: #f5f6f8; fill: none }
+.curve svg { display: block; width: 100%; height: 4.5rem; background: var(--ground); border-radius: 6px; fill: none }
 .curve polyline { stroke: var(--high); stroke-width: 2; vector-effect: non-scaling-stroke }
 .curve path { stroke: var(--accent); vector-effect: non-scaling-stroke }
 .events { list-style: none; margin: 0; padding: 0; max-height: 50vh; overflow-y: auto }

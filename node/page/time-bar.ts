@@ -8,10 +8,10 @@ const speeds = [0.01, 0.1, 0.25, 1, 4, 10, 100, 1_000];
  * @param knownMs how far one can go
  * @param isGrowing more is to come: playing waits for it at `knownMs`
  */
-export function usePlayer(knownMs: number, isGrowing: boolean) {
+export function usePlayer(knownMs: number, isGrowing: boolean, isPlaying = true) {
   const [atMs, setAtMs] = useState(0);
   const [speed, setSpeed] = useState(1);
-  const [wanted, setWanted] = useState<-1 | 0 | 1>(1);
+  const [wanted, setWanted] = useState<-1 | 0 | 1>(isPlaying ? 1 : 0);
   const within = (ms: number) => Math.max(0, Math.min(knownMs, ms));
   const isAtEnd = !isGrowing && atMs >= knownMs;
   const direction = (wanted > 0 && isAtEnd) || (wanted < 0 && atMs === 0) ? 0 : wanted;

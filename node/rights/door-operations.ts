@@ -1,4 +1,5 @@
 /** The rows of the table of rights for callers of other protocols: their routes, MCP's tools and A2A's methods. */
+import { pageFileRoutes, pageRoutes } from './page-operations.ts';
 
 const ask = { right: 'ask' } as const;
 const join = { right: 'join' } as const;
@@ -13,6 +14,8 @@ export const doorRoutes = {
   'GET /a2a/*path': { ...ask, door: 'a2a' },
   'POST /a2a/*path': { ...ask, door: 'a2a' },
   'DELETE /a2a/*path': { ...ask, door: 'a2a' },
+  ...pageFileRoutes,
+  ...pageRoutes,
 } as const;
 
 export const mcpToolRules = {

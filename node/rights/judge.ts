@@ -21,6 +21,8 @@ export function judge(
   if (rule === undefined) return refuseUnknown(operation);
   if (rule.right === 'nobody')
     return refuse('AMP-1005', `Only nodes ${operation}: it is not taken from an agent.`, 'type');
+  if (rule.right === 'any token')
+    return access.may.length > 0 ? accept(undefined) : refuse('AMP-1212', 'This takes a token.');
   if (rule.right !== 'everybody' && !hasRight(access, rule.right))
     return refuse('AMP-1212', `This token does not give the right to ${rule.right}.`);
   if (rule.of === 'owner' && standing() !== 'owner')

@@ -5,10 +5,11 @@
 import type { EdgeType, EnvelopeType } from '../../protocol/messages.ts';
 import type { Right } from './access.ts';
 import { a2aMethodRules, doorRoutes, mcpToolRules } from './door-operations.ts';
+import { sessionRoutes } from './page-operations.ts';
 
 export interface Rule {
   /** What the token must give; `everybody` needs none, and `nobody` is for what only nodes say. */
-  readonly right: Right | 'everybody' | 'nobody';
+  readonly right: Right | 'any token' | 'everybody' | 'nobody';
   /** What the agent must be to the space that it is about. In the commons everybody is a member. */
   readonly of?: 'member' | 'owner';
 }
@@ -34,6 +35,7 @@ export const routes = {
   'PUT /blobs/:sha256': ask,
   'GET /resources': join,
   ...doorRoutes,
+  ...sessionRoutes,
   'GET /status': watch,
   'GET /peers': watch,
   'GET /metrics': watch,
@@ -220,6 +222,7 @@ export const commands = {
   'decisions ask': 'say ballot',
   'agent run': 'say announce',
   mcp: 'say join',
+  open: 'POST /page/links',
   status: 'GET /status',
   peers: 'GET /peers',
   approvals: 'GET /approvals',

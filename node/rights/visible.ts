@@ -65,6 +65,7 @@ const audiences = {
   'blob-fetched': 'operator',
   'embedder-failed': 'operator',
   'door-problem': 'operator',
+  'export-failed': 'operator',
   problem: 'operator',
   'problem-over': 'operator',
   upkeep: 'operator',

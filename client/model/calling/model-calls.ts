@@ -128,8 +128,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     } finally {
       // A call that this side ended has been read, and is billed.
       const tokenCount = signal.aborted ? readCount + countTokens(streamed) : 0;
-      const used = measureUse(model, readCount, answer ?? { text: streamed, tokenCount });
-      endSlot?.({ model: name, ...used, isFailed, work, trace });
+      const { written, ...used } = measureUse(model, readCount, answer ?? { text: streamed, tokenCount });
+      endSlot?.({ model: name, ...used, written, isFailed, work, trace });
       const outcome = isFailed ? 'failed' : 'done';
       void parts.audit({ kind: 'model', name, outcome, tookMs: Date.now() - startedAtMs, ...used }, errand);
       settle(
@@ -181,5 +181,9 @@ function measureUse(model: ModelOption, readCount: number, { text, calls = [], .
     1e9,
     Math.ceil(counted.tokenCount > 0 ? counted.tokenCount : written === 0 ? 0 : readCount + written),
   );
-  return { tokens, cost: priceOfCall(model, Math.max(0, tokens - written), written) };
+  return {
+    tokens,
+    written: Math.max(0, Math.min(tokens, Math.ceil(written))),
+    cost: priceOfCall(model, Math.max(0, tokens - written), written),
+  };
 }

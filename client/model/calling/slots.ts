@@ -19,8 +19,11 @@ export function createSlots(agent: Agent, onProblem: (problem: string) => void):
     const ask = () => void agent.tellNode({ type: 'slot', request, endpoint, priority });
     // A node forgets slots with the connection. Asking again keeps a call that waits from being lost.
     const stopAsking = agent.on('up', ask);
-    const end = (usage?: SlotUsage): void => {
+    const end = (used?: SlotUsage): void => {
       stopAsking();
+      const usage = agent.nodeFeatures?.includes('written-tokens')
+        ? used
+        : used && { ...used, written: undefined };
       if (!without.has(agent.node)) agent.tellNode({ type: 'slot_end', request, usage });
     };
     try {

@@ -22,6 +22,8 @@ export interface MessageTrailInit {
   readonly messagesMax: number;
 }
 
+type TrailListener = (envelope: Envelope, way: 'sent' | 'received') => void;
+
 const aboutMax = 1_000;
 
 export class MessageTrail {
@@ -33,6 +35,7 @@ export class MessageTrail {
   #seq = 0;
   #gathered: MeshEvent[] = [];
   #lastSeen = '';
+  #watching: Set<TrailListener> | undefined;
 
   constructor(parts: MessageTrailComponents, init: MessageTrailInit) {
     this.#parts = parts;
@@ -47,8 +50,10 @@ export class MessageTrail {
   saw(envelope: Envelope, way: 'sent' | 'received'): void {
     // One message to many agents of a node comes many times in a row.
     const identity = `${envelope.from} ${envelope.id}`;
-    if (this.#init.messagesMax === 0 || identity === this.#lastSeen) return;
+    if ((this.#init.messagesMax === 0 && this.#watching === undefined) || identity === this.#lastSeen) return;
     this.#lastSeen = identity;
+    if (this.#watching !== undefined) for (const listener of this.#watching) listener(envelope, way);
+    if (this.#init.messagesMax === 0) return;
     if (this.#gathered.length === 0) this.#parts.turn.beforeCommit(() => this.#write());
     this.#seq += 1;
     const facts = describeMessage(envelope);
@@ -61,6 +66,13 @@ export class MessageTrail {
       ...facts,
       to: envelope.to,
     });
+  }
+
+  /** Hear each message from now on; the answer ends it. */
+  watch(listener: TrailListener): () => void {
+    this.#watching ??= new Set();
+    this.#watching.add(listener);
+    return () => this.#watching?.delete(listener);
   }
 
   #write(): void {

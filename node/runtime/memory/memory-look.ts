@@ -44,7 +44,9 @@ export function createMemoryLook(parts: MemoryLookComponents): MemoryLook {
   function history({ id }: MemorySpace, { entity }: JsonObject, limit: number): MemoryAnswer {
     const place = { mesh: core.mesh, space: id, hash: core.keys.hash };
     const { changes } = replayChanges({ ...place, members: membersOf(id) }, readStoredLog(core.store, place));
-    const items = changes.filter((one) => typeof entity !== 'string' || isAbout(one, entity));
+    const items = changes
+      .filter((one) => typeof entity !== 'string' || isAbout(one, entity))
+      .sort((a, b) => a.at - b.at);
     return { items: items.slice(-limit), explain: { total: items.length } };
   }
 

@@ -1,0 +1,32 @@
+/** `ampmesh open`: a link to the node's page. */
+import type { Command } from 'commander';
+import { findNodes } from '../local-nodes.ts';
+import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
+import { json, note, print } from '../screen.ts';
+
+export function addOpenCommand(program: Command): void {
+  withOperatorFlags(program.command('open'))
+    .summary("print a link to the node's page: see the mesh, ask, approve")
+    .option('--as <name>', 'your name in the mesh (default: the token\'s name, or "person")')
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh open --as ada
+  ampmesh open --node http://10.0.0.5:7700 --token TOKEN     with the rights of that token
+`,
+    )
+    .action(async (flags: OperatorFlags & { readonly as?: string }) => {
+      const { httpUrl, name } = findNodes(flags, 'operator')[0]!;
+      const { code, expiresAt } = await callAsOperator<{ code: string; expiresAt: number }>(
+        flags,
+        'POST /page/links',
+        { name: flags.as },
+      );
+      const url = `${httpUrl}/#code=${code}`;
+      if (flags.json === true) return print(json({ url, expiresAt }));
+      print(url);
+      note(
+        `The page of ${name}. The link works once, within 15 minutes; the browser then stays signed in for 30 days.`,
+      );
+    });
+}

@@ -1,0 +1,144 @@
+/** The steps of a job in words: each can be read whole, answered, and followed back to its causes. */
+import { type ComponentChildren, h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { JobStory } from '../../shown.ts';
+import { saveAs } from '../parts/agent-files.ts';
+import { doAct } from '../parts/node-calls.ts';
+import { Prose } from '../parts/prose.ts';
+import { badge, button, card, div, labelled, li, pre, small, span, strong, ul } from '../parts/tags.ts';
+import { ActForm, textIn, useFirst } from '../parts/widgets.ts';
+import { durationText, shorten } from '../parts/words.ts';
+import type { JobMoment } from './moment.ts';
+import { type JobStep, nameIn } from './steps.ts';
+
+interface StepListProps {
+  readonly moment: JobMoment;
+  readonly steps: readonly JobStep[];
+  /** The viewer, while they may speak in the job. */
+  readonly speaker: string | undefined;
+  onWhy(step: string): void;
+}
+
+/** The first paragraph, without the marks of Markdown. */
+const briefOf = (text: string) =>
+  shorten(
+    text
+      .trim()
+      .split('\n\n', 1)[0]!
+      .replace(/^#+ |\*\*/g, ''),
+    220,
+  );
+const headline = (story: JobStory, { at, agent, verb }: JobStep) =>
+  span('grow', small(durationText(at - story.head.at)), ' ', strong(nameIn(story, agent)), ` ${verb}`);
+
+export function StepList(props: StepListProps) {
+  const [shown, more] = useFirst(props.steps.toReversed(), 12);
+  return card(
+    'Every step, the latest first',
+    ul(
+      'list',
+      shown.map((step) => h(StepRow, { ...props, key: step.id, step })),
+    ),
+    more,
+  );
+}
+
+function StepRow({
+  moment: { story, view, files },
+  step,
+  speaker,
+  onWhy,
+}: StepListProps & { readonly step: JobStep }) {
+  const [isWhole, setWhole] = useState(false);
+  const [isAnswering, setAnswering] = useState(false);
+  const { id, text, entry } = step;
+  const part = view.contributions.find((one) => one.id === id);
+  const concern = view.concerns.find((one) => one.id === id);
+  const certificate = story.certificates[id];
+  const mayAnswer = speaker !== undefined && part !== undefined && part.supersededBy === undefined;
+  const isOwn = step.agent === speaker;
+
+  async function onSend(pressed: string, fields: FormData): Promise<void> {
+    const said = textIn(fields, 'text') ?? '';
+    if (said === '' && pressed !== 'accept') throw new Error('Say what should be different.');
+    const open = view.concerns.find((one) => one.isOpen && one.about.includes(id));
+    await doAct({
+      act: pressed as 'concern' | 'change' | 'accept' | 'revise',
+      space: story.head.space!,
+      of: id,
+      text: said,
+      concern: open?.id,
+    });
+    setAnswering(false);
+  }
+
+  return li(
+    '',
+    div(
+      'row',
+      headline(story, step),
+      part?.supersededBy !== undefined && badge('plain', 'Revised since'),
+      concern && (concern.isOpen ? badge('warning', 'Open') : badge('good', 'Settled')),
+      certificate &&
+        (certificate.isValid
+          ? badge('good', 'Certificate verified')
+          : badge('fault', 'Certificate not valid')),
+      briefOf(text) !== text && button(isWhole ? 'Less' : 'Read all', () => setWhole(!isWhole), 'slight'),
+      mayAnswer && button(isOwn ? 'Revise' : 'Review', () => setAnswering(!isAnswering), 'slight'),
+      step.causes.length > 0 && button('Why?', () => onWhy(id), 'slight'),
+    ),
+    isWhole ? h(Prose, { text, files }) : div('quiet', briefOf(text)),
+    certificate &&
+      entry?.type === 'decided' && [
+        pre(
+          '',
+          certificate.text.replace(/did:key:\w+/g, (did) => nameIn(story, did)),
+        ),
+        button(
+          'Download the certificate',
+          () => saveAs('certificate.json', JSON.stringify(entry.certificate)),
+          'slight',
+        ),
+      ],
+    mayAnswer &&
+      isAnswering &&
+      h(
+        ActForm,
+        {
+          buttons: isOwn
+            ? { revise: 'Send the revision' }
+            : { concern: 'Raise a concern', change: 'Ask for a change', accept: 'Accept' },
+          onSend,
+        },
+        labelled(isOwn ? 'Your part' : 'What should be different', {
+          name: 'text',
+          rows: 3,
+          defaultValue: isOwn ? text : '',
+        }),
+      ),
+  );
+}
+
+/** From one step back to the question; each cause is shown once. */
+export function drawCauses(
+  story: JobStory,
+  steps: readonly JobStep[],
+  first: readonly string[],
+): ComponentChildren {
+  const unseen = new Map(steps.map((step) => [step.id, step]));
+  function draw(ids: readonly string[]): ComponentChildren {
+    const found = ids.flatMap((id) => unseen.get(id) ?? []);
+    for (const id of ids) unseen.delete(id);
+    const rows = found.map((step) =>
+      li(
+        '',
+        ids !== first && small('because '),
+        headline(story, step),
+        div('quiet', briefOf(step.text)),
+        draw(step.causes),
+      ),
+    );
+    return rows.length > 0 && ul('causes', rows);
+  }
+  return draw(first);
+}

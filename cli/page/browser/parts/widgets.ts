@@ -1,0 +1,98 @@
+/** Parts with a state of their own. */
+import type { ComponentChildren } from 'preact';
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { button, div, failure, tag } from './tags.ts';
+
+interface WithChildren {
+  readonly children?: ComponentChildren;
+}
+
+interface ActFormProps extends WithChildren {
+  /** By the value that `onSend` gets, with their words. Only the first checks the fields. */
+  readonly buttons: Readonly<Record<string, string>>;
+  readonly isQuiet?: boolean;
+  onSend(pressed: string, fields: FormData): Promise<unknown>;
+}
+
+/** A form that cannot be sent twice at once, and keeps what was typed when the node refuses. */
+export function ActForm({ buttons, isQuiet, onSend, children }: ActFormProps) {
+  const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: string }>({});
+  function onSubmit(event: SubmitEvent): void {
+    event.preventDefault();
+    if (isBusy) return;
+    setState({ isBusy: true });
+    const pressed = (event.submitter as HTMLButtonElement | null)?.value ?? '';
+    onSend(pressed, new FormData(event.currentTarget as HTMLFormElement)).then(
+      () => setState({}),
+      ({ message }: Error) => setState({ error: message }),
+    );
+  }
+  const row = Object.entries(buttons).map(([value, words], at) =>
+    tag('button')(
+      {
+        value,
+        class: at === 0 && !isQuiet ? 'primary' : '',
+        formNoValidate: at > 0,
+        'aria-disabled': isBusy,
+      },
+      words,
+    ),
+  );
+  return tag('form')(
+    { onSubmit },
+    children,
+    div('row', row, isBusy && div({ class: 'quiet', role: 'status' }, 'Sending…')),
+    failure(error),
+  );
+}
+
+export const textIn = (fields: FormData, name: string) => String(fields.get(name) ?? '').trim() || undefined;
+export const numberIn = (fields: FormData, name: string) =>
+  textIn(fields, name) === undefined ? undefined : Number(fields.get(name));
+
+export function Dialog({
+  title,
+  onClose,
+  children,
+}: WithChildren & { readonly title: string; onClose(): void }) {
+  const ref = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => ref.current?.showModal(), []);
+  return tag('dialog')(
+    { ref, onClose, class: 'card', 'aria-label': title },
+    div(
+      'row',
+      tag('h2')('grow', title),
+      button('Close', () => ref.current?.close()),
+    ),
+    children,
+  );
+}
+
+/** Pictures are drawn at their real width, so that their words stay readable on a phone. */
+export function AtWidth({ draw }: { draw(width: number): ComponentChildren }) {
+  const ref = useRef<HTMLDivElement>(null);
+  const [width, setWidth] = useState(0);
+  useEffect(() => {
+    const observer = new ResizeObserver(([entry]) =>
+      setTimeout(setWidth, 0, Math.floor(entry!.contentRect.width)),
+    );
+    observer.observe(ref.current!);
+    return () => observer.disconnect();
+  }, []);
+  return div({ ref }, width > 0 && draw(width));
+}
+
+/** The first so many, and a button for more. */
+export function useFirst<Item>(all: readonly Item[], step: number) {
+  const [count, setCount] = useState(step);
+  const more =
+    all.length > count &&
+    button(`Show more (${all.length - count} left)`, () => setCount(count + step), 'slight');
+  return [all.slice(0, count), more] as const;
+}
+
+/** What an agent wrote in an odd form spoils one view, not the page. */
+export function Contained({ children }: WithChildren) {
+  const [error] = useErrorBoundary();
+  return error ? failure(`This cannot be shown: ${String(error)}`) : children;
+}

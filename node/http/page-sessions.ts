@@ -1,0 +1,144 @@
+/**
+ * How a browser stands for a token. A session has two secrets: a cookie, which no script reads, and a proof, which the
+ * page keeps in the storage of its origin and sends in a header. Browsers give cookies to every port of a host, so the
+ * cookie alone opens nothing. The token lies on disk encrypted by both, and the node keeps neither.
+ */
+import { createCipheriv, createDecipheriv, hash, randomBytes } from 'node:crypto';
+import type { Request, RequestHandler, Response } from 'express';
+import * as z from 'zod';
+import type { Store } from '../../protocol/ports.ts';
+import { type Access, operatorName } from '../rights/index.ts';
+
+interface Visitor {
+  readonly token: string;
+  readonly name: string;
+}
+
+interface SavedSession {
+  readonly sealed: string;
+  readonly untilMs: number;
+}
+
+const bucket = 'page-sessions';
+const proofHeader = 'x-ampmesh-page';
+const linkMs = 15 * 60_000;
+const sessionMs = 30 * 24 * 3_600_000;
+/** Links, and sessions, of one token; its oldest give way. Judgement. */
+const perTokenMax = 64;
+/** Each key encrypts once. */
+const iv = Buffer.alloc(12);
+const tagBytes = 16;
+const linkRequest = z.object({
+  name: z
+    .string()
+    .trim()
+    .regex(/^[\p{L}\p{N}][\p{L}\p{M}\p{N} .'_@-]{0,63}$/u)
+    .optional(),
+});
+const makeSecret = () => randomBytes(32).toString('base64url');
+
+export function createPageSessions(store: Store, node: string) {
+  // Nodes of one machine share the browser's cookies.
+  const cookie = `ampmesh-${node.slice(-12)}`;
+  const links = new Map<string, Visitor & { readonly untilMs: number }>();
+
+  /** A proof begins with a mark of its token, so that the rows of one token lie together. */
+  function derive(proof: string, secret: string) {
+    const row = `${proof.slice(0, 16)}/${hash('sha256', `row ${proof} ${secret}`)}`;
+    return { row, key: hash('sha256', `key ${proof} ${secret}`, 'buffer') };
+  }
+
+  /** Another port of this host may have set further cookies of this name. */
+  function find(request: Request): (Visitor & { readonly row: string }) | undefined {
+    for (const pair of (request.headers.cookie ?? '').split('; ')) {
+      if (!pair.startsWith(`${cookie}=`)) continue;
+      const { row, key } = derive(request.get(proofHeader) ?? '', pair.slice(cookie.length + 1));
+      const saved = JSON.parse(
+        (store.get(bucket, row) as string | undefined) ?? 'null',
+      ) as SavedSession | null;
+      if (saved === null || saved.untilMs < Date.now()) continue;
+      const bytes = Buffer.from(saved.sealed, 'base64');
+      const decipher = createDecipheriv('aes-256-gcm', key, iv).setAuthTag(bytes.subarray(-tagBytes));
+      const text = Buffer.concat([decipher.update(bytes.subarray(0, -tagBytes)), decipher.final()]);
+      return { ...(JSON.parse(text.toString()) as Visitor), row };
+    }
+    return undefined;
+  }
+
+  function begin({ token, name }: Visitor, request: Request, response: Response): void {
+    const mark = hash('sha256', `mark ${node} ${token}`).slice(0, 16);
+    const [proof, secret] = [mark + makeSecret(), makeSecret()];
+    const { row, key } = derive(proof, secret);
+    const cipher = createCipheriv('aes-256-gcm', key, iv);
+    const sealed = Buffer.concat([
+      cipher.update(JSON.stringify({ token, name })),
+      cipher.final(),
+      cipher.getAuthTag(),
+    ]);
+    const saved: SavedSession = { sealed: sealed.toString('base64'), untilMs: Date.now() + sessionMs };
+    const old = store
+      .scan(bucket, `${mark}/`, `${mark}0`, perTokenMax)
+      .map(({ key, value }) => ({ key, ...(JSON.parse(value as string) as SavedSession) }))
+      .sort((a, b) => b.untilMs - a.untilMs)
+      .filter(({ untilMs }, at) => at + 1 >= perTokenMax || untilMs < Date.now());
+    store.commit([
+      ...old.map(({ key }) => ({ bucket, key, value: null })),
+      { bucket, key: row, value: JSON.stringify(saved) },
+    ]);
+    const secure = request.get('origin')?.startsWith('https:') === true;
+    response
+      .cookie(cookie, secret, { httpOnly: true, sameSite: 'strict', secure, maxAge: sessionMs })
+      .json({ proof });
+  }
+
+  return {
+    /** From here on the request looks as if it had come with its session's token. */
+    recognise(request, response, next) {
+      const visitor = request.headers[proofHeader] === undefined ? undefined : find(request);
+      if (visitor !== undefined) {
+        request.headers.authorization = `Bearer ${visitor.token}`;
+        response.set('cache-control', 'no-store').locals.person = visitor.name;
+      }
+      next();
+    },
+    makeLink(request, response) {
+      const asked = linkRequest.safeParse(request.body ?? {}).data;
+      if (asked === undefined || asked.name === operatorName) {
+        const error = `A name has up to 64 letters, digits, spaces and .'_@- and is not "${operatorName}".`;
+        return void response.status(400).json({ code: 'AMP-1502', error });
+      }
+      const token = request.headers.authorization!.split(' ')[1]!;
+      const own = [...links].filter(([, link]) => link.token === token);
+      if (own.length >= perTokenMax) links.delete(own[0]![0]);
+      for (const [code, { untilMs }] of links) if (untilMs < Date.now()) links.delete(code);
+      const [code, untilMs] = [makeSecret(), Date.now() + linkMs];
+      links.set(code, {
+        token,
+        name: asked.name ?? defaultPersonName(response.locals.access as Access),
+        untilMs,
+      });
+      response.json({ code, expiresAt: untilMs });
+    },
+    enter(request, response) {
+      const code = z.object({ code: z.string() }).safeParse(request.body).data?.code ?? '';
+      const link = links.get(code);
+      links.delete(code);
+      if (link !== undefined && link.untilMs > Date.now()) return begin(link, request, response);
+      response
+        .status(400)
+        .json({ code: 'AMP-2501', error: 'This link was used already, or is older than 15 minutes.' });
+    },
+    leave(request, response) {
+      const visitor = find(request);
+      if (visitor !== undefined) {
+        store.commit([{ bucket, key: visitor.row, value: null }]);
+        response.clearCookie(cookie);
+      }
+      response.json({});
+    },
+  } satisfies Record<string, RequestHandler>;
+}
+
+export function defaultPersonName(access: Access): string {
+  return access.hash === undefined || access.name === operatorName ? 'person' : access.name.slice(0, 64);
+}

@@ -1,0 +1,150 @@
+/** Brings the node's messages and events to the journal, the metrics, the traces and the notifier. */
+import type { Registry } from 'prom-client';
+import { AmpError } from '../../protocol/errors.ts';
+import type { Clock, Store } from '../../protocol/ports.ts';
+import type { Links, Problem } from '../adapters/peers/index.ts';
+import type { MeshOffice } from '../operator/index.ts';
+import type { MeshEvent } from '../runtime/core/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import { JobJournal } from './job-journal.ts';
+import { readSpent, type Spent, sumSpent } from './job-note.ts';
+import { createNotifier } from './notifier.ts';
+import { createWorkMetrics } from './work-metrics.ts';
+
+export interface InsightSettings {
+  /** An OpenTelemetry collector, by OTLP over HTTP. @default no traces */
+  readonly otlpUrl?: string;
+  /** Each as `name=value`. */
+  readonly otlpHeaders?: readonly string[];
+  /** Gets a POST when something waits for a person. */
+  readonly notifyUrl?: string;
+  /** Is run then, with the text on its standard input. */
+  readonly notifyCommand?: string;
+  /** Files of agents that the operator may edit and start on the page. @default none may be */
+  readonly agentFolder?: string;
+}
+
+interface InsightComponents {
+  readonly peer: MeshPeer;
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly registry: Registry;
+  readonly mesh: MeshOffice;
+  readonly transport: { readonly links: Links };
+  readonly upkeep: { status(): { readonly problems: readonly Problem[] } };
+}
+
+interface InsightInit extends InsightSettings {
+  readonly name: string;
+  readonly mesh: string;
+  readonly onFatal: (error: unknown) => void;
+}
+
+export type Insight = Awaited<ReturnType<typeof openInsight>>;
+
+const lookMs = 1_000;
+const rememberedMax = 2_000;
+/** Events that need an operator's attention for a while. */
+const alarming = new Set(['drift', 'lie-proved', 'token-slowed', 'node-turned-away', 'export-failed']);
+
+/** @throws AmpError AMP-1501 */
+export function checkInsightSettings(settings: InsightSettings): void {
+  for (const name of ['otlpUrl', 'notifyUrl'] as const) {
+    const url = URL.parse(settings[name] ?? '');
+    if (settings[name] && (!/^https?:$/.test(url?.protocol ?? '') || url?.username || url?.password))
+      throw new AmpError('AMP-1501', `${name} must begin with http:// or https://, and hold no password.`, {
+        name,
+      });
+  }
+  if (settings.otlpHeaders?.some((one) => !/^[\w-]+=[ -~]*$/.test(one)))
+    throw new AmpError('AMP-1501', 'Write each of otlpHeaders as name=value.', { name: 'otlpHeaders' });
+}
+
+export async function openInsight(parts: InsightComponents, init: InsightInit) {
+  const { peer, store, clock, mesh } = parts;
+  const stopped = new AbortController();
+  const onProblem = (reason: string) =>
+    void (stopped.signal.aborted || peer.events.note({ kind: 'export-failed', reason }));
+  const metrics = createWorkMetrics(parts.registry, peer);
+  const notify = createNotifier(init, stopped.signal, onProblem);
+  const journal: JobJournal = new JobJournal(
+    store,
+    () => clock.nowMs(),
+    (job) => {
+      metrics.seeEnd(job);
+      traces?.seeEnd(job);
+    },
+  );
+  const spans = init.otlpUrl ? (await import('./span-writer.ts')).openSpanWriter(init, onProblem) : undefined;
+  const traces = spans && (await import('./job-traces.ts')).traceJobs(peer, journal, spans.write);
+  /** Of neighbours, kept to say who is missing. */
+  const nodeNames = new Map<string, string>();
+  const modelUse = new Map<string, Spent>();
+  const alarms = new Map<string, MeshEvent>();
+
+  function seeEvent(event: MeshEvent): void {
+    const { kind } = event;
+    journal.seeEvent(event);
+    metrics.seeEvent(event);
+    traces?.seeEvent(event);
+    if (alarming.has(kind)) remember(alarms, `${kind} ${event.agent ?? event.peer}`, event);
+    if (kind === 'model-call') {
+      const agent = String(event.agent);
+      remember(modelUse, agent, sumSpent([modelUse.get(agent), readSpent({ ...event, calls: 1 })]));
+    }
+    if (kind !== 'approval-asked' && kind !== 'message-held') return;
+    const asked = peer.approvals.list().find(({ id }) => id === event.id);
+    if (asked !== undefined) notify({ id: asked.id, kind: 'approval', text: asked.question });
+  }
+
+  function flush(): void {
+    try {
+      journal.flush();
+    } catch (error) {
+      init.onFatal(error);
+    }
+  }
+
+  function look(): void {
+    if (stopped.signal.aborted) return;
+    flush();
+    traces?.look();
+    for (const { node, name } of parts.transport.links.neighbours())
+      if (name !== undefined) remember(nodeNames, node, name);
+    clock.setTimer(clock.nowMs() + lookMs, look);
+  }
+
+  const endings = [
+    peer.events.watch(seeEvent),
+    peer.trail.watch((message, way) => {
+      metrics.seeMessage(message, way === 'sent');
+      const job = journal.seeMessage(message, way === 'sent');
+      if (job !== undefined && way === 'sent') traces?.seeSent(job, message);
+    }),
+  ];
+  look();
+
+  return {
+    peer,
+    store,
+    mesh,
+    journal,
+    notify,
+    nodeNames,
+    /** Of this node's agents since it started, by DID. */
+    modelUse,
+    alarms,
+    problems: () => parts.upkeep.status().problems,
+    async close(): Promise<void> {
+      for (const end of endings) end();
+      flush();
+      traces?.stop();
+      await spans?.close();
+      stopped.abort();
+    },
+  };
+}
+
+function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
+  if (map.set(key, value).size > rememberedMax) map.delete(map.keys().next().value!);
+}

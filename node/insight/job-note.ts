@@ -1,0 +1,67 @@
+/** What belongs to a job and stands in no space: who heard of it, who offered, what it cost. */
+import type { Envelope } from '../../protocol/messages.ts';
+
+export interface Spent {
+  readonly calls: number;
+  readonly tokens: number;
+  readonly cost: number;
+}
+
+export interface JobNote {
+  /** Of its message, where it has one. A later note of the same id takes its place. */
+  readonly id: string;
+  readonly kind: 'heard' | 'asleep' | 'judging' | 'declined' | 'offer' | 'invited' | 'spent';
+  readonly at: number;
+  readonly agent: string;
+  readonly name?: string | undefined;
+  /** What it offers, or why it cannot. */
+  readonly text?: string | undefined;
+  readonly similarity?: number | undefined;
+  readonly confidence?: number;
+  readonly provides?: readonly string[] | undefined;
+  readonly suffices?: boolean;
+  readonly spent?: Spent | undefined;
+}
+
+const textCharsMax = 500;
+
+/** What a letter to the asker says about the job. */
+export function readJobNote(letter: Envelope): JobNote | undefined {
+  const { id, at, from: agent, name } = letter;
+  const head = { id, at, agent, name };
+  if (letter.type === 'capability_match') {
+    const { offer = '', confidence, similarity, provides, ext } = letter;
+    return {
+      ...head,
+      kind: 'offer',
+      text: (typeof offer === 'string' ? offer : JSON.stringify(offer)).slice(0, textCharsMax),
+      confidence,
+      similarity,
+      provides: provides?.map((part) => part.id),
+      suffices: ext?.suffices === true,
+      spent: readSpent(ext?.spent),
+    };
+  }
+  if (letter.type !== 'progress' || typeof letter.content !== 'object') return undefined;
+  const spent = readSpent(letter.content.spent ?? letter.content.spentSoFar);
+  // Each report on a grant holds all that was spent of it.
+  if (spent !== undefined)
+    return { ...head, id: `spent ${agent} ${letter.parent ?? id}`, kind: 'spent', spent };
+  const judging = letter.content.judging as Record<string, unknown> | null | undefined;
+  if (typeof judging?.forMs !== 'number') return undefined;
+  if (judging.forMs > 0) return { ...head, id: `judging ${agent}`, kind: 'judging' };
+  const text = typeof judging.trouble === 'string' ? judging.trouble.slice(0, textCharsMax) : undefined;
+  return { ...head, kind: 'declined', text, spent: readSpent(judging.spent) };
+}
+
+export function readSpent(said: unknown): Spent | undefined {
+  if (typeof said !== 'object' || said === null) return undefined;
+  const amount = (value: unknown) => (typeof value === 'number' && value >= 0 && value < 1e15 ? value : 0);
+  const { calls, tokens, cost } = said as Record<string, unknown>;
+  return { calls: amount(calls), tokens: amount(tokens), cost: amount(cost) };
+}
+
+export function sumSpent(all: readonly (Spent | undefined)[]): Spent {
+  const sum = (kind: keyof Spent) => all.reduce((total, one) => total + (one?.[kind] ?? 0), 0);
+  return { calls: sum('calls'), tokens: sum('tokens'), cost: sum('cost') };
+}

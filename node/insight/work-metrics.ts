@@ -1,0 +1,78 @@
+/** Jobs, tasks and delivery for Prometheus. Work is counted at its asker's node alone, so a sum over nodes is right. */
+import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import type { Envelope } from '../../protocol/messages.ts';
+import type { MeshEvent } from '../runtime/core/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import type { JobHead } from './job-journal.ts';
+
+const jobEnds = ['complete', 'incomplete', 'deadline', 'budget', 'asker', 'no-team', 'abandoned', 'other'];
+const taskEnds = ['result', 'failure', 'decline'];
+const buckets = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 120, 600, 3_600];
+/** Awards whose answers are waited for, in each of two generations. Judgement. */
+const awardsMax = 10_000;
+
+export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
+  const named = (name: string, help: string) => ({ name: `ampmesh_${name}`, help, registers: [registry] });
+  const seconds = (name: string, help: string) =>
+    new Histogram({ ...named(`${name}_seconds`, help), buckets });
+  const total = (name: string, help: string) => new Counter(named(`${name}_total`, help));
+  /** Each series is there from the start: `increase` does not see the first step of a new one. */
+  function byEnd(name: string, help: string, ends: readonly string[]) {
+    const counter = new Counter({ ...named(`${name}_total`, help), labelNames: ['end'] });
+    for (const end of ends) counter.inc({ end }, 0);
+    return counter;
+  }
+
+  const jobs = byEnd('jobs', 'Jobs asked here, by how they ended.', jobEnds);
+  const jobSeconds = seconds('job', 'From the ask to the end of a job.');
+  const tasks = byEnd('tasks', 'Tasks awarded here, by their answer.', taskEnds);
+  const taskSeconds = seconds('task', 'From an award to its answer.');
+  const retries = total('task_retries', 'Tasks that were awarded again.');
+  const handoffs = total('handoffs', 'Pieces of work that agents of this node handed on.');
+  const sent = total('messages_sent', 'Messages that agents of this node said.');
+  const undelivered = total('messages_dead', 'Messages that were given up.');
+  const deliverySeconds = seconds(
+    'delivery',
+    "From a sender at another node to a mailbox here, by both machines' clocks.",
+  );
+  const modelSeconds = seconds('model_latency', 'One call to a model.');
+  new Gauge({
+    ...named('approvals_waiting', 'Questions that wait for a person.'),
+    collect() {
+      this.set(peer.approvals.list().filter(({ answer }) => answer === undefined).length);
+    },
+  });
+  let [awards, olderAwards] = [new Map<string, number>(), new Map<string, number>()];
+
+  function endTask(key: string, end: string): void {
+    const atMs = awards.get(key) ?? olderAwards.get(key);
+    if (atMs === undefined) return;
+    awards.delete(key);
+    olderAwards.delete(key);
+    tasks.inc({ end });
+    taskSeconds.observe((peer.nowMs() - atMs) / 1_000);
+  }
+
+  return {
+    seeMessage(message: Envelope, isSent: boolean): void {
+      if (isSent) sent.inc();
+      else deliverySeconds.observe(Math.max(0, peer.nowMs() - message.at) / 1_000);
+      if (message.type === 'result' || message.type === 'failure' || message.type === 'decline')
+        endTask(`${message.task} ${message.fencing}`, message.type);
+      if (isSent && message.type === 'handoff') handoffs.inc();
+      if (!isSent || message.type !== 'award') return;
+      if (message.fencing > 1) retries.inc();
+      if (awards.size >= awardsMax) [awards, olderAwards] = [new Map(), awards];
+      awards.set(`${message.task} ${message.fencing}`, peer.nowMs());
+    },
+    seeEvent({ kind, tookMs }: MeshEvent): void {
+      if (kind === 'dead-letter') undelivered.inc();
+      if (kind === 'model-call') modelSeconds.observe(Number(tookMs) / 1_000);
+    },
+    seeEnd({ isAskedHere, at, end }: JobHead): void {
+      if (!isAskedHere || end === undefined) return;
+      jobs.inc({ end: jobEnds.includes(end.how) ? end.how : 'other' });
+      jobSeconds.observe(Math.max(0, end.at - at) / 1_000);
+    },
+  };
+}

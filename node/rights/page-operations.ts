@@ -1,0 +1,34 @@
+/** The rows of the table of rights for the node's page. What a route answers is filtered by the other rows. */
+
+const everybody = { right: 'everybody' } as const;
+const anyToken = { right: 'any token' } as const;
+const files = { ...everybody, door: 'pageFiles' } as const;
+const look = { ...anyToken, door: 'page' } as const;
+const ask = { right: 'ask', door: 'page' } as const;
+/** An agent's file names commands, which starting it runs. */
+const operate = { right: 'operate', door: 'page' } as const;
+
+export const sessionRoutes = {
+  'POST /page/links': anyToken,
+  'POST /page/session': everybody,
+  'DELETE /page/session': everybody,
+} as const;
+
+export const pageFileRoutes = {
+  'GET /': files,
+  'GET /page/script.js': files,
+  'GET /page/frame': files,
+} as const;
+
+export const pageRoutes = {
+  'GET /page/now': look,
+  'GET /page/agents': ask,
+  'GET /page/agents/:id': ask,
+  'GET /page/jobs': ask,
+  'GET /page/jobs/:id': ask,
+  'GET /page/spaces': ask,
+  'POST /page/memory': ask,
+  'POST /page/acts': ask,
+  'GET /page/files': operate,
+  'POST /page/files/:name': operate,
+} as const;
