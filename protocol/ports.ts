@@ -116,6 +116,8 @@ export interface Transport {
   peers(): readonly NodeId[];
   /** What a connected node says that it can do; nothing for one of the first release, `undefined` while it is not known. */
   featuresOf?(node: NodeId): readonly string[] | undefined;
+  /** Ms by which the answers of a node may be late because the way there is long, full or being opened. */
+  lags?(): ReadonlyMap<NodeId, number>;
 }
 
 export type DirectoryEvent =

@@ -62,6 +62,8 @@ export interface DirectLanes {
   wake(node: NodeId): void;
   /** Whether several streams in a row could not be opened since the node connected. */
   isFailing(node: NodeId): boolean;
+  /** Nodes for which messages wait here. */
+  waitedFor(): readonly NodeId[];
   stop(): void;
   readonly counts: Readonly<DirectLanesCounts>;
 }
@@ -323,6 +325,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
     accept,
     counts,
     isFailing: (node) => (lanes.get(node)?.failureCount ?? 0) >= standingFailures,
+    waitedFor: () => [...lanes.values()].filter(({ queue }) => queue.length > 0).map(({ to }) => to),
     wake(node) {
       const lane = lanes.get(node);
       if (lane === undefined) return;

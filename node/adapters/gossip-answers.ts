@@ -10,6 +10,9 @@ const answerBytesMax = 192 * 1024;
 /** Ids in one list, and messages in one packet, that nodes of the first release take. */
 const listLengthMax = 200;
 
+/** So many messages are asked for only once in a heartbeat. */
+const askedMax = 5_000;
+
 interface IdList {
   readonly messageIDs: readonly Uint8Array[];
 }
@@ -21,6 +24,8 @@ interface KeptMessage {
 
 /** The parts of gossipsub's class that its interface leaves out. */
 interface GossipAnswering<Message extends KeptMessage> {
+  readonly heartbeatTicks: number;
+  msgIdToStrFn(id: Uint8Array): string;
   handleIWant(peer: string, wanted: unknown): readonly Message[];
   handleIHave(peer: string, offered: unknown): readonly IdList[];
   pushGossip(peer: string, offer: IdList): void;
@@ -37,7 +42,23 @@ export function limitGossipAnswers(pubsub: unknown): void {
     return first;
   };
   const wantAll = inside.handleIHave.bind(inside);
-  inside.handleIHave = (peer, offered) => wantAll(peer, offered).flatMap(cutList);
+  // Gossipsub asks each neighbour that offers a message, and over a slow link all do so before the first has answered.
+  const askedAtTick = new Map<string, number>();
+  const isDue = (id: Uint8Array) => {
+    const key = inside.msgIdToStrFn(id);
+    if (askedAtTick.has(key)) return false;
+    if (askedAtTick.size < askedMax) askedAtTick.set(key, inside.heartbeatTicks);
+    return true;
+  };
+  inside.handleIHave = (peer, offered) => {
+    for (const [key, tick] of askedAtTick) {
+      if (tick === inside.heartbeatTicks) break;
+      askedAtTick.delete(key);
+    }
+    return wantAll(peer, offered).flatMap(({ messageIDs }) =>
+      cutList({ messageIDs: messageIDs.filter(isDue) }),
+    );
+  };
   const offer = inside.pushGossip.bind(inside);
   inside.pushGossip = (peer, list) => {
     for (const part of cutList(list)) offer(peer, part);

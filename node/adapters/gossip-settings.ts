@@ -59,6 +59,8 @@ export function gossipOptions({ topics, scoreOf }: GossipSettings): Partial<Goss
     maxTopicBytesPerPeer: 64 * 1024,
     idontwantMinDataSize: idontwantBytesMin,
     idontwantMaxMessages: 200,
+    // A neighbour that has not sent what it offered by then is punished. The default of 3 s punishes a full link.
+    gossipsubIWantFollowupMs: 12_000,
     decodeRpcLimits: {
       maxSubscriptions: 100,
       maxMessages: listLengthMax,

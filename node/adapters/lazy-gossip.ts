@@ -28,11 +28,17 @@ export function gossipLazily(
   const select = inside.selectPeersToForward.bind(inside);
   inside.selectPeersToForward = (topic, ...rest) => (isLazy(topic) ? new Set() : select(topic, ...rest));
   const emit = inside.doEmitGossip.bind(inside);
-  inside.doEmitGossip = (topic, peers, messageIDs) => {
-    if (!isLazy(topic) || messageIDs.length === 0) return emit(topic, peers, messageIDs);
+  /** The ids and listeners of the last heartbeat. Gossipsub would offer each message at three of them. */
+  let last = { ids: new WeakSet<Uint8Array>(), peers: new Set<string>() };
+  inside.doEmitGossip = (topic, peers, ids) => {
+    if (!isLazy(topic) || ids.length === 0) return emit(topic, peers, ids);
     const all = [...(inside.topics.get(topic) ?? [])];
     const [served, drawn] = [wellConnected(), all[drawLot() % all.length]];
-    for (const peer of all)
+    const fresh = ids.filter((id) => !last.ids.has(id));
+    for (const peer of all) {
+      const messageIDs = last.peers.has(peer) ? fresh : ids;
       if (!served.has(peer) || peer === drawn) inside.pushGossip(peer, { topicID: topic, messageIDs });
+    }
+    last = { ids: new WeakSet(ids), peers: new Set(all) };
   };
 }

@@ -32,7 +32,7 @@ const connectionsSpare = 64;
 const hostConnectionsPerSecond = 32;
 /** How long a neighbour may take to answer on a stream, ms. Judgement: a very busy machine answers within this. */
 const answerTimeoutMs = 60_000;
-/** A connection is pinged every 10 s, also while earlier pings wait. */
+/** A connection is pinged also while earlier pings wait. */
 const pingsMax = 8;
 
 export interface Libp2pSettings {
@@ -99,8 +99,8 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
       inboundStreamProtocolNegotiationTimeout: answerTimeoutMs,
       outboundStreamProtocolNegotiationTimeout: answerTimeoutMs,
     },
-    // Pings are signs of life only: one that waits behind large messages must not end the connection.
-    connectionMonitor: { abortConnectionOnPingFailure: false, pingTimeout: { minTimeout: answerTimeoutMs } },
+    // It would end a connection whose ping waits behind large messages; `peers/connection-watch.ts` does its work.
+    connectionMonitor: { enabled: false },
     peerDiscovery: optional.peerDiscovery,
     services: {
       identify: identify({ runOnConnectionOpen: true, maxMessageSize: 16 * 1024, timeout: answerTimeoutMs }),

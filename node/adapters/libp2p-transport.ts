@@ -17,6 +17,7 @@ import { limitGossipArrivals } from './gossip-arrivals.ts';
 import { createGossipGate } from './gossip-gate.ts';
 import { publishBytesMax, relayedScore } from './gossip-settings.ts';
 import { type GossipStreams, keepGossipStreams } from './gossip-streams.ts';
+import { planLags } from './lags.ts';
 import { gossipLazily } from './lazy-gossip.ts';
 import { createNode } from './libp2p-node.ts';
 import type {
@@ -36,7 +37,7 @@ const publishWaitMsDefault = 15_000;
 const settleMs = 500;
 /** Connections a node looks for by itself. Gossip wants 12 at most in a mesh; the table of routes wants some more. */
 const connectionsWantedDefault = 24;
-/** With fewer neighbours, passing everything on costs little. */
+/** With fewer nodes near, passing everything on costs little. */
 const lazyPeersMin = 5;
 /** One stream for each direction and one that is just being replaced. */
 const directStreamsMax = 4;
@@ -132,7 +133,7 @@ export async function createLibp2pTransport(
         clock.defer(() => emit({ type: 'publish-failed', topic, reason }));
       },
     },
-    { waitMs: init.publishWaitMs ?? publishWaitMsDefault },
+    { waitMs: init.publishWaitMs ?? publishWaitMsDefault, beaconTopic: init.beaconTopic },
   );
   const links = keepLinks(
     {
@@ -166,7 +167,7 @@ export async function createLibp2pTransport(
 
   gossipLazily(pubsub, {
     isLazy: (topic) =>
-      topic === init.beaconTopic && peers.size >= lazyPeersMin && peers.size < connectionsWanted,
+      topic === init.beaconTopic && peers.size < connectionsWanted && links.nearCount() >= lazyPeersMin,
     wellConnected: links.wellConnected,
     drawLot: () => rng.uint32(),
   });
@@ -291,6 +292,7 @@ export async function createLibp2pTransport(
     libp2p,
     links,
     featuresOf: links.featuresOf,
+    lags: () => planLags(links.neighbours(), lanes.waitedFor()),
     bytesMax: directBytesMax,
     publishBytesMax,
     start(newListener) {

@@ -7,6 +7,8 @@ import type { Clock } from '../../protocol/ports.ts';
 
 /** How often to look again. There is no event for "the stream to that neighbour is open". */
 const retryMs = 50;
+/** By then a newer beacon waits, and nodes compare the rest of that topic when they meet. */
+const beaconWaitMs = 3_000;
 const queuedCountMax = 1_024;
 const queuedBytesMax = 8 * 1024 * 1024;
 
@@ -35,7 +37,7 @@ interface Queued {
 
 export function createPublishQueue(
   components: PublishQueueComponents,
-  { waitMs }: { readonly waitMs: number },
+  { waitMs, beaconTopic }: { readonly waitMs: number; readonly beaconTopic?: string | undefined },
 ): PublishQueue {
   const { clock, isReady, publish, onGivenUp } = components;
   let queue: Queued[] = [];
@@ -71,7 +73,8 @@ export function createPublishQueue(
     for (const queued of waiting) {
       const waitedMs = nowMs - queued.queuedAtMs;
       if (isReady(queued.topic, waitedMs)) handOver(queued.topic, queued.bytes);
-      else if (waitedMs >= waitMs) onGivenUp(queued.topic, 'no-peers');
+      else if (waitedMs >= (queued.topic === beaconTopic ? beaconWaitMs : waitMs))
+        onGivenUp(queued.topic, 'no-peers');
       else {
         kept.push(queued);
         continue;

@@ -113,7 +113,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
       case 'loaded':
         return this.#load(input.rows, input.atMs);
       case 'timer-fired':
-        return input.timer === retryTimer ? this.#tick(input.atMs) : ignore('foreign-timer');
+        return input.timer === retryTimer ? this.#tick(input) : ignore('foreign-timer');
     }
   }
 
@@ -336,13 +336,17 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
       .filter((entry) => !entry.isIncoming);
   }
 
-  #tick(atMs: number): readonly DeliveryEffect[] {
+  #tick({ atMs, lags }: DeliveryInput & { type: 'timer-fired' }): readonly DeliveryEffect[] {
     this.#timerAtMs = undefined;
     const effects: DeliveryEffect[] = [];
     for (const entry of [...this.#entries.values()]) {
       if (entry.mail.expiresAt <= atMs)
         effects.push(...this.#kill(entry, entry.node === undefined ? 'unknown-receiver' : 'expired', atMs));
-      else if (entry.isOutgoing && !entry.isIncoming && entry.retryAtMs <= atMs)
+      else if (
+        entry.isOutgoing &&
+        !entry.isIncoming &&
+        entry.retryAtMs + (lags?.get(entry.node) ?? 0) <= atMs
+      )
         effects.push(...this.#attempt(entry, atMs));
     }
     return effects.concat(this.#armTimer(atMs));

@@ -72,7 +72,8 @@ export type DeliveryInput =
       readonly type: 'loaded';
       readonly rows: readonly { readonly key: string; readonly value: string }[];
     })
-  | TimerFired;
+  /** `lags`: ms by which letters to a node wait longer before they are sent again. */
+  | (TimerFired & { readonly lags?: ReadonlyMap<NodeId | undefined, number> | undefined });
 
 export type DeliveryEffect =
   | ShellEffect

@@ -44,9 +44,26 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
     const tell = (what: string) =>
       console.log(`${new Date().toISOString().slice(11, 19)} ${what} (load ${loadavg()[0]!.toFixed(1)})`);
 
+    function keep(name: string, lines: readonly string[]): void {
+      mkdirSync('.scratch/hosts', { recursive: true });
+      writeFileSync(`.scratch/hosts/${name}.log`, lines.join('\n'));
+    }
+
+    /** A missed bound fails the test, but the story goes on. */
     async function expectAllMeet(when: string): Promise<void> {
-      const seconds = await untilAllMeet(living);
-      tell(`${when}: all ${living.length} find and reach each other after ${seconds} s`);
+      const waited = () => living.reduce((sum, one) => sum + one.secondsWithoutCore(), 0) / living.length;
+      const waitedBefore = waited();
+      const steps: string[] = [];
+      const seconds = await untilAllMeet(living, (what, at) => steps.push(`${at} s: ${what}`)).catch(
+        (error) => {
+          tell(`${when}: ${error}`);
+          return Number.POSITIVE_INFINITY;
+        },
+      );
+      keep(when.replaceAll(' ', '-'), steps);
+      tell(
+        `${when}: all ${living.length} find and reach each other after ${seconds} s, of which a node waited ${(waited() - waitedBefore).toFixed(1)} s for a core`,
+      );
       expect.soft(seconds, when).toBeLessThan(30);
     }
 
@@ -62,14 +79,18 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
       }
       const letters = await Promise.all(sending);
       return async () => {
-        const open = () =>
-          letters.filter(({ id, from, to }) => !to.heard.has(id) && !from.dead.has(id)).length;
-        await expect.poll(open, { timeout: letterMs + 60_000, interval: 1_000 }).toBe(0);
-        const named = letters.filter(({ id, to }) => !to.heard.has(id));
+        const open = () => letters.filter(({ id, from, to }) => !to.heard.has(id) && !from.dead.has(id));
+        const waitedFromMs = performance.now();
+        const waitedMs = () => performance.now() - waitedFromMs;
+        while (open().length > 0 && waitedMs() < letterMs + 60_000) await sleep(1_000);
+        const lost = open().map(({ id, from, to }) => `${id} from ${from.host.name} to ${to.host.name}`);
+        keep(`lost-of-${count}`, lost);
+        const named = letters.filter(({ id, from, to }) => !to.heard.has(id) && from.dead.has(id));
         const goneCount = named.filter(({ to }) => !living.includes(to)).length;
         tell(
-          `${count} letters: ${count - named.length} delivered, ${named.length} named as dead, ${goneCount} of these to the host that is gone`,
+          `${count} letters, ${Math.round(waitedMs() / 1_000)} s later: ${lost.length} lost, ${count - named.length - lost.length} delivered, ${named.length} named as dead, ${goneCount} of these to the host that is gone`,
         );
+        expect.soft(lost).toEqual([]);
         expect(letters.filter(({ id, to }) => (to.heard.get(id) ?? 0) > 1).length).toBe(0);
       };
     }
@@ -101,8 +122,7 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
       mend();
     }, 600_000);
     afterEach(() => {
-      mkdirSync('.scratch/hosts', { recursive: true });
-      for (const { host, log } of all) writeFileSync(`.scratch/hosts/${host.name}.log`, log.join('\n'));
+      for (const { host, log } of all) keep(host.name, log);
     });
     afterAll(() => network.stop());
 
@@ -125,14 +145,6 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
       await expectAllMeet('after the first host vanished');
     });
 
-    test.each(partitions ?? [])('a partition of %d minutes heals', async (minutes) => {
-      const mends = lans.slice(1).map(({ router }) => cutOff(router));
-      const expectSettled = await sendLetters(300, minutes * 60_000);
-      for (const mend of mends) mend();
-      await expectAllMeet(`after a partition of ${minutes} min`);
-      await expectSettled();
-    });
-
     test('of 10,000 letters each is delivered or named, through 50 kills with restarts on new addresses', async () => {
       const sending = sendLetters(10_000, 500_000);
       for (let kill = 0; kill < 50; kill++) {
@@ -146,6 +158,15 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
       }
       await expectAllMeet('after the last of 50 kills');
       await (await sending)();
+    });
+
+    test.each(partitions ?? [])('a partition of %d minutes heals', async (minutes) => {
+      const mends = lans.slice(1).map(({ router }) => cutOff(router));
+      tell(`a partition of ${minutes} min begins`);
+      const expectSettled = await sendLetters(300, minutes * 60_000);
+      for (const mend of mends) mend();
+      await expectAllMeet(`after a partition of ${minutes} min`);
+      await expectSettled();
     });
   },
 );

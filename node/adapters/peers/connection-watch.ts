@@ -3,17 +3,21 @@
  * longer let in, and at a full node the one that is needed least. Any byte is a sign of life, so a slow link whose pings
  * wait behind large messages stays.
  */
-import type { Connection } from '@libp2p/interface';
+import type { Connection, Stream } from '@libp2p/interface';
+import { PING_PROTOCOL } from '@libp2p/ping';
 import type { NodeId } from '../../../protocol/brand.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
 import { toNodeId } from '../node-id.ts';
+import { spareWindowUpdates } from '../small-packets.ts';
 import { gossipPartnersOf, insideOf } from './libp2p-inside.ts';
 
 /**
- * Both ends ping every 10 s. Silence is counted in looks, one a second, so the time in which this process stood still
- * does not count. After a longer cut TCP itself would take more than half a minute to try again.
+ * Silence is counted in looks, one a second, so the time in which this process stood still does not count.
+ * Judgement: half of the 30 s in which the ways that led through a vanished relay are to be replaced.
  */
-const silentLooksMax = 22;
+const silentLooksMax = 15;
+/** A connection is pinged when it has been quiet for so long, in either direction. */
+const quietLooksMax = 5;
 /** A node that connects a second time may have lost the first connection: that one must answer a ping this soon. */
 const doubtedLooksMax = 6;
 /** What is under way on a relayed connection has this long once there is a direct one. */
@@ -25,13 +29,22 @@ export interface ConnectionWatchComponents {
   readonly onSilent: (node: NodeId) => void;
 }
 
+interface Watch {
+  readonly node: NodeId;
+  looksLeft: number;
+  /** Since this node last wrote to it. */
+  quietLooks: number;
+  replacedLooks: number;
+}
+
 /** Call the answer every second. */
 export function watchConnections(
   { libp2p, mayConnect, onSilent }: ConnectionWatchComponents,
   { connectionsMax }: { readonly connectionsMax: number },
 ): () => void {
   /** The oldest first. */
-  const watched = new Map<Connection, { readonly node: NodeId; looksLeft: number; replacedLooks: number }>();
+  const watched = new Map<Connection, Watch>();
+  const spared = new WeakSet<Stream>();
 
   libp2p.addEventListener('connection:open', ({ detail: connection }) => {
     const node = toNodeId(connection.remotePeer);
@@ -39,16 +52,18 @@ export function watchConnections(
     for (const [older, watch] of watched) {
       if (watch.node !== node) continue;
       watch.looksLeft = Math.min(watch.looksLeft, doubtedLooksMax);
-      // Whether it answers shows in the bytes that arrive.
-      insideOf(older)
-        .muxer?.ping?.()
-        .catch(() => undefined);
+      void ping(older);
     }
     if (watched.size >= connectionsMax) makeRoom();
-    const watch = { node, looksLeft: silentLooksMax, replacedLooks: 0 };
+    const watch = { node, looksLeft: silentLooksMax, quietLooks: 0, replacedLooks: 0 };
     watched.set(connection, watch);
-    insideOf(connection).maConn.addEventListener('message', () => {
+    const { maConn } = insideOf(connection);
+    maConn.addEventListener('message', () => {
       watch.looksLeft = silentLooksMax;
+    });
+    // Says that all which was to be written has been.
+    maConn.addEventListener('idle', () => {
+      watch.quietLooks = 0;
     });
   });
   libp2p.addEventListener('connection:close', ({ detail }) => watched.delete(detail));
@@ -66,6 +81,31 @@ export function watchConnections(
     connection.abort(new Error(why));
   }
 
+  async function ping(connection: Connection): Promise<void> {
+    const options = { signal: AbortSignal.timeout(silentLooksMax * 1_000), runOnLimitedConnection: true };
+    try {
+      // Agreeing on the protocol is a question and an answer already.
+      const stream = await connection.newStream(PING_PROTOCOL, options);
+      const watch = watched.get(connection);
+      if (watch !== undefined) watch.looksLeft = silentLooksMax;
+      stream.abort(new Error('answered'));
+    } catch {
+      // The answer may wait behind large messages. Only silence ends a connection.
+    }
+  }
+
+  function tend(connection: Connection, watch: Watch): void {
+    if (++watch.quietLooks > quietLooksMax || watch.looksLeft === silentLooksMax - quietLooksMax - 1) {
+      watch.quietLooks = 0;
+      void ping(connection);
+    }
+    for (const stream of connection.streams) {
+      if (stream.protocol === '' || spared.has(stream)) continue;
+      spared.add(stream);
+      spareWindowUpdates(stream);
+    }
+  }
+
   return () => {
     for (const [connection, watch] of watched) {
       const isReplaced =
@@ -77,7 +117,7 @@ export function watchConnections(
       else if (--watch.looksLeft < 0) {
         onSilent(watch.node);
         end(connection, 'silent');
-      }
+      } else tend(connection, watch);
     }
   };
 }

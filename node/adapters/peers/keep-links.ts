@@ -51,6 +51,7 @@ export interface KeptLinks extends Links {
   start(): void;
   featuresOf(node: NodeId): readonly string[] | undefined;
   wellConnected(): ReadonlySet<string>;
+  nearCount(): number;
   onIdentified(node: NodeId, identity: IdentifyResult): void;
   onPeerDown(node: NodeId): void;
   stop(): void;
@@ -113,6 +114,7 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
       }),
     setBootstrap: dialer.setBootstrap,
     wellConnected: () => neighbours.wellConnected(),
+    nearCount: () => neighbours.nearCount(),
     featuresOf: (node) => neighbours.featuresOf(node),
     serve: () => neighbours.serve(),
     start() {

@@ -24,7 +24,6 @@ interface Reservations {
 interface ConnectionInside {
   /** The socket, below encryption: it tells of each piece that arrives. */
   readonly maConn: EventTarget & { readonly socket?: Socket };
-  readonly muxer?: { ping?(): Promise<number> };
 }
 
 export function componentsOf(libp2p: MeshLibp2p): Components {

@@ -127,6 +127,11 @@ export class Neighbours {
     );
   }
 
+  /** How many other nodes there are at least: the neighbours of this one, or of one of them. */
+  nearCount(): number {
+    return Math.max(this.#all.size, ...this.#all.values().map(({ connectedTo }) => connectedTo.size + 1));
+  }
+
   /** Ask all of them now, and have each try to dial this node. */
   async askAll(): Promise<void> {
     await Promise.all([...this.#all.values()].map((neighbour) => this.#ask(neighbour, true)));

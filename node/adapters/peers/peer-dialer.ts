@@ -12,7 +12,7 @@ import { toNodeId, toPeerId } from '../node-id.ts';
 import { addressesMax, isRelayed, nodeInAddress, orderAddresses, withoutName } from './addresses.ts';
 import type { KnownPeers } from './known-peers.ts';
 import { componentsOf } from './libp2p-inside.ts';
-import { type DialState, raceAddresses } from './race-addresses.ts';
+import { type DialState, type Race, raceAddresses } from './race-addresses.ts';
 
 /** Known peers are dialed spread over this time, so that a mesh that restarts together does not storm. */
 const startJitterMs = 2_000;
@@ -21,7 +21,7 @@ const candidatesMax = 2_048;
 const parallelMax = 16;
 /** A node that was only heard of is forgotten after so many failures in a row; one that was met, never. */
 const failuresMax = 12;
-/** For a day after a node was last seen, the wait between dials stops growing at this failure: 4 to 8 s. */
+/** For a day after a node was last seen, the time from one dial to the next stops growing at this failure: 4 to 8 s. */
 const eager = { forMs: 24 * 3_600_000, failureCount: 5 };
 /** With fewer connections a node holds on to its configured addresses; with more it leaves their room to newcomers. */
 const connectionsFew = 8;
@@ -79,6 +79,8 @@ interface Candidate {
   dialing: Promise<Connection> | undefined;
   /** Ends the dial under way. */
   cancel: (() => void) | undefined;
+  race?: Race | undefined;
+  onCalled?: ((connection: Connection) => void) | undefined;
   states: Map<string, DialState>;
   failureCount: number;
   retryAtMs: number;
@@ -142,14 +144,12 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const told = addresses.slice(0, addressesMax / 2).map(withoutName);
     candidate.addresses = [...new Set([...candidate.addresses.slice(0, addressesMax / 2), ...told])];
     candidate.retryAtMs = Math.min(candidate.retryAtMs, clock.nowMs());
-    // A dial that began while no neighbour knew a way would wait out its time for nothing.
-    const isStuck = [...candidate.states].every(
-      ([address, state]) => !isRelayed(address) && state !== 'no-handshake',
-    );
-    if (candidate.failureCount > 0 && isStuck && detoursTo(node).length > 0) {
-      candidate.failureCount = 0;
-      candidate.cancel?.();
-    }
+    candidate.race?.add(named([...orderAddresses(told), ...detoursTo(node)], candidate.peer));
+  }
+
+  /** The node has called first: who waits for a dial takes this connection. */
+  function onConnection({ detail }: CustomEvent<Connection>): void {
+    if (detail.direction === 'inbound') candidates.get(toNodeId(detail.remotePeer) ?? '')?.onCalled?.(detail);
   }
 
   function onDiscovery({ detail }: CustomEvent<PeerInfo>): void {
@@ -193,23 +193,36 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const cancel = () => controller.abort(new Error('no answer in time'));
     candidate.cancel = cancel;
     const later = (call: () => void) => clock.setTimer(clock.nowMs() + init.dialTimeoutMs, call);
+    const startedAtMs = clock.nowMs();
+    const isShakingHands = () => [...candidate.states.values()].includes('no-handshake');
     // A handshake under way gets twice the time: beginning anew would only add to a busy machine's work.
     let cancelTimeout = later(() => {
-      if ([...candidate.states.values()].includes('no-handshake')) cancelTimeout = later(cancel);
+      if (isShakingHands()) cancelTimeout = later(cancel);
       else cancel();
     });
-    candidate.dialing = reach(candidate, controller.signal).finally(() => {
+    const called = Promise.withResolvers<Connection>();
+    candidate.onCalled = (connection) => {
+      called.resolve(connection);
+      // A handshake goes on: if both ends gave up theirs for the other's, none would be left.
+      if (!isShakingHands()) cancel();
+    };
+    const reaching = reach(candidate, controller.signal).finally(() => {
       cancelTimeout();
-      candidate.dialing = undefined;
-      candidate.cancel = undefined;
+      Object.assign(candidate, {
+        dialing: undefined,
+        cancel: undefined,
+        race: undefined,
+        onCalled: undefined,
+      });
     });
+    candidate.dialing = Promise.race([called.promise, reaching]);
     candidate.dialing.then(
       ({ remotePeer, direct }) => {
         candidate.peer = remotePeer;
         candidate.failureCount = 0;
         candidate.retryAtMs = clock.nowMs() + planRetryMs(direct ? 1 : failuresMax, random());
       },
-      () => waitLonger(candidate),
+      () => waitLonger(candidate, startedAtMs),
     );
     return candidate.dialing;
   }
@@ -218,18 +231,25 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     candidate.states = new Map();
     const onState = (address: string, state: DialState) =>
       void candidate.states.set(withoutName(address), state);
+    const race = (addresses: readonly string[]) => {
+      candidate.race = raceAddresses(libp2p, clock, {
+        addresses,
+        silentMs: init.dialTimeoutMs / 3,
+        signal,
+        onState,
+      });
+      return candidate.race.winner;
+    };
     const node = candidate.key as NodeId;
     const peer = toPeerId(node);
-    if (peer === undefined)
-      return raceAddresses(libp2p, clock, { addresses: candidate.configured, signal, onState });
+    if (peer === undefined) return race(candidate.configured);
     if (!mayConnect(node)) throw new Error('it is not let in');
     const ways = [...candidate.configured, ...orderAddresses(await findAddresses(candidate, peer, signal))];
     const all =
       connectionOf(candidate) === undefined
         ? [...ways, ...detoursTo(node)]
         : ways.filter((one) => !isRelayed(one));
-    const addresses = [...new Set(all)].map((address) => `${address}/p2p/${peer}`);
-    return raceAddresses(libp2p, clock, { addresses, signal, onState });
+    return race(named(all, peer));
   }
 
   /** What is known here; the table of routes is asked only when that is nothing. */
@@ -245,7 +265,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     return (await libp2p.peerRouting.findPeer(peer, { signal })).multiaddrs.map(String);
   }
 
-  function waitLonger(candidate: Candidate): void {
+  function waitLonger(candidate: Candidate, startedAtMs: number): void {
     const { configured, seenAtMs } = candidate;
     const count = ++candidate.failureCount;
     const isEager = configured.length > 0 || clock.nowMs() - (seenAtMs ?? 0) < eager.forMs;
@@ -255,7 +275,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
         : isEager
           ? Math.min(count, eager.failureCount)
           : count;
-    candidate.retryAtMs = clock.nowMs() + planRetryMs(counted, random());
+    candidate.retryAtMs = startedAtMs + planRetryMs(counted, random());
     if (configured.length === 0 && seenAtMs === undefined && count >= failuresMax)
       candidates.delete(candidate.key);
   }
@@ -278,6 +298,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
         const candidate = Object.assign(candidateOf(node), { addresses, seenAtMs });
         if (candidate.configured.length === 0) candidate.retryAtMs += Math.floor(random() * startJitterMs);
       }
+      libp2p.addEventListener('connection:open', onConnection);
       libp2p.addEventListener('peer:discovery', onDiscovery);
       plan();
     },
@@ -312,9 +333,14 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     stop() {
       isStopped = true;
       for (const { cancel } of candidates.values()) cancel?.();
+      libp2p.removeEventListener('connection:open', onConnection);
       libp2p.removeEventListener('peer:discovery', onDiscovery);
     },
   };
+}
+
+function named(addresses: readonly string[], peer: PeerId | undefined): readonly string[] {
+  return addresses.map((address) => `${address}/p2p/${peer}`);
 }
 
 /** The caller stops waiting; the dial goes on for the others. */

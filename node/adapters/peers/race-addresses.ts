@@ -7,11 +7,13 @@ import type { Connection, Upgrader } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { Clock } from '../../../protocol/ports.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
-import { isRelayed } from './addresses.ts';
+import { addressesMax, ipOf, isRelayed } from './addresses.ts';
 import { componentsOf } from './libp2p-inside.ts';
 
 /** How long an address has to itself: the RFC's 250 ms; longer before a relay is troubled, and once it took the call. */
 const headStartMs = { usual: 250, beforeRelay: 1_500, answered: 4_000 };
+/** Addresses of one race, however many the neighbours tell. */
+const enteredMax = 3 * addressesMax;
 
 /** How far a dial has come, or how it failed. */
 export type DialState =
@@ -23,61 +25,88 @@ export type DialState =
   | 'another-node'
   | 'unusable';
 
-export interface Race {
+export interface RaceInit {
   readonly addresses: readonly string[];
+  /** An IP address that has not taken the call by then has failed: TCP itself would knock ever more rarely. */
+  readonly silentMs: number;
   readonly signal: AbortSignal;
   readonly onState: (address: string, state: DialState) => void;
 }
 
-export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: Race): Promise<Connection> {
+export interface Race {
+  readonly winner: Promise<Connection>;
+  /** Let addresses join that became known meanwhile. Each runs once. */
+  add(addresses: readonly string[]): void;
+}
+
+export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit): Race {
   const { promise, resolve, reject } = Promise.withResolvers<Connection>();
-  const waiting = [...race.addresses];
-  const running = new Set<AbortController>();
+  const entered = new Set<string>();
+  const waiting: string[] = [];
+  const running = new Map<AbortController, { readonly sinceMs: number; readonly isAnswered: boolean }>();
   let cancelTimer: (() => void) | undefined;
   let isOver = false;
 
-  function nextIn(waitMs: number): void {
-    cancelTimer?.();
-    if (!isOver && waiting.length > 0)
-      cancelTimer = clock.setTimer(clock.nowMs() + waitMs, () => void next());
+  function add(addresses: readonly string[]): void {
+    for (const address of addresses) {
+      if (!entered.has(address) && entered.size < enteredMax) waiting.push(address);
+      entered.add(address);
+    }
+    waiting.sort((a, b) => Number(isRelayed(a)) - Number(isRelayed(b)));
+    plan();
   }
 
-  async function next(): Promise<void> {
-    const address = waiting.shift();
+  /** Start the next address once all that run have had their head start. */
+  function plan(): void {
+    cancelTimer?.();
+    const [address] = waiting;
     if (isOver) return;
     if (address === undefined)
       return running.size === 0 ? reject(new Error('no address answers')) : undefined;
+    const usualMs = isRelayed(address) ? headStartMs.beforeRelay : headStartMs.usual;
+    const dueAtMs = Math.max(
+      ...[...running.values()].map((one) => one.sinceMs + (one.isAnswered ? headStartMs.answered : usualMs)),
+    );
+    if (dueAtMs > clock.nowMs()) cancelTimer = clock.setTimer(dueAtMs, plan);
+    else void run(waiting.shift()!);
+  }
+
+  async function run(address: string): Promise<void> {
     const own = new AbortController();
     let state: DialState = 'silent';
-    running.add(own);
-    race.onState(address, state);
-    nextIn(isRelayed(waiting[0] ?? '') ? headStartMs.beforeRelay : headStartMs.usual);
+    const enter = (next: DialState) => {
+      state = next;
+      // A relay is a neighbour: it will answer.
+      running.set(own, { sinceMs: clock.nowMs(), isAnswered: next !== 'silent' || isRelayed(address) });
+      race.onState(address, next);
+      plan();
+    };
+    const cancelLimit = clock.setTimer(clock.nowMs() + race.silentMs, () => {
+      if (state === 'silent' && ipOf(address) !== undefined && !isRelayed(address)) own.abort();
+    });
+    enter('silent');
     try {
-      const connection = await dialOne(libp2p, address, own.signal, () => {
-        state = 'no-handshake';
-        race.onState(address, state);
-        nextIn(headStartMs.answered);
-      });
-      running.delete(own);
-      resolve(connection);
+      resolve(await dialOne(libp2p, address, own.signal, () => enter('no-handshake')));
+      isOver = true;
     } catch (error) {
-      running.delete(own);
-      if (isOver) return;
-      race.onState(address, stateOf(error) ?? state);
-      if (running.size === 0 || !isRelayed(waiting[0] ?? '') || isRelayed(address)) void next();
+      if (!isOver) race.onState(address, stateOf(error) ?? state);
     }
+    cancelLimit();
+    running.delete(own);
+    plan();
   }
 
   const giveUp = () => reject(race.signal.reason);
   race.signal.addEventListener('abort', giveUp);
   if (race.signal.aborted) giveUp();
-  else void next();
-  return promise.finally(() => {
+  else add(race.addresses);
+  const winner = promise.finally(() => {
     isOver = true;
     cancelTimer?.();
     race.signal.removeEventListener('abort', giveUp);
-    for (const loser of running) loser.abort();
+    for (const loser of running.keys()) loser.abort();
   });
+  return { winner, add };
 }
 
 async function dialOne(

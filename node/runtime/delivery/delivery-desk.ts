@@ -84,7 +84,7 @@ export class DeliveryDesk implements TimerOwner {
   }
 
   onTimer(timer: string, atMs: number): void {
-    this.step({ type: 'timer-fired', timer, atMs });
+    this.step({ type: 'timer-fired', timer, atMs, lags: this.#core.transport.lags?.() });
   }
 
   #perform(effect: DeliveryEffect): void {

@@ -1,7 +1,7 @@
 /** A host with a home folder and a clock of its own, on which `ampmesh` is typed as people type it, and one agent runs. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { globSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
@@ -89,6 +89,11 @@ export class Machine {
     await once(this.#node, 'exit');
   }
 
+  /** How long its node has been ready to run while all cores were taken. */
+  secondsWithoutCore(): number {
+    return Number(readFileSync(`/proc/${this.#node?.pid}/schedstat`, 'utf8').split(' ')[1]) / 1e9;
+  }
+
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
     for (const child of [this.#node, this.#agent]) child?.kill(signal);
   }
@@ -123,9 +128,16 @@ export class Machine {
   }
 }
 
-/** Seconds until each agent has found every other by meaning and a new letter of each has reached every other. Throws after two minutes. */
-export async function untilAllMeet(machines: readonly Machine[]): Promise<number> {
+/**
+ * Seconds until each agent has found every other by meaning and a new letter of each has reached every other.
+ * `onMet` hears of each step. Throws after two minutes.
+ */
+export async function untilAllMeet(
+  machines: readonly Machine[],
+  onMet?: (what: string, seconds: number) => void,
+): Promise<number> {
   const startedAtMs = performance.now();
+  const seconds = () => Math.round((performance.now() - startedAtMs) / 100) / 10;
   const missing = new Set<string>();
   async function wait(what: string, holds: () => Promise<boolean>): Promise<void> {
     missing.add(what);
@@ -134,6 +146,7 @@ export async function untilAllMeet(machines: readonly Machine[]): Promise<number
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
     missing.delete(what);
+    onMet?.(what, seconds());
   }
   await Promise.all(
     machines.flatMap((from) => {
@@ -146,5 +159,5 @@ export async function untilAllMeet(machines: readonly Machine[]): Promise<number
       return [...letters, wait(`${from.host.name} finds all`, () => from.agent('find').then(findsAll))];
     }),
   );
-  return Math.round((performance.now() - startedAtMs) / 100) / 10;
+  return seconds();
 }
