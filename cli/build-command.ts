@@ -28,6 +28,7 @@ const external = [
   '@ai-sdk/google',
   'quickjs-emscripten',
   '@duckdb/node-api',
+  '@libp2p/webrtc',
   '@huggingface/transformers',
   'esbuild',
   'onnxruntime-node',

@@ -92,6 +92,12 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     about:
       'carry connections for nodes that cannot be reached; on by itself at a node that listens beyond loopback',
   },
+  stun: {
+    kind: 'list',
+    fallback: [],
+    about: 'STUN servers, host:port: nodes behind NATs then connect directly by WebRTC; needs @libp2p/webrtc',
+    must: { be: 'host:port', fits: (text) => /^[\w.-]+:\d+$/.test(text) },
+  },
   swarmKey: {
     kind: 'text',
     fallback: '',

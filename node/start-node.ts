@@ -139,6 +139,7 @@ async function startOn(
       ...(swarmKey === undefined ? {} : { swarmKey }),
       isMdnsOn: init.mdns,
       isRelay: init.relay,
+      stun: init.stun,
       card: cardOf(init.name),
       mayConnect: (node): boolean => mesh.mayConnect(node),
       metrics: metrics.registry,

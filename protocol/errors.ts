@@ -413,6 +413,7 @@ export const errorTable = {
   'AMP-2303': { name: 'cannot-forget', todo: 'See `ampmesh agents` for who is at which node.' },
   'AMP-2304': { name: 'no-room-for-upkeep', todo: 'Make room on the disk of the data folder.' },
   'AMP-2305': { name: 'nothing-to-reload', todo: 'Start the node again with its new settings.' },
+  'AMP-2306': { name: 'older-node', todo: 'Upgrade that node, or leave the field out until then.' },
   'AMP-2401': { name: 'word-table-unreadable', todo: 'Install ampmesh again.' },
   'AMP-2402': {
     name: 'answer-not-shared',

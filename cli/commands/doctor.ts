@@ -113,7 +113,11 @@ function printCheckup(
   const rows = neighbours.map((one) => [
     nameOf(one),
     one.release ?? '?',
-    one.isRelayed === true ? 'through a relay' : (one.address?.split('/')[2] ?? ''),
+    one.isRelayed === true
+      ? 'through a relay'
+      : one.address?.includes('/webrtc')
+        ? 'by WebRTC'
+        : (one.address?.split('/')[2] ?? ''),
     one.unansweredCount > 0 ? 'no answer' : `${one.roundTripMs} ms`,
     one.clockAheadMs === undefined
       ? '?'

@@ -27,7 +27,11 @@ export function addNodeCommand(program: Command): void {
 `,
     )
     .option('--config <file>', 'YAML file with settings (AMPMESH_CONFIG)')
-    .option('--join <link>', 'join link of a mesh, a file with it, or - for standard input');
+    .option(
+      '--join <link>',
+      'join link of a mesh, a file with it, or - for standard input; flags beside it are remembered too',
+    )
+    .option('--remember', 'a joined node keeps the flags of this start for later ones');
   for (const name of settingNames) {
     const { kind, about } = settings[name];
     const flag = `--${toFlag(name)}`;
@@ -44,23 +48,17 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     process.title = 'ampmesh node';
   const file = (flags.config as string | undefined) ?? process.env.AMPMESH_CONFIG;
   const sources = { flags, environment: process.env, file };
-  const { values, origins, remember } = await settleNode(sources, joined);
+  const { values, origins, passing, remember } = await settleNode(sources, joined);
   const log = createNodeLog(values.logLevel, values.name);
   if (file === undefined && origins.mesh === 'default' && existsSync('ampmesh.yaml'))
     log.info(
       {},
       'ampmesh.yaml of this folder is not read, and this node is in a mesh of its own: add --config ampmesh.yaml',
     );
-  const passing = settingNames.filter(
-    (name) =>
-      flags[name] !== undefined &&
-      name !== 'data' &&
-      !(joined !== undefined && (name === 'name' || name === 'listen')),
-  );
-  if (passing.length > 0 && (joined !== undefined || origins.mesh.endsWith('mesh.json')))
+  if (passing.length > 0)
     log.info(
       { flags: passing.map(toFlag) },
-      'the node remembers its mesh, but not these flags: give them at each start, or in a file with --config',
+      'these flags hold for this start only: --remember keeps them, except secrets and the name of the mesh',
     );
   // Loaded only here: it brings libp2p, which no other command needs.
   const { startNode } = await import('../../node/start-node.ts');

@@ -1,13 +1,20 @@
-/** A node that joined by a link remembers its mesh, and its port for other nodes, in `mesh.json` of its data folder. */
+/** A node that joined by a link remembers its mesh, its port for other nodes and its flags, in `mesh.json` of its data folder. */
 import { once } from 'node:events';
 import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
 import { type JoinFacts, readJoinLink } from '../join-link.ts';
-import { type ResolvedSettings, resolveSettings, type SettingSources } from '../settings.ts';
+import {
+  type ResolvedSettings,
+  resolveSettings,
+  type SettingName,
+  type SettingSources,
+  settingNames,
+  settings,
+} from '../settings.ts';
 import { readSavedText } from './settings-file.ts';
 
 /** What `ampmesh init` takes too, so one rule of a firewall fits all machines. */
@@ -21,10 +28,13 @@ const joinedSchema = z.object({
   swarmKey: z.string().optional(),
   operators: z.array(z.string()).readonly().optional(),
   listen: z.array(z.string()).readonly(),
+  flags: z.record(z.string(), z.unknown()).optional(),
 });
 type Joined = z.infer<typeof joinedSchema>;
 
 export interface SettledNode extends ResolvedSettings {
+  /** Flags of a joined node that hold for this start only. */
+  readonly passing: readonly SettingName[];
   /** Call it once the node runs: a start that fails changes nothing. */
   remember(): void;
 }
@@ -55,16 +65,40 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
   // Who names another mesh means that one, without this one's key.
   const isMeant =
     joined !== undefined && (link !== undefined || origins.mesh === 'default' || values.mesh === joined.mesh);
-  const settled = resolveSettings({ ...given, remembered: isMeant ? { file, values: joined } : undefined });
+  const isToKeep = link !== undefined || sources.flags.remember === true;
+  if (isToKeep && !isMeant) {
+    const what =
+      '--remember is for a node that has joined this mesh by a link; others keep their settings in a file (--config).';
+    throw new AmpError('AMP-1501', what, { name: 'remember' });
+  }
+  const named = settingNames.filter(
+    (name) => isMeant && name !== 'data' && sources.flags[name] !== undefined,
+  );
+  const kept = named.filter((name) => isToKeep && name !== 'mesh' && settings[name].isSecret !== true);
+  const flags = { ...joined?.flags };
+  for (const name of kept)
+    flags[name] =
+      settings[name].isPath === true && values[name] !== ''
+        ? resolve(String(values[name]))
+        : sources.flags[name];
+  const remembered = isMeant ? { file, values: { ...joined, ...flags } } : undefined;
+  const settled = resolveSettings({ ...given, remembered });
   const isReached = settled.values.listen.some(
     (address) => !/^\/ip(4\/127\.|6\/::1\/)|p2p-circuit/.test(address),
   );
   return {
     origins: settled.origins,
-    values: { ...settled.values, relay: origins.relay === 'default' ? isReached : values.relay },
+    values: {
+      ...settled.values,
+      relay: settled.origins.relay === 'default' ? isReached : settled.values.relay,
+    },
+    passing: named.filter((name) => !kept.includes(name)),
     remember() {
-      if (link === undefined) return;
-      writeFileSync(`${file}.new`, `${JSON.stringify(joined, null, 2)}\n`, { mode: 0o600, flush: true });
+      if (!isToKeep) return;
+      writeFileSync(`${file}.new`, `${JSON.stringify({ ...joined, flags }, null, 2)}\n`, {
+        mode: 0o600,
+        flush: true,
+      });
       renameSync(`${file}.new`, file);
     },
   };

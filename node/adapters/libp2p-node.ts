@@ -23,6 +23,7 @@ import { createBoundedDatastore } from './bounded-datastore.ts';
 import { gossipOptions } from './gossip-settings.ts';
 import { toNodeId } from './node-id.ts';
 import { noiseCrypto } from './small-packets.ts';
+import { loadWebRtc } from './webrtc.ts';
 
 /** A peer may not make us hold more than this for one stream that we do not read. */
 const streamWindowBytes = 1024 * 1024;
@@ -47,6 +48,7 @@ export interface Libp2pSettings {
   readonly announce: readonly string[];
   readonly swarmKey: Uint8Array | undefined;
   readonly isMdnsOn: boolean;
+  readonly stun: readonly string[];
   readonly isRelay: boolean;
   readonly isDhtServer: boolean;
   readonly dialTimeoutMs: number;
@@ -130,7 +132,10 @@ async function loadOptionalModules(settings: Libp2pSettings) {
   const { listen, metrics, swarmKey, isMdnsOn, meshId, topics } = settings;
   const needsMemory = listen.some((address) => address.startsWith('/memory/'));
   return {
-    transports: needsMemory ? [(await import('@libp2p/memory')).memory()] : [],
+    transports: [
+      ...(needsMemory ? [(await import('@libp2p/memory')).memory()] : []),
+      ...(settings.stun.length > 0 ? [await loadWebRtc(settings.stun)] : []),
+    ],
     peerDiscovery: isMdnsOn ? [(await import('@libp2p/mdns')).mdns({ serviceTag: mdnsTag(meshId) })] : [],
     gossip: metrics === undefined ? {} : (await import('./gossip-metrics.ts')).gossipMetrics(metrics, topics),
     settings: {

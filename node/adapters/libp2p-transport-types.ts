@@ -37,6 +37,8 @@ export interface Libp2pTransportInit {
   readonly isMdnsOn?: boolean;
   /** Carry connections for nodes that cannot be reached. Default false. */
   readonly isRelay?: boolean;
+  /** STUN servers, `host:port`: with one, a relayed connection is replaced by WebRTC where that gets through. Default none. */
+  readonly stun?: readonly string[] | undefined;
   /** Answer routing questions. Default true; false for a node that serves agents only. */
   readonly isDhtServer?: boolean;
   /** Default 15,000: a handshake through a relay, over two slow links with losses. */

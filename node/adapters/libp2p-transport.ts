@@ -60,6 +60,7 @@ export async function createLibp2pTransport(
   const {
     mayConnect = () => true,
     connectionsMax = 300,
+    stun = [],
     connectionsWanted = connectionsWantedDefault,
     card = { name: '', release: '', features: [] },
   } = init;
@@ -73,6 +74,7 @@ export async function createLibp2pTransport(
     announce: init.announce ?? [],
     swarmKey: init.swarmKey,
     isMdnsOn: init.isMdnsOn ?? false,
+    stun,
     isRelay: init.isRelay ?? false,
     isDhtServer: init.isDhtServer ?? true,
     dialTimeoutMs,
@@ -159,6 +161,7 @@ export async function createLibp2pTransport(
       meshId: init.meshId,
       card: { ...card, features: [...card.features, ...(init.isRelay === true ? ['relay'] : [])] },
       connectionsMax,
+      hasWebRtc: stun.length > 0,
       bootstrap: init.bootstrap ?? [],
       connectionsWanted,
       dialTimeoutMs,

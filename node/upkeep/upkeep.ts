@@ -32,6 +32,8 @@ export interface UpkeepSettings {
   readonly keepAgentsDays?: number;
   /** An agent that answers no ping for so long counts as gone; ten times as long on loopback. @default 120,000 */
   readonly agentSilenceMs?: number;
+  /** STUN servers for WebRTC, `host:port`. @default none */
+  readonly stun?: readonly string[];
   /** Reads the settings again, for `ampmesh config reload`. */
   readonly onReload?: (() => Promise<Readonly<Record<string, unknown>>>) | undefined;
 }

@@ -19,7 +19,12 @@ export const additions = [
 
 /** @param text an envelope as it travels */
 export function hasAdditions(text: string): boolean {
-  const envelope = JSON.parse(text);
-  const typed = Object.fromEntries([[envelope.type, envelope]]);
-  return additions.some((path) => path.split('.').reduce((part, key) => part?.[key], typed) !== undefined);
+  return findAddition(JSON.parse(text)) !== undefined;
+}
+
+/** The first of them that this envelope holds. */
+export function findAddition(envelope: { readonly type: string }): string | undefined {
+  const holds = (path: string) =>
+    path.split('.').reduce((part, key) => Object(part)[key], { [envelope.type]: envelope }) !== undefined;
+  return additions.find((path) => path.startsWith(envelope.type) && holds(path));
 }

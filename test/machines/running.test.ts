@@ -66,18 +66,26 @@ test.each([
       .toEqual([right.did, right.did]);
 });
 
-test('what was claimed while the clock was ahead reaches the others, and a later word replaces it', async () => {
-  const wrong = await mesh.start({ time: ahead });
-  const early = await mesh.host(0, 'ann', []);
-  await claim(early, 'stays');
-  await claim(early, 'changes', 'old');
-  early.close();
-  await wrong.stop();
-  await mesh.restart(0, { time: undefined });
-  await claim(await mesh.host(0, 'ann', [], early.resume), 'changes', 'new');
-  const reader = await attach(await mesh.start());
-  await expect.poll(() => claims(reader), patiently).toEqual(['new', 'stays']);
-});
+test.each(['hosted', 'with its own key'])(
+  'what an agent %s claimed while the clock was ahead reaches the others, and a later word replaces it',
+  async (kind) => {
+    const key = await createAgentKey();
+    const attachAnn = (resume?: string) =>
+      kind === 'hosted' ? mesh.host(0, 'ann', [], resume) : attach(mesh.nodes[0]!, { key });
+    const wrong = await mesh.start({ time: ahead });
+    const early = await attachAnn();
+    await claim(early, 'stays');
+    await claim(early, 'changes', 'old');
+    early.close();
+    await wrong.stop();
+    await mesh.restart(0, { time: undefined });
+    const back = await attachAnn(early.resume);
+    const reader = await attach(await mesh.start());
+    await expect.poll(() => claims(reader), patiently).toEqual(['old', 'stays']);
+    await claim(back, 'changes', 'new');
+    await expect.poll(() => claims(reader), patiently).toEqual(['new', 'stays']);
+  },
+);
 
 test("a neighbour's wrong clock is named in status, events and metrics", async () => {
   const right = await mesh.start();

@@ -4,6 +4,7 @@ import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { findNodes, publishLocalNode } from '../../cli/local-nodes.ts';
+import { settleNode } from '../../cli/running/joined-mesh.ts';
 import { resolveSettings } from '../../cli/settings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-settings-'));
@@ -36,6 +37,32 @@ test.each([
   'logLevel: loud',
 ])('%j stops the start with file, line and name', (text) => {
   expect(() => read(`name: a\n${text}\n`)).toThrow(`node.yaml:2:1: ${text.split(':')[0]} `);
+});
+
+test('a joined node remembers the flags of its join and those beside --remember, and no others', async () => {
+  const link = { mesh: 'lab', bootstrap: ['/ip4/127.0.0.1/tcp/1'] };
+  const listen = '/ip4/127.0.0.1/tcp/0';
+  async function start(flags: object, joins = false) {
+    const sources = { flags: { data: folder, ...flags }, environment: {} };
+    const { values, passing, remember } = await settleNode(sources, joins ? link : undefined);
+    remember();
+    return { ...values, passing };
+  }
+  await expect(start({ remember: true })).rejects.toThrow(/has joined/);
+  expect(
+    (await start({ listen, host: '127.0.0.2', relay: true, embedderKey: 'secret' }, true)).passing,
+  ).toEqual(['embedderKey']);
+  expect(await start({ port: '1' })).toMatchObject({ port: 1, passing: ['port'] });
+  await start({ gates: 'award', remember: true });
+  expect(await start({})).toMatchObject({
+    mesh: 'lab',
+    host: ['127.0.0.2'],
+    relay: true,
+    port: 7700,
+    gates: ['award'],
+    embedderKey: '',
+  });
+  expect((await start({ listen }, true)).host).toContain('127.0.0.1');
 });
 
 test("a command takes its own project's node, and never guesses", () => {

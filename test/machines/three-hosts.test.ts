@@ -2,8 +2,10 @@
  * The first mesh of docs/operating.md, by its own commands, on three hosts: a public one, one behind a NAT and one with
  * IPv6 only. The tests are one story; `AMPMESH_TEST_MACHINES=all` adds those that wait for real time to pass.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { buildCommand } from '../../cli/build-command.ts';
 import { until } from '../harness/nodes.ts';
@@ -104,5 +106,46 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 180_000 }, () =>
     }
     await untilAllMeet(machines.slice(1));
     expect(await machines[0]!.agent('get', '/peers')).toBe('[]');
+  });
+
+  long('nodes behind different NATs go on by WebRTC when their relay is gone', async () => {
+    const relay = await addMachine('relay', open!, 40);
+    const office = await network.addNatLan(open!, 2);
+    const [left, right] = [await addMachine('left', home!, 41), await addMachine('right', office, 42)];
+    const without = await addMachine('without', office, 43);
+    relay.host.spawn([process.execPath, resolve('test/machines/hosts/stun-server.ts')]);
+    const stun = ['--stun', `${publicIp4}.40:3478`];
+    expect((await without.run('node', ...stun)).said).toContain('npm install @libp2p/webrtc');
+
+    const installed = resolve('.scratch/webrtc');
+    if (!existsSync(installed))
+      execFileSync('npm', ['install', '--prefix', installed, '--legacy-peer-deps', '@libp2p/webrtc@6.0.33']);
+    symlinkSync(join(installed, 'node_modules'), join(network.folder, 'node_modules'));
+    const { link } = JSON.parse(
+      (await relay.run('init', '--closed', '--address', `${publicIp4}.40`, '--json')).out,
+    );
+    await relay.start('--config', 'ampmesh.yaml');
+    for (const one of [left, right, without])
+      await one.start('--join', link, ...(one === without ? [] : stun));
+    const expectWebRtc = (one: Machine) =>
+      expect.poll(() => one.agent('get', '/peers'), { timeout: 30_000, interval: 500 }).toContain('/webrtc');
+    await expectWebRtc(left);
+    await untilAllMeet([left, right, without]);
+    const { out } = await left.run('doctor');
+    expect(out).toMatch(/right .*by WebRTC/);
+    expect(out).toMatch(/without .*through a relay/);
+
+    await right.kill();
+    await right.start();
+    await expectWebRtc(right);
+    await relay.kill();
+    // Longer than a connection may be silent.
+    await sleep(30_000);
+    expect(await untilAllMeet([left, right])).toBeLessThan(30);
+    const ids = await Promise.all(
+      Array.from({ length: 200 }, () => left.agent('send', right.did, 30_000, 60_000)),
+    );
+    await until(() => ids.every((id) => right.heard.has(id)));
+    expect(await left.kill('SIGTERM')).toBe(0);
   });
 });

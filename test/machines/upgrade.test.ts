@@ -116,9 +116,8 @@ test.runIf(hasHistory && process.env.AMPMESH_TEST_MACHINES === 'all')(
         agent.on('receipt', (one) => one.level === 'dead' && resolve(one)),
       );
       const task = (await agent.propose('a task', { to: agent.did })) as MessageId;
-      await agent.send({
+      const newer = {
         type: 'failure',
-        to: load.agents[1]!.did,
         task,
         fencing: 1,
         reason: 'none',
@@ -128,7 +127,9 @@ test.runIf(hasHistory && process.env.AMPMESH_TEST_MACHINES === 'all')(
           reason: 'none',
           spent: { tokens: 0, moneyMicros: 0, timeMs: 0, calls: 1 },
         },
-      });
+      } as const;
+      await expect(agent.send(newer)).rejects.toThrow(/AMP-2306.*failure.terms.spent.calls/);
+      await agent.send({ ...newer, to: load.agents[1]!.did });
       expect((await dead).reason).toBe('older-node');
       agent.close();
     }

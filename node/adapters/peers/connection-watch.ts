@@ -86,6 +86,7 @@ export function watchConnections(
     try {
       // Agreeing on the protocol is a question and an answer already.
       const stream = await connection.newStream(PING_PROTOCOL, options);
+      // WebRTC has no socket whose bytes would tell of the answer.
       const watch = watched.get(connection);
       if (watch !== undefined) watch.looksLeft = silentLooksMax;
       stream.abort(new Error('answered'));

@@ -129,7 +129,7 @@ export class Neighbours {
 
   /** How many other nodes there are at least: the neighbours of this one, or of one of them. */
   nearCount(): number {
-    return Math.max(this.#all.size, ...this.#all.values().map(({ connectedTo }) => connectedTo.size + 1));
+    return Math.max(this.#all.size, ...[...this.#all.values()].map(({ connectedTo }) => connectedTo.size + 1));
   }
 
   /** Ask all of them now, and have each try to dial this node. */
@@ -262,8 +262,11 @@ export class Neighbours {
     return neighbour.protocols.includes(RELAY_V2_HOP_CODEC) && this.#isDirect(neighbour);
   }
 
+  /** By a connection over which libp2p relays. */
   #isDirect({ peer }: Neighbour): boolean {
-    return this.#parts.libp2p.getConnections(peer).some(({ direct }) => direct);
+    return this.#parts.libp2p
+      .getConnections(peer)
+      .some(({ direct, remoteAddr }) => direct && !remoteAddr.toString().includes('/webrtc'));
   }
 
   #shuffled(): readonly Neighbour[] {

@@ -41,6 +41,7 @@ export interface PeerDialerComponents {
 export interface PeerDialerInit {
   readonly bootstrap: readonly string[];
   readonly connectionsWanted: number;
+  readonly hasWebRtc: boolean;
   readonly dialTimeoutMs: number;
 }
 
@@ -220,7 +221,8 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
       ({ remotePeer, direct }) => {
         candidate.peer = remotePeer;
         candidate.failureCount = 0;
-        candidate.retryAtMs = clock.nowMs() + planRetryMs(direct ? 1 : failuresMax, random());
+        candidate.retryAtMs =
+          clock.nowMs() + planRetryMs(direct || init.hasWebRtc ? 1 : failuresMax, random());
       },
       () => waitLonger(candidate, startedAtMs),
     );
@@ -245,10 +247,12 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     if (peer === undefined) return race(candidate.configured);
     if (!mayConnect(node)) throw new Error('it is not let in');
     const ways = [...candidate.configured, ...orderAddresses(await findAddresses(candidate, peer, signal))];
+    // The two agree on WebRTC over their relayed connection; the one with the lower name begins.
+    const byWebRtc = init.hasWebRtc && self! < node ? ['/webrtc'] : [];
     const all =
       connectionOf(candidate) === undefined
         ? [...ways, ...detoursTo(node)]
-        : ways.filter((one) => !isRelayed(one));
+        : [...ways.filter((one) => !isRelayed(one)), ...byWebRtc];
     return race(named(all, peer));
   }
 

@@ -7,6 +7,8 @@ import type { AttachmentRegistry } from '../../../protocol/attachment/registry.t
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
+import { additionsFeature, findAddition } from '../../../protocol/delivery/additions.ts';
+import type { Refusal } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { GossipVerdict } from '../../../protocol/ports.ts';
@@ -35,6 +37,22 @@ export class GossipDesk {
   constructor(parts: GossipDeskComponents) {
     this.#parts = parts;
     this.#core = parts.core;
+  }
+
+  /** A node of the first release would drop the whole batch, and after four such stop listening to this node. */
+  whyTooNew({ envelope }: SealedEnvelope): Refusal | undefined {
+    const path = findAddition(envelope);
+    if (path === undefined) return undefined;
+    const { transport } = this.#core;
+    const older = transport
+      .peers()
+      .find((node) => transport.featuresOf?.(node)?.includes(additionsFeature) === false);
+    if (older === undefined) return undefined;
+    return {
+      code: 'AMP-2306',
+      message: `Not sent: the older node ${older} cannot read ${path}.`,
+      path: path.slice(envelope.type.length + 1),
+    };
   }
 
   publish(topic: string, message: SealedEnvelope): void {

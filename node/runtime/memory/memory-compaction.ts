@@ -21,11 +21,12 @@ export function isTimeToLook(seq: number): boolean {
   return seq >= 0 && (seq + 1) % lookEvery === 0;
 }
 
-/** Written while the clock was ahead: others refuse them until that date, and here they beat every later write. */
-export function hasFutureEntries(replica: Replica, author: Did, nowMs: number): boolean {
-  for (const entry of replica.entries())
-    if (entry.author === author && entry.mark.at > nowMs + limits.clockSkewMs) return true;
-  return false;
+/** Who wrote while the clock was ahead: others refuse those entries until that date, and here they beat every later write. */
+export function findAuthorsAhead(replica: Replica, nowMs: number): Set<Did> {
+  const authors = new Set<Did>();
+  for (const { author, mark } of replica.entries())
+    if (mark.at > nowMs + limits.clockSkewMs) authors.add(author);
+  return authors;
 }
 
 export function isWorthCompacting(replica: Replica, author: Did): boolean {

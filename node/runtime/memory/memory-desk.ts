@@ -197,6 +197,14 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     return isMember(id, agent) && scopes().mayReadAll(agent);
   }
 
+  /** An agent is back: what it wrote while the clock was ahead can be signed again, with the right time. */
+  function redate(space: MemorySpace, agent: LocalAgent | undefined): void {
+    if (agent?.link === undefined) return;
+    vouchers.admitAttachments([agent.attachment]);
+    const key = agent.isHosted ? undefined : (agent.attachment.sessionKey as Did);
+    space.openWriter(agent.did, key, String(membersOf(space.id)?.version ?? 0));
+  }
+
   function start(): void {
     for (const id of listStoredSpaces(core.store)) if (isOurs(id) && !isOver(id)) open(id);
   }
@@ -223,7 +231,9 @@ export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryD
     },
     located(agent) {
       for (const space of spaces.values()) {
-        if (isMember(space.id, agent)) space.give({ type: 'membership-changed' });
+        if (!isMember(space.id, agent)) continue;
+        space.give({ type: 'membership-changed' });
+        if (space.isAhead(agent)) core.turn.beforeCommit(() => redate(space, agents.get(agent)));
       }
     },
     cutsOf(id, author) {

@@ -30,7 +30,7 @@ import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
-import { hasFutureEntries, isTimeToLook, isWorthCompacting } from './memory-compaction.ts';
+import { findAuthorsAhead, isTimeToLook, isWorthCompacting } from './memory-compaction.ts';
 import { DocumentShelf, type DocumentUpdate } from './memory-shared.ts';
 import { createMemoryVectors } from './memory-vectors.ts';
 
@@ -80,6 +80,9 @@ export interface MemorySpace {
   isReady(): boolean;
   give(input: DistributiveOmit<ReplicaInput, 'atMs'>): void;
   tellGraph(input: DistributiveOmit<GraphInput, 'atMs'>): void;
+  /** Whether the author has entries from a time when the clock was ahead. `openWriter` writes them again. */
+  isAhead(author: Did): boolean;
+  openWriter(author: Did, key: Did | undefined, members: string): void;
   /** Write as a local author; `key` signs for it when it is not the author's own. */
   edit(
     author: Did,
@@ -145,6 +148,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
   let policyText = JSON.stringify(defaultPolicy);
   let scopes = createScopes(undefined);
   let isReady = false;
+  let authorsAhead = new Set<Did>();
   let isClosed = false;
   let requestNumber = 0;
 
@@ -172,6 +176,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
       }
       case 'ready':
         isReady = true;
+        authorsAhead = findAuthorsAhead(replica, core.clock.nowMs());
         return;
       case 'sign-frame':
         return signFrame(effect);
@@ -238,6 +243,17 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     give({ type: 'compact-author', author, request, members, freshEpoch: toHex(core.rng.bytes(16)) });
   }
 
+  function openWriter(author: Did, key: Did | undefined, members: string): void {
+    if (writers.has(author) && writers.get(author) !== key) give({ type: 'close-writer', author });
+    if (!writers.has(author) || writers.get(author) !== key) {
+      const freshEpoch = toHex(core.rng.bytes(16));
+      give({ type: 'open-writer', author, ...(key === undefined ? {} : { key }), freshEpoch });
+      writers.set(author, key);
+      if (authorsAhead.delete(author)) compact(author, members, true);
+    }
+    versions.set(author, members);
+  }
+
   function settle(request: string, outcome: EditOutcome): void {
     waiting.get(request)?.(outcome);
     waiting.delete(request);
@@ -273,15 +289,10 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     isReady: () => isReady,
     give,
     tellGraph,
+    isAhead: (author) => authorsAhead.has(author),
+    openWriter,
     edit(author, key, members, edits, done) {
-      if (writers.has(author) && writers.get(author) !== key) give({ type: 'close-writer', author });
-      if (!writers.has(author) || writers.get(author) !== key) {
-        const freshEpoch = toHex(core.rng.bytes(16));
-        give({ type: 'open-writer', author, ...(key === undefined ? {} : { key }), freshEpoch });
-        writers.set(author, key);
-        if (hasFutureEntries(replica, author, core.clock.nowMs())) compact(author, members, true);
-      }
-      versions.set(author, members);
+      openWriter(author, key, members);
       requestNumber += 1;
       const request = `e${requestNumber}`;
       waiting.set(request, (outcome) => {

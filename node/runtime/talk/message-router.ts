@@ -61,8 +61,12 @@ export class MessageRouter {
     if (typeof envelope.to === 'string') return this.#sendTo(agent, message, [envelope.to as Did]);
     if (typeof envelope.to === 'object' && 'capability' in envelope.to)
       return this.#sendToCapable(agent, message, envelope.to, needs.value);
-    if (space !== undefined && space !== 'commons')
-      return this.#sendToSpace(agent, message, space as SpaceId);
+    const isForAll = space === undefined || space === 'commons';
+    const isGossip =
+      isForAll || this.#parts.spaces.holders(space as SpaceId).length > limits.directSpaceNodesMax;
+    const tooNew = isGossip ? this.#parts.delivery.gossip.whyTooNew(message) : undefined;
+    if (tooNew !== undefined) return sendError(agent, tooNew, envelope.id);
+    if (!isForAll) return this.#sendToSpace(agent, message, space as SpaceId);
     sendAccepted(this.#core.turn, agent, envelope.id);
     this.#beside.commons.publish(agent, message);
   }

@@ -82,11 +82,11 @@ export class Machine {
     this.did = (await this.#answerTo(0)) as Did;
   }
 
-  /** `kill -9` of the node; its agent waits for it. */
-  async kill(): Promise<void> {
-    if (this.#node?.kill('SIGKILL') !== true)
+  /** End the node and tell its exit code; its agent waits for it. */
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<number | null> {
+    if (this.#node?.kill(signal) !== true)
       throw new Error(`It ended by itself: ${this.log.slice(-3).join('\n')}`);
-    await once(this.#node, 'exit');
+    return (await once(this.#node, 'exit'))[0];
   }
 
   /** How long its node has been ready to run while all cores were taken. */

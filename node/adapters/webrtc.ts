@@ -1,0 +1,18 @@
+/** Direct connections between two nodes behind NATs. The package is large, so it is the user's to install. */
+import type { tcp } from '@libp2p/tcp';
+import { AmpError } from '../../protocol/errors.ts';
+
+const packageName = '@libp2p/webrtc';
+
+/** @param stun `host:port` of the servers that tell a node its outer address. No other server is ever asked. */
+export async function loadWebRtc(stun: readonly string[]): Promise<ReturnType<typeof tcp>> {
+  const { webRTC } = await import(packageName).catch((cause: unknown) => {
+    throw new AmpError(
+      'AMP-1501',
+      `The setting stun needs "npm install ${packageName}" beside ampmesh.`,
+      { name: 'stun' },
+      cause,
+    );
+  });
+  return webRTC({ rtcConfiguration: { iceServers: stun.map((server) => ({ urls: `stun:${server}` })) } });
+}
