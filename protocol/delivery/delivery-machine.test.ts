@@ -47,6 +47,15 @@ describe('sending', () => {
     expect(brief(effects)).toEqual(['save mail', 'tell accepted', 'send m1']);
   });
 
+  test('over a slow way a message is sent again so much later', () => {
+    const one = machine();
+    one.step({ type: 'submitted', mail: mail('m1'), node: there, atMs: 0 });
+    const lags = new Map([[there, 4_000]]);
+    const tick = (atMs: number) =>
+      brief(one.step({ type: 'timer-fired', timer: 'delivery-retry', atMs, lags }));
+    expect([tick(4_000), tick(4_500)]).toEqual([[], ['send m1']]);
+  });
+
   test('a level is told only when the receiver reached it, and only by the node where the receiver is', () => {
     const one = machine();
     one.step({ type: 'submitted', mail: mail('m1'), node: there, atMs: 0 });

@@ -96,6 +96,42 @@ test('a silent address does not hide the one that answers', async () => {
   await meet(a, await run({ bootstrap: [a.at(wire.port), a.at(a.port)] }, 4));
 });
 
+test('a message that waits for a dial leaves as soon as the other node calls', async () => {
+  const a = await run();
+  const wire = await startSlowWire(a.port);
+  wire.isSilent = true;
+  const b = await run({ bootstrap: [a.at(wire.port)], dialTimeoutMs: 600_000 });
+  b.send(a.self, utf8('waits'));
+  expect(b.lags?.().get(a.self)).toBeGreaterThan(5_000);
+  await a.dial(b.at(b.port));
+  await until(() => a.count('direct') === 1);
+});
+
+test('a dial under way takes a way that a neighbour tells of', async () => {
+  const relay = await run({ isRelay: true });
+  const a = await run({ bootstrap: relay.addresses(), listen: [], connectionsWanted: 0, isDhtServer: false });
+  await meet(a, relay);
+  const wire = await startSlowWire(relay.port);
+  wire.isSilent = true;
+  const bootstrap = [a.at(wire.port), ...relay.addresses()];
+  await meet(a, await run({ bootstrap, listen: [], dialTimeoutMs: 600_000, isDhtServer: false }));
+});
+
+test.runIf(process.env.AMPMESH_TEST_MACHINES === 'all')(
+  'a message that takes 25 real seconds arrives',
+  async () => {
+    const a = await run({ connectionsWanted: 0 }, 1);
+    const wire = await startSlowWire(a.port, 10_000);
+    const b = await run({ listen: [], connectionsWanted: 0 }, 1);
+    await b.dial(a.at(wire.port));
+    await meet(a, b);
+    b.send(a.self, new Uint8Array(250_000));
+    await until(() => a.count('direct') + b.count('peer-down') > 0);
+    expect([a.count('direct'), b.count('peer-down')]).toEqual([1, 0]);
+  },
+  90_000,
+);
+
 test('a slow link stays while bytes come, and a silent one ends', async () => {
   const a = await run({ connectionsWanted: 0 });
   const wire = await startSlowWire(a.port, 100_000);
@@ -104,8 +140,8 @@ test('a slow link stays while bytes come, and a silent one ends', async () => {
   await meet(a, b);
   b.send(a.self, utf8('first'));
   await until(() => a.count('direct') === 1);
-  // To `a` the message takes well over a minute.
-  a.setSpeed(40);
+  // To `a` the message takes about a minute.
+  a.setSpeed(25);
   b.send(a.self, new Uint8Array(250_000));
   await until(() => a.count('direct') === 2);
   expect(a.count('peer-down')).toBe(0);

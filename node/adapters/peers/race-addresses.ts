@@ -52,7 +52,7 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
       if (!entered.has(address) && entered.size < enteredMax) waiting.push(address);
       entered.add(address);
     }
-    waiting.sort((a, b) => Number(isRelayed(a)) - Number(isRelayed(b)));
+    waiting.sort((a, b) => rankOf(a) - rankOf(b));
     plan();
   }
 
@@ -76,8 +76,8 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
     let state: DialState = 'silent';
     const enter = (next: DialState) => {
       state = next;
-      // A relay is a neighbour: it will answer.
-      running.set(own, { sinceMs: clock.nowMs(), isAnswered: next !== 'silent' || isRelayed(address) });
+      // A neighbour will answer.
+      running.set(own, { sinceMs: clock.nowMs(), isAnswered: next !== 'silent' || isDetour(address) });
       race.onState(address, next);
       plan();
     };
@@ -107,6 +107,15 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
     for (const loser of running.keys()) loser.abort();
   });
   return { winner, add };
+}
+
+/** Through a neighbour. An address that says where its relay is may name one that is gone. */
+function isDetour(address: string): boolean {
+  return address.startsWith('/p2p/');
+}
+
+function rankOf(address: string): number {
+  return isDetour(address) ? 1 : 2 * Number(isRelayed(address));
 }
 
 async function dialOne(
