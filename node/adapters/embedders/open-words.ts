@@ -12,12 +12,16 @@ import { AmpError } from '../../../protocol/errors.ts';
 
 const tableFile = new URL('../../../discovery/embed/table/words.bin', import.meta.url);
 
-/** `textsMax`: texts whose vectors are kept, 3 KiB each. @throws AmpError AMP-2401 when the table is missing or damaged. */
-export function openWordVectors(builtin = createBuiltinEmbedder(), textsMax = 2_000): VectorSource {
+/**
+ * `textsMax`: texts whose vectors are kept, 3 KiB each. Few do: most are questions that come once, and who needs a
+ * vector for long holds it. Claims are compared pair by pair with `common`, which keeps more.
+ * @throws AmpError AMP-2401 when the table is missing or damaged.
+ */
+export function openWordVectors(builtin = createBuiltinEmbedder(), textsMax = 256): VectorSource {
   const embedder = createWordsEmbedder(builtin, readWordTable(readTable));
   return {
     ...createBuiltinVectors({ embedder, textsMax }),
-    common: createBuiltinVectors({ embedder: builtin, textsMax }),
+    common: createBuiltinVectors({ embedder: builtin, textsMax: Math.max(2_000, textsMax) }),
   };
 }
 
