@@ -58,7 +58,10 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
       : {
           ...link,
           format: 1,
-          name: origins.name === 'default' ? (before?.name ?? hostname()) : values.name,
+          name:
+            origins.name === 'default'
+              ? String(before?.flags?.name ?? before?.name ?? hostname())
+              : values.name,
           listen:
             origins.listen === 'default' ? await listenToAll(link.bootstrap, before?.listen) : values.listen,
         };

@@ -20,13 +20,14 @@ import { type GossipStreams, keepGossipStreams } from './gossip-streams.ts';
 import { planLags } from './lags.ts';
 import { gossipLazily } from './lazy-gossip.ts';
 import { createNode } from './libp2p-node.ts';
+import { checkLength, checkSwarmKey, dialing, peerIdOf } from './libp2p-refusals.ts';
 import type {
   ConnectionFacts,
   Libp2pTransport,
   Libp2pTransportComponents,
   Libp2pTransportInit,
 } from './libp2p-transport-types.ts';
-import { toNodeId, toPeerId } from './node-id.ts';
+import { toNodeId } from './node-id.ts';
 import { keepLinks } from './peers/index.ts';
 import { createPublishQueue } from './publish-queue.ts';
 
@@ -43,7 +44,6 @@ const lazyPeersMin = 5;
 const directStreamsMax = 4;
 const blobStreamsMax = 16;
 const stopTimeoutMs = 2_000;
-const swarmKeyBytes = 32;
 
 /**
  * Build the transport.
@@ -376,33 +376,6 @@ async function stopWithin(clock: Clock, limitMs: number, stopping: void | Promis
   const { promise, resolve } = Promise.withResolvers<void>();
   const cancel = clock.setTimer(clock.nowMs() + limitMs, resolve);
   await Promise.race([stopping, promise]).finally(cancel);
-}
-
-function checkSwarmKey({ isClosed, swarmKey }: Libp2pTransportInit): void {
-  if (isClosed === true && swarmKey === undefined)
-    throw new AmpError('AMP-1312', 'The mesh is closed and the node has no swarm key.');
-  if (swarmKey !== undefined && swarmKey.length !== swarmKeyBytes)
-    throw new AmpError('AMP-1312', `A swarm key has ${swarmKeyBytes} bytes, not ${swarmKey.length}.`);
-}
-
-function checkLength(bytes: Uint8Array, limit: number): void {
-  if (bytes.length > limit)
-    throw new AmpError('AMP-1310', `A message of ${bytes.length} bytes is over ${limit}.`, { limit });
-}
-
-function peerIdOf(node: NodeId): PeerId {
-  const peer = toPeerId(node);
-  if (peer === undefined) throw new AmpError('AMP-1103', `${node} names no node.`, { node });
-  return peer;
-}
-
-async function dialing<T>(target: string, attempt: Promise<T>): Promise<T> {
-  try {
-    return await attempt;
-  } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new AmpError('AMP-1314', `${target} could not be reached: ${reason}.`, { target, reason }, cause);
-  }
 }
 
 function describeConnection(connection: Connection): ConnectionFacts[] {

@@ -2,24 +2,14 @@
  * Three nodes on loopback under a light mixed load for `AMPMESH_TEST_SOAK_MINUTES`. A burst first fills what a node keeps
  * by count (20,000 messages), as days of light load would. Each minute's sample goes to `.scratch/soak.jsonl` at once.
  */
-import {
-  appendFileSync,
-  existsSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { type NodeProcess, spawnNode } from '../../cli/bench/spawn-node.ts';
 import { buildCommand } from '../../cli/build-command.ts';
-import { until } from '../harness/nodes.ts';
+import { type Figure, measureNode, probeFlags } from './measure-node.ts';
 import { startMixedLoad } from './mixed-load.ts';
 
 const minutes = Number(process.env.AMPMESH_TEST_SOAK_MINUTES ?? 0);
@@ -31,7 +21,6 @@ const stepEveryMs = 1_000;
 /** What the burst left in caches that end by time is gone by then; it would make the slope look better than it is. */
 const settleMinutes = 10;
 
-type Figure = 'liveBytes' | 'residentBytes' | 'diskBytes' | 'processorMs';
 type Sample = Record<Figure | 'minute', number> & { readonly node: string };
 
 test.skipIf(minutes === 0)(
@@ -45,11 +34,17 @@ test.skipIf(minutes === 0)(
       rmSync(folder, { recursive: true, force: true });
     });
     const command = await buildCommand(join(folder, 'package'));
-    const execArgv = ['--expose-gc', '--import', new URL('memory-probe.ts', import.meta.url).href];
     for (const name of ['a', 'b', 'c']) {
       const bootstrap = nodes.flatMap((node) => node.addresses);
       nodes.push(
-        await spawnNode({ name, data: join(folder, name), mesh: 'soak', command, execArgv, bootstrap }),
+        await spawnNode({
+          name,
+          data: join(folder, name),
+          mesh: 'soak',
+          command,
+          execArgv: probeFlags,
+          bootstrap,
+        }),
       );
     }
     const load = await startMixedLoad(nodes);
@@ -71,7 +66,7 @@ test.skipIf(minutes === 0)(
       while (performance.now() - startedAtMs < minute * 60_000)
         await Promise.all([step(), sleep(stepEveryMs)]);
       for (const node of nodes) {
-        const sample = await takeSample(node, join(folder, node.name), minute);
+        const sample = { node: node.name, minute, ...(await measureNode(node, join(folder, node.name))) };
         samples.push(sample);
         appendFileSync(
           samplesFile,
@@ -96,16 +91,6 @@ test.skipIf(minutes === 0)(
     expect([...failures, ...load.refusals, ...load.unheard]).toEqual([]);
   },
 );
-
-async function takeSample(node: NodeProcess, data: string, minute: number): Promise<Sample> {
-  const file = `${data}.memory`;
-  rmSync(file, { force: true });
-  process.kill(node.pid, 'SIGUSR2');
-  await until(() => existsSync(file));
-  const sizes = globSync(`${data}/**`).map((path) => statSync(path, { throwIfNoEntry: false })?.size ?? 0);
-  const diskBytes = sizes.reduce((sum, size) => sum + size, 0);
-  return { node: node.name, minute, ...JSON.parse(readFileSync(file, 'utf8')), diskBytes };
-}
 
 /** The slope of the line of least squares. */
 function perHour(samples: readonly Sample[], figure: Figure): number {

@@ -146,14 +146,19 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
     });
 
     test('of 10,000 letters each is delivered or named, through 50 kills with restarts on new addresses', async () => {
-      const sending = sendLetters(10_000, 500_000);
+      const sending = sendLetters(10_000, 600_000);
+      let moved: { machine: Machine; found: Promise<void> } | undefined;
       for (let kill = 0; kill < 50; kill++) {
-        const pause = sleep(10_000);
         const machine = draw(living);
+        // If all that can be dialled move at once, nobody knows a way to anybody. Each gets its 30 s to be found.
+        const isPublic = all.indexOf(machine) < 4;
+        if (isPublic && machine !== moved?.machine) await moved?.found;
+        const pause = sleep(8_000);
         // The address goes first, so the others hear nothing of the end.
         place(all.indexOf(machine), 100 + kill);
         await machine.kill();
         await machine.start();
+        if (isPublic) moved = { machine, found: sleep(30_000) };
         if (kill < 49) await pause;
       }
       await expectAllMeet('after the last of 50 kills');
