@@ -60,7 +60,7 @@ export function ClaimView({ space, id }: { readonly space: string; readonly id: 
     return found === undefined ? loading(error) : h1('', 'This node holds no such claim for you.');
   const { body, status, lacks } = claim;
   const end = (one: string) =>
-    one === id ? 'This' : pageLink(claimPlace(space, one), shorten(textOf(one), 100));
+    one === id ? 'this claim' : pageLink(claimPlace(space, one), shorten(textOf(one), 100));
   return [
     div(
       '',
@@ -90,7 +90,7 @@ export function ClaimView({ space, id }: { readonly space: string; readonly id: 
                 ' ',
                 strong(nameOf(change.author)),
                 ' ',
-                tellChange(change),
+                tellChange(change, (one) => (one === id ? 'this claim' : `“${shorten(textOf(one), 80)}”`)),
               ),
             ),
           ),
@@ -136,11 +136,12 @@ export function ClaimView({ space, id }: { readonly space: string; readonly id: 
   ];
 }
 
-function tellChange({ key, value }: ClaimChange): string {
+function tellChange({ key, value }: ClaimChange, quote: (id: string) => string): string {
   if (!value) return 'takes an entry back';
   const evidence = value.evidence ? `; evidence: ${[value.evidence].flat().join('; ')}` : '';
   if (key.startsWith('a/')) return `${stances[String(value.stance)]}${evidence}`;
-  if (key.startsWith('r/')) return `relates it: ${value.kind}`;
+  if (key.startsWith('r/'))
+    return `notes that ${quote(String(value.from))} ${value.kind} ${quote(String(value.to))}`;
   if (key.startsWith('x/')) return `retracts it${value.reason ? `: ${value.reason}` : ''}`;
   return `claims “${shorten(String(value.text), 300)}”${evidence}`;
 }

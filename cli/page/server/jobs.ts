@@ -5,13 +5,14 @@ import { type Insight, type JobHead, sumSpent } from '../../../node/insight/inde
 import { hasRight } from '../../../node/rights/index.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { compareEntries, viewJob } from '../../../protocol/job/job-view.ts';
+import { viewJob } from '../../../protocol/job/job-view.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import { longReferenceOf, unpackLong } from '../../../protocol/long-content/index.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { verifyCertificateFile } from '../../certificate-verify.ts';
 import { findHoldUps } from '../hold-ups.ts';
 import type { JobStory, ShownJob } from '../shown.ts';
+import { createEntryReader } from './job-entries.ts';
 import { loadOfAgent, nameOfNode } from './nodes.ts';
 import type { PageViewer } from './person.ts';
 
@@ -51,8 +52,8 @@ export function openJobViews(insight: Insight) {
   const stands = new WeakMap<JobHead, { atMs: number; progressAt: number; waitsFor: readonly string[] }>();
   const nearest = new WeakMap<JobHead, JobStory['near']>();
   const verified = new WeakMap<JobHead, Record<string, JobStory['certificates'][string]>>();
-  const entriesOf = ({ space }: JobHead) =>
-    space === undefined ? [] : peer.spaces.envelopes(space as SpaceId).toSorted(compareEntries);
+  const readEntries = createEntryReader(peer);
+  const entriesOf = ({ space }: JobHead) => readEntries(space);
   const membersOf = ({ space = '' }: JobHead) => peer.spaces.machine.members(space as SpaceId)?.members ?? [];
 
   function standOf(head: JobHead) {

@@ -46,15 +46,22 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
   function* findNodeFaults(nodes: readonly ShownNode[]): Generator<Attention> {
     const problems = insight.problems();
     const down = nodes.filter(({ isUp }) => !isUp);
+    const away = Map.groupBy(down.length === 0 ? [] : peer.attachments(), ({ node }) => node);
     for (const { did, name } of down) {
-      const count = peer.attachments().filter(({ node }) => node === did).length;
+      const names = (away.get(did) ?? []).map((one) => one.name);
+      const cutOff =
+        names.length === 0
+          ? ''
+          : `Cut off: ${names.slice(0, 5).join(', ')}${names.length > 5 ? ' and more' : ''}. `;
       const known = problems.find((one) => one.peer === did);
       const todo =
-        known === undefined ? 'See that its machine is on and its node runs.' : `${known.what} ${known.todo}`;
+        known === undefined
+          ? 'See that its machine is on and its node runs.'
+          : `${known.what.replace(/^.*? is not connected: /, 'Its address ')} ${known.todo}`;
       yield {
         level: 'fault',
         what: `Node ${name} is unreachable`,
-        todo: `Agents there: ${count}. ${todo}`,
+        todo: `${cutOff}${todo}`,
         to: `agents?node=${did}`,
       };
     }

@@ -73,9 +73,11 @@ export function AtWidth({ draw }: { draw(width: number): ComponentChildren }) {
   const ref = useRef<HTMLDivElement>(null);
   const [width, setWidth] = useState(0);
   useEffect(() => {
-    const observer = new ResizeObserver(([entry]) =>
-      setTimeout(setWidth, 0, Math.floor(entry!.contentRect.width)),
-    );
+    const observer = new ResizeObserver(([entry]) => {
+      const seen = Math.floor(entry!.contentRect.width);
+      // A window has no width for a moment while it is printed or photographed.
+      if (seen > 100) setTimeout(setWidth, 0, seen);
+    });
     observer.observe(ref.current!);
     return () => observer.disconnect();
   }, []);
