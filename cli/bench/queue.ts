@@ -10,7 +10,7 @@ import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts'
 import { QueueLink } from '../../client/queue/index.ts';
 import { buildCommand } from '../build-command.ts';
 import { openBullmq, type QueueLoad } from './queue-bullmq.ts';
-import { atLeast, type BenchGoal, type BenchReport, describeMachine, median, skippedGoal } from './report.ts';
+import { atLeast, atMost, type BenchGoal, type BenchReport, describeMachine, median, skippedGoal } from './report.ts';
 import { type NodeProcess, spawnNode } from './spawn-node.ts';
 
 const nodeCount = 5;
@@ -63,6 +63,7 @@ export async function runQueueBench(): Promise<BenchReport> {
         goals.push(atLeast(name, median(ours.map((rate, at) => rate / theirs[at]!)), ratioMin));
       }
     }
+    goals.push(...(await measureOrder(agents)));
     figures.largestNodeMiB = Math.max(...nodes.map((node) => node.residentBytes())) / 2 ** 20;
     const { leader } = await findKeepers();
     await nodes.find((node) => node.did === leader)!.kill();
@@ -96,4 +97,33 @@ async function measureMs(
   const tookMs = performance.now() - startedAtMs;
   await Promise.all(workers.map((worker) => worker.stop()));
   return tookMs;
+}
+
+/** Three askers at three nodes, the first with ten times the others' backlog; then an urgent task behind them all. */
+async function measureOrder(agents: readonly Agent[]): Promise<readonly BenchGoal[]> {
+  const [taskMs, countedTasks] = [500, 200];
+  const queues = agents.map((agent) => agent.queue<number | 'urgent'>('order'));
+  const backlogs = [3_000, 300, 300];
+  for (const [asker, count] of backlogs.entries()) await queues[asker]!.addAll(Array(count).fill(asker));
+  const [counted, urgent] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
+  const begun: unknown[] = [];
+  // Workers begin at different moments, as they do outside a benchmark.
+  const workers = await Promise.all(queues.map(async (queue, at) => {
+    await sleep((at * taskMs) / workerCount);
+    return queue.serve(({ value }) => {
+      if (value === 'urgent') urgent.resolve(performance.now());
+      if (begun.push(value) === countedTasks) counted.resolve();
+      return sleep(taskMs);
+    });
+  }));
+  await counted.promise;
+  const shares = backlogs.map((_, asker) => begun.filter((one) => one === asker).length);
+  const addedAtMs = performance.now();
+  await queues[0]!.add('urgent', { priority: 1 });
+  const waitedMs = (await urgent.promise) - addedAtMs;
+  await Promise.all(workers.map((worker) => worker.stop()));
+  return [
+    atMost('wait of an urgent task added last, in lengths of a task', waitedMs / taskMs, 1),
+    atMost('largest share of equal askers against the smallest', Math.max(...shares) / Math.min(...shares), 1.1),
+  ];
 }

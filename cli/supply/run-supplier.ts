@@ -53,7 +53,7 @@ export async function runSupplier({ folder, nodes, signal, note }: SupplierInit)
   const queued = new WeakMap<KindPool, number>();
   const shortSinceMs = new WeakMap<KindPool, number>();
   // Others say what they run before this one starts anything.
-  const actFromMs = Date.now() + everyMs.read;
+  const actFromMs = new WeakMap(served.pools.map((pool) => [pool, Date.now() + everyMs.read]));
   let told = { text: '', atMs: 0 };
   let lastProblem = '';
 
@@ -109,7 +109,11 @@ export async function runSupplier({ folder, nodes, signal, note }: SupplierInit)
     const nowMs = Date.now();
     if (!agent.isUp) return;
     for (const [supplier, { atMs }] of others) if (nowMs - atMs > goneMs) others.delete(supplier);
-    if (nowMs >= actFromMs) for (const pool of served.pools) supply(pool, nowMs);
+    for (const pool of served.pools) {
+      // A file that is copied to all machines at once is read by each at another moment.
+      if (!actFromMs.has(pool)) actFromMs.set(pool, nowMs + 2 * everyMs.read);
+      if (nowMs >= actFromMs.get(pool)!) supply(pool, nowMs);
+    }
     needs.look();
     const stocks = served.pools.map(stockOf);
     const text = JSON.stringify(stocks);

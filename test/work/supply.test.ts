@@ -2,6 +2,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { findRoom, measureMachine } from '../../cli/supply/machine-room.ts';
+import { readSupplyFile } from '../../cli/supply/supply-file.ts';
 import { judgeVersion } from '../../cli/supply/plan-supply.ts';
 import { runSupplier } from '../../cli/supply/run-supplier.ts';
 import { type Agent, ask, composeAnswer, getDone } from '../../client/index.ts';
@@ -106,6 +108,17 @@ long('a backlog starts agents up to the bound, on several machines, and idle one
   await Promise.all(ids.map((id) => asker.queue('work').result(id)));
   await until(() => said(/stops hand.*idle/).length === 2);
   expect(new Set(said(/stops hand.*idle/).map((line) => line.slice(0, 2))).size).toBe(2);
+  expect(said(/started hand/)).toHaveLength(2);
+});
+
+test('GPU memory is what nvidia-smi calls free, less what agents here have reserved', async () => {
+  writeFileSync(join(mesh.folder, 'nvidia-smi'), '#!/bin/sh\necho "24564, 20000"\n', { mode: 0o755 });
+  const { PATH } = process.env;
+  vi.stubEnv('PATH', mesh.folder);
+  const machine = await measureMachine({ ...mesh.nodes[0]!, name: 'n0' }).finally(() => vi.stubEnv('PATH', PATH));
+  const needing = (size: string) => readSupplyFile('a.yaml', `{ can: Paints, run: [sh], needs: { gpuMemory: ${size} } }`);
+  const fits = (size: string, ...running: string[]) => findRoom(machine, running.map(needing), needing(size)).room > 0;
+  expect([fits('16GB'), fits('22GB'), fits('16GB', '16GB')]).toEqual([true, false, false]);
 });
 
 test('of 1,000 trials nearly all roll back a version that fails half, and few one that is as good as the old', () => {
