@@ -4,7 +4,7 @@
  */
 import { MinHeap } from './min-heap.ts';
 import { type EndedState, endedStates, type QueueRows } from './queue-rows.ts';
-import { type QueueWith, queueLimits } from './requests.ts';
+import { isMeshQueue, type QueueWith, queueLimits } from './requests.ts';
 import { TaskLine } from './task-line.ts';
 import {
   defaultSettingsOf,
@@ -22,6 +22,8 @@ type Claimer = Pick<TaskLease, 'worker' | 'name' | 'ticket'>;
 
 /** Under a new leader a worker has at least this long to be heard: nobody could renew meanwhile. Judgement. */
 const graceMs = 5_000;
+/** Judgement: each of five keepers twice. */
+const lostCarriersMax = 10;
 const pauseMsMax = 3_600_000;
 const forgottenAtOnce = 1_000;
 const none: readonly never[] = [];
@@ -276,10 +278,7 @@ export class QueueBook {
     { isFinal, ...how }: Pick<TaskAttempt, 'end' | 'error'> & { readonly isFinal?: boolean | undefined },
     atMs: number,
   ): void {
-    // Long work may lose many workers: one that got further before it died costs no try.
-    const hasGotFurther =
-      how.end === 'silent' && task.lease!.step > 0 && task.fencing < queueLimits.historyMax;
-    if (!hasGotFurther) task.failureCount += 1;
+    if (how.end !== 'silent' || !isSilenceFree(task)) task.failureCount += 1;
     this.#endAttempt(task, how, atMs);
     this.rows.head.totals.errors += 1;
     if (isFinal !== true && task.failureCount < (task.tries ?? this.settings.tries))
@@ -316,6 +315,16 @@ export class QueueBook {
     this.justEnded.push(task.id);
     this.rows.saveEnded(task);
   }
+}
+
+/**
+ * Long work may lose many workers: one that got further before it died costs no try. Jobs and flows are carried by nodes,
+ * which die for reasons of their own: that counts only after many in a row, when the task may be the cause.
+ */
+function isSilenceFree({ queue, lease, fencing, attempts, checkpoints }: TaskRecord): boolean {
+  if (!isMeshQueue(queue)) return lease!.step > 0 && fencing < queueLimits.historyMax;
+  const lastHeard = attempts.findLast(({ end }) => end !== 'silent')?.fencing ?? 0;
+  return fencing - Math.max(lastHeard, checkpoints.at(-1)?.fencing ?? 0) <= lostCarriersMax;
 }
 
 function keyOfClaim({ worker, ticket }: Claimer): string {

@@ -128,6 +128,14 @@ test('a silent worker has 30 s, pauses grow, and after the stated time nothing o
   expect(world.places[0]!.store!.scan(keeperBuckets.rows, '', '', 9).map(({ key }) => key)).toEqual(['q/q/']);
 });
 
+test('ten carriers in a row may die before that costs a job any of its three tries', () => {
+  const { world, join } = createQueueWorld({ nodeCount: 1 });
+  const agent = join(0, '@jobs', operatorAccess);
+  agent.call('add', { tasks: [{ id: 'a' }] });
+  for (let count = 0; count < 20 && agent.call('claim').length > 0; count++) world.run(11_000);
+  expect(agent.call('show', { id: 'a' })).toMatchObject([{ state: 'dead', fencing: 13 }]);
+});
+
 test('delays, limits of a key, timeouts, deadlines and schedules hold under a new leader', () => {
   const { world, join, crash, findLeader } = createQueueWorld({ nodeCount: 3 });
   const [agent, timed] = [join(0, 'q'), join(0, 'timed')];
