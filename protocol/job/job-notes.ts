@@ -76,13 +76,23 @@ const reasonLengthMax = 500;
  * from when it was written: a busy sender may come to writing it late.
  */
 export function listIntentions(ordered: readonly Envelope[]): readonly Intention[] {
-  return notesOf(ordered, 'intention').flatMap(({ entry, content }) => {
-    const said = content.intention as { about?: unknown; untilMs?: unknown; forMs?: unknown } | undefined;
-    const endMs = typeof said?.forMs === 'number' ? entry.at + said.forMs : said?.untilMs;
-    if (typeof endMs !== 'number' || !Array.isArray(said?.about)) return [];
-    const untilMs = Math.min(endMs, entry.at + intentionMsMax);
-    return [{ id: entry.id, agent: entry.from as Did, at: entry.at, about: namesIn(said.about), untilMs }];
-  });
+  return ordered
+    .map((entry) => readIntentions.get(entry) ?? readIntention(entry))
+    .filter((one) => one !== undefined);
+}
+
+/** Nearly all entries of a long job are intentions, and each new one makes a new view: each is read once. */
+const readIntentions = new WeakMap<Envelope, Intention>();
+
+function readIntention(entry: Envelope): Intention | undefined {
+  if (entry.type !== 'progress' || typeof entry.content !== 'object') return undefined;
+  const said = entry.content.intention as { about?: unknown; untilMs?: unknown; forMs?: unknown } | undefined;
+  const endMs = typeof said?.forMs === 'number' ? entry.at + said.forMs : said?.untilMs;
+  if (typeof endMs !== 'number' || !Array.isArray(said?.about)) return undefined;
+  const untilMs = Math.min(endMs, entry.at + intentionMsMax);
+  const read = { id: entry.id, agent: entry.from as Did, at: entry.at, about: namesIn(said.about), untilMs };
+  readIntentions.set(entry, read);
+  return read;
 }
 
 /** `{ blocked: { about, on } }`; an empty `on` takes it back. */

@@ -111,9 +111,7 @@ export interface JobView extends TeamFacts {
 
 /** Compute the view from all entries of a space, in any order. */
 export function viewJob(entries: readonly Envelope[]): JobView {
-  const ordered = [...new Map(entries.map((entry) => [`${entry.id} ${entry.from}`, entry])).values()].sort(
-    compareEntries,
-  );
+  const ordered = listOnce(entries).sort(compareEntries);
   const goals = ordered.filter((entry): entry is EnvelopeOf<'broadcast'> => entry.type === 'broadcast');
   const asker = goals[0]?.from as Did | undefined;
   // Only whoever opened the job may restate its goal.
@@ -146,6 +144,12 @@ export function viewJob(entries: readonly Envelope[]): JobView {
     entryCount: ordered.length,
     isDissolved: ordered.some((entry) => entry.type === 'dissolve'),
   };
+}
+
+function listOnce(entries: readonly Envelope[]): Envelope[] {
+  // The usual case, without a new text for each entry.
+  if (new Set(entries.map(({ id }) => id)).size === entries.length) return [...entries];
+  return [...new Map(entries.map((entry) => [`${entry.id} ${entry.from}`, entry])).values()];
 }
 
 /** The order of entries that every member shares: time written, author, id. */

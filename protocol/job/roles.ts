@@ -79,16 +79,19 @@ export function runningIntentions({ intentions }: JobView, nowMs: number): reado
 
 /** An agent that announces again extends its own lease and keeps its place. */
 function mergeIntentions(intentions: readonly Intention[]): readonly Intention[] {
-  const first = new Map<string, Intention & { untilMs: number }>();
+  const first = new Map<Did, Map<string, Intention & { untilMs: number }>>();
   for (const one of intentions) {
+    if (!first.has(one.agent)) first.set(one.agent, new Map());
+    const own = first.get(one.agent)!;
     for (const about of one.about) {
-      const key = `${one.agent} ${about}`;
-      const known = first.get(key);
+      const known = own.get(about);
       if (known !== undefined && one.at <= known.untilMs) known.untilMs = one.untilMs;
-      else first.set(key, { ...one, about: [about] });
+      else own.set(about, { ...one, about: [about] });
     }
   }
-  return [...first.values()].sort((a, b) => a.at - b.at || compareText(a.agent, b.agent));
+  return [...first.values()]
+    .flatMap((own) => [...own.values()])
+    .sort((a, b) => a.at - b.at || compareText(a.agent, b.agent));
 }
 
 /** Contributions that stand: not superseded. */

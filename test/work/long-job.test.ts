@@ -1,4 +1,5 @@
 /** The carrier and the expert as they ship, in virtual time. Only with `AMPMESH_BIG=1`. */
+import { writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { operatorAccess } from '../../node/rights/index.ts';
@@ -36,6 +37,8 @@ test.runIf(process.env.AMPMESH_BIG === '1')(
       world.run(700_000);
       const job = show();
       expect(job.state, JSON.stringify(job)).toBe('working');
+      // Not by `console`: nothing of that is shown before the test has ended.
+      writeSync(2, `crash ${crash + 1} at step ${world.figures.get('steps')}\n`);
       const index = [Number(job.lease!.name.at(-1)), 4, mesh.findLeader(), 4][crash % 4]!;
       mesh.crash(index);
       host.crashed(index);
