@@ -94,6 +94,22 @@ export interface NodeAccess {
   readonly keyFile?: string;
 }
 
+/** A node of this machine is found again when it comes back on another port. */
+export function relocateNode(node: NodeAccess): NodeAccess {
+  const { agentUrl, httpUrl } = listLocalNodes().find(({ tokenFile }) => tokenFile === node.keyFile) ?? node;
+  return { ...node, agentUrl, httpUrl };
+}
+
+/** For an agent that runs for long: looked up at each attempt to connect. */
+export function followAddress(node: NodeAccess) {
+  return {
+    token: node.token,
+    get url() {
+      return relocateNode(node).agentUrl;
+    },
+  };
+}
+
 /** Who a command speaks as: it takes the token that gives no more than it needs. */
 export type CommandSpeaker = 'operator' | 'agent';
 

@@ -95,7 +95,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
       offerWindowMs: Math.max(offerMs.others, patience.otherOffers * joinedMs),
       onOffer: (offer) =>
         timeline.say(offer.name, `offers (${Math.round(offer.confidence * 100)} % sure): ${offer.offer}`),
-      onJudging: (name) => timeline.say(name, 'is thinking about whether it can help'),
+      onJudging: (name, doing = 'is thinking about whether it can help') => timeline.say(name, doing),
       onProblem: (problem) =>
         timeline.say('asker', problem instanceof Error ? problem.message : String(problem)),
       onSpace(space) {

@@ -198,7 +198,11 @@ export async function findTrouble(
   key?: string,
 ): Promise<string | undefined> {
   if (provider !== 'openai') return undefined;
+  const askedAtMs = Date.now();
   const served = await listServedModels(url, key);
+  // Connecting alone gives up after ten seconds; a closed port says so at once.
+  if (served === undefined && Date.now() - askedAtMs >= 10_000)
+    return `the model server at ${url} did not answer in time: it, or this machine, may be busy.`;
   if (served === undefined)
     return `no model server answers at ${url}. Start it, or correct \`model.url\` in the agent’s file.`;
   const { status, names } = served;

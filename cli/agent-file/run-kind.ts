@@ -1,6 +1,6 @@
 /** Agents of one kind on real nodes, from joining until they are told to stop. */
 import { connectAgent, fromStore } from '../../client/connection/index.ts';
-import { listLocalNodes, type NodeAccess } from '../local-nodes.ts';
+import { followAddress, type NodeAccess } from '../local-nodes.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
 import type { AgentKind } from './agent-kind.ts';
 
@@ -51,7 +51,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       endings.push(() => home.store.close());
       const agent = await connectAgent({
         nodes: nodes.map((_, turn) =>
-          addressOf(nodes[((kind.place === undefined ? at : 0) + turn) % nodes.length]!),
+          followAddress(nodes[((kind.place === undefined ? at : 0) + turn) % nodes.length]!),
         ),
         ...(kind.reconnectMs === undefined ? {} : { reconnectMs: kind.reconnectMs }),
         name,
@@ -74,16 +74,6 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
     init.signal.removeEventListener('abort', stop);
     for (const end of endings.reverse()) await end();
   }
-}
-
-/** A node of this machine is found again when it comes back on another port. */
-function addressOf({ agentUrl, token, keyFile }: NodeAccess) {
-  return {
-    token,
-    get url() {
-      return listLocalNodes().find((node) => node.tokenFile === keyFile)?.agentUrl ?? agentUrl;
-    },
-  };
 }
 
 /** A second start of the same file adds an agent beside the first. */

@@ -23,17 +23,20 @@ export function parseBudget(said: string): Spending {
 
 /** A line like "Spent: 9 calls, 4,100 tokens (writer 7 calls, …)"; none when no agent said that it spent something. */
 export function describeSpending({ spent, names }: Pick<JobResult, 'spent' | 'names'>): readonly string[] {
-  const spenders = spent?.by.filter((one) => describe(one) !== '') ?? [];
+  const spenders = spent?.by.filter((one) => describeAmounts(one) !== '') ?? [];
   if (spent === undefined || spenders.length === 0) return [];
-  const by = spenders.map((one) => `${names.get(one.agent) ?? one.agent.slice(-8)} ${describe(one)}`);
-  return [`Spent: ${describe(spent)}${by.length === 1 ? '' : ` (${by.join('; ')})`}.`];
+  const by = spenders.map((one) => `${names.get(one.agent) ?? one.agent.slice(-8)} ${describeAmounts(one)}`);
+  return [`Spent: ${describeAmounts(spent)}${by.length === 1 ? '' : ` (${by.join('; ')})`}.`];
 }
 
 /** Where a budget could not hold, a line each. */
 export function listBudgetGaps(spent: Spending = {}, budget: Spending = {}): readonly string[] {
   const over = kinds
     .filter((kind) => (spent[kind] ?? 0) > (budget[kind] ?? Number.POSITIVE_INFINITY))
-    .map((kind) => `${describe({ [kind]: spent[kind] })} instead of ${describe({ [kind]: budget[kind] })}`)
+    .map(
+      (kind) =>
+        `${describeAmounts({ [kind]: spent[kind] })} instead of ${describeAmounts({ [kind]: budget[kind] })}`,
+    )
     .map((one) => `Over the budget: ${one}. Each agent judges a request before anything is granted to it.`);
   const isUnpriced = budget.cost !== undefined && spent.calls !== undefined && spent.cost === undefined;
   const unpriced =
@@ -41,7 +44,7 @@ export function listBudgetGaps(spent: Spending = {}, budget: Spending = {}): rea
   return isUnpriced ? [...over, unpriced] : over;
 }
 
-function describe({ calls, tokens, cost }: Spending): string {
+export function describeAmounts({ calls, tokens, cost }: Spending): string {
   return [
     ...(calls === undefined ? [] : [`${calls} ${calls === 1 ? 'call' : 'calls'}`]),
     ...(tokens === undefined ? [] : [`${tokens.toLocaleString('en')} tokens`]),

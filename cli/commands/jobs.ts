@@ -9,6 +9,7 @@ import {
   openJobs,
 } from '../../client/detached/index.ts';
 import type { TaskShown } from '../../protocol/queue/task-record.ts';
+import { describeAmounts } from '../ask/budget.ts';
 import { deliver } from '../ask/deliver.ts';
 import { exitCodes } from '../exit.ts';
 import { addPersonCommand, asPerson, type PersonFlags, readWhole } from '../jobs/as-person.ts';
@@ -62,9 +63,11 @@ Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them 
   add('retry', 'go on with a dead, cancelled or degraded job', async (jobs, id, flags) =>
     printTasks([await jobs.retry(id)], flags),
   );
-  add('rollback', 'go back to a checkpoint, and on from there', async (jobs, id, flags) =>
-    printJob(await jobs.rollback(id, readWhole('--to', flags.to)!), flags),
-  ).requiredOption('--to <number>', 'the checkpoint; 0 is the beginning');
+  add('rollback', 'go back to a checkpoint, and on from there', async (jobs, id, flags) => {
+    printJob(await jobs.rollback(id, readWhole('--to', flags.to)!), flags);
+    if (flags.json !== true)
+      note('The job now runs again from there.', command('ampmesh', 'jobs', 'follow', id));
+  }).requiredOption('--to <number>', 'the checkpoint; 0 is the beginning');
 }
 
 function printJob(job: TaskShown, flags: JobsFlags): void {
@@ -73,8 +76,8 @@ function printJob(job: TaskShown, flags: JobsFlags): void {
   printTask(job, flags, {
     deadline: job.deadlineAt && showMoment(job.deadlineAt - deliveryMs),
     asked: order?.query ?? job.label,
-    budget: order?.budget,
-    spent: by.length === 0 ? undefined : spent,
+    budget: order?.budget && describeAmounts(order.budget),
+    spent: by.length === 0 ? undefined : describeAmounts(spent),
   });
 }
 

@@ -80,6 +80,16 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     },
   });
   remember();
+  if (
+    values.bootstrap.length === 0 &&
+    !values.mdns &&
+    values.operators.length > 0 &&
+    !values.operators.some((did) => String(did) === node.did)
+  )
+    log.info(
+      { did: node.did, data: values.data },
+      'this node is none of its `operators`: the key that "ampmesh init" made lies in another data folder',
+    );
   const stopCarrying = carryJobsAt(node, values.name, (error) => log.info({ error }, 'could not carry jobs'));
   const config = file === undefined || !existsSync(file) ? undefined : resolve(file);
   const forget = publishLocalNode({

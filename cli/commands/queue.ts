@@ -18,8 +18,9 @@ import {
   readWhole,
   showSpan,
 } from '../jobs/as-person.ts';
-import { saveFiles, serveCommand } from '../jobs/serve-command.ts';
+import { serveCommand } from '../jobs/serve-command.ts';
 import { printTask, printTasks, showMoment } from '../jobs/show-task.ts';
+import { saveResultFiles } from '../jobs/task-files.ts';
 import { json, note, print, table } from '../screen.ts';
 
 interface QueueFlags
@@ -97,7 +98,7 @@ export function addQueueCommand(program: Command): void {
   );
   add('result <queue> [id]', 'wait for one result; without an id, all that there are', printResults)
     .option('--wait', 'without an id: first wait until no task is open')
-    .option('--out <folder>', 'where files go', 'ampmesh-out');
+    .option('--out <folder>', 'where files go: a folder for each task, named after its value', 'ampmesh-out');
   add('cancel <queue> <id>', 'end a task', async ({ queue, id, flags }) =>
     printTasks([await queue.cancel(id)], flags),
   );
@@ -171,7 +172,7 @@ async function printResults({ agent, queue, id, flags }: Asked): Promise<void> {
       .splice(0, shownMax)
       .map(async (one) => ({ result: await queue.result(one), task: await queue.show(one) }));
     for (const { result, task } of await Promise.all(some)) {
-      const files = await saveFiles(agent, task.result?.files ?? [], flags.out);
+      const files = await saveResultFiles(agent, task, flags.out);
       printResult({ id: task.id, value: task.input.value, result, files }, flags);
       if (files.length > 0 && flags.json !== true) note(...files);
       if (task.isDegraded === true) note(`${task.id} is degraded: a part of its result is missing.`);

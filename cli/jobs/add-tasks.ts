@@ -1,6 +1,7 @@
 /** `ampmesh queue add`: tasks from the command line, from the lines of a file, or by a schedule. */
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
+import { bulkhead } from 'cockatiel';
 import { AmpError } from '../../protocol/errors.ts';
 import { checkAttachments, upload } from '../ask/attachments.ts';
 import { exitCodes, reportError } from '../exit.ts';
@@ -28,7 +29,9 @@ export interface AddFlags extends PersonFlags, Readonly<Partial<Record<Worded, s
 
 /** Their ids are printed before the next are sent: after a failure it is known which are in the queue. */
 const addedAtOnce = 2_000;
+const withFilesAtOnce = 50;
 const uploadedAtOnce = 4;
+const progressMs = 3_000;
 
 export async function addTasks(name: string, said: readonly string[], flags: AddFlags): Promise<void> {
   const texts = [...said, ...(flags.from === undefined ? [] : await readLines(flags.from))];
@@ -63,10 +66,18 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
       return print(flags.json === true ? json(set) : `${set.name}: next at ${showMoment(set.nextAt)}`);
     }
     const batches: string[][] = [];
+    const uploads = bulkhead(uploadedAtOnce, withFilesAtOnce);
+    let toldAtMs = Date.now();
     while (tasks.length > 0) {
-      const some = tasks.splice(0, flags.files === true ? uploadedAtOnce : addedAtOnce);
+      if (Date.now() - toldAtMs > progressMs && flags.json !== true) {
+        toldAtMs = Date.now();
+        note(`Added ${texts.length - tasks.length} of ${texts.length}.`);
+      }
+      const some = tasks.splice(0, flags.files === true ? withFilesAtOnce : addedAtOnce);
       const carried = await Promise.all(
-        some.map(async ({ own }) => (own === undefined ? files : [await upload(agent, own), ...files])),
+        some.map(async ({ own }) =>
+          own === undefined ? files : [await uploads.execute(() => upload(agent, own)), ...files],
+        ),
       );
       const ids = await Promise.all(
         some.map(({ value, label }, at) =>

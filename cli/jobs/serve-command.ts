@@ -3,18 +3,17 @@
 import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
-import { dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { type Agent, connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import type { QueuedTask } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
-import type { FileReference } from '../../protocol/messages.ts';
-import { createFileNames } from '../ask/file-names.ts';
 import { checkStartable } from '../doors/members/command-worker.ts';
 import { runToEnd } from '../doors/members/member-process.ts';
-import { findNodes } from '../local-nodes.ts';
+import { findNodes, followAddress } from '../local-nodes.ts';
 import { note } from '../screen.ts';
 import { type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
+import { saveFiles } from './task-files.ts';
 
 export interface ServeFlags extends PersonFlags {
   readonly concurrency?: string;
@@ -26,7 +25,7 @@ export async function serveCommand(name: string, words: readonly string[], flags
   const concurrency = readWhole('--concurrency', flags.concurrency);
   const checkpointMs = readSpanMs('--checkpoint', flags.checkpoint);
   const agent = await connectAgent({
-    nodes: findNodes(flags, 'agent').map((node) => ({ url: node.agentUrl, token: node.token })),
+    nodes: findNodes(flags, 'agent').map(followAddress),
     name: `${hostname().slice(0, 50)}-${process.pid}`,
     key: await createAgentKey(),
     reachMs: 5_000,
@@ -68,21 +67,6 @@ export async function serveCommand(name: string, words: readonly string[], flags
     agent.close();
   }
   if (unstartable !== undefined) throw unstartable;
-}
-
-/** Answers with their paths. No name leads out of the folder, or over a file that is there. */
-export async function saveFiles(
-  agent: Agent,
-  files: readonly FileReference[],
-  folder: string,
-): Promise<string[]> {
-  const names = createFileNames(folder);
-  const paths = files.map((file) => join(folder, names.place(file.name)));
-  for (const [at, path] of paths.entries()) {
-    await mkdir(dirname(path), { recursive: true });
-    await writeFile(path, await agent.blobs.get(files[at]!), { flag: 'wx' });
-  }
-  return paths;
 }
 
 export async function runInFolder(

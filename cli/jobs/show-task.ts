@@ -62,9 +62,11 @@ export function printTask(
   const mark = (one: { isSuperseded?: boolean }) => (one.isSuperseded === true ? ' (superseded)' : '');
   const attempts = task.attempts.map((one) => [
     ...[String(one.fencing), one.name, showMoment(one.startedAt), showSpan(one.endedAt - one.startedAt)],
-    `${one.error ?? one.end}${mark(one)}`,
+    `${one.end}${mark(one)}`,
   ]);
   if (attempts.length > 0) print('', table(['attempt', 'by', 'began', 'took', 'end'], attempts));
+  for (const { fencing, error } of task.attempts)
+    if (error !== undefined) print(`attempt ${fencing}: ${error}`);
   const saved = task.checkpoints.map((one) => [
     String(one.number),
     showMoment(one.at),

@@ -122,7 +122,7 @@ export class KindPool {
 
   stopOne(which: 'idle' | 'any'): void {
     const one = this.#listIdle()[0] ?? (which === 'any' ? this.#serving.at(-1) : undefined);
-    if (one !== undefined) this.#drain(one, which === 'idle' ? 'idle' : 'above max');
+    if (one !== undefined) this.#drain(one, which === 'idle' ? 'idle' : 'more than `max` run in the mesh');
   }
 
   offer(to: string, parent: string): void {
@@ -196,14 +196,16 @@ export class KindPool {
   #drain(one: Instance, why: string): void {
     if (one.isDraining) return;
     one.isDraining = true;
-    this.#init.note(`stops ${one.name ?? 'one'}: ${why}`);
-    send(one, { do: 'drain' });
+    this.#init.note(`stops ${one.name ?? 'the one that is starting'}: ${why}`);
+    if (one.name === undefined && one.open === 0) one.child.kill('SIGTERM');
+    else send(one, { do: 'drain' });
     this.#tellShares();
   }
 
   #spawn(version: Version, activeAtMs = Date.now()): void {
     const { file } = version;
     const { nodes, note } = this.#init;
+    note(`starts one of version ${file.version}`);
     const child = fork(program, {
       cwd: dirname(file.path),
       execArgv: [],
@@ -234,7 +236,7 @@ export class KindPool {
 
   #hear(one: Instance, { name, open, outcome, warning }: SuppliedNews): void {
     if (warning !== undefined) {
-      return this.#init.note(warning);
+      return this.#init.note(warning.replace(`${this.file.name}: `, ''));
     }
     one.activeAtMs = Date.now();
     one.open = open ?? one.open;

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { availableParallelism, loadavg, totalmem } from 'node:os';
 import { promisify } from 'node:util';
 import type { MachineResources } from '../../node/models/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import type { NodeAccess } from '../local-nodes.ts';
 import { readView } from '../node-client.ts';
 import type { SupplyFile } from './supply-file.ts';
@@ -19,12 +20,20 @@ export interface MachineRoom extends Pick<MachineResources, 'models' | 'tools'> 
   readonly gpu: Measured;
 }
 
+const answerMs = 30_000;
 const mib = 2 ** 20;
 
 /** Models and tools are the node's word; so is GPU memory where `nvidia-smi` says nothing. */
 export async function measureMachine(node: NodeAccess): Promise<MachineRoom> {
   const [{ has }, gpu] = await Promise.all([
-    readView<{ has: MachineResources }>(node, '/resources', { signal: AbortSignal.timeout(10_000) }),
+    readView<{ has: MachineResources }>(node, '/resources', { signal: AbortSignal.timeout(answerMs) }).catch(
+      (error: Error) => {
+        const isLate = error.cause instanceof Error && error.cause.name === 'TimeoutError';
+        throw isLate
+          ? new AmpError('AMP-1505', `The node ${node.name} did not say in time what it has.`)
+          : error;
+      },
+    ),
     measureGpu(),
   ]);
   const cores = availableParallelism();

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import { connectAgent, createAgentKey, openTopic, reasonOf } from '../../client/connection/index.ts';
-import type { NodeAccess } from '../local-nodes.ts';
+import { followAddress, type NodeAccess, relocateNode } from '../local-nodes.ts';
 import type { KindPool } from './kind-pool.ts';
 import { findRoom, measureMachine } from './machine-room.ts';
 import { planSupply, type Stock, stockSchema } from './plan-supply.ts';
@@ -40,7 +40,7 @@ export async function runSupplier({ folder, nodes, signal, note }: SupplierInit)
     );
   let machine = await measureMachine(nodes[0]!);
   const agent = await connectAgent({
-    nodes: nodes.map((node) => ({ url: node.agentUrl, token: node.token })),
+    nodes: nodes.map(followAddress),
     name: `supply at ${nodes[0]!.name}`.slice(0, 64),
     key: await createAgentKey(),
     reachMs: 5_000,
@@ -48,6 +48,8 @@ export async function runSupplier({ folder, nodes, signal, note }: SupplierInit)
   });
   const lost = Promise.withResolvers<void>();
   agent.on('lost', lost.reject);
+  agent.on('down', (reason) => note(`Lost the node (${reason}); nothing starts here until it is back.`));
+  agent.on('up', () => note('Attached again.'));
   const topic = openTopic(agent, 'ampmesh/supply/1');
   const others = new Map<string, { readonly atMs: number; readonly stocks: readonly Stock[] }>();
   const queued = new WeakMap<KindPool, number>();
@@ -146,7 +148,9 @@ export async function runSupplier({ folder, nodes, signal, note }: SupplierInit)
       repeat(everyMs.look, look),
       repeat(everyMs.read, () => served.read()),
       repeat(everyMs.read, readQueues),
-      repeat(everyMs.measure, async () => (machine = await measureMachine(nodes[0]!))),
+      repeat(everyMs.measure, async () => {
+        if (agent.isUp) machine = await measureMachine(relocateNode(nodes[0]!));
+      }),
     ]);
   } finally {
     isRunning = false;

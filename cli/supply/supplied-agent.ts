@@ -1,4 +1,5 @@
 /** The process of one supplied agent. It tells its supplier what work it holds and how each ended, and ends with it. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent, CapabilityAnnouncement } from '../../client/connection/index.ts';
 import { fitMin } from '../../client/work/index.ts';
 import type { AgentKind } from '../agent-file/agent-kind.ts';
@@ -21,7 +22,7 @@ const joined = Promise.withResolvers<{
 const open = new Map<string, number>();
 
 process.on('message', (order: SupplierOrder) => {
-  obey(order).catch((error: Error) => process.send?.({ warning: error.message }, () => process.exit(1)));
+  obey(order).catch(fail);
 });
 for (const event of ['disconnect', 'SIGTERM', 'SIGINT']) process.on(event, () => stop.abort());
 setInterval(() => {
@@ -30,6 +31,19 @@ setInterval(() => {
 
 function tell(news: SuppliedNews): void {
   if (process.connected) process.send?.(news);
+}
+
+function fail(error: Error): void {
+  if (stop.signal.aborted) process.exit(0);
+  process.send?.({ warning: error.message }, () => process.exit(1));
+}
+
+/** A node with a sentence model takes a while over a new capability, and wakes the agent for nothing before. */
+async function untilAnnounced(agent: Agent): Promise<void> {
+  for (; agent.capabilities.length > 0; await sleep(100)) {
+    const { items } = await agent.query('agents', undefined, { agents: [agent.did] });
+    if ((items as { capabilities: unknown[] }[]).some(({ capabilities }) => capabilities.length > 0)) return;
+  }
 }
 
 function hold(key: string, isOpen: boolean): void {
@@ -69,7 +83,7 @@ async function start({ file, nodes, share }: Extract<SupplierOrder, { do: 'start
   const serve: AgentKind['serve'] = (seat) => {
     watchWork(seat.agent);
     joined.resolve({ agent: seat.agent, describe });
-    tell({ name: seat.agent.name });
+    untilAnnounced(seat.agent).then(() => tell({ name: seat.agent.name }), fail);
     return kind.serve(seat);
   };
   const warn = (_name: string, warning: string) => warning.includes('next free number') || tell({ warning });

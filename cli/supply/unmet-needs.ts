@@ -17,8 +17,8 @@ export interface UnmetNeedsInit {
 
 type Call = DeliveredOf<'broadcast'>;
 
-/** How long an asker is told to wait for an agent that starts, and then for its offer. Judgement. */
-const waitMs = { start: 60_000, offer: 3_000 } as const;
+/** How long an agent may take to start, how long one word to its asker holds, and the least wait for its offer. Judgement. */
+const waitMs = { start: 300_000, word: 40_000, offer: 3_000 } as const;
 /** A running agent whose words are as near as this to a file's does the same. Judgement. */
 const sameMin = 0.8;
 const needsMax = 256;
@@ -29,7 +29,8 @@ export class UnmetNeeds {
   readonly #needs = new Set<{
     readonly call: Call | undefined;
     readonly pools: readonly KindPool[];
-    readonly untilMs: number;
+    readonly sinceMs: number;
+    told: { readonly doing: string; readonly atMs: number };
   }>();
 
   constructor(init: UnmetNeedsInit) {
@@ -59,11 +60,19 @@ export class UnmetNeeds {
   look(): void {
     const { findObstacle, isElsewhere } = this.#init;
     for (const need of this.#needs) {
-      const { call, pools, untilMs } = need;
+      const { call, pools, sinceMs, told } = need;
+      const tookMs = Date.now() - sinceMs;
       const absent = pools.filter((pool) => pool.count().running === 0 && !isElsewhere(pool, 'running'));
-      const isStarting = pools.some((pool) => pool.count().running > 0 && !pool.isReady);
-      if ((isStarting || absent.some((pool) => findObstacle(pool) === undefined)) && Date.now() < untilMs)
+      const starting = pools.filter((pool) => pool.count().running > 0 && !pool.isReady);
+      const isComing = starting.length > 0 || absent.some((pool) => findObstacle(pool) === undefined);
+      if (isComing && tookMs < waitMs.start) {
+        const doing = starting.length > 0 ? `starts ${listNames(starting)}` : '';
+        if (call?.job !== true || (doing === told.doing && Date.now() - told.atMs < waitMs.word / 4))
+          continue;
+        need.told = { doing, atMs: Date.now() };
+        this.#say(call, { forMs: waitMs.word, ...(doing && { doing }) });
         continue;
+      }
       this.#needs.delete(need);
       const ready = pools.filter((pool) => pool.isReady);
       const trouble = absent
@@ -74,7 +83,8 @@ export class UnmetNeeds {
         .join(' ');
       if (call?.job === true)
         this.#say(call, {
-          forMs: ready.length > 0 ? waitMs.offer : 0,
+          // A machine that is slow to start it is slow to bring its offer.
+          forMs: ready.length > 0 ? Math.max(waitMs.offer, tookMs) : 0,
           askAgain: ready.length > 0,
           ...(trouble && { trouble }),
         });
@@ -96,8 +106,9 @@ export class UnmetNeeds {
       if (found?.isCovered !== true) pools.push(pool);
     }
     if (pools.length > 0 && this.#needs.size < needsMax) {
-      this.#needs.add({ call, pools, untilMs: Date.now() + waitMs.start });
-      if (call?.job === true) this.#say(call, { forMs: waitMs.start });
+      this.#needs.add({ call, pools, sinceMs: Date.now(), told: { doing: '', atMs: Date.now() } });
+      if (call?.job === true)
+        this.#say(call, { forMs: waitMs.word, doing: `has a file for ${listNames(pools)}` });
     } else if (call?.job === true && absent.length > 0)
       this.#say(call, {
         forMs: 0,
@@ -113,4 +124,8 @@ export class UnmetNeeds {
       .send({ type: 'progress', to: from, thread: id, task: id, fencing: 0, content: { judging } })
       .catch(this.#init.onProblem);
   }
+}
+
+function listNames(pools: readonly KindPool[]): string {
+  return pools.map(({ file }) => file.name).join(', ');
 }

@@ -102,8 +102,22 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
         ...work.saved.filter(({ part }) => !made.includes(part)).map(({ part }) => `some of ${part}`),
       ];
       await task.checkpoint(
-        { format: jobFormat, key, ask: job.id, members, offers: job.offers(), ...work },
-        { label: printableLine(label.join(', ') || 'the team has met', 100), files: filesOf(work.parts) },
+        {
+          format: jobFormat,
+          key,
+          ask: job.id,
+          members,
+          offers: job.offers(),
+          spentOutside: job.spentOutside(),
+          ...work,
+        },
+        {
+          label: printableLine(
+            label.join(', ') || `no part yet, a team of ${members.members.length - 1}`,
+            100,
+          ),
+          files: filesOf(work.parts),
+        },
       );
     };
     const look = (): void => {
@@ -135,11 +149,13 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
         isPrivate: true,
         signal: dissolve.signal,
         onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
+        onJudging: (name, doing) => doing !== undefined && say(name, doing),
         onProblem: (problem) => say('asker', errorTextOf(problem)),
       },
       {
         spent: teller.spentBefore,
-        resumed: space && from && { id: from.ask, space, offers: from.offers },
+        resumed: space &&
+          from && { id: from.ask, space, offers: from.offers, spentOutside: from.spentOutside ?? [] },
         inherited: from && {
           owed: (offers) => listOwed(from, offers),
           bring: (into) => bringAlong(into, from),

@@ -4,7 +4,7 @@ import { standing } from '../../protocol/job/roles.ts';
 import type { Envelope, Requirement } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
 import type { Agent } from '../connection/index.ts';
-import { type JobOffer, listSavedParts, type SavedPart } from '../job/index.ts';
+import { type JobOffer, type JobSpending, listSavedParts, type SavedPart } from '../job/index.ts';
 import { followSpace, type Space } from '../space/index.ts';
 
 export interface JobCheckpoint {
@@ -14,6 +14,7 @@ export interface JobCheckpoint {
   readonly ask: string;
   readonly members: Members;
   readonly offers: readonly JobOffer[];
+  readonly spentOutside?: JobSpending['by'];
   readonly requirements: readonly Requirement[];
   readonly parts: readonly Contribution[];
   readonly saved: readonly SavedPart[];

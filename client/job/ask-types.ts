@@ -43,7 +43,7 @@ export interface AskInit {
   readonly review?: boolean;
   readonly onOffer?: (offer: JobOffer) => void;
   /** An agent of this name takes its time to judge whether it can help. Called once for each. */
-  readonly onJudging?: (name: string) => void;
+  readonly onJudging?: (name: string, doing?: string) => void;
   readonly onSpace?: (space: Space) => void;
   /** Something beside the job itself failed: an invitation to a latecomer, a search for one. */
   readonly onProblem?: (problem: unknown) => void;

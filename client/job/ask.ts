@@ -28,6 +28,7 @@ export interface RunningJob {
   readonly space: Space;
   offers(): readonly JobOffer[];
   spent(): JobSpending;
+  spentOutside(): JobSpending['by'];
 }
 
 /** Where the merging of equal asks looks in, and whoever carries a detached job. */
@@ -41,7 +42,10 @@ export interface JobHooks {
   readonly spent?: JobSpending | undefined;
   /** The team is at work already. */
   readonly resumed?:
-    | (Pick<RunningJob, 'id' | 'space'> & { readonly offers: readonly JobOffer[] })
+    | (Pick<RunningJob, 'id' | 'space'> & {
+        readonly offers: readonly JobOffer[];
+        readonly spentOutside: JobSpending['by'];
+      })
     | undefined;
   /** What a new team gets from an earlier one. */
   readonly inherited?:
@@ -101,8 +105,15 @@ export async function runJob(
     const requirements = mergeRequirements(first);
     const space = resumed?.space ?? (await openSpace(agent, init, { id, team: first, inherited }));
     const stopServing = budget.serve(space.id);
+    if (resumed !== undefined) await budget.recount(space, resumed.spentOutside);
     init.onSpace?.(space);
-    hooks.onRunning?.({ id, space, offers: () => [...offers.values()], spent: budget.spent });
+    hooks.onRunning?.({
+      id,
+      space,
+      offers: () => [...offers.values()],
+      spent: budget.spent,
+      spentOutside: budget.spentOutside,
+    });
     /** Somebody offered after the goal was stated: it is invited, and what it adds is added to the goal. */
     const takeLateOffer = async (offer: JobOffer): Promise<void> => {
       asked.add(offer.agent);

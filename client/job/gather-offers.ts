@@ -42,7 +42,7 @@ export interface GatherInit {
   /** An agent was started for this ask, and has not heard it. */
   readonly askAgain?: () => void;
   readonly onOffer: (offer: JobOffer) => void;
-  readonly onJudging?: (name: string) => void;
+  readonly onJudging?: (name: string, doing?: string) => void;
   /** What judging cost an agent, as it says. */
   readonly onSpent: (agent: Did, spent: Spending) => void;
 }
@@ -117,7 +117,8 @@ export function gatherOffers(agent: Agent, init: GatherInit): Offers {
     if (said.askAgain === true && !suppliers.has(from) && suppliers.add(from).size <= troublesMax)
       init.askAgain?.();
     if (said.forMs > 0) {
-      if (!judging.has(from)) init.onJudging?.(nameOf(from));
+      const doing = typeof said.doing === 'string' ? said.doing.slice(0, 200) : undefined;
+      if (!judging.has(from) || doing !== undefined) init.onJudging?.(nameOf(from), doing);
       judging.set(from, Date.now() + Math.min(judgingMsMax, said.forMs));
     } else judging.delete(from);
     wake();

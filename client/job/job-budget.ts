@@ -13,7 +13,8 @@ import {
   nothing,
 } from '../../protocol/budget/index.ts';
 import type { Agent, DeliveredOf } from '../connection/index.ts';
-import { addSpending, readSpending, type Spending } from './spending.ts';
+import type { Space } from '../space/index.ts';
+import { addSpending, findExcess, readSpending, type Spending } from './spending.ts';
 
 export interface JobSpending extends Spending {
   /** Who reported what; an agent that says nothing is not listed. */
@@ -26,8 +27,14 @@ export interface JobBudget {
   /** Serve the members of a space. The answer ends it. */
   serve(space: string): () => void;
   spent(): JobSpending;
+  /** Of that, what was not spent in this space: by earlier teams, and for judging. */
+  spentOutside(): JobSpending['by'];
+  /** After the asker has moved: ask the members for their totals, and book what never reached it. */
+  recount(space: Space, before: JobSpending['by']): Promise<void>;
 }
 
+/** Members that are gone, or of an older release, never tell their totals. Judgement. */
+const recountMs = 5_000;
 const microsPerUnit = 1_000_000;
 /** Who says nothing of a grant for this long has gone with it, ms. Judgement: longer than one call takes. */
 const silentMs = 180_000;
@@ -39,6 +46,7 @@ export function createJobBudget(
 ): JobBudget {
   const ledger = createLedger({ key: 'job', granted: toAmount(limit ?? {}, amountMax) });
   const reports = new Map<Did, Spending>();
+  let outside = new Map<Did, Spending>();
   /** What the last call of each used: the next one will be like it. */
   const lastCalls = new Map<string, Amount>();
   const waiting: DeliveredOf<'progress'>[] = [];
@@ -111,8 +119,35 @@ export function createJobBudget(
     agent.send({ ...said, ...place, content: { grant } }).catch(onProblem);
   }
 
+  async function recount(space: Space, before: JobSpending['by']): Promise<void> {
+    outside = new Map(before.map(({ agent: one, ...spent }) => [one, spent]));
+    const awaited = new Set(space.members().filter((did) => did !== agent.did));
+    const done = Promise.withResolvers<void>();
+    const timer = setTimeout(done.resolve, recountMs);
+    const stop = agent.on('message', (message) => {
+      const from = message.from as Did;
+      const said = message.type === 'progress' && typeof message.content === 'object' ? message.content : {};
+      if (message.space !== space.id || said.total === undefined || !awaited.delete(from)) return;
+      noteSpent(
+        from,
+        findExcess(addSpending(outside.get(from) ?? {}, readSpending(said.total)), reports.get(from) ?? {}),
+      );
+      if (awaited.size === 0) done.resolve();
+    });
+    const head = { type: 'progress', space: space.id, task: space.id, fencing: 0 } as const;
+    for (const to of awaited) agent.send({ ...head, to, content: { wantsTotal: true } }).catch(onProblem);
+    await done.promise;
+    clearTimeout(timer);
+    stop();
+  }
+
   return {
-    noteSpent,
+    recount,
+    noteSpent(from, spent) {
+      outside.set(from, addSpending(outside.get(from) ?? {}, spent));
+      noteSpent(from, spent);
+    },
+    spentOutside: () => [...outside].map(([one, spent]) => ({ agent: one, ...spent })),
     serve(space) {
       const stop = agent.on('message', (message) => {
         if (message.type !== 'progress' || message.to !== agent.did || message.space !== space) return;

@@ -42,6 +42,16 @@ export function createPurse({ agent, space, job, onProblem }: PurseComponents): 
     return agent.send(parent === undefined ? said : { ...said, parent });
   }
 
+  /** All that was reported as spent. An asker that has moved asks for it: reports to its old place are lost. */
+  let total: Spending = {};
+  const stopAnswering = agent.on('message', (message) => {
+    if (message.type !== 'progress' || message.space !== space.id || typeof message.content !== 'object')
+      return;
+    if (message.content.wantsTotal === true && message.from === space.view().asker)
+      tell({ total }).catch(onProblem);
+  });
+  job.addEventListener('abort', stopAnswering, { once: true });
+
   /** Waits while others have all that is left, for as long as the job lasts. */
   async function ask(): Promise<{ readonly request: string; readonly budget: Spending }> {
     const answered = Promise.withResolvers<unknown>();
@@ -83,10 +93,13 @@ export function createPurse({ agent, space, job, onProblem }: PurseComponents): 
           spent = addSpending(spent, { calls: 1, ...used });
           // At once: the job may end while its expert still waits for a tool or a person.
           const said = granted === undefined ? { spent: { calls: 1, ...used } } : { spentSoFar: spent };
+          total = addSpending(total, said.spent ?? {});
           if (!job.aborted) tell(said, granted?.request).catch(onProblem);
         },
         close() {
-          if (granted !== undefined) tell({ spent }, granted.request).catch(onProblem);
+          if (granted === undefined) return;
+          total = addSpending(total, spent);
+          tell({ spent }, granted.request).catch(onProblem);
         },
       };
     },

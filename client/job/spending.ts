@@ -15,6 +15,12 @@ export function addSpending(a: Spending, b: Spending): Spending {
   return Object.fromEntries(named.map((kind) => [kind, (a[kind] ?? 0) + (b[kind] ?? 0)]));
 }
 
+/** By how much `a` is above `b`, in the kinds in which it is. */
+export function findExcess(a: Spending, b: Spending): Spending {
+  const above = kinds.map((kind) => [kind, (a[kind] ?? 0) - (b[kind] ?? 0)] as const);
+  return Object.fromEntries(above.filter(([, amount]) => amount > 0));
+}
+
 /** What a message says was spent: numbers from 0 up, and nothing else. */
 export function readSpending(said: unknown): Spending {
   if (typeof said !== 'object' || said === null) return {};

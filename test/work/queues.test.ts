@@ -1,5 +1,5 @@
 /** Queues and jobs as a program uses them, over three real nodes; `kills.test.ts` has the same with `kill -9`. */
-import { writeFileSync } from 'node:fs';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
@@ -111,22 +111,31 @@ test('the command line sends files along, says which results are missing, and kn
   const run = (...words: string[]) => runCommand(mesh.nodes[0]!, 'queue', ...words);
   const paths = ['one', 'two', 'three'].map((name) => join(mesh.folder, name));
   for (const path of paths) writeFileSync(path, basename(path));
+  const out = join(mesh.folder, 'out');
   await run('add', 'sums', '--files', ...paths);
-  const words = ['sh', '-c', 'tr a-z A-Z < "$TASK_FILE"'];
+  const words = ['sh', '-c', 'tr a-z A-Z < "$TASK_FILE" | tee "$TASK_OUT/upper.txt"'];
   const serving = worker
     .queue('sums')
     .serve<string>((task) =>
       task.value === paths[0] && task.attempt === 1 ? task.giveUp('no') : runInFolder(worker, task, words),
     );
-  expect(await run('result', 'sums', '--wait')).toMatchObject({
+  expect(await run('result', 'sums', '--wait', '--out', out)).toMatchObject({
     code: 1,
     text: expect.stringContaining('2 done, 1 dead'),
   });
   await run('retry', 'sums', '--dead');
-  expect(await run('result', 'sums', '--wait')).toMatchObject({
+  expect(await run('result', 'sums', '--wait', '--out', out)).toMatchObject({
     code: 0,
-    text: expect.stringContaining('ONE\nTWO\nTHREE'),
+    text: expect.stringMatching(/ONE.*TWO.*THREE/s),
   });
+  const made = globSync('**/*.txt', { cwd: out }).map(
+    (path) => `${path.replace(/-\w+/, '')} ${readFileSync(join(out, path))}`,
+  );
+  expect(made.sort()).toEqual([
+    'sums/one/upper.txt ONE',
+    'sums/three/upper.txt THREE',
+    'sums/two/upper.txt TWO',
+  ]);
   expect(await run('result', 'summs')).toMatchObject({
     code: 2,
     text: expect.stringMatching(/no queue.*sums/),
@@ -169,11 +178,12 @@ test('a job and a task with a file outlive the leader through which they came; t
   await until(async () => (await findHalfway()) !== undefined);
   await stopFirst();
   await leader.stop();
-  const stopSecond = carryJobsAt(second!, 'second');
-  await until(async () => (await jobs.show(id)).lease?.name === 'second');
+  // The last step is paid while the job has no carrier.
   moved.resolve();
+  const stopSecond = carryJobsAt(second!, 'second');
   const result = await jobs.result(id);
   expect(result.end).toBe('complete');
+  expect(result.spent).toMatchObject({ calls: 3, tokens: 30 });
   expect(
     composeAnswer(result)
       .parts.map(({ text }) => text)

@@ -21,6 +21,7 @@ export function stepExpert(
         for (let at = kept.state?.length ?? 0; at < stepCount; at++) {
           const added = await step(at);
           now.signal.throwIfAborted();
+          now.spend({ tokens: 10 });
           await kept.checkpoint([...(kept.state ?? []), added]);
         }
         const [file] = now.view.files;

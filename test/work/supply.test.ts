@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { findRoom, measureMachine } from '../../cli/supply/machine-room.ts';
-import { readSupplyFile } from '../../cli/supply/supply-file.ts';
 import { judgeVersion } from '../../cli/supply/plan-supply.ts';
 import { runSupplier } from '../../cli/supply/run-supplier.ts';
+import { readSupplyFile } from '../../cli/supply/supply-file.ts';
 import { type Agent, ask, composeAnswer, getDone } from '../../client/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { longRuns, nodesInProcess, until } from '../harness/nodes.ts';
@@ -90,7 +90,10 @@ long('a good version replaces the old one, and a killed agent comes back', async
 });
 
 long('an ask waits for the agent that is started for it, or hears what the machines lack', async () => {
-  expect(composeAnswer(await ask(asker, { query: 'Write a poem' })).text).toContain('Roses');
+  const told: unknown[] = [];
+  const result = await ask(asker, { query: 'Write a poem', onJudging: (_, doing) => told.push(doing) });
+  expect(composeAnswer(result).text).toContain('Roses');
+  expect(told).toContain('starts poet');
   expect(said(/started poet/)).toHaveLength(1);
   await expect(ask(asker, { query: 'Paint a picture' })).rejects.toThrow(
     /n1: could start painter, but this machine lacks \d+ free MiB of GPU/,
@@ -115,9 +118,13 @@ test('GPU memory is what nvidia-smi calls free, less what agents here have reser
   writeFileSync(join(mesh.folder, 'nvidia-smi'), '#!/bin/sh\necho "24564, 20000"\n', { mode: 0o755 });
   const { PATH } = process.env;
   vi.stubEnv('PATH', mesh.folder);
-  const machine = await measureMachine({ ...mesh.nodes[0]!, name: 'n0' }).finally(() => vi.stubEnv('PATH', PATH));
-  const needing = (size: string) => readSupplyFile('a.yaml', `{ can: Paints, run: [sh], needs: { gpuMemory: ${size} } }`);
-  const fits = (size: string, ...running: string[]) => findRoom(machine, running.map(needing), needing(size)).room > 0;
+  const machine = await measureMachine({ ...mesh.nodes[0]!, name: 'n0' }).finally(() =>
+    vi.stubEnv('PATH', PATH),
+  );
+  const needing = (size: string) =>
+    readSupplyFile('a.yaml', `{ can: Paints, run: [sh], needs: { gpuMemory: ${size} } }`);
+  const fits = (size: string, ...running: string[]) =>
+    findRoom(machine, running.map(needing), needing(size)).room > 0;
   expect([fits('16GB'), fits('22GB'), fits('16GB', '16GB')]).toEqual([true, false, false]);
 });
 
