@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describeToolCapabilities, type ModelOption, serveModel } from '../../client/model/index.ts';
-import { createSimilarity } from '../../discovery/embed/index.ts';
+import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { openFileTools } from '../agent-tools/file-tools.ts';
 import { runInSandbox } from '../agent-tools/sandbox.ts';
 import type { AgentFile, ModelChoice } from './agent-fields.ts';
@@ -38,7 +38,7 @@ export async function openModelKind(
       );
   }
   const tools = await openFileTools(file.tools ?? [], { folder: dirname(path), secrets, warn });
-  const similarity = createSimilarity();
+  const similarity = createWordSimilarity();
   const resources = { models: models.slice(0, 16).map((model) => model.name.slice(0, 64)) };
   // Askers see by it that the file was edited, and take no answer from before.
   const version = { name: hash('sha256', JSON.stringify(file)).slice(0, 12), trafficShare: 1 };

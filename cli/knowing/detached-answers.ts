@@ -1,6 +1,6 @@
 /** The person's memory for detached jobs: it is asked when one starts, and gets the answer when that is fetched. */
 import { type Jobs, type StartJobInit, storeJobResult } from '../../client/detached/index.ts';
-import type { Agent, AskInit } from '../../client/index.ts';
+import { type Agent, type AskInit, createAgentKey } from '../../client/index.ts';
 import {
   type GivenClaim,
   keepAnswer,
@@ -12,7 +12,7 @@ import {
 import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 import { note } from '../screen.ts';
 import { openAnswerFiles } from './answer-files.ts';
-import { describeRemembered } from './remembering.ts';
+import { describeRemembered, noteAsked } from './remembering.ts';
 
 /** What was so when a job began. */
 interface Begun {
@@ -52,20 +52,21 @@ export async function startRemembering(
     ...own,
     isFresh: isFresh || order.needs !== undefined,
   });
-  if (earlier?.remembered !== undefined) {
-    note(...describeRemembered(earlier));
-    const again: RecalledResult = { ...earlier, remembered: { ...earlier.remembered, job: earlier.id } };
-    const made = earlier.contributions.flatMap(({ attachments }) => attachments);
-    return jobs.start({ ...order, files: [...files, ...made], answer: storeJobResult(again) });
-  }
+  if (earlier !== undefined) note(...describeRemembered(earlier));
   const begun: Begun = { asked, at: Date.now(), restsOn, before: await listMakers(agent) };
-  const started = await jobs.start({ ...order, ...given });
+  const started = await jobs.start({ ...order, ...given, ...(earlier && orderAgain(earlier, files)) });
   try {
     own.answers.save(bucket, started.id, JSON.stringify(begun));
   } catch (problem) {
     onProblem(problem);
   }
   return started;
+}
+
+function orderAgain(earlier: RecalledResult, files: AskInit['files'] = []) {
+  const again: RecalledResult = { ...earlier, remembered: { ...earlier.remembered!, job: earlier.id } };
+  const made = earlier.contributions.flatMap(({ attachments }) => attachments);
+  return { files: [...files, ...made], answer: storeJobResult(again) };
 }
 
 export async function fetchRemembering(agent: Agent, jobs: Jobs, id: string): Promise<RecalledResult> {
@@ -81,5 +82,8 @@ async function keepFetched(agent: Agent, result: RecalledResult): Promise<string
   if (text === undefined) return undefined;
   const { asked, ...begun }: Begun = JSON.parse(text);
   own.answers.save(bucket, result.id, null);
+  // The key that asked stays with the carrier: a bad rating forgets the answer, and teaches the mesh nothing.
+  await noteAsked(agent, await createAgentKey(), { ...asked, onProblem }, result);
+  if (result.remembered !== undefined) return undefined;
   return keepAnswer(agent, { ...asked, ...own }, { ...begun, result });
 }

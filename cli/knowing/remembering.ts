@@ -32,6 +32,18 @@ export async function askRemembering(agent: Agent, key: AgentKey, init: RecallIn
     synonyms: openSynonyms(),
     onNote: (note) => init.onProblem?.(note),
   });
+  await noteAsked(agent, key, init, result);
+  return result;
+}
+
+/** Makes it the job that `ampmesh rate` means. */
+export async function noteAsked(
+  agent: Agent,
+  key: AgentKey,
+  init: AskInit,
+  result: RecalledResult,
+): Promise<void> {
+  const answers = openAnswerFiles();
   const { id, space, contributions } = result;
   const asked: AskedJob = {
     mesh: agent.mesh,
@@ -45,7 +57,6 @@ export async function askRemembering(agent: Agent, key: AgentKey, init: RecallIn
   } catch (problem) {
     init.onProblem?.(`cannot keep the job for \`ampmesh rate\`: ${String(problem)}`);
   }
-  return result;
 }
 
 export function findAsked(job = 'last'): AskedJob | undefined {

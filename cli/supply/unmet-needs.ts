@@ -1,7 +1,7 @@
 /** Hears calls for help that a file of the folder would meet, and tells the asker what comes of it. */
 import type { Agent, DeliveredOf } from '../../client/connection/index.ts';
 import { fitMin } from '../../client/work/index.ts';
-import { createSimilarity } from '../../discovery/embed/index.ts';
+import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { needsMark, type ResourceNeeds } from '../../protocol/own-marks.ts';
 import type { KindPool } from './kind-pool.ts';
 
@@ -25,7 +25,7 @@ const needsMax = 256;
 
 export class UnmetNeeds {
   readonly #init: UnmetNeedsInit;
-  readonly #similarity = createSimilarity();
+  readonly #similarity = createWordSimilarity();
   readonly #needs = new Set<{
     readonly call: Call | undefined;
     readonly pools: readonly KindPool[];

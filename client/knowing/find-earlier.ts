@@ -43,7 +43,7 @@ export async function findEarlier(
 ): Promise<KeptAnswer | string | undefined> {
   const topic = topicOfAsk(agent, init);
   const fromMs = Math.max(0, Math.ceil(Date.now() - (init.ageMsMax ?? 24 * 3_600_000)));
-  const asked = readQuestion(init.query);
+  const asked = readQuestion(init.query, Boolean(init.files?.length));
   const match = (question: string) => matchQuestions(readQuestion(question), asked, init.synonyms);
   const own = listSameOwn(topic, init);
   const shared = await findShared(memory, topic, init.query, fromMs);
@@ -60,9 +60,12 @@ export async function findEarlier(
 }
 
 /** The asker's answers to this question in any wording. */
-export function listSameOwn(topic: string, { answers, query, synonyms }: RecallInit): readonly KeptAnswer[] {
+export function listSameOwn(
+  topic: string,
+  { answers, query, synonyms, files = [] }: RecallInit,
+): readonly KeptAnswer[] {
   if (answers === undefined) return [];
-  const asked = readQuestion(query);
+  const asked = readQuestion(query, files.length > 0);
   return [...new Set([query, ...listOwnQuestions(answers, topic)])]
     .filter((question) => matchQuestions(readQuestion(question), asked, synonyms))
     .flatMap((question) => loadOwn(answers, topic, question) ?? []);

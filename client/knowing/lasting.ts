@@ -15,7 +15,7 @@ const deeds =
   anyOf(`send mail email post publish deploy restart delete remove cancel book reserve pay transfer notify
   remind schedule run execute install update upload save commit push merge write\\s.{0,80}\\s(to|into)`);
 
-const polite = '^((please|kindly|briefly|(can|could|would|will) you),? |(in|for|per) [^,]+, )*';
+const polite = '^((please|kindly|briefly|(can|could|would|will) you),? |(in|for|per|on) [^,]+, )*';
 const oneQuestion = new RegExp(
   `${polite}(tell me |explain )?(what|which|who|where|when|why|how)\\b((?! and | then )[^.?!;,])*[?.]?$`,
   'i',
@@ -25,7 +25,7 @@ const inquiry = new RegExp(
   polite +
     anyOf(`whats? which who where when why how is are was were does do\\syou did any anything the top number\\sof \\w+\\s(per|by)
     tell\\sme show give\\sme let\\sme\\sknow i.{1,15}\\sknow list name find identify determine count calculate compute work\\sout add\\sup
-    sum total average mean median highest lowest largest smallest convert define
+    sum total average mean median highest lowest largest smallest convert define maximum minimum overall monthly break\\s?down
     summari[sz]e explain describe compare analy[sz]e examine profile translate draw plot chart visuali[sz]e write draft compose`)
       .source,
   'i',

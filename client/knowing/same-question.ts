@@ -5,7 +5,8 @@
  */
 import { anyOf } from './lasting.ts';
 import { compareWords, isPastForm, type Synonyms, type WordRules } from './same-word.ts';
-import { turns, wordings, wordingWordsMax } from './wordings.ts';
+import { compoundings, trims, turns } from './turns.ts';
+import { wordings, wordingWordsMax } from './wordings.ts';
 
 /** A longer request holds material beside the question. Judgement. */
 export const rewordedCharsMax = 400;
@@ -17,8 +18,13 @@ const aboutWords =
   in\\s(english|french|german|spanish|italian|portuguese|dutch|latin|russian|arabic|chinese|japanese)`);
 const quoted = /"[^"]*"|[“„«][^”“»]*[”“»]|`[^`]*`|(?<=^|\s)['‘].*['’](?!\p{L})|(?::\s|\n).*/gsu;
 
+interface Reading {
+  readonly terms: readonly string[];
+  readonly isCompounded?: boolean;
+}
+
 export interface ReadQuestion {
-  readonly readings: readonly (readonly string[])[];
+  readonly readings: readonly Reading[];
   /** What stands in quotes or behind a colon. */
   readonly material: string;
   readonly tense: 'past' | 'present' | undefined;
@@ -51,28 +57,42 @@ export function matchQuestions(
   const fold = (word: string) => (isCaseFree && /^\p{Lu}\p{Ll}{2,}$/u.test(word) ? word.toLowerCase() : word);
   for (const left of one.readings)
     for (const right of other.readings) {
-      if (left.length !== right.length) continue;
-      const exchanged: [string, string][] = [];
-      const isSame = left.every((word, at) => {
-        if (fold(word) === fold(right[at]!) || isSameJoint(word, right[at]!, left[at + 1])) return true;
-        const kinship = compareWords(word, right[at]!, rules);
-        if (kinship === 'synonym') exchanged.push([word, right[at]!]);
-        return kinship !== undefined;
-      });
-      if (isSame) return exchanged;
+      if (left.terms.length !== right.terms.length || (left.isCompounded && right.isCompounded)) continue;
+      const exchanged = matchTerms(left.terms, right.terms, rules, fold);
+      if (exchanged !== undefined) return exchanged;
     }
   return undefined;
+}
+
+function matchTerms(
+  left: readonly string[],
+  right: readonly string[],
+  rules: WordRules,
+  fold: (word: string) => string,
+): [string, string][] | undefined {
+  const exchanged: [string, string][] = [];
+  let jointCount = 0;
+  for (const [at, word] of left.entries()) {
+    const other = right[at]!;
+    // Two exchanged joints may turn a direction round.
+    if (fold(word) === fold(other) || (isSameJoint(word, other, left[at + 1]) && ++jointCount === 1))
+      continue;
+    const kinship = compareWords(word, other, rules);
+    if (kinship === undefined) return undefined;
+    if (kinship === 'synonym') exchanged.push([word, other]);
+  }
+  return exchanged;
 }
 
 /** "Sales of May" are "sales in May"; "in 5 days" is not "for 5 days". */
 function isSameJoint(one: string, other: string, next = ''): boolean {
   return (
-    /^(in of|for of|of on|at of|at in|for in)$/.test([one, other].sort().join(' ')) &&
-    /^(\p{L}|\d{4}$)/u.test(next)
+    /^(in of|for of|at of|at in|for in)$/.test([one, other].sort().join(' ')) && /^(\p{L}|\d{4}$)/u.test(next)
   );
 }
 
-export function readQuestion(question: string): ReadQuestion {
+/** A file does not change: what "was" in it "is" in it. */
+export function readQuestion(question: string, hasFiles = false): ReadQuestion {
   const text = question.normalize('NFC').trim();
   if (text.length > rewordedCharsMax) return { text, material: text, readings: [], tense: undefined };
   const marked = text.replace(
@@ -85,8 +105,13 @@ export function readQuestion(question: string): ReadQuestion {
     .split(/(?<=\p{L}[.?!])\s+/u)
     .flatMap(splitSentence);
   const isLiteral = material.length === 0 && aboutWords.test(text);
-  const readings = isLiteral ? [[words.join(' ')]] : listReadings(words);
-  return { text, material: JSON.stringify(material), readings, tense: readTense(words) };
+  const readings = isLiteral ? [{ terms: [words.join(' ')] }] : listReadings(words);
+  return {
+    text,
+    material: JSON.stringify(material),
+    readings,
+    tense: hasFiles ? undefined : readTense(words),
+  };
 }
 
 /** None where it says nothing: in an order, beside a year, and of who made a work. */
@@ -100,21 +125,27 @@ function readTense(words: readonly string[]): ReadQuestion['tense'] {
   return words.some(isPastForm) ? 'past' : 'present';
 }
 
-function listReadings(words: readonly string[]): readonly (readonly string[])[] {
+function listReadings(words: readonly string[]): readonly Reading[] {
   // "Is the pump broken?" wants a yes or no, "Which pump is broken?" does not.
   const isYesOrNo =
     /^(is|are|was|were|does|did|do(?! you know)|has|have|had|(can|could|will|would)(?! you)|should|must|may)(nt)?\b(?! anything| there (anything|(any )?(outliers|anomalies)))/.test(
       words.join(' '),
     );
-  const readings = new Set([[...(isYesOrNo ? ['yes/no', 'if'] : []), ...readTerms(words)].join(' ')]);
+  const terms = [...(isYesOrNo ? ['yes/no', 'if'] : []), ...readTerms(words)].join(' ');
+  const readings = new Set([trims.reduce((said, [form, plainer]) => said.replace(form, plainer), terms)]);
   for (const reading of readings)
     for (const [form, plainer] of turns)
       if (readings.size < readingsMax) readings.add(reading.replace(form, plainer));
   readings.delete('');
   // "Be" says something only before a verb or a thing: "who was paid" is not "who paid".
-  return [...readings].map((reading) =>
-    reading.replace(/ be(?= (in|on|at|per|above|below) |$)/g, '').split(' '),
+  const split = (reading: string) => reading.replace(/ be(?= (in|on|at|per|above|below) |$)/g, '').split(' ');
+  const compounded = new Set(
+    [...readings].flatMap((one) => compoundings.map(([form, plainer]) => one.replace(form, plainer))),
   );
+  return [...new Set([...readings, ...compounded])].map((one) => ({
+    terms: split(one),
+    isCompounded: !readings.has(one),
+  }));
 }
 
 function readTerms(words: readonly string[]): string[] {
@@ -141,6 +172,6 @@ function splitSentence(sentence: string): string[] {
     .replace(/^\p{Lu}(?=\p{Ll})|\bI(?=['’]d| \p{Ll})/gu, (letter) => letter.toLowerCase())
     .replace(/^((?:in|for|per|on) [^,]+), (.+)$/, '$2 $1')
     .replace(/\b(what|who|where|how|when)['’]s\b/g, '$1 is')
-    .replace(/(?<=\p{L})['’]s\b|(?<=\p{L})['’](?=\p{L})|,(?= please)|(?<=please),/gu, '');
+    .replace(/(?<=\p{L})['’]s\b|(?<=s)['’](?= )|(?<=\p{L})['’](?=\p{L})|,(?= please)|(?<=please),/gu, '');
   return plain.match(/[\p{L}\p{M}\p{N}_]+(?:[-./][\p{L}\p{N}_]+)*|\S/gu) ?? [];
 }

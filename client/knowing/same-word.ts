@@ -19,7 +19,7 @@ const pastForms: ReadonlyMap<string, string> = new Map(
 /** In everyday speech some are synonyms. Who asks for a figure means one of them. */
 const termsOfArt =
   `average median mode total maximum minimum gross net profit revenue income earnings sales turnover margin cost price
-  value rate ratio percent variance deviation first last next previous left right`.split(/\s+/);
+  value rate ratio percent variance deviation first earliest last next previous left right`.split(/\s+/);
 const exactWords = new Set([...joints, ...termsOfArt]);
 
 export function isPastForm(word: string): boolean {

@@ -1,10 +1,12 @@
 /** What one query through the DHT may cost, and so how much each holder is asked for. */
 import { builtinDimensions } from '../embed/index.ts';
-import type { Ask, Skill } from './ask-state.ts';
+import type { VectorSource } from '../vector-source.ts';
+import { type Ask, poolSize, type Skill } from './ask-state.ts';
+import type { DhtSettings } from './dht-settings.ts';
 
 /** A record with the attachment of a session key, as base64url; and the annex with the model's vector. */
-export const usualBytes = { record: 1_600, annex: 1_200 } as const;
-/** Of a query for five agents, less what probing them takes. One for more gets more. */
+const usualBytes = { record: 1_600, annex: 1_200 } as const;
+/** Of a query for up to ten agents, less what probing them takes. One for more gets more. */
 const ceilingBytes = 122 * 1_024;
 
 /** A lookup asks about four nodes more than it finds, and an answer names 20 nodes (README.md). */
@@ -24,6 +26,27 @@ export function estimateCost(ask: Ask, ring: number, ringSize: number, openCount
   };
 }
 
+/** How many candidates are enough for the skill, and how many records each of some holders is asked for now. */
+export function planAsking(
+  ask: Ask,
+  skill: Skill,
+  holderCount: number,
+  { settings, vectors }: { readonly settings: DhtSettings; readonly vectors: VectorSource },
+) {
+  const { ringSize, bytesMax } = settings;
+  const hasModel = skill.vector.length > vectors.dimensions;
+  // With the model's vector a record is twice as long: only one to spare is fetched.
+  const enoughCount = Math.min(poolSize(ask), hasModel ? ask.limit + 1 : Infinity);
+  const isRationed = vectors.common !== undefined && holderCount < ringSize;
+  const shareCount = isRationed
+    ? countAffordable(ask, skill, { holderCount, ringSize, hasModel })
+    : Math.ceil(bytesMax / usualBytes.record / holderCount);
+  return {
+    enoughCount,
+    wantedCount: Math.min(enoughCount, shareCount, Math.ceil(bytesMax / usualBytes.record)),
+  };
+}
+
 interface Asking {
   readonly holderCount: number;
   readonly ringSize: number;
@@ -34,14 +57,10 @@ interface Asking {
  * Records to ask each of some holders for. Room is kept for the answers that are on their way, for lookups that run,
  * and for one record from each holder that is still to be asked.
  */
-export function countAffordable(
-  ask: Ask,
-  { vector }: Skill,
-  { holderCount, ringSize, hasModel }: Asking,
-): number {
+function countAffordable(ask: Ask, { vector }: Skill, { holderCount, ringSize, hasModel }: Asking): number {
   const recordBytes = usualBytes.record + (hasModel ? usualBytes.annex : 0);
   const queryBytes = 400 + (4 * vector.length) / 3;
-  let leftBytes = ceilingBytes * Math.max(1, (ask.limit * ask.skills.length) / 5) - ask.byteCount;
+  let leftBytes = ceilingBytes * Math.max(1, (ask.limit * ask.skills.length) / 10) - ask.byteCount;
   for (const { state, ring, next, waiting, wantedCount } of ask.skills.flatMap(({ searches }) => searches)) {
     if (state === 'looking')
       leftBytes -= estimateLookup(ring, ringSize).bytes + ringSize * (queryBytes + recordBytes);

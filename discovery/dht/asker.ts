@@ -19,7 +19,7 @@ import { embedLayers, embedRecord } from '../layered-vector.ts';
 import { passesFilter, queryDefaults, type SearchQuery, skillsOf } from '../query.ts';
 import type { VectorSource } from '../vector-source.ts';
 import type { FindClosest } from './announcer.ts';
-import { countAffordable, estimateCost, usualBytes } from './ask-budget.ts';
+import { estimateCost, planAsking } from './ask-budget.ts';
 import {
   type Ask,
   type DhtFound,
@@ -30,7 +30,7 @@ import {
   similarityMinOf,
   sortCandidates,
 } from './ask-state.ts';
-import type { BucketKeys } from './bucket-keys.ts';
+import { type BucketKeys, domainMark } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 import { chooseProbes, concludeAsk, type OwnLoads } from './live-candidates.ts';
 import { writeQueryVector } from './query-vector.ts';
@@ -93,6 +93,7 @@ export class Asker {
       Math.floor((settings.probeCount * 1.5) / Math.max(1.5, skillTexts.length)),
     );
     const everybody = this.#components.everybody(skillTexts.length);
+    const isInUse = (bucket: string) => !bucket.startsWith(domainMark) || !this.#components.everybody(1);
     const skills = skillTexts.map((skill, at): Skill => {
       const vector = embedLayers(vectors, skill, sentences?.[at]);
       if (everybody !== undefined)
@@ -100,11 +101,11 @@ export class Asker {
           ...{ skill, vector, candidates: new Map(), spare: [] },
           searches: [newSearch(everybody.bucket)],
         };
-      const probes = buckets.probesFor(vectors.embed(skill), 2 * probeCount);
+      const probes = buckets.probesFor(vectors.embed(skill), 4 * probeCount).filter(isInUse);
       return {
         ...{ skill, vector, candidates: new Map() },
         searches: probes.slice(0, probeCount).map((bucket) => newSearch(bucket)),
-        spare: probes.slice(probeCount),
+        spare: probes.slice(probeCount, 2 * probeCount),
       };
     });
     const ask: Ask = {
@@ -278,18 +279,9 @@ export class Asker {
   ): readonly DhtAskerEffect[] {
     const { settings, vectors } = this.#components;
     search.dueAtMs = nowMs + settings.answerMs;
-    const hasModel = skill.vector.length > vectors.dimensions;
     const known = sortCandidates(skill).slice(0, poolSize(ask));
-    // With the model's vector a record is twice as long: only one to spare is fetched.
-    const enoughCount = hasModel ? Math.min(ask.limit + 1, poolSize(ask)) : poolSize(ask);
-    const asking = { holderCount: holders.length, ringSize: settings.ringSize, hasModel };
-    const isRationed = vectors.common !== undefined && holders.length < settings.ringSize;
-    const shareCount = Math.ceil(settings.bytesMax / usualBytes.record / holders.length);
-    search.wantedCount = Math.min(
-      enoughCount,
-      shareCount,
-      isRationed ? countAffordable(ask, skill, asking) : 100,
-    );
+    const { enoughCount, wantedCount } = planAsking(ask, skill, holders.length, this.#components);
+    search.wantedCount = wantedCount;
     const message: IndexMessageOf<'query'> = {
       ...{ kind: 'query', request: search.request },
       ...writeQueryVector(vectors, search.bucket, skill.vector),

@@ -41,7 +41,11 @@ export function createConceptKeys(vectors: VectorSource, copyCount: number): Buc
     probesFor(vector, count) {
       const byLexicon = common.probesFor(vector.subarray(0, dimensions), count);
       const narrow = [
-        ...new Set(concepts.probesFor(vector, count).flatMap((one, at) => [one, byLexicon[at]!])),
+        // A query for many skills has one bucket for each: there records of every release lie.
+        ...new Set([
+          byLexicon[0]!,
+          ...concepts.probesFor(vector, count).flatMap((one, at) => [one, byLexicon[at]!]),
+        ]),
       ];
       return domains
         .probesFor(vector, count)

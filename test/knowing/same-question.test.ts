@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { describeFleeting } from '../../client/knowing/lasting.ts';
 import { matchQuestions, readQuestion } from '../../client/knowing/same-question.ts';
@@ -74,6 +75,11 @@ test.each(
   What is the sum of the average? | What is the average of the sum?
   Translate the biggest into German | Translate the largest into German
   How many rows say "buy"? | How many rows say "purchase"?
+  What is the price of dollars in euros? | What is the price of euros in dollars?
+  What is the effect of sleep on stress? | What is the effect on sleep of stress?
+  Which country has the most mountains? | Which country has the highest mountains?
+  List the sales | What are the total sales?
+  How do I sort a list in Python? | How do I sort in Python?
   Who paid? | Who was paid?
   Who owns the mill? | Who owned the mill?
   Who is a doctor? | Who has a doctor?
@@ -114,4 +120,19 @@ test('a deed and a question about the moment are never answered from memory', ()
     'Wer hat bezahlt?',
   ];
   expect([...fleeting, ...lasting].filter(isLasting)).toEqual(lasting);
+});
+
+test('of questions that no rule was written for, no near miss is taken for the same', () => {
+  const rows = readFileSync(new URL('../data/questions.txt', import.meta.url), 'utf8')
+    .split('\n')
+    .map((line) => line.split(' | '))
+    .filter((row) => row.length === 3);
+  const hits = (column: number) =>
+    rows.filter((row, at) => {
+      const [first, second, hasFiles] = [row[0]!, row[column]!, at < rows.length / 2];
+      const isKept = [first, second].every((one) => describeFleeting(one, hasFiles) === undefined);
+      return isKept && matchQuestions(readQuestion(first), readQuestion(second, hasFiles), synonyms);
+    });
+  console.log(`Remembered: ${hits(1).length} of ${rows.length} rewordings, ${hits(2).length} near misses.`);
+  expect(hits(2)).toEqual([]);
 });
