@@ -6,7 +6,7 @@ import { type Agent, type AttachedAgent, sha256 } from '../connection/index.ts';
 export interface Maker {
   readonly did: string;
   readonly name: string;
-  /** A digest of what it says it can do, and of the versions that it names. */
+  /** A digest of what it says it can do, then one of the versions that it names. */
   readonly edition: string;
 }
 
@@ -20,7 +20,8 @@ export async function describeEdit(agent: Agent, makers: readonly Maker[]): Prom
   if (makers.length === 0) return undefined;
   const now = await agent.listAgents(makers.map(({ did }) => did as Did));
   const editions = new Map(now.flatMap(readMaker).map(({ did, edition }) => [did, edition]));
-  const edited = makers.find(({ did, edition }) => (editions.get(did) ?? edition) !== edition);
+  // An older node tells no versions: there only the capabilities are compared.
+  const edited = makers.find(({ did, edition }) => !edition.startsWith(editions.get(did) ?? ''));
   if (edited !== undefined) return `${edited.name} has been edited`;
   const away = makers.filter(({ did }) => !now.some((one) => one.did === did && one.isOnline));
   if (away.length === 0) return undefined;
@@ -32,6 +33,10 @@ export async function describeEdit(agent: Agent, makers: readonly Maker[]): Prom
 }
 
 function readMaker({ did, name, capabilities, versions = [] }: AttachedAgent): Maker[] {
-  const said = JSON.stringify([capabilities.toSorted(), versions.toSorted()]);
-  return capabilities.length === 0 ? [] : [{ did, name, edition: toHex(sha256(utf8(said))).slice(0, 16) }];
+  const edition = digestOf(capabilities) + digestOf(versions);
+  return capabilities.length === 0 ? [] : [{ did, name, edition }];
+}
+
+function digestOf(texts: readonly string[]): string {
+  return texts.length === 0 ? '' : toHex(sha256(utf8(JSON.stringify(texts.toSorted())))).slice(0, 16);
 }

@@ -55,9 +55,14 @@ export function matchQuestions(
   // Who types no capital at all writes names small too.
   const isCaseFree = [one, other].some(({ text }) => !/\p{Lu}/u.test(text));
   const fold = (word: string) => (isCaseFree && /^\p{Lu}\p{Ll}{2,}$/u.test(word) ? word.toLowerCase() : word);
+  // In "What does inflation cause?" the last word is a verb, and no compound for "the cause of inflation".
+  const [hasLeftVerb, hasRightVerb] = [one, other].map(({ text }) =>
+    /\b(do(?! you know)|does|did)\b/i.test(text),
+  );
   for (const left of one.readings)
     for (const right of other.readings) {
       if (left.terms.length !== right.terms.length || (left.isCompounded && right.isCompounded)) continue;
+      if (hasLeftVerb !== hasRightVerb && (hasLeftVerb ? right : left).isCompounded) continue;
       const exchanged = matchTerms(left.terms, right.terms, rules, fold);
       if (exchanged !== undefined) return exchanged;
     }

@@ -278,10 +278,8 @@ export class DhtIndex
     const { limit, similarityMin, filter } = message;
     const have = new Set(message.have);
     const store = bucket === ownBucket ? this.#own : this.#holder;
-    // What is near by further layers may lie in any bucket, and looking into all costs no message.
-    const isLayered = vector.length > commonOf(this.vectors).dimensions;
     const ranked = store
-      .query({ bucket: isLayered ? undefined : bucket, vector, limit, similarityMin, have, filter }, atMs)
+      .query({ bucket: this.#scopeOf(bucket!, vector), vector, limit, similarityMin, have, filter }, atMs)
       .filter(
         ({ entry: { capability } }) => bucket !== ownBucket || this.#attached.has(capability.body.agent),
       );
@@ -292,6 +290,11 @@ export class DhtIndex
     const isFull = this.#holder.isFull(bucket!);
     const answer = { kind: 'ranked' as const, request: message.request, records, isFull };
     return [{ type: 'send-index-message', to: from, message: answer }];
+  }
+
+  /** What is near by further layers may lie in any bucket, and looking into all that are held costs no message. */
+  #scopeOf(bucket: string, vector: Int8Array): string | undefined {
+    return bucket !== ownBucket && vector.length > commonOf(this.vectors).dimensions ? undefined : bucket;
   }
 
   #answerProbe(from: NodeId, message: IndexMessageOf<'probe'>): readonly DhtIndexEffect[] {
@@ -344,7 +347,7 @@ export class DhtIndex
   /** What this node can add to an answer without asking anybody. */
   ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[] {
     const wanted = { vector, limit: 100, similarityMin: 0, have: new Set<string>(), filter: query.filter };
-    const kept = this.#holder.query({ ...wanted, bucket }, nowMs);
+    const kept = this.#holder.query({ ...wanted, bucket: this.#scopeOf(bucket, vector) }, nowMs);
     const own = this.#own.query({ ...wanted, bucket: ownBucket }, nowMs);
     return [...kept, ...own].map(({ entry }) => entry);
   }

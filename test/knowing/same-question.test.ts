@@ -80,6 +80,7 @@ test.each(
   Which country has the most mountains? | Which country has the highest mountains?
   List the sales | What are the total sales?
   How do I sort a list in Python? | How do I sort in Python?
+  What are the causes of inflation? | What does inflation cause?
   Who paid? | Who was paid?
   Who owns the mill? | Who owned the mill?
   Who is a doctor? | Who has a doctor?
