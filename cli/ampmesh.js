@@ -11,6 +11,11 @@ const [major, minor] = process.versions.node.split('.').map(Number);
 if (major < 22 || (major === 22 && minor < 18)) {
   await handOver();
 }
+if (process.env.AMPMESH_HANDED_OVER_BY === String(process.ppid)) {
+  // `kill -9` of the process that the user started ends this one in the same way.
+  process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+  process.channel?.unref();
+}
 module.enableCompileCache?.();
 // A clone has the source; the published package what was built from it, with a copy of this file beside it.
 const places = ['./main.ts', './main.js', '../dist/cli/main.js'].map(
@@ -31,7 +36,10 @@ async function handOver() {
   const self = fileURLToPath(import.meta.url);
   const flags = readFileSync(self, 'utf8').split('\n')[0].match(/--\S+/g);
   const { spawn } = await import('node:child_process');
-  const child = spawn(own, [...flags, self, ...process.argv.slice(2)], { stdio: 'inherit' });
+  const child = spawn(own, [...flags, self, ...process.argv.slice(2)], {
+    stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+    env: { ...process.env, AMPMESH_HANDED_OVER_BY: String(process.pid) },
+  });
   process.title = 'ampmesh';
   process.on('SIGTERM', () => child.kill('SIGTERM'));
   // A terminal sends Ctrl-C to both processes itself.
