@@ -15,6 +15,7 @@ if (process.env.AMPMESH_HANDED_OVER_BY === String(process.ppid)) {
   // `kill -9` of the process that the user started ends this one in the same way.
   process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
   process.channel?.unref();
+  delete process.env.AMPMESH_HANDED_OVER_BY;
 }
 module.enableCompileCache?.();
 // A clone has the source; the published package what was built from it, with a copy of this file beside it.
