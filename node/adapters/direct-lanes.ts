@@ -74,6 +74,7 @@ interface Lane {
   queuedBytes: number;
   stream: Stream | undefined;
   opening: AbortController | undefined;
+  cancelTimeout?: () => void;
   failureCount: number;
   retryAtMs: number;
   usedAtMs: number;
@@ -154,9 +155,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
   async function open(lane: Lane): Promise<void> {
     const controller = new AbortController();
     lane.opening = controller;
-    const cancelTimeout = clock.setTimer(clock.nowMs() + init.dialTimeoutMs, () =>
-      controller.abort(new Error('dial-timeout')),
-    );
+    limitOpening(lane);
     try {
       const stream = await openStream(lane.to, controller.signal);
       if (isStopped || controller.signal.aborted) stream.abort(new Error('stopped'));
@@ -169,10 +168,17 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
       backOff(lane);
       failQueue(lane, 'unreachable');
     } finally {
-      cancelTimeout();
+      lane.cancelTimeout?.();
       lane.opening = undefined;
     }
     if (lane.stream !== undefined) pump(lane);
+  }
+
+  function limitOpening(lane: Lane): void {
+    lane.cancelTimeout?.();
+    lane.cancelTimeout = clock.setTimer(clock.nowMs() + init.dialTimeoutMs, () =>
+      lane.opening?.abort(new Error('dial-timeout')),
+    );
   }
 
   function attach(lane: Lane, stream: Stream): void {
@@ -329,6 +335,8 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
     wake(node) {
       const lane = lanes.get(node);
       if (lane === undefined) return;
+      // The dial may have used up nearly all the time, and letters are sent again just now.
+      if (lane.opening !== undefined) limitOpening(lane);
       lane.retryAtMs = 0;
       lane.failureCount = 0;
     },

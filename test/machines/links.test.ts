@@ -1,12 +1,14 @@
 /** What goes wrong between nodes on real networks, each on loopback. The nodes' clock runs fast, so that minutes pass in seconds. */
 import { multiaddr } from '@multiformats/multiaddr';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { createDirectLanes } from '../../node/adapters/direct-lanes.ts';
 import {
   createLibp2pTransport,
   createSecureRng,
   createSystemClock,
   type Libp2pTransportInit,
 } from '../../node/adapters/index.ts';
+import type { NodeId } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
 import type { Clock, TransportEvent } from '../../protocol/ports.ts';
 import { createSimDisk } from '../../sim/shell/index.ts';
@@ -105,6 +107,19 @@ test('a message that waits for a dial leaves as soon as the other node calls', a
   expect(b.lags?.().get(a.self)).toBeGreaterThan(5_000);
   await a.dial(b.at(b.port));
   await until(() => a.count('direct') === 1);
+});
+
+test('a stream has its full time to open after a long dial', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const openStream = vi.fn((_to: NodeId, _signal: AbortSignal) => new Promise<never>(() => undefined));
+  const parts = { clock: createSystemClock(), rng, openStream, onDirect: vi.fn(), onSendFailed: vi.fn() };
+  const lanes = createDirectLanes(parts, { dialTimeoutMs: 15_000 });
+  const hasEndedAfter = (ms: number) => vi.advanceTimersByTime(ms) && openStream.mock.lastCall![1].aborted;
+  lanes.send('far' as NodeId, utf8('waits'));
+  expect(hasEndedAfter(14_000)).toBe(false);
+  lanes.wake('far' as NodeId);
+  expect([hasEndedAfter(14_000), hasEndedAfter(2_000)]).toEqual([false, true]);
 });
 
 test('a dial under way takes a way that a neighbour tells of', async () => {

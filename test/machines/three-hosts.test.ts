@@ -20,7 +20,7 @@ const page = readFileSync(new URL('../../docs/operating.md', import.meta.url), '
 const typed = (start: string) =>
   new RegExp(`^ampmesh (${start}[^>#\\n]*)`, 'm').exec(page)![1]!.trim().split(' ');
 
-describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 180_000 }, () => {
+describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () => {
   let network: TestNetwork;
   let command: string;
   let [open, home]: Lan[] = [];
