@@ -75,6 +75,19 @@ describe('a holder', () => {
     expect(put(store, 2, 'flights')).toBe('taken');
   });
 
+  test('asked for no bucket, answers from all, with the latest record of each capability once', () => {
+    const store = new HolderStore(dhtDefaults);
+    put(store, 1, 'flights', { seq: 2 }, 'a');
+    put(store, 1, 'flights', { seq: 1 }, 'b');
+    put(store, 2, 'flights', { seq: 3 }, 'c');
+    const vector = vectors.quantize(vectors.embed('flights'));
+    const found = store.query(
+      { bucket: undefined, vector, limit: 5, similarityMin: 0, have: new Set() },
+      fakeNowMs,
+    );
+    expect(found.map(({ entry }) => entry.capability.body.seq).sort()).toEqual([2, 3]);
+  });
+
   test('is bounded by bucket, by agent, by node and in all', () => {
     const sameNode = { node: standInDid(7, 'node') };
     const byAgent = new HolderStore({ ...dhtDefaults, agentRecordsMax: 2 });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { estimatePromise } from './estimate-promise.ts';
 import {
   askerWeightMax,
   baselineCount,
@@ -201,4 +202,18 @@ describe('the group watch', () => {
     expect(look(0.4)).toMatchObject([{ type: 'raise-concern', kind: 'standstill' }]);
     expect(look(1)).toMatchObject([{ reason: 'all-well' }]);
   });
+});
+
+it('stays with a middling agent only where others do no better, and gives a newcomer its turn', () => {
+  const none = { good: 0, bad: 0 };
+  const stays = (here: typeof none, anywhere: typeof none) => {
+    const [known, stranger] = estimatePromise([
+      { here, anywhere },
+      { here: none, anywhere: none },
+    ]);
+    return known! > stranger!;
+  };
+  expect(stays({ good: 6, bad: 4 }, { good: 30, bad: 70 })).toBe(true);
+  expect(stays({ good: 6, bad: 4 }, { good: 90, bad: 10 })).toBe(false);
+  expect(stays({ good: 36, bad: 4 }, { good: 36, bad: 4 })).toBe(false);
 });
