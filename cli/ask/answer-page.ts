@@ -5,7 +5,9 @@ import {
   type JobResult,
   printable,
   printableLine,
+  type RecalledResult,
 } from '../../client/index.ts';
+import { describeRemembered } from '../knowing/remembering.ts';
 import { linkTo } from './relink.ts';
 
 export interface AnswerPageInit {
@@ -15,7 +17,7 @@ export interface AnswerPageInit {
 }
 
 export function writeAnswerPage(
-  result: JobResult,
+  result: RecalledResult,
   answer: JobAnswer,
   { placesOf, lost }: AnswerPageInit,
 ): string {
@@ -25,9 +27,13 @@ export function writeAnswerPage(
     const files = [...(placesOf.get(part.contribution.id)?.values() ?? [])];
     return describePart(result, part, files);
   });
+  // Indented, so that a question or a claim stays text.
+  const source = describeRemembered(result).map((line) => `    ${printableLine(line, 700)}`);
+  const madeAt = result.remembered && new Date(result.remembered.at).toUTCString();
   const sections = [
     answer.text || 'Nobody contributed anything.',
     ...(open.length === 0 ? [] : ['---\n\n# What stayed open', open.map((one) => `- ${one}`).join('\n')]),
+    ...(madeAt === undefined ? [] : [`---\n\n# Worked out earlier: ${madeAt}`, source.join('\n')]),
     ...(who.length === 0 ? [] : ['---\n\n# Who contributed', who.join('\n')]),
     ...(rest.length === 0 ? [] : ['---\n\n# What else was said']),
     ...rest.map((part) => `## ${part.title}\n\n${part.text}`),

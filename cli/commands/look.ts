@@ -291,6 +291,8 @@ async function discover(
           printableLine(hit.record.text, 60),
         ]),
       );
+      if (part.hits.length > 0 && part.hits.every((hit) => (hit.factors.similarity as number) < 0.2))
+        note('Nobody fits well: a similarity below 0.2 is often chance. Try other words.');
     }
     const { via, nodesAskedCount, isMaybeIncomplete, reasons } = found.explain as {
       via: string;

@@ -86,6 +86,9 @@ async function showStanding(agent: Agent, flags: Flags, id: string): Promise<voi
   print(id);
   note(
     `Status: ${entity.status}.${entity.lacks === undefined ? '' : ` To be a fact it needs ${entity.lacks}.`}`,
+    ...(entity.lacks?.includes('another node')
+      ? ['In a mesh of one node, start it with --independence model.']
+      : []),
   );
 }
 

@@ -30,6 +30,7 @@ export async function askRemembering(agent: Agent, key: AgentKey, init: RecallIn
     ...init,
     answers,
     synonyms: openSynonyms(),
+    sharerName: (process.env.USER ?? process.env.USERNAME)?.slice(0, 64),
     onNote: (note) => init.onProblem?.(note),
   });
   await noteAsked(agent, key, init, result);
@@ -67,7 +68,7 @@ export function findAsked(job = 'last'): AskedJob | undefined {
 /** Source, age and who verified it; or why the memory was of no use. */
 export function describeRemembered({ id, remembered, notRemembered }: RecalledResult): readonly string[] {
   if (remembered === undefined) return notRemembered === undefined ? [] : [`Memory: ${notRemembered}.`];
-  const { question, at, verifiedBy, restsOn, sharedBy } = remembered;
+  const { question, at, verifiedBy, restsOn, sharedBy, sharerName, madeBy = [] } = remembered;
   const seconds = Math.max(0, Math.round((Date.now() - at) / 1_000));
   const age =
     seconds < 120
@@ -77,8 +78,12 @@ export function describeRemembered({ id, remembered, notRemembered }: RecalledRe
         : `${Math.round(seconds / 3_600)} h`;
   return [
     `Remembered from ${sharedBy === undefined ? 'your' : 'the'} job ${remembered.job ?? id} of ${age} ago: "${question.slice(0, 200)}"`,
-    ...(sharedBy === undefined ? [] : [`Shared by ${sharedBy}.`]),
-    ...restsOn.map((one) => `It rests on "${one.text}"`),
+    ...(sharedBy === undefined
+      ? []
+      : [
+          `Shared by ${sharerName ?? 'somebody'}${madeBy.length > 0 ? ` and made by ${madeBy.join(', ')}` : ''}, by the word of ${sharedBy}.`,
+        ]),
+    ...restsOn.map((one) => `Its team was given as known: "${one.text}"`),
     `Verified by ${verifiedBy.join(', ') || 'nobody'}. --fresh works it out anew.`,
   ];
 }

@@ -262,7 +262,7 @@ async function nobodyOffered(
       : `, or none can read ${files.map((file) => file.name).join(', ')}`;
   return new AmpError(
     'AMP-1406',
-    `No agent${having} offers to help with that${unread}. ${[...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.`,
+    `No agent${having} offers to help with that${unread}. ${[...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}`,
     { nearest, troubles, startable },
   );
 }

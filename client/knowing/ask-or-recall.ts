@@ -6,7 +6,7 @@ import { openMemory } from '../memory/index.ts';
 import { findEarlier, listSameOwn, type RecallInit } from './find-earlier.ts';
 import { forgetOwn, type KeptAnswer, type Remembered, saveOwn, share, topicOfAsk } from './kept-answers.ts';
 import { findKnown, type GivenClaim } from './known-claims.ts';
-import { describeFleeting } from './lasting.ts';
+import { describeFleeting, isAboutAsker } from './lasting.ts';
 import { listMakers, type Maker } from './makers.ts';
 import { recordJob } from './record-job.ts';
 
@@ -134,8 +134,13 @@ async function save(agent: Agent, init: RecallInit, kept: KeptAnswer): Promise<v
   const topic = topicOfAsk(agent, init);
   if (init.answers !== undefined) saveOwn(init.answers, topic, kept);
   if (init.isShared !== true) return;
+  if (isAboutAsker(kept.question))
+    throw new AmpError(
+      'AMP-2402',
+      'The answer is not shared: "I", "me" and "my" mean somebody else to a colleague. Name the person.',
+    );
   const memory = openMemory(agent, init.memory ?? 'commons');
-  const entity = await share(memory, topic, kept);
+  const entity = await share(memory, topic, { ...kept, sharerName: init.sharerName });
   if (init.answers !== undefined) saveOwn(init.answers, topic, { ...kept, entity });
   init.onNote?.(`shared the answer in ${memory.space}`);
 }

@@ -11,9 +11,11 @@ import {
   topicOfAsk,
 } from './kept-answers.ts';
 import { describeChange, findKnown } from './known-claims.ts';
+import { isAboutAsker } from './lasting.ts';
 import { describeEdit } from './makers.ts';
 import { matchQuestions, readQuestion } from './same-question.ts';
 import { listBases, type Synonyms } from './same-word.ts';
+import { describeSimilar } from './similar-question.ts';
 
 export interface RecallInit extends AskInit {
   /** Where this asker's own answers are kept; give each person a store of their own. @default nowhere */
@@ -26,6 +28,8 @@ export interface RecallInit extends AskInit {
   readonly isFresh?: boolean;
   /** Write question and answer into that memory, for all who read it. */
   readonly isShared?: boolean;
+  /** The name under which it is shared. */
+  readonly sharerName?: string | undefined;
   /** An older answer is not given again. @default a day */
   readonly ageMsMax?: number;
   /** What is given to the team, and why an earlier answer was not taken, in words. */
@@ -47,10 +51,22 @@ export async function findEarlier(
   const match = (question: string) => matchQuestions(readQuestion(question), asked, init.synonyms);
   const own = listSameOwn(topic, init);
   const shared = await findShared(memory, topic, init.query, fromMs);
-  const kept = [own, shared.filter(({ question }) => match(question))]
+  const others = isAboutAsker(init.query) ? [] : shared.filter(({ question }) => !isAboutAsker(question));
+  const kept = [own, others.filter(({ question }) => match(question))]
     .flatMap((some) => some.toSorted((a, b) => b.at - a.at))
     .find(({ at }) => at >= fromMs);
-  if (kept === undefined) return own.length > 0 ? 'the earlier answer is too old' : undefined;
+  if (kept === undefined) {
+    if (own.length > 0) return 'the earlier answer is too old';
+    const { answers } = init;
+    const questions = others.map(({ question }) => question);
+    const isKept = (one: string) =>
+      questions.includes(one) || ((answers && loadOwn(answers, topic, one))?.at ?? -1) >= fromMs;
+    return describeSimilar(
+      init.query,
+      [...(answers ? listOwnQuestions(answers, topic) : []), ...questions],
+      isKept,
+    );
+  }
   const isWithdrawn = kept.entity !== undefined && !shared.some((one) => one.entity === kept.entity);
   const doubt = isWithdrawn
     ? 'it was retracted or disputed'

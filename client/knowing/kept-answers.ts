@@ -31,6 +31,9 @@ export interface Remembered {
   readonly entity?: string;
   /** Whose word it is, when it is not from the asker's own store. */
   readonly sharedBy?: string;
+  /** What the sharer calls itself, and which agents it says made the answer. Neither is proven. */
+  readonly sharerName?: string | undefined;
+  readonly madeBy?: readonly string[];
 }
 
 export interface KeptAnswer extends Remembered {
@@ -93,6 +96,7 @@ const sharedSchema = z.object({
   job: f.messageId,
   space: f.spaceId,
   answer: z.string(),
+  sharerName: f.line.optional(),
   files: z.array(z.object({ sha256: f.sha256, bytes: f.count, mediaType: f.line, name: f.line })),
   makers: z.array(z.object({ did: f.did, name: z.string(), edition: z.string() })),
   restsOn: z.array(z.object({ id: z.string(), text: z.string(), status: z.string() })),
@@ -102,11 +106,19 @@ const sharedSchema = z.object({
 export async function share(
   memory: Memory,
   topic: string,
-  { question, makers, restsOn, result, at }: KeptAnswer,
+  { question, makers, sharerName, restsOn, result, at }: KeptAnswer,
 ): Promise<string> {
   const { text, parts } = composeAnswer(result);
   const files = parts.flatMap((part) => (part.isInAnswer ? part.contribution.attachments : []));
-  const value = { job: result.id, space: result.space, answer: text, files, restsOn, makers };
+  const value = {
+    job: result.id,
+    space: result.space,
+    answer: text,
+    files,
+    restsOn,
+    makers,
+    ...(sharerName && { sharerName }),
+  };
   if (utf8(JSON.stringify([question, value])).length > sharedBytesMax)
     throw new AmpError(
       'AMP-2402',
@@ -150,7 +162,7 @@ export async function findShared(
 function readShared({ id, author, at, body, attestations, support }: Known): KeptAnswer[] {
   const read = sharedSchema.safeParse(body.value);
   if (!read.success || body.predicate?.startsWith(predicatePrefix) !== true) return [];
-  const { job, space, answer, files, restsOn, makers } = read.data;
+  const { job, space, answer, files, restsOn, makers, sharerName } = read.data;
   const deliverable: Contribution = {
     id: job,
     author: author as Did,
@@ -197,6 +209,8 @@ function readShared({ id, author, at, body, attestations, support }: Known): Kep
       result,
       entity: id,
       sharedBy: author,
+      sharerName,
+      madeBy: makers.map(({ name }) => name),
       verifiedBy: supporters.map((one) => one.author),
     },
   ];

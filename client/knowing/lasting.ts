@@ -41,3 +41,10 @@ export function describeFleeting(question: string, hasFiles = false): string | u
   if (asksPlainly || inquiry.test(question)) return undefined;
   return 'it may ask for something to be done; put it as a question to have it remembered';
 }
+
+/** "Who reports to me?" is another question for each who asks it; "tell me" and "how do I" are not. */
+export function isAboutAsker(question: string): boolean {
+  const idioms =
+    /\b((tell|show|give|let|explain to) me|how (do|can|should|would) i)\b|^i(['’]d| would| want| need| wonder)\b/gi;
+  return /\b(i|me|my|mine|myself)\b/i.test(question.replace(idioms, ''));
+}

@@ -52,9 +52,12 @@ export function matchQuestions(
       ),
     hasDid: /\bdid\b/i.test(one.text) !== /\bdid\b/i.test(other.text),
   };
-  // Who types no capital at all writes names small too.
+  // Who types no capital at all writes names small too. Units keep their case: mW and MW, Mb and MB.
   const isCaseFree = [one, other].some(({ text }) => !/\p{Lu}/u.test(text));
-  const fold = (word: string) => (isCaseFree && /^\p{Lu}\p{Ll}{2,}$/u.test(word) ? word.toLowerCase() : word);
+  const fold = (word: string) =>
+    (isCaseFree || /^[A-Z]{3,}$/.test(word)) && !/^\d*([MP].|M(Wh|Hz|Pa)|.B(ps|\/s)?)$|\./.test(word)
+      ? word.toLowerCase()
+      : word;
   // In "What does inflation cause?" the last word is a verb, and no compound for "the cause of inflation".
   const [hasLeftVerb, hasRightVerb] = [one, other].map(({ text }) =>
     /\b(do(?! you know)|does|did)\b/i.test(text),

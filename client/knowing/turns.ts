@@ -1,4 +1,6 @@
 /** Turns of an English sentence that ask the same. They work on its terms (`wordings.ts`), joined by spaces. */
+
+import { pastForms } from './same-word.ts';
 import { joints } from './wordings.ts';
 
 const word = `(?!(?:${joints.join('|')})(?= |$))[^ ]+`;
@@ -6,8 +8,10 @@ const shorthands: Readonly<Record<string, string>> = {
   NOUN: `(${word}(?: ${word}){0,3})`,
   WORD: `(${word})`,
   SUM: '(average|total|median|maximum|minimum)',
+  DONE: `([a-z]+ed|${[...pastForms.keys()].join('|')})`,
   MONEY: '((?:total )?(?:revenue|profit|sales|income|turnover|money))',
-  FIGURE: '(revenue|profit|sales|income|price|value|amount|salary|score|total|average|number|units)',
+  FIGURE:
+    '(revenue|profit|sales|income|price|value|amount|salary|score|total|average|number|units|costs?|margin|churn|spend|rate)',
   EARN: '(?:makes?|made|generate[sd]?|earn(?:s|ed)?|brings? in|brought in)',
   MOST: '(maximum|minimum|[a-z]+est)',
 };
@@ -53,8 +57,21 @@ const turnLines = `
   ^(where .+) (?:located|situated)$ → $1
   ^causes? of (.+) → causes $1
   ^NOUN be caused by$ → causes $1
-  ^by who be NOUN WORD$ → who $2 $1
-  ^who be NOUN WORD by$ → who $2 $1
+  ^by who be NOUN DONE → who $2~ $1
+  ^who be NOUN DONE by$ → who $2~ $1
+  ^how be NOUN DONE → how-to $2~ $1
+  ^(how-much|how-many|how|when|where|why|yes/no if) be NOUN DONE by NOUN → $1 $4 $3~ $2
+  ^((?:how-many |how-much )?)NOUN be DONE by NOUN → $1$2 $4 $3~
+  ^((?:how-many )?)NOUN who (?!we )(.+) → $1$2 $3
+  ^(how-many WORD) with DONE(?=$| (?:in|their|since)) → $1 $3
+  ^how-many (?:employees|people|staff) (?:work in|in|of) NOUN$ → headcount of $1
+  ^NOUN headcount$ → headcount of $1
+  ^(?:caused?|causes) NOUN to WORD → why $1 $2~
+  ^(?:reasons? for|cause of|caused) (fall|drop|decline|decrease|rise|increase) (?:in|of) NOUN → why $2 $1~
+  ^how long NOUN take((?: .+)?) average$ → average $1 time$2
+  ^in WORD be (most|least) → $1 with $2
+  ^yes/no if NOUN with (?:any )?outliers$ → outliers in $1
+  ^NOUN be (from|older|younger) → $1 $2
   ^who be (?:author|writer) of (.+) → who wrote $1
   ^who be (invent|found|paint|compos|direct|design|discover|creat)[eo]r of (.+) → who $1ed $2
   ^who be (own|lead|manage|maintain)e?r of (.+) → who $1s $2
@@ -100,6 +117,8 @@ const trimLines = `
   (.+) (?:in|of|about|for|from) this-data(?=$| (?:per|by|be|with)) → $1
   ^yes/no if (?:this-data|we) with (.+) → yes/no if be $1
   ^(yes/no if be) any (.+) → $1 $2
+  FIGURE go up → $1 rise
+  FIGURE go down → $1 fall
   how-many different → how-many distinct
   (?:most|largest|greatest|top|peak) FIGURE → maximum $1
   (?:least|smallest) FIGURE → minimum $1

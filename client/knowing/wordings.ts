@@ -67,9 +67,12 @@ const lines = `
   before: prior to, earlier than
   after: later than
   in: during
-  buy: purchase
-  bought: purchased
-  fix: repair, mend
+  we: us
+  responsible for: in charge of
+  Q1: q1, the first quarter
+  Q2: q2, the second quarter
+  Q3: q3, the third quarter
+  Q4: q4, the fourth quarter
   end: finish
   remove: get rid of
   percent: per cent, %

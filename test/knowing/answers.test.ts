@@ -107,7 +107,7 @@ test.concurrent('another gets an answer only once it is shared, and no longer wh
   await expect(ask(ann, query, { answers, isShared: true, isPrivate: true })).rejects.toThrow('AMP-2402');
   await ask(ann, query, { answers, isShared: true });
   const shared = await ask(bob, query);
-  expect(shared.remembered).toMatchObject({ sharedBy: ann.did, verifiedBy: [] });
+  expect(shared.remembered).toMatchObject({ sharedBy: ann.did, madeBy: ['sailor'], verifiedBy: [] });
   expect(composeAnswer(shared)).toMatchObject({ text: composeAnswer(first).text, open: [] });
   await rateAnswer(bob, shared, 0, { query });
   expect((await ask(await mesh.attach(0, 'ann'), query, { answers })).remembered).toBeUndefined();
@@ -157,7 +157,7 @@ test.concurrent('at the command line: remembered with its source, rated bad, and
   expect(again.text).toMatch(
     /Remembered from your job .* s ago: "How do I tune a piano\?"\s+Verified by nobody/,
   );
-  expect(readFileSync(join(out, 'answer.md'), 'utf8')).toContain('boaster knows');
+  expect(readFileSync(join(out, 'answer.md'), 'utf8')).toMatch(/boaster knows[\s\S]*Remembered from/);
   expect((await run('rate', 'bad')).text).toContain('forgotten');
   expect((await run('ask', 'How do I tune a piano?', '--out', out)).text).toContain('master knows');
 }, 90_000);

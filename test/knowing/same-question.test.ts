@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { describeFleeting } from '../../client/knowing/lasting.ts';
+import { describeFleeting, isAboutAsker } from '../../client/knowing/lasting.ts';
 import { matchQuestions, readQuestion } from '../../client/knowing/same-question.ts';
+import { describeSimilar } from '../../client/knowing/similar-question.ts';
 import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 
 const synonyms = openSynonyms();
@@ -26,6 +27,12 @@ test.each(
   Which region sells the most? | What region has the highest sales?
   Draw a chart of revenue per month | Plot revenue by month
   Convert 5 miles to km | What is 5 miles in kilometres?
+  Why did revenue fall in 2025? | What caused the drop in revenue in 2025?
+  How do we calculate retention? | How is retention calculated?
+  How much do suppliers owe us? | How much are we owed by suppliers?
+  Which orders did Ann approve? | Which orders were approved by Ann?
+  How many customers cancelled? | What is the number of customers who canceled?
+  What was the VAT in the EU in Q3? | what was the vat in the eu in q3
   Who wrote Hamlet? | Who is the author of Hamlet?
   How tall is the Eiffel Tower? | What's the Eiffel Tower's height?
   How much does a bike cost? | What is the price of a bicycle?
@@ -81,6 +88,10 @@ test.each(
   List the sales | What are the total sales?
   How do I sort a list in Python? | How do I sort in Python?
   What are the causes of inflation? | What does inflation cause?
+  How much do we owe suppliers? | How much are we owed by suppliers?
+  Which firms paid Ann? | Which firms were paid by Ann?
+  Why did revenue fall? | Why did revenue rise?
+  convert 5 mw to hp | Convert 5 MW to hp
   Who paid? | Who was paid?
   Who owns the mill? | Who owned the mill?
   Who is a doctor? | Who has a doctor?
@@ -136,4 +147,15 @@ test('of questions that no rule was written for, no near miss is taken for the s
     });
   console.log(`Remembered: ${hits(1).length} of ${rows.length} rewordings, ${hits(2).length} near misses.`);
   expect(hits(2)).toEqual([]);
+});
+
+test('a similar question is named, and one about the asker is told from a polite one', () => {
+  const earlier = ['Who tunes pianos?', 'Why did revenue fall in May?'];
+  expect(describeSimilar('What hurt revenue in May?', earlier, () => true)).toContain(earlier[1]);
+  expect(describeSimilar('Why did the boat sink?', earlier, () => true)).toBeUndefined();
+  expect(['Who reports to me?', 'Tell me how do I bake', 'Show me my pay'].map(isAboutAsker)).toEqual([
+    true,
+    false,
+    true,
+  ]);
 });
