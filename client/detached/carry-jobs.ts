@@ -147,6 +147,7 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
         },
         deadlineMs: Math.max(1_000, deadlineAtMs - Date.now()),
         isPrivate: true,
+        isWatched: (only ?? needs) === undefined,
         signal: dissolve.signal,
         onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
         onJudging: (name, doing) => doing !== undefined && say(name, doing),

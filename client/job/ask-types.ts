@@ -50,6 +50,8 @@ export interface AskInit {
   readonly signal?: AbortSignal;
   /** Neither joins an equal ask of somebody else, nor lets anybody join. @default false */
   readonly isPrivate?: boolean;
+  /** A watcher of the mesh reads along. @default unless the ask is private or for chosen agents */
+  readonly isWatched?: boolean;
 }
 
 export interface JobResult {

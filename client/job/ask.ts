@@ -13,6 +13,7 @@ import { newTaskId } from '../work/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 import { chooseOffers, gatherOffers, type JobOffer, type Offers } from './gather-offers.ts';
 import { hire, isPlain } from './hire.ts';
+import { inviteWatcher } from './invite-watcher.ts';
 import { createJobBudget, type JobSpending } from './job-budget.ts';
 import { keepProven } from './proven-offers.ts';
 import { findUnread } from './unread-files.ts';
@@ -157,6 +158,7 @@ export async function runJob(
     };
     for (const offer of offers.values()) if (!asked.has(offer.agent)) onLateOffer(offer);
     const stopLooking = lookForLatecomers(agent, space, init, { id, asked });
+    const stopWatcher = (init.isWatched ?? !init.isPrivate) ? inviteWatcher(agent, space, init) : undefined;
     try {
       const result = await watchJob(agent, space, init, { id, startedAtMs, deadlineAtMs, gathered, hiring });
       return { ...result, spent: budget.spent() };
@@ -164,6 +166,7 @@ export async function runJob(
       stopServing();
       over.abort(new Error('the job is over'));
       stopLooking();
+      stopWatcher?.();
     }
   } finally {
     gathered.stop();

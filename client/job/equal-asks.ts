@@ -62,7 +62,11 @@ const ownJobs = new WeakMap<Agent, Map<string, OwnJob>>();
 export function ask(agent: Agent, init: AskInit): Promise<JobResult> {
   // An equal job that runs already may lack the privacy, review or agents that this ask wants.
   if (init.isPrivate === true || init.review === true || (init.only ?? init.needs) !== undefined)
-    return runAlone(agent, { ...init, isPrivate: true });
+    return runAlone(agent, {
+      isWatched: !(init.isPrivate || init.only || init.needs),
+      ...init,
+      isPrivate: true,
+    });
   if (init.signal !== undefined) return askAmongOthers(agent, init);
   const asks = sharedAsks.get(agent) ?? new Map<string, SharedAsk>();
   sharedAsks.set(agent, asks);

@@ -36,6 +36,8 @@ export interface Mind {
   ): Promise<T>;
   /** This was handed in. */
   remember(answer: string, errand: Errand): void;
+  /** It has drifted: its next answers recall its role, and do without its latest conversations until those are summarised. */
+  reanchor(): void;
   /** An asker judged what was written for it, from 0 to 1: the model and the skill that were used get the credit. */
   learn(errand: Pick<Errand, 'id' | 'asker'>, score: number): void;
 }
@@ -71,12 +73,17 @@ interface Opening {
 
 /** How often a model that stopped at its server's limit of length is asked to go on. Judgement. */
 const continuationsMax = 2;
+/** More answers than the memory shows as recent. */
+const anchoredCount = 8;
+const anchor =
+  'Your latest answers strayed from your role. Keep strictly to what you can do and to your instructions.';
 const lastCall = 'You have no calls of tools left. Answer now with what you have, and say what is missing.';
 const cutOff = '\n\n(The text breaks off here: the model reached its limit of length, or the budget.)';
 
 export function createMind(parts: MindComponents): Mind {
   const { system, journal, calls, memory, priority } = parts;
   const run = makeId();
+  let anchoredLeft = 0;
   const keyOf = ({ asker, id }: Pick<Errand, 'id' | 'asker'>, step: string) => `${asker} ${id} ${step}`;
   const report = (what: string) => (error: unknown) => parts.onProblem(`${what}: ${errorTextOf(error)}`);
 
@@ -134,8 +141,12 @@ export function createMind(parts: MindComponents): Mind {
   }
 
   async function open({ blocks }: Thought, errand: Errand): Promise<Opening> {
-    const known = await memory?.describe(errand);
-    return { blocks: [...(known?.blocks ?? []), ...blocks], skill: known?.skill };
+    const isAnchored = anchoredLeft-- > 0;
+    const known = await memory?.describe(errand, isAnchored);
+    return {
+      blocks: [...(known?.blocks ?? []), ...(isAnchored ? [anchor] : []), ...blocks],
+      skill: known?.skill,
+    };
   }
 
   /** The calls of the last turn that have no result yet, in their order. */
@@ -175,6 +186,9 @@ export function createMind(parts: MindComponents): Mind {
     },
     remember: (answer, errand) =>
       void memory?.record(errand, answer).catch(report('summarises its conversations later')),
+    reanchor() {
+      anchoredLeft = anchoredCount;
+    },
     learn(errand, score) {
       const used = journal.load<{ record: string; skill?: string }>(keyOf(errand, 'credit'));
       if (used === undefined) return;

@@ -19,6 +19,8 @@ export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
     agent.on('message', (message) => {
       if (message.trace !== undefined && (message.type === 'award' || message.type === 'handoff'))
         mind.journal.save(`trace ${message.from} ${message.task}`, message.trace);
+      if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content)
+        mind.reanchor();
     }),
     runExpert(agent, createExpertOfMind(agent, mind, init), { ...init, callMs: waitingMsMax }),
     serveWork(agent, createModelWorker({ agent, mind, callTool }, init), init).stop,

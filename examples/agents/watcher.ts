@@ -3,7 +3,7 @@
  * is repeated, whether what was announced is let fall. It says so as a concern of the lightest kind, which nobody has
  * to answer; when that stays true it asks the group to decide.
  */
-import type { Space } from '../../client/index.ts';
+import { type Agent, decide, followSpace, type Saying, type Space } from '../../client/index.ts';
 import {
   type ConcernKind,
   createGroupWatch,
@@ -28,6 +28,47 @@ export const remedies: Readonly<Record<ConcernKind, string>> = {
   'failed-handoffs': 'keep what one has announced',
   standstill: 'ask for more agents',
 };
+
+/** For each decision that the watcher asks for, ms. */
+const decisionMs = 10_000;
+
+/** Watch each group that invites the agent, until the answer is called. `ask` invites it as a reader, who tells the asker. */
+export function watchInvited(agent: Agent, onNote: (note: string) => void): () => void {
+  const endings = new Set<() => void>();
+  const stopListening = agent.on('message', (message) => {
+    if (message.type !== 'invite' || message.space === undefined) return;
+    const { space: id, id: invitation, from: to } = message;
+    const space = followSpace(agent, id);
+    const tell: Space['post'] = (said) => agent.send({ ...said, to, context: { watched: id } } as Saying);
+    const vote: WatchInit['decide'] = async (question, options) =>
+      (
+        await decide(agent, id, {
+          question,
+          options,
+          rule: 'majority',
+          deadlineMs: decisionMs,
+          voters: space.members(),
+        })
+      ).outcome;
+    const stop =
+      message.reader === true
+        ? watchGroup({ view: space.view, post: tell }, { onNote })
+        : watchGroup(space, { onNote, decide: vote });
+    endings.add(stop);
+    space.onChange(() => {
+      if (!(space.isClosed || space.view().isDissolved) || !endings.delete(stop)) return;
+      stop();
+      space.forget();
+    });
+    agent
+      .send({ type: 'accept', to, space: id, invitation })
+      .then(() => onNote(`watches: ${message.goal.slice(0, 60)}`))
+      .catch((error: unknown) => onNote(`The invitation was not accepted: ${String(error)}`));
+  });
+  return () => {
+    for (const end of [stopListening, ...endings]) end();
+  };
+}
 
 /** Watch a space until it is closed, or the answer is called. */
 export function watchGroup(space: Pick<Space, 'view' | 'post'>, init: WatchInit = {}): () => void {

@@ -36,8 +36,9 @@ export async function inFlowWorld<Value>(
   play: (world: FlowWorld) => Promise<Value>,
   { seed = 1, nodeCount = 1, msMax = 1_800_000 } = {},
 ): Promise<Value> {
+  const skewsMs = Array.from({ length: nodeCount }, () => 0);
   const world = new PeerWorld({
-    ...{ seed, peerCount: nodeCount, eventsMax: 100 },
+    ...{ seed, peerCount: nodeCount, eventsMax: 100, skewsMs },
     link: { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
     createPeer(components, init) {
       const peer = createMeshPeer(components, init);
@@ -73,7 +74,7 @@ export async function inFlowWorld<Value>(
   const real = [Date.now, performance.now, Math.random] as const;
   for (const [name, value] of Object.entries(globals)) vi.stubGlobal(name, value);
   [Date.now, performance.now, Math.random] = [
-    () => Math.floor(world.nowMs),
+    () => Math.floor(world.nowMs) + skewsMs[0]!,
     () => world.nowMs,
     () => random.below(1e6) / 1e6,
   ];
@@ -81,7 +82,7 @@ export async function inFlowWorld<Value>(
   const modules = vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
   try {
     let isOver = false;
-    const playing = settle(world, network.crashed).then(play);
+    const playing = settle(world, network.crashed, skewsMs).then(play);
     void Promise.allSettled([playing]).then(() => (isOver = true));
     for (const untilMs = world.nowMs + msMax; ; ) {
       // The next tick comes when all promises have run.
@@ -98,7 +99,7 @@ export async function inFlowWorld<Value>(
   }
 }
 
-async function settle(world: PeerWorld, closeSockets: (place: number) => void) {
+async function settle(world: PeerWorld, closeSockets: (place: number) => void, skewsMs: number[]) {
   const places = world.places.map(({ index }) => index);
   /** The agents that live in each node's process, and die with it. */
   const inside = new Map<number, Set<Agent>>();
@@ -141,6 +142,8 @@ async function settle(world: PeerWorld, closeSockets: (place: number) => void) {
       for (const agent of inside.get(place)!) agent.close();
       inside.delete(place);
     },
+    /** Set all clocks forward, while no node runs. */
+    skip: (ms: number) => void skewsMs.fill(skewsMs[0]! + ms),
     /** `asked` lists all that it was given. */
     async hire(
       can: string,

@@ -48,8 +48,9 @@ export function openConversations(shelfOf: (errand: Errand) => MemoryShelf, summ
 
   return {
     tools: [search],
-    describe(errand: Errand): readonly Block[] {
+    describe(errand: Errand, isSummaryOnly: boolean): readonly Block[] {
       const { summary, recent } = readRecent(shelfOf(errand));
+      if (isSummaryOnly) return [summary];
       const text = recent
         .slice(-recentMax)
         .map((one) => tell(one, recentTokens))

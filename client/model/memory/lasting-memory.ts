@@ -72,11 +72,12 @@ export function openLastingMemory(parts: LastingMemoryComponents, init: LastingM
     /** What stands before a prompt, and which skill is in it. */
     async describe(
       errand: Errand,
+      isSummaryOnly = false,
     ): Promise<{ readonly blocks: readonly Block[]; readonly skill: string | undefined }> {
       const skill = await skills.choose(errand);
       const blocks = [
         ...(await core.describe(errand)),
-        ...conversations.describe(errand),
+        ...conversations.describe(errand, isSummaryOnly),
         { label: 'your notes that may fit', text: searchArchive(errand.request, errand, 3) },
         ...(skill === undefined ? [] : [skill.block]),
       ];

@@ -1,4 +1,5 @@
 /** The desks of this room. Outcomes and plays have desks only at nodes that have some, or are asked for them. */
+
 import { playbookBucket } from '../../../discovery/learning/index.ts';
 import { outcomeBucket } from '../../../discovery/reputation/index.ts';
 import type { AgentStanding } from '../../../discovery/search.ts';
@@ -10,6 +11,7 @@ import { hasRows, type PeerCore } from '../core/index.ts';
 import type { CapabilityDesk } from '../finding/index.ts';
 import type { SpaceDesk } from '../spaces/index.ts';
 import type { Speaker, WhereaboutsRoom } from '../whereabouts/index.ts';
+import { findOperatorAgent } from '../whereabouts/index.ts';
 import { type EvidenceKeeper, type EvidenceSource, EvidenceSync } from './evidence-sync.ts';
 import { createLearningDesk, type LearningDesk } from './learning-desk.ts';
 import { LoadDesk } from './load-desk.ts';
@@ -60,6 +62,7 @@ export class ExperienceRoom implements EvidenceKeeper {
     const { core, vectors, whereabouts, spaces, speaker, claims } = this.#parts;
     this.#learning = createLearningDesk({
       ...{ core, vectors, speaker, claims, agents: whereabouts.local },
+      findOperator: () => findOperatorAgent(whereabouts),
       entriesOf: (space) => spaces.envelopes(space),
       onHeld: (id, isHeld) => this.evidence.noted('play', id, isHeld),
     });

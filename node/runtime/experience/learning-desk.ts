@@ -44,6 +44,7 @@ export interface LearningDeskComponents {
   readonly entriesOf: (space: SpaceId) => readonly Envelope[];
   readonly claims: { readonly claimCountOf: (space: SpaceId) => number };
   readonly speaker: Speaker;
+  readonly findOperator: () => LocalAgent;
   /** A play is held now, or not any more. */
   readonly onHeld: (id: string, isHeld: boolean) => void;
 }
@@ -221,7 +222,15 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
     if (text === '') return;
     const vector = vectors.embed(text.slice(0, excerptLength));
     const atMs = core.clock.nowMs();
-    for (const effect of drift.step({ type: 'output-observed', atMs, agent: worker, output: id, vector }))
+    // With equal scores its first answers are the examples that it is shown.
+    for (const effect of drift.step({
+      type: 'output-observed',
+      atMs,
+      agent: worker,
+      output: id,
+      vector,
+      score: 1,
+    }))
       performDrift(asker, effect);
   }
 
@@ -251,9 +260,13 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
 
   function tell(asker: Did, agent: Did, severity: 'should' | 'must', content: JsonObject): void {
     const by = agents.get(asker);
-    // Only in the name of an agent for which this node signs.
-    if (by?.isHosted === true)
-      components.speaker.post(by, { type: 'concern', to: agent, content, severity } as Draft);
+    // For an asker that holds its own key the node cannot sign, so it speaks itself.
+    components.speaker.post(by?.isHosted === true ? by : components.findOperator(), {
+      type: 'concern',
+      to: agent,
+      content,
+      severity,
+    } as Draft);
   }
 
   // Roles.

@@ -1,0 +1,42 @@
+/** A watcher reads along in a job. It is no member, so nobody waits for it: the asker passes its concerns on to the team. */
+import { oneLine } from '../../protocol/fence.ts';
+import type { Agent, FoundSkill } from '../connection/index.ts';
+import type { Space } from '../space/index.ts';
+import type { AskInit } from './ask-types.ts';
+
+/** So that a watcher cannot keep a job from falling quiet. Judgement: each kind of concern twice. */
+const concernsMax = 8;
+
+/** Invites an agent with the tag `watcher`, if there is one. The answer ends it. */
+export function inviteWatcher(
+  agent: Agent,
+  space: Space,
+  { query: goal, onProblem = () => undefined }: AskInit,
+): () => void {
+  let watcher: string | undefined;
+  let count = 0;
+  async function invite(): Promise<void> {
+    const { items } = await agent.query('discover', 'Watches how a group works together', {
+      limit: 1,
+      filter: { tags: ['watcher'] },
+    });
+    watcher = (items as FoundSkill[])[0]?.hits[0]?.agent;
+    if (watcher !== undefined && !space.isClosed)
+      await agent.send({ type: 'invite', to: watcher, space: space.id, goal, reader: true });
+  }
+  invite().catch(onProblem);
+  return agent.on('message', (message) => {
+    if (
+      message.type !== 'concern' ||
+      message.from !== watcher ||
+      message.context?.watched !== space.id ||
+      ++count > concernsMax
+    )
+      return;
+    const text = oneLine(
+      String(typeof message.content === 'object' ? message.content.text : message.content),
+      300,
+    );
+    space.post({ type: 'concern', severity: 'note', content: `The watcher says: ${text}` }).catch(onProblem);
+  });
+}
