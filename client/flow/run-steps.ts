@@ -9,6 +9,8 @@ import { giveTask, phraseTask } from './running/give-task.ts';
 import { type FlowRun, reasonOfStep, type StepRun, stepFailure } from './running/run-context.ts';
 
 const undoTries = 3;
+/** Also for the agent to come back: nobody else may know how to undo its work. */
+const undoMs = 600_000;
 
 export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
   const { journal, cancelled } = run;
@@ -116,7 +118,11 @@ export async function undoStep(run: StepRun, step: FlowStep): Promise<void> {
   for (const [at, { key, to, item }] of [...deeds.entries()].reverse()) {
     const scope = new Map(run.scope).set(step.name, journal.find('answered', key)?.output ?? null);
     if (item !== undefined) scope.set('item', item);
-    const terms = { tries: undoTries, timeout: step.timeout, with: step.with && [...step.with, step.name] };
+    const terms = {
+      tries: undoTries,
+      timeout: step.timeout ?? undoMs,
+      with: step.with && [...step.with, step.name],
+    };
     const own = { ...run, key: `${run.key}/undo`, scope, terms, isBeyondBudget: true };
     try {
       await giveTask(own, {

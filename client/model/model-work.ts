@@ -24,6 +24,8 @@ interface ModelWorkComponents {
 
 /** What is written goes to the asker so often, ms: each piece is a signed message. Judgement. */
 const streamMs = 1_000;
+const inlineLengthMax = 2_000;
+const apartMax = 16;
 
 const wordsOf = (content: Work['content']) =>
   typeof content === 'string' ? content : JSON.stringify(content);
@@ -46,7 +48,7 @@ export function createModelWorker(
       quoteFile(file, { read: () => agent.blobs.get(file, work.from) }),
     );
     const blocks: readonly Block[] = [
-      { label: 'the request', text: errand.request, sender },
+      ...splitRequest(work.content).map((one) => ({ ...one, sender })),
       ...(work.skills.length === 0
         ? []
         : [{ label: 'what you were chosen for', text: work.skills.join('\n'), sender }]),
@@ -88,6 +90,26 @@ export function createModelWorker(
       }
     },
   };
+}
+
+/** Long texts that are `given` with a `task` stand apart: a small window then cuts each of them, and never the task. */
+function splitRequest(content: Work['content']): readonly { label: string; text: string }[] {
+  const label = 'the request';
+  if (
+    typeof content === 'string' ||
+    typeof content.task !== 'string' ||
+    typeof content.given !== 'object' ||
+    Array.isArray(content.given)
+  )
+    return [{ label, text: wordsOf(content) }];
+  const { task, given, ...rest } = content;
+  const all = Object.entries(given ?? {});
+  const long = all.filter(([, value]) => wordsOf(value).length > inlineLengthMax).slice(0, apartMax);
+  const short = Object.fromEntries(all.filter((one) => !long.includes(one)));
+  return [
+    { label, text: wordsOf({ task, ...rest, given: short }) },
+    ...long.map(([name, value]) => ({ label: `given: ${oneLine(name, 40)}`, text: wordsOf(value) })),
+  ];
 }
 
 function errandOf(work: Work, trace: string | undefined, onNote: ModelAgentInit['onNote']): Errand {

@@ -4,7 +4,7 @@
  */
 import { MinHeap } from './min-heap.ts';
 import { type EndedState, endedStates, type QueueRows } from './queue-rows.ts';
-import { isMeshQueue, type QueueWith, queueLimits } from './requests.ts';
+import { flowsQueue, isMeshQueue, type QueueWith, queueLimits } from './requests.ts';
 import { TaskLine } from './task-line.ts';
 import {
   defaultSettingsOf,
@@ -200,6 +200,8 @@ export class QueueBook {
     if (task === undefined) return this.#answerLate(said, worker, 'released');
     // Its worker may not have heard a note of this attempt's time: then it does not rest.
     const isTold = task.notes?.some(({ at }) => at >= task.lease!.startedAt) === true;
+    // A flow that stands for months outlives any number of carriers.
+    if (this.name === flowsQueue) task.failureCount = 0;
     this.#endAttempt(task, { end: 'released' }, atMs);
     this.#waitAgain(task, isTold ? atMs : atMs + (said.delayMs ?? 0));
     return { id: task.id };

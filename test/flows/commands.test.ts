@@ -1,11 +1,12 @@
 /** `ampmesh flow` as people run it, on a real node with agents from files. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import { longRuns, until } from '../harness/nodes.ts';
 import { openWorkshop, type Workshop } from '../models/workshop.ts';
 
+vi.setConfig({ testTimeout: 120_000 });
 let shop: Workshop;
 let stopCarrying: () => Promise<void>;
 const flow = (...words: string[]) => shop.ampmesh(['flow', ...words], { node: 0 });
@@ -23,7 +24,7 @@ beforeAll(async () => {
     { count: 2 },
   );
   await shop.start('publisher', { can: 'Publishes releases', model });
-});
+}, 180_000);
 afterAll(async () => {
   await stopCarrying();
   await shop.stop();

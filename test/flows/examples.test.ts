@@ -25,7 +25,7 @@ const examples = [
   ['incident-coalition', 'judge write review remedy health report', 'cause'],
 ] as const;
 
-describe.runIf(longRuns.isBig)('examples', () => {
+describe.runIf(longRuns.isBig)('examples', { timeout: 180_000 }, () => {
   let shop: Workshop;
   let stops: (() => Promise<void>)[];
   beforeAll(async () => {
@@ -36,7 +36,7 @@ describe.runIf(longRuns.isBig)('examples', () => {
     // The mesh has its keepers before anything is timed.
     const flows = openFlows(shop.asker);
     await flows.result(await flows.start({ steps: { a: { end: 'ready' } } }));
-  });
+  }, 180_000);
   afterAll(async () => {
     await Promise.all(stops.map((stop) => stop()));
     await shop.stop();

@@ -206,3 +206,20 @@ test('a loop with nothing to do only looks, and a day has its budget', () =>
       lines: expect.arrayContaining([expect.stringContaining('budget')]),
     });
   }));
+
+test('an action that needs two approvals does each task once', () =>
+  inFlowWorld(async ({ hire, flows, nextQuestion }) => {
+    const { asked } = await hire('Orders hardware');
+    await hire('Watches servers', () => ({ gaps: asked.length < 2 ? [{ what: 'worn', do: 'buy' }] : [] }));
+    const actions = { buy: { ask: '{{item}}', each: ['disk', 'fan'], who: 'Orders hardware' } };
+    const id = await flows.start({
+      on: { every: '1h' },
+      loop: { look: 'Well?', who: 'Watches servers', actions },
+      rules,
+    });
+    for (const count of [1, 2]) {
+      await flows.answer(id, (await nextQuestion(id)).id, 'approve');
+      await pass(3_000);
+      expect(asked).toHaveLength(count);
+    }
+  }));

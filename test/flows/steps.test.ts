@@ -10,6 +10,7 @@ import {
   runHandoff,
   runSequence,
   runSupervisor,
+  serveModel,
   setMeshRules,
   type WrittenStep,
 } from '../../client/index.ts';
@@ -118,6 +119,25 @@ describe('patterns', () => {
 });
 
 describe('the backbone', () => {
+  shows(
+    "a model's small window holds the task and the beginning of each long input",
+    async ({ join, run }) => {
+      const models = [
+        {
+          name: 'm',
+          window: 2_048,
+          call: async ({ prompt }: { prompt: string }) => ({ text: prompt, tokenCount: 1 }),
+        },
+      ];
+      serveModel(await join('baker', baker), { can: baker, models });
+      const { output } = await run({
+        set: { a: 'rye '.repeat(9_000), b: 'oat '.repeat(9_000) },
+        steps: { s: { ask: 'Bake bread' } },
+      });
+      expect(output).toMatch(/Bake bread.*rye.*oat/s);
+    },
+  );
+
   const gated = {
     steps: {
       a: { ask: 'a', who: baker },

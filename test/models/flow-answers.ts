@@ -7,19 +7,23 @@ interface FlowRequest {
     readonly changes?: string[];
     readonly said?: unknown[];
     readonly agents?: string[];
-    readonly members?: object;
   };
 }
 
 /** `undefined` for any other request. `insisted` are the words that it wants in each text. */
-export function answerFlowTask(request: string, insisted: readonly string[]): string | undefined {
+export function answerFlowTask(
+  request: string,
+  insisted: readonly string[],
+  longWork: string,
+): string | undefined {
   if (!/^\{.*"given":\{.*\}$/s.test(request)) return undefined;
   const { task, given, answer = '' } = JSON.parse(request) as FlowRequest;
   const names = /(?:one|each) of:? (.*?)(?:\.$|\. | who |;|, write)/.exec(answer)?.[1]?.split(', ') ?? [];
-  const missing = insisted.find((word) => !String(given.work).toLowerCase().includes(word));
+  const work = longWork || String(given.work);
+  const missing = insisted.find((word) => !work.toLowerCase().includes(word));
   if (answer.startsWith('ACCEPT'))
     return missing === undefined ? 'ACCEPT' : `CHANGE: It says nothing about ${missing}.`;
-  if (given.changes !== undefined) return `${given.work}\nTaken care of: ${given.changes.join(' ')}`;
+  if (given.changes !== undefined) return `${work}\nTaken care of: ${given.changes.join(' ')}`;
   if (answer.includes('Exactly one of'))
     return names.find((name) => insisted.includes(name.toLowerCase())) ?? names[0];
   if (answer.startsWith('You lead'))
@@ -28,14 +32,12 @@ export function answerFlowTask(request: string, insisted: readonly string[]): st
     return given.said?.length ? 'DONE: So be it.' : `${names[0]}: What do you think?`;
   if (answer.startsWith('How much')) return '5';
   if (answer.startsWith('Only JSON')) return '{"gaps":[]}';
-  if (answer.includes('AGREE') && given.said!.length > 1) return 'AGREE';
+  if (answer.includes('AGREE') && given.said?.length !== 0 && given.said?.length !== 1) return 'AGREE';
   if (given.agents !== undefined)
     return JSON.stringify({ steps: { work: { ask: '{{goal}}', who: given.agents[0] } } });
   // It hands on to the next member whom the task names.
-  const members = Object.keys(given.members ?? {});
-  const next = members
-    .slice(members.findIndex((name) => answer.includes(`as ${name}.`)) + 1)
-    .find((name) => task.includes(name));
+  const after = task.indexOf(/as (\S+)\./.exec(answer)?.[1] ?? '');
+  const next = names.find((name) => task.indexOf(name) > after);
   if (answer.includes('HANDOFF') && next !== undefined) return `HANDOFF ${next}: It is about ${next}.`;
   return `${answer.includes('DONE:') ? 'DONE: ' : ''}The request: ${task}\nGiven: ${Object.keys(given).join(', ')}`;
 }

@@ -41,7 +41,11 @@ export function answerPlausibly(
   if (prompt.text.includes('{"fits"')) return json(judge(prompt, quoted));
   if (prompt.text.includes('{"reviews"')) return json(review(prompt, quoted, isNeverContent));
   if (prompt.text.includes('{"choice"')) return json(vote(prompt, quoted));
-  const inFlow = answerFlowTask(textUnder(quoted, 'the request'), quotedWords(prompt.system, 'Insist on'));
+  const inFlow = answerFlowTask(
+    textUnder(quoted, 'the request'),
+    quotedWords(prompt.system, 'Insist on'),
+    textUnder(quoted, 'given: work'),
+  );
   return { text: inFlow ?? wait(prompt, quoted) ?? write(prompt, quoted), isJson: false };
 }
 

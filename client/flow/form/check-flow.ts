@@ -217,7 +217,7 @@ function checkTimes({ on, loop, tell: teller }: Flow, tell: Tell): void {
   if (!(on.cron ?? on.every ?? on.memory ?? on.queue ?? on.files))
     tell(['on'], 'needs one of cron, every, memory, queue, files');
   try {
-    if (new Cron(on.cron ?? '0 0 * * *', { timezone: on.timezone }).nextRun() === null)
+    if (new Cron(on.cron ?? '0 0 * * *', { timezone: on.timezone }).nextRun(new Date(0)) === null)
       tell(['on', 'cron'], 'names no time to come');
   } catch (error) {
     tell(['on'], `must look like { cron: "0 3 * * MON", timezone: Europe/Berlin }: ${reasonOf(error)}`);

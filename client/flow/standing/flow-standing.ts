@@ -1,5 +1,5 @@
 /** What a standing flow remembers from round to round, and what it says of a day. */
-import type { FlowCost, FlowQuestion } from '../running/flow-journal.ts';
+import type { FlowCost, FlowEntry, FlowQuestion } from '../running/flow-journal.ts';
 
 export interface LoopGap {
   /** The number of the one who saw it, and its name for it. */
@@ -14,6 +14,8 @@ export interface LoopGap {
   /** Ids of the questions about this try that a person approved. */
   allowed: string[];
   question?: FlowQuestion | undefined;
+  /** What this try did before it had to wait: that is not done again, so no approval is used twice. */
+  begun?: readonly FlowEntry[] | undefined;
   /** Why it is left to a person. */
   left?: string;
   /** The last try, until a look has shown whether it helped. */

@@ -41,7 +41,7 @@ export async function keepStanding(
     today: beginDay(calendar.format(Date.now())),
     nextAt: on.every !== undefined || (flow.loop && !on.cron) ? Date.now() : findNextTime(on),
   };
-  for (;;) {
+  for (const sinceDate = standing.today.date; ; ) {
     if (standing.current !== undefined) {
       await runRound({ ...run, journal: store.journal }, flow, standing);
       await store.keep(standing);
@@ -61,6 +61,8 @@ export async function keepStanding(
     const restMs = (standing.nextAt ?? Infinity) - Date.now();
     if (restMs > heldMsMax && on.memory === undefined && on.queue === undefined)
       return Math.min(restMs, findNextTime({ cron: '0 0 * * *', timezone: on.timezone })! - Date.now());
+    // Giving the run back once a day clears its count of lost carriers.
+    if (standing.today.date !== sinceDate) return 0;
     await restUnlessAborted(Math.max(1, Math.min(lookMs, restMs)), run.lost);
   }
 }

@@ -75,7 +75,7 @@ export async function runLoopRound(
     );
     for (const [looker, one] of seen.entries()) {
       if (typeof one !== 'string') await compare(looker, one.value);
-      else
+      else if (!run.cancelled.aborted)
         noteNews(
           standing,
           'could not look',
@@ -143,12 +143,20 @@ export async function runLoopRound(
       allow,
       shunned: listPoor(standing, step.name),
     };
+    for (const entry of gap.begun ?? [])
+      if (!journal.find(entry.type, entry.key)) journal.add(entry.type, entry.key, entry);
+    gap.begun = undefined;
     try {
       if (step.if?.some((one) => !conditionHolds(one, scope)))
         return leave(gap, `the "if" of ${step.name} does not hold`);
       await performStep(own, step);
     } catch (error) {
       const reason = reasonOfStep(error);
+      const isRuled = error instanceof AmpError && error.code === 'AMP-2603';
+      const isOutOfBudget = isRuled && error.facts.isBudget === true;
+      if (run.cancelled.aborted) return;
+      if (gap.question !== undefined || isOutOfBudget)
+        gap.begun = journal.entries.filter((one) => one.key.startsWith(`${key}/`));
       if (gap.question !== undefined)
         return noteNews(
           standing,
@@ -156,10 +164,9 @@ export async function runLoopRound(
           `${oneLine(gap.question.question, 700)} (ampmesh flow approve ${id} ${gap.question.id})`,
           true,
         );
-      const isRuled = error instanceof AmpError && error.code === 'AMP-2603';
-      if (isRuled && error.facts.isBudget !== true) return leave(gap, reason);
+      if (isRuled && !isOutOfBudget) return leave(gap, reason);
       noteNews(standing, 'failed', `${gap.what} (${oneLine(reason, 300)})`);
-      if (isRuled) return;
+      if (isOutOfBudget) return;
     }
     gap.tries += 1;
     gap.allowed = [];
