@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
 import { type FlowShown, type Flows, openFlows } from '../../client/flow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import {
   checkFlowFile,
   type FlowFlags,
@@ -13,7 +14,13 @@ import {
   showOrSetRules,
 } from '../flows/file-commands.ts';
 import { deliverFlow, followFlow } from '../flows/follow-flow.ts';
-import { describeFlowQuestion, describeFlowState, printFlow, printFlowStep } from '../flows/show-flow.ts';
+import {
+  describeFlowQuestion,
+  describeFlowRun,
+  describeFlowState,
+  printFlow,
+  printFlowStep,
+} from '../flows/show-flow.ts';
 import { addPersonCommand, asPerson } from '../jobs/as-person.ts';
 import { showMoment } from '../jobs/show-task.ts';
 import { command, json, note, print, table } from '../screen.ts';
@@ -144,8 +151,10 @@ async function findRun(flows: Flows, said: string): Promise<string> {
       (some) => some.length > 0,
     ) ?? [];
   if (found.length === 1) return found[0]!.id;
-  if (found.length > 1)
-    throw new AmpError('AMP-1502', `"${said}" may be ${found.map(({ id }) => id).join(' or ')}: name one.`);
+  if (found.length > 1) {
+    note(tableOfRuns(await describeRuns(flows, found)));
+    throw new AmpError('AMP-1502', `"${said}" may be any of these: name one by its id.`);
+  }
   throw new AmpError(
     'AMP-1502',
     `You have no run "${said}". \`ampmesh flow list\` has yours, and with --operator those of others.`,
@@ -153,24 +162,31 @@ async function findRun(flows: Flows, said: string): Promise<string> {
 }
 
 async function list(flows: Flows, flags: FlowFlags): Promise<void> {
+  const runs = await describeRuns(flows, await flows.list());
+  if (flags.json === true) for (const run of runs) print(json(run));
+  else print(runs.length === 0 ? 'none' : tableOfRuns(runs));
+}
+
+async function describeRuns(flows: Flows, tasks: readonly TaskRecord[]) {
   const runs = [];
-  for (const { id, label = '', addedAt, reason } of await flows.list())
+  for (const { id, label = '', addedAt, reason } of tasks) {
+    // The order of a run that its carrier gave up may be unreadable.
+    const shown = reason === undefined ? await flows.show(id) : undefined;
     runs.push({
       id,
-      flow: label,
       addedAt,
-      state: reason === undefined ? describeFlowState(await flows.show(id)) : `failed: ${reason}`,
+      flow: shown ? describeFlowRun(shown) : label,
+      state: shown ? describeFlowState(shown) : `failed: ${reason}`,
     });
-  if (flags.json === true) for (const run of runs) print(json(run));
-  else
-    print(
-      runs.length === 0
-        ? 'none'
-        : table(
-            ['id', 'flow', 'began', 'state'],
-            runs.map((run) => [run.id, run.flow, showMoment(run.addedAt), run.state]),
-          ),
-    );
+  }
+  return runs;
+}
+
+function tableOfRuns(runs: Awaited<ReturnType<typeof describeRuns>>) {
+  return table(
+    ['id', 'flow', 'began', 'state'],
+    runs.map((run) => [run.id, run.flow, showMoment(run.addedAt), run.state]),
+  );
 }
 
 async function follow({ agent, flows, owner, flags }: AboutRun, id: string): Promise<void> {
@@ -200,7 +216,13 @@ async function answer({ flows, shown, word, flags }: AboutRun, verdict: 'approve
       'AMP-1502',
       options ? `--option must be one of ${options.join(', ')}.` : 'The question has no options.',
     );
-  await flows.answer(shown.id, asked.id, verdict, flags.option ?? flags.reason);
+  await flows.answer(
+    shown.id,
+    asked.id,
+    verdict,
+    flags.option ?? flags.reason,
+    process.env.USER ?? process.env.USERNAME,
+  );
   if (needsOperator && (await flows.show(shown.id)).questions.some(({ id }) => id === asked.id))
     throw new AmpError(
       'AMP-1212',

@@ -5,8 +5,11 @@ import {
   type CheckFlowInit,
   checkFlow,
   type Flow,
+  fillIn,
   findFitting,
   followRules,
+  isStrictStep,
+  listPlaceholders,
   listSought,
   outputText,
   runFlow,
@@ -44,29 +47,46 @@ const example = `steps:
   send: { ask: "Send it", who: "Sends mail", after: [allow], undo: "Recall it" }`;
 
 /** Whom each step would get just now. What is known only during the run is left out. */
-export async function listStaff(agent: Agent, { steps, loop, tell }: Flow) {
+export async function listStaff(agent: Agent, flow: Flow) {
+  const { steps, loop, tell } = flow;
   const sought = [
-    ...(loop?.who.map((one) => ({ step: 'look', ...one })) ?? []),
+    ...(loop?.who.map((one) => ({ step: 'look', isStrict: false, ...one })) ?? []),
     ...steps.flatMap((step) =>
-      listSought(step).map(({ who, count = 1 }) => ({ step: step.name, who, count })),
+      listSought(step).map((one) => ({
+        step: step.name,
+        count: 1,
+        isStrict: isStrictStep(flow, step),
+        ...one,
+      })),
     ),
-    ...(tell ? [{ step: 'tell', who: tell.who ?? tell.ask, count: 1 }] : []),
+    ...(tell
+      ? [
+          {
+            step: 'tell',
+            who: tell.who ?? tell.ask,
+            isTask: tell.who === undefined,
+            count: 1,
+            isStrict: true,
+          },
+        ]
+      : []),
   ];
   const staff = [];
   const authors = new Map<string, string | undefined>();
-  for (const { step, who, count } of sought.filter((one) => !one.who.includes('{{'))) {
+  for (const { step, count, isStrict, ...one } of sought) {
+    if (listPlaceholders(one.who).some((name) => !flow.values.has(name))) continue;
+    const who = fillIn(one.who, flow.values);
     const own = steps.find(({ name }) => name === step);
     const without = own?.kind === 'review' ? [authors.get(own.review) ?? ''].filter(isDid) : [];
-    const dids = isDid(who)
-      ? [who]
-      : (await findFitting(agent, who, without)).slice(0, count).map((hit) => hit.agent);
-    const found = dids.length === 0 ? [] : (await agent.listAgents(dids)).map(({ name }) => name);
-    if (!authors.has(step)) authors.set(step, dids[0]);
-    const lack =
-      found.length < count
-        ? `${step} needs ${count} for "${oneLine(who, 100)}" and finds ${found.length}.`
-        : undefined;
-    staff.push({ step, who, lack, found });
+    const hits = (await findFitting(agent, { ...one, who, without }, isStrict)).slice(0, count);
+    const listed = hits.length === 0 ? [] : await agent.listAgents(hits.map(({ did }) => did));
+    const found = hits.map(
+      ({ did, can, isLoose }) =>
+        `${listed.find((it) => it.did === did)?.name ?? did}${isLoose ? ` (only near: "${oneLine(can, 60)}")` : ''}`,
+    );
+    if (!authors.has(step)) authors.set(step, hits[0]?.did);
+    const lack = `${step} needs ${count} for "${oneLine(who, 100)}"${isStrict ? ', in these words,' : ''} and finds ${hits.length}.`;
+    staff.push({ step, found, lack: hits.length < count ? lack : undefined });
   }
   return staff;
 }
@@ -103,7 +123,7 @@ export async function planFlow(
     if (mistakes === '') return { text, source };
     note(`Not taken: ${source}. ${mistakes}`);
   }
-  if (!isDid(by) && (await findFitting(agent, by)).length === 0)
+  if ((await findFitting(agent, { who: by })).length === 0)
     throw new AmpError(
       'AMP-2604',
       `No earlier flow fits, and no agent "${by}" is there. Start one, or say by --by what one of your agents with a model can do.`,

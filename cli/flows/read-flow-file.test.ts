@@ -10,7 +10,7 @@ const check = (text: string) => parseFlowText(text, 'f.yaml').located(checkFlow)
 test.each([
   ['  b: { aks: Go }', 'Did you mean "ask"?'],
   ['  b: { ask: Go, aftr: notes }', 'Did you mean "after"?'],
-  ['  b: { ask: Go, after: note }', 'Did you mean "notes"?'],
+  ['  b: { ask: Go, needs: a, after: note }', 'Did you mean "notes"?'],
   ['  b: { ask: Go, and be quick }', 'comma between quotes'],
   ['  b: { ask: {{notes}} }', 'between quotes'],
   ['  b: { ask: Go to {{notes}} }', 'between quotes'],

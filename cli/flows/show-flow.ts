@@ -19,12 +19,28 @@ export function describeFlowCost({ tasks, tokens, cost }: FlowCost): string {
   return parts.filter(Boolean).join(', ');
 }
 
-export function describeFlowState({ end, questions, standing, task }: FlowShown): string {
+export function describeFlowState({ end, questions, standing, task, entries }: FlowShown): string {
   if (end !== undefined) return end;
-  if (questions.length > 0) return 'waits for a person';
+  const halted = entries.find((one) => one.type === 'halted');
+  const waits = questions[0] && `waits for a person: ${printableLine(questions[0].question, 100)}`;
+  if (
+    halted !== undefined &&
+    halted.end !== 'complete' &&
+    (standing === undefined || standing.current?.isTelling === false)
+  )
+    return `${halted.end}, and its undo ${waits ?? 'is at work'}`;
+  if (waits !== undefined) return waits;
   const left = standing?.gaps.filter((gap) => gap.left !== undefined).length ?? 0;
   if (standing === undefined || standing.current !== undefined) return describeTaskState(task);
   return `rests${standing.nextAt ? ` until ${showMoment(standing.nextAt)}` : ''}${left > 0 ? `; left to a person: ${left}` : ''}`;
+}
+
+/** Its flow's name, and the values that tell it from other runs. */
+export function describeFlowRun({ task, order }: FlowShown): string {
+  const values = Object.entries(order.set ?? {}).map(
+    ([name, value]) => `${name}=${printableLine(outputText(value), 30)}`,
+  );
+  return printableLine([task.label, ...values].join(' '), 100);
 }
 
 /** A line of the timeline; none for bookkeeping. */
@@ -47,7 +63,7 @@ function wordsOfEntry(entry: FlowEntry, name: string): string | undefined {
     case 'failed':
       return `← ${name} ${entry.reason}`;
     case 'decided':
-      return `${entry.isApproved ? 'approved' : 'denied'}${entry.by && ` by …${entry.by.slice(-8)}`}${entry.text && `: ${entry.text}`}`;
+      return `${entry.isApproved ? 'approved' : 'denied'}${entry.by && ` by ${entry.name ?? 'the key'} …${entry.by.slice(-8)}`}${entry.text && `: ${entry.text}`}`;
     case 'said':
       return entry.text;
     case 'step':
@@ -66,7 +82,7 @@ export function describeFlowQuestion(
 ): readonly Line[] {
   const [name, value] =
     Object.entries(steps.find((one) => one.name === asked.step)?.input ?? {}).findLast(
-      ([, one]) => one !== null,
+      ([, one]) => one !== null && one !== 'approved',
     ) ?? [];
   const text = outputText(value);
   const more = text.length > 2_000 ? `\n… all of it: ampmesh flow show ${id} ${asked.step}` : '';
@@ -93,7 +109,13 @@ export function printFlow(shown: FlowShown): void {
   const { id, task, steps, standing, reason, spent } = shown;
   const carriers = [...task.attempts, ...(task.lease ? [task.lease] : [])].map(({ name }) => name);
   const facts = {
-    ...{ id, flow: task.label, state: describeFlowState(shown), reason, began: showMoment(task.addedAt) },
+    ...{
+      id,
+      flow: describeFlowRun(shown),
+      state: describeFlowState(shown),
+      reason,
+      began: showMoment(task.addedAt),
+    },
     'carried by': [...new Set(carriers)].join(', '),
     trouble: task.attempts.at(-1)?.end === 'failed' && task.attempts.at(-1)!.error,
     spent: standing

@@ -18,8 +18,8 @@ export {
   type WrittenStep,
 } from './form/flow-fields.ts';
 export { mustAdvice, mustForm } from './form/musts.ts';
-export { outputText } from './form/placeholders.ts';
-export { listSought, taskOfStep } from './form/step-words.ts';
+export { fillIn, listPlaceholders, outputText } from './form/placeholders.ts';
+export { isStrictStep, listSought } from './form/step-words.ts';
 export { followRules, readMeshRules, setMeshRules } from './mesh-rules.ts';
 export { type FlowShown, type Flows, openFlows } from './open-flows.ts';
 export { runConcurrent, runFlow, runGroupChat, runHandoff, runSequence, runSupervisor } from './run-flow.ts';

@@ -45,8 +45,14 @@ export interface Flows {
   show(id: string): Promise<FlowShown>;
   /** Wait for its end, whichever that is. */
   result(id: string, init?: { readonly signal?: AbortSignal | undefined }): Promise<FlowShown>;
-  /** `question` is the id of one of its `questions`; `text` the option, or a reason. */
-  answer(id: string, question: string, verdict: 'approve' | 'deny', text?: string): Promise<void>;
+  /** `question` is the id of one of its `questions`; `text` the option, or a reason; `name` is kept beside the key. */
+  answer(
+    id: string,
+    question: string,
+    verdict: 'approve' | 'deny',
+    text?: string,
+    name?: string,
+  ): Promise<void>;
   /** Have a standing flow run a round now; `event` is its `{{event}}`. */
   wake(id: string, event?: string): Promise<void>;
   /** No further step begins, and what was done is undone. */
@@ -117,7 +123,8 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       });
       return show(id);
     },
-    answer: (id, question, verdict, text) => tell(id, `${verdict}:${question}`, text),
+    answer: (id, question, verdict, text, name = agent.name) =>
+      tell(id, `${verdict}:${question}:${name.replaceAll(/[^\w.-]/g, '_').slice(0, 40)}`, text),
     wake: (id, event = 'a person woke it') => tell(id, 'wake', event),
     cancel: (id) => tell(id, 'cancel'),
     async retry(id) {

@@ -28,7 +28,8 @@ export async function runFlow(
   const stop = agent.on('over', (error) => lost.abort(error));
   const journal = new FlowJournal({ lost: lost.signal });
   const run = {
-    id: flow.name ?? agent.name,
+    id: agent.name,
+    name: flow.name,
     agent,
     journal,
     files,

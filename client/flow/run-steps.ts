@@ -2,7 +2,7 @@
 import { type FlowOutcome, scopeOfStep } from './flow-report.ts';
 import type { Flow, FlowStep } from './form/flow-fields.ts';
 import { conditionHolds, fillIn, outputText } from './form/placeholders.ts';
-import { hasEffect } from './form/step-words.ts';
+import { hasEffect, isStrictStep, undoOfStep } from './form/step-words.ts';
 import { performStep } from './patterns/perform-step.ts';
 import type { StepEnd } from './running/flow-journal.ts';
 import { giveTask, phraseTask } from './running/give-task.ts';
@@ -73,6 +73,8 @@ function runOfStep(run: FlowRun, flow: Flow, step: FlowStep, signal: AbortSignal
     key: step.name,
     terms: step,
     hasEffect: hasEffect(step),
+    isStrict: isStrictStep(flow, step),
+    undo: undoOfStep(step),
     scope,
     files,
     signal,
@@ -115,7 +117,7 @@ export async function undoStep(run: StepRun, step: FlowStep): Promise<void> {
     !['failed', 'declined'].includes(journal.find('failed', key)?.how ?? '');
   const deeds = journal.list('given', `${run.key}/do.`).filter(({ key }) => mayHaveActed(key));
   let problem: string | undefined;
-  for (const [at, { key, to, item }] of [...deeds.entries()].reverse()) {
+  for (const [at, { key, to, item, allowed }] of [...deeds.entries()].reverse()) {
     const scope = new Map(run.scope).set(step.name, journal.find('answered', key)?.output ?? null);
     if (item !== undefined) scope.set('item', item);
     const terms = {
@@ -123,7 +125,15 @@ export async function undoStep(run: StepRun, step: FlowStep): Promise<void> {
       timeout: step.timeout ?? undoMs,
       with: step.with && [...step.with, step.name],
     };
-    const own = { ...run, key: `${run.key}/undo`, scope, terms, isBeyondBudget: true };
+    const own = {
+      ...run,
+      key: `${run.key}/undo`,
+      scope,
+      terms,
+      isBeyondBudget: true,
+      undo: undefined,
+      allowed: run.undo && allowed,
+    };
     try {
       await giveTask(own, {
         ...phraseTask(own, step.undo.ask),

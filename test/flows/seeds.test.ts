@@ -1,9 +1,10 @@
-/** Ten steps while a random node is killed every 5 s, in simulation. `AMPMESH_SEEDS=1000` runs that many seeds. */
+/** Ten steps while a random node is killed every 5 s, in simulation. `AMPMESH_SEEDS=1000` runs that many, from `AMPMESH_FIRST_SEED` on. */
 import { expect, test } from 'vitest';
 import { type FlowWorld, inFlowWorld, pass } from './flow-world.ts';
 import { findFaults, tenSteps, trades } from './ten-steps.ts';
 
 const seedCount = Number(process.env.AMPMESH_SEEDS ?? 4);
+const firstSeed = Number(process.env.AMPMESH_FIRST_SEED ?? 1);
 const nodeCount = 3;
 
 async function play({ world, hire, flows, kill, boot }: FlowWorld) {
@@ -50,7 +51,7 @@ test(
   `each step is done, accepted and undone once in ${seedCount} seeds`,
   async () => {
     const runs = [];
-    for (let seed = 1; seed <= seedCount; seed++)
+    for (let seed = firstSeed; seed < firstSeed + seedCount; seed++)
       runs.push({ seed, ...(await inFlowWorld(play, { seed, nodeCount })) });
     expect(runs.filter(({ faults }) => faults.length > 0)).toEqual([]);
     for (const name of ['kills', 'takeovers', 'repeatedAwards', 'begun', 'undone'] as const) {

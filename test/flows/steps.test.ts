@@ -247,6 +247,34 @@ describe('the backbone', () => {
 
 describe('rules', () => {
   shows(
+    'a deed never goes to an agent that is only near, unless it is named; values always go along',
+    async ({ hire, run }) => {
+      const { agent, asked } = await hire('Writes release notes');
+      const publish = (more: object) =>
+        run({
+          set: { v: '1' },
+          steps: { a: { ask: 'Publish {{v}}', who: 'Publishes releases', timeout: '2s', ...more } },
+        });
+      expect([(await publish({ undo: 'Withdraw' })).end, asked]).toEqual(['failed', []]);
+      expect(JSON.stringify((await publish({})).entries)).toContain('as the nearest');
+      await publish({ undo: 'Withdraw', who: agent.name });
+      expect(asked.map(({ given }) => given)).toEqual([{ v: '1' }, { v: '1' }]);
+    },
+  );
+
+  shows('who allows a deed is shown its undo, and allows that too', async ({ hire, flows, nextQuestion }) => {
+    await hire(painter);
+    const id = await flows.start({
+      rules: { person: 'paint' },
+      steps: { a: { ask: 'Paint it', undo: 'Scrape it' }, b: { fail: 'ugly', after: 'a' } },
+    });
+    const asked = await nextQuestion(id);
+    expect(asked.question).toContain('Scrape it');
+    await flows.answer(id, asked.id, 'approve');
+    expect((await flows.result(id)).steps[0]!.state).toBe('undone');
+  });
+
+  shows(
     "the mesh's bind what a supervisor makes up, and only an operator sets or waives them",
     async ({ hire, join, owner, flows, run, nextQuestion }) => {
       const [operator, key] = [await join('keeper'), await createAgentKey()];

@@ -56,20 +56,18 @@ export function checkFlow(written: unknown, init: CheckFlowInit = {}): Flow {
     (tell: Tell, name: string): Tell =>
     (path, what) =>
       tell([...place, name, ...path], what);
-  const read = collect((tell) => {
-    if ((own === undefined) === (rest.loop === undefined)) tell([], 'needs either "steps:" or "loop:"');
-    return Object.entries(rest.loop?.actions ?? own ?? {}).flatMap(([name, said]) =>
-      readStep(name, said, at(tell, name)),
-    );
-  });
+  const said = rest.loop?.actions ?? own ?? {};
   const values = new Map(Object.entries({ ...(rest.goal && { goal: rest.goal }), ...set, ...init.set }));
   const rules = [...(init.rules ?? []), ...(rest.rules ? [rest.rules] : [])];
-  const others = rest.loop === undefined ? read : [];
-  const known = [...values.keys(), ...others.map(({ name }) => name), ...(rest.on ? ['event'] : [])];
+  const names = Object.keys(own ?? {});
+  const known = [...values.keys(), ...names, ...(rest.on ? ['event'] : [])];
   return collect((tell) => {
+    if ((own === undefined) === (rest.loop === undefined)) tell([], 'needs either "steps:" or "loop:"');
+    const read = Object.entries(said).flatMap(([name, one]) => readStep(name, one, at(tell, name)));
+    const others = rest.loop === undefined ? read : [];
     for (const step of read) {
       if (values.has(step.name)) at(tell, step.name)([], 'is also the name of a value: rename one of them');
-      checkNames(step, others, rest.loop ? [...known, 'gap'] : known, at(tell, step.name));
+      checkNames(step, names, rest.loop ? [...known, 'gap', 'gap-id'] : known, at(tell, step.name));
       checkSense(step, others, at(tell, step.name));
       checkAllowed(step, rules, at(tell, step.name));
       if (rest.loop && step.kind === 'person')
@@ -130,7 +128,9 @@ function readStep(name: string, said: unknown, tell: Tell): readonly FlowStep[] 
       [],
       `must say what kind of step it is, like { ask: Write it }. ${suggestName(keys[0] ?? '', stepKinds)}`,
     );
-  const step = kind && parse<object>(stepForms[kind], said, tell);
+  // Beside an unknown field the others are still looked at, so that one pass finds all mistakes.
+  const step =
+    kind && (parse<object>(stepForms[kind], said, tell) ?? stepForms[kind].strip().safeParse(said).data);
   return step === undefined ? [] : [{ ...step, kind, name } as FlowStep];
 }
 
@@ -138,8 +138,7 @@ function describeUnknown(name: string, known: readonly string[]): string {
   return `uses "${name}", which is no step and has no value. Give it one with --set ${name}=… or under "set:". ${suggestName(name, known)}`;
 }
 
-function checkNames(step: FlowStep, steps: readonly FlowStep[], known: readonly string[], tell: Tell): void {
-  const names = steps.map(({ name }) => name);
+function checkNames(step: FlowStep, names: readonly string[], known: readonly string[], tell: Tell): void {
   for (const [field, all] of Object.entries({
     after: step.after,
     review: step.kind === 'review' ? [step.review] : [],

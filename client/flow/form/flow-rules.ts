@@ -35,37 +35,37 @@ export function describeRuling({ kind, phrase, isOfMesh }: Ruling): string {
 
 /** The answer tells whether one of the texts has the words of a phrase, in their order. */
 export function readMentions(texts: readonly string[]): (phrase: string) => boolean {
-  const said = texts.map(stemsOf);
+  // A word that was split in two, as in "back-ups", is found where it begins.
+  const said = texts.map((text) =>
+    wordsOf(text).map((word, at, all) => [stemOf(word), stemOf(word + (all[at + 1] ?? ''))]),
+  );
   return (phrase) => {
-    const [first, ...rest] = stemsOf(phrase);
-    return said.some((stems) => {
-      let ends = new Set(stems.flatMap((stem, at) => (stem === first ? [at] : [])));
+    const [first = '', ...rest] = wordsOf(phrase).map(stemOf);
+    return said.some((places) => {
+      const find = (wanted: string, from: number, to?: number) =>
+        places.slice(from, to).flatMap((stems, at) => (stems.includes(wanted) ? [from + at] : []));
+      let ends = find(first, 0);
       for (const wanted of rest)
-        ends = new Set(
-          [...ends].flatMap((end) =>
-            stems
-              .slice(end + 1, end + 2 + wordsBetweenMax)
-              .flatMap((stem, at) => (stem === wanted ? [end + 1 + at] : [])),
-          ),
-        );
-      return ends.size > 0;
+        ends = [...new Set(ends.flatMap((end) => find(wanted, end + 1, end + 2 + wordsBetweenMax)))];
+      return ends.length > 0;
     });
   };
 }
 
-/** Without accents, invisible characters, articles and English endings. In scripts without spaces each character is a word. */
-function stemsOf(text: string): readonly string[] {
+/** Without accents, invisible characters and articles. In scripts without spaces each character is a word. */
+function wordsOf(text: string): readonly string[] {
   const plain = text
     .normalize('NFKD')
     .replaceAll(/[\p{M}\p{Default_Ignorable_Code_Point}]/gu, '')
     .replaceAll(/[\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}]/gu, ' $& ')
     .toLowerCase();
-  return (plain.match(/[\p{L}\p{N}]+/gu) ?? [])
-    .filter((word) => !/^(the|an?)$/.test(word))
-    .map((word) =>
-      word
-        .replace(/(?<=..)ie[sd]$/, 'y')
-        .replace(/(?<=...)(ings?|ions?|ments?|ed|es|e|s)$/, '')
-        .replace(/(\p{L})\1$/u, '$1'),
-    );
+  return (plain.match(/[\p{L}\p{N}]+/gu) ?? []).filter((word) => !/^(the|an?)$/.test(word));
+}
+
+/** Without its English ending. */
+function stemOf(word: string): string {
+  return word
+    .replace(/(?<=..)ie[sd]$/, 'y')
+    .replace(/(?<=...)(ings?|ions?|ments?|ed|es|e|s)$/, '')
+    .replace(/(\p{L})\1$/u, '$1');
 }

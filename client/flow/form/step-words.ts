@@ -1,5 +1,5 @@
 /** What a step says and whom it names, whatever its kind. */
-import type { FlowStep } from './flow-fields.ts';
+import type { Flow, FlowStep } from './flow-fields.ts';
 import { listPlaceholders, readCondition } from './placeholders.ts';
 
 export interface FlowMember {
@@ -13,13 +13,15 @@ export function taskOfStep(step: FlowStep): string {
 }
 
 /** Those whom it looks for by meaning. */
-export function listSought(step: FlowStep): readonly { readonly who: string; readonly count?: number }[] {
+export function listSought(
+  step: FlowStep,
+): readonly { readonly who: string; readonly count?: number; readonly isTask?: boolean }[] {
   const withTeam = (one: FlowMember): readonly FlowMember[] => [
     one,
     ...Object.values(one.team ?? {}).flatMap(withTeam),
   ];
   const by = 'by' in step && typeof step.by === 'string' ? [{ who: step.by }] : [];
-  if (step.kind === 'ask') return [...(step.who ?? [{ who: step.ask }]), ...by];
+  if (step.kind === 'ask') return [...(step.who ?? [{ who: step.ask, isTask: true }]), ...by];
   if (step.kind === 'review') return step.by;
   if (step.kind === 'supervise') return withTeam(step);
   return 'among' in step ? [...Object.values(step.among), ...by] : [];
@@ -39,6 +41,20 @@ export function listUsedNames(step: FlowStep): readonly (readonly [field: string
   return Object.entries(paths).flatMap(([field, all]) =>
     all.map((path) => [field, path.split('.')[0]!] as const),
   );
+}
+
+/** Whether a wrong agent would do harm by only seeming to do it: it changes the world, or follows a person's word or such a change. */
+export function isStrictStep({ loop, steps }: Flow, step: FlowStep): boolean {
+  return (
+    loop !== undefined ||
+    hasEffect(step) ||
+    steps.some((one) => step.after.includes(one.name) && (one.kind === 'person' || hasEffect(one)))
+  );
+}
+
+/** The text of an undo that goes to the same agent. */
+export function undoOfStep(step: FlowStep): string | undefined {
+  return step.kind === 'ask' && step.undo?.who === undefined ? step.undo?.ask : undefined;
 }
 
 /** Whether it changes the world: then it is neither repeated nor broken off unless its file says so. */

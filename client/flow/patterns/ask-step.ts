@@ -85,7 +85,7 @@ export async function runAskStep(run: StepRun, step: Step) {
 
 async function askOne(
   run: StepRun,
-  { ask, options, merge }: Step,
+  { ask, who, options, merge }: Step,
   sought: SoughtWorker,
   at: number,
 ): Promise<FlowAnswer<TeamContent>> {
@@ -98,6 +98,7 @@ async function askOne(
     ...sought,
     ...phraseTask(run, ask),
     part: `do.${at}`,
+    isTask: who === undefined,
     answer: forms.filter(Boolean).join(' ') || undefined,
     read(output) {
       const line = merge === 'confidence' && typeof output === 'string' ? confidenceLine.exec(output) : null;

@@ -37,10 +37,12 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
           limit: 100,
           similarityMin: 0,
         });
-        const members = await Promise.all(listWaiting().map((name) => findFitting(agent, whoIs(name))));
+        const members = await Promise.all(
+          listWaiting().map((name) => findFitting(agent, { who: whoIs(name) })),
+        );
         return highest(
           members.map(
-            ([member]) => near?.hits.find((hit) => hit.agent === member?.agent)?.factors.similarity ?? 0,
+            ([member]) => near?.hits.find((hit) => hit.agent === member?.did)?.factors.similarity ?? 0,
           ),
         );
       }),

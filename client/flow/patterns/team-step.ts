@@ -7,7 +7,7 @@ import { makeId } from '../../connection/index.ts';
 import { openJobs } from '../../detached/index.ts';
 import { type FlowStep, flowLimits } from '../form/flow-fields.ts';
 import { findRuling } from '../form/flow-rules.ts';
-import { outputText } from '../form/placeholders.ts';
+import { listPlaceholders, outputText } from '../form/placeholders.ts';
 import { passRules } from '../running/await-person.ts';
 import { bookTask } from '../running/flow-budget.ts';
 import type { FlowEntry } from '../running/flow-journal.ts';
@@ -26,9 +26,12 @@ export async function runTeamStep(run: StepRun, step: FlowStep<'team'>) {
     await passRules(run, 'job', text, { did: '', name, can: [] });
     await bookTask(run, key, { to: agent.did, name, task: makeId(), text, given: Object.keys(given) });
   }
-  const query = [text, ...Object.entries(given).map(([what, value]) => `${what}: ${outputText(value)}`)].join(
-    '\n\n',
-  );
+  const query = [
+    text,
+    ...Object.entries(given)
+      .filter(([what]) => !listPlaceholders(step.team).includes(what))
+      .map(([what, value]) => `${what}: ${outputText(value)}`),
+  ].join('\n\n');
   const end =
     journal.find('answered', key) ??
     journal.find('failed', key) ??

@@ -5,7 +5,7 @@ import { oneLine } from '../../../protocol/fence.ts';
 import type { TaskNote } from '../../../protocol/queue/task-record.ts';
 import { type DeliveredOf, makeId, sendOrReport } from '../../connection/index.ts';
 import { describeRuling, findRuling } from '../form/flow-rules.ts';
-import { outputText } from '../form/placeholders.ts';
+import { fillIn, outputText } from '../form/placeholders.ts';
 import type { FlowDecision, FlowQuestion } from './flow-journal.ts';
 import { markOfFacts, restUnlessAborted, type StepRun } from './run-context.ts';
 
@@ -16,11 +16,15 @@ export function findDecision(
   { id, needsOperator }: FlowQuestion,
   notes: readonly TaskNote[],
 ): FlowDecision | undefined {
-  const denial = notes.find(({ about }) => about === `deny:${id}`);
+  const denial = notes.find(({ about }) => about.startsWith(`deny:${id}`));
   const note =
     denial ??
-    notes.find(({ about, isOperator }) => about === `approve:${id}` && (isOperator || !needsOperator));
-  return note && { isApproved: denial === undefined, text: note.text, by: note.by };
+    notes.find(
+      ({ about, isOperator }) => about.startsWith(`approve:${id}`) && (isOperator || !needsOperator),
+    );
+  return (
+    note && { isApproved: denial === undefined, text: note.text, by: note.by, name: note.about.split(':')[2] }
+  );
 }
 
 /** No answer within `timeoutMs` is a denial. */
@@ -45,7 +49,7 @@ export async function awaitPerson(
         by?.name === 'operator' &&
         journal.list('asked', key).some(({ message, node }) => message === of && node === by.node)
       )
-        return { isApproved: verdict === 'approve', text: option ?? reason ?? '', by: from };
+        return { isApproved: verdict === 'approve', text: option ?? reason ?? '', by: from, name: by.name };
     }
     return undefined;
   }
@@ -67,7 +71,10 @@ export async function awaitPerson(
     await sendOrReport(agent, {
       type: 'escalate',
       id,
-      question: oneLine(question, questionLengthMax).toWellFormed(),
+      question: oneLine(
+        run.name === undefined ? question : `${run.name}: ${question}`,
+        questionLengthMax,
+      ).toWellFormed(),
       opinions,
       ...(options && { options: [...options] }),
     });
@@ -93,14 +100,14 @@ export async function awaitPerson(
 /**
  * Returns when the rules let this task go to this agent. What the agent says that it can do counts like the task's own
  * words: whoever words a task cleverly does not reach an agent that the rules guard.
- * @throws AmpError AMP-2603
+ * Answers with the rule, where a person had to allow it. @throws AmpError AMP-2603
  */
 export async function passRules(
   run: StepRun,
   part: string,
   text: string,
   to: { readonly did: string; readonly name: string; readonly can: readonly string[] },
-): Promise<void> {
+): Promise<string | undefined> {
   const judge = async () => {
     const ruling = findRuling(await run.rules(), [text, ...(run.terms.does ?? []), to.did, ...to.can]);
     if (ruling?.kind !== 'never') return ruling;
@@ -110,15 +117,29 @@ export async function passRules(
     );
   };
   const ruling = await judge();
-  if (ruling === undefined) return;
+  if (ruling === undefined) return undefined;
+  const rule = describeRuling(ruling);
+  if (rule === run.allowed) return rule;
+  const about = run.terms.does?.filter((one) => !text.includes(one)).join('; ');
+  const undo = run.undo && fillIn(run.undo, new Map(run.scope).set(run.key.split('/')[0]!, null));
   const asked = {
     id: markOfFacts(run.id, run.key, part, text, to.did, ruling.isOfMesh),
-    question: `By ${describeRuling(ruling)}: may ${to.name} do this? ${text}`,
+    question: [
+      `By ${rule}: may ${to.name} do this? ${text}`,
+      about && `It is about: ${about}`,
+      undo && `And to undo it, if need be: ${undo}`,
+    ]
+      .filter(Boolean)
+      .join('\n'),
     needsOperator: ruling.isOfMesh,
   };
-  if (run.allow !== undefined) return run.allow(asked);
+  if (run.allow !== undefined) {
+    run.allow(asked);
+    return rule;
+  }
   const { isApproved, text: why } = await awaitPerson(run, asked);
   if (!isApproved) throw new AmpError('AMP-2603', `A person denied it${why && `: ${why}`}.`);
   // The rules may have changed while it waited.
   await judge();
+  return rule;
 }

@@ -24,7 +24,9 @@ export interface FlowDecision {
   readonly isApproved: boolean;
   /** The option chosen, or the reason. */
   readonly text: string;
+  /** The person's key, and what they call themselves. */
   readonly by: string;
+  readonly name?: string | undefined;
 }
 
 export interface StepEnd {
@@ -44,6 +46,8 @@ interface EntryFacts {
     text: string;
     given: readonly string[];
     item?: unknown;
+    /** The rule under which a person allowed it. */
+    allowed?: string | undefined;
     grant: Partial<FlowCost>;
   };
   /** `certificate` is the worker's signed `result`, without its content unless that was long. */

@@ -11,7 +11,7 @@ import { readWork } from '../../../protocol/work/index.ts';
 import { type DeliveredOf, makeId, reasonOf, type TeamContent } from '../../connection/index.ts';
 import { requestTask, watchPresence } from '../../work/index.ts';
 import { flowLimits } from '../form/flow-fields.ts';
-import { fillIn, listPlaceholders, outputText } from '../form/placeholders.ts';
+import { fillIn, outputText } from '../form/placeholders.ts';
 import { passRules } from './await-person.ts';
 import { findWorker, type SoughtWorker } from './find-worker.ts';
 import { bookTask } from './flow-budget.ts';
@@ -42,14 +42,11 @@ const pauseMs = 500;
 /** An agent that is attached nowhere for so long has lost its task, unless that changes the world. Judgement. */
 const awayMsMax = 30_000;
 
-/** A text of the flow's file, filled in, and what goes along with it: all that the step may see and the text does not hold. */
+/** A text of the flow's file, filled in, and what goes along with it: all that the step may see. */
 export function phraseTask({ scope, terms, withheld = [] }: StepRun, template: string) {
-  const held = [...listPlaceholders(template), ...withheld];
-  const shown = [...scope].filter(
-    ([name, value]) =>
-      value !== null &&
-      (name === 'item' || terms.with === undefined ? !held.includes(name) : terms.with.includes(name)),
-  );
+  const isShown = (name: string) =>
+    name === 'item' || (terms.with?.includes(name) ?? !withheld.includes(name));
+  const shown = [...scope].filter(([name, value]) => value !== null && isShown(name));
   return { text: fillIn(template, scope), given: Object.fromEntries(shown) };
 }
 
@@ -92,7 +89,7 @@ async function prepare(run: StepRun, key: string, task: FlowTask<unknown>, shunn
   run.seeking.add(key);
   try {
     const to = await findWorker(run, key, task, shunned);
-    await passRules(run, part, text, to);
+    const allowed = await passRules(run, part, text, to);
     return await bookTask(run, key, {
       to: to.did,
       name: to.name,
@@ -100,6 +97,7 @@ async function prepare(run: StepRun, key: string, task: FlowTask<unknown>, shunn
       text,
       given: Object.keys(given),
       item: run.scope.get('item'),
+      allowed,
     });
   } finally {
     run.seeking.delete(key);
@@ -130,7 +128,10 @@ async function award(
       ),
     );
   try {
-    const isPlain = Object.keys(given).length === 0 && answer === undefined;
+    const isPlain =
+      run.terms.with?.length === 0 &&
+      Object.keys(given).every((name) => name === 'item') &&
+      answer === undefined;
     await requestTask(agent, to, isPlain ? text : { task: text, given, ...(answer && { answer }) }, {
       task,
       isRepeatable: true,

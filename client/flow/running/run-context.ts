@@ -12,6 +12,8 @@ import type { FlowCost, FlowJournal, FlowQuestion } from './flow-journal.ts';
 export interface FlowRun {
   /** Of the run, and of the round in a standing flow. */
   readonly id: string;
+  /** Of its flow. */
+  readonly name: string | undefined;
   readonly agent: Agent;
   readonly journal: FlowJournal;
   readonly files: readonly FileReference[];
@@ -32,6 +34,12 @@ export interface StepRun extends FlowRun {
   readonly key: string;
   readonly terms: Pick<FlowStep, 'tries' | 'timeout' | 'does' | 'with'>;
   readonly hasEffect: boolean;
+  /** Its agents must say the words of `who`: nearness in meaning is not enough. */
+  readonly isStrict?: boolean;
+  /** What undoes it, for a person who is asked to allow both. */
+  readonly undo?: string | undefined;
+  /** Of an undo: the rule under which a person allowed its deed. */
+  readonly allowed?: string | undefined;
   readonly scope: FlowScope;
   /** Names of the scope that go along with a task only when `with` says so. */
   readonly withheld?: readonly string[];

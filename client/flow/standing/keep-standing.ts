@@ -163,11 +163,13 @@ async function tellPerson(
           terms: {},
           files: [],
           hasEffect: false,
+          isStrict: true,
           signal: run.lost,
           isBeyondBudget: true,
         },
         {
           part: 'news',
+          isTask: tell.who === undefined,
           who: fillIn(tell.who ?? tell.ask, scope),
           text: fillIn(tell.ask, scope),
           given: { news: standing.untold },

@@ -4,7 +4,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Flow } from '../form/flow-fields.ts';
 import { conditionHolds, readOutputData } from '../form/placeholders.ts';
-import { taskOfStep } from '../form/step-words.ts';
+import { taskOfStep, undoOfStep } from '../form/step-words.ts';
 import { listSeats } from '../patterns/ask-step.ts';
 import { performStep } from '../patterns/perform-step.ts';
 import { undoStep } from '../run-steps.ts';
@@ -131,13 +131,17 @@ export async function runLoopRound(
       gap.question = question;
       throw stepFailure('It waits for a person.');
     }
-    const scope = new Map(flow.values).set('gap', gap.what);
+    const scope = new Map(flow.values).set('gap', gap.what).set('gap-id', gap.id);
+    // The gap's words reach the agent even where the task does not hold them, so rules and people see them too.
+    const terms = { ...step, does: [...new Set([...(step.does ?? []), gap.what, gap.id])] };
     const own = {
       ...run,
       id,
       key,
-      terms: step,
+      terms,
       hasEffect: true,
+      isStrict: true,
+      undo: undoOfStep(step),
       scope,
       signal,
       allow,
@@ -161,7 +165,7 @@ export async function runLoopRound(
         return noteNews(
           standing,
           'waits for a person',
-          `${oneLine(gap.question.question, 700)} (ampmesh flow approve ${id} ${gap.question.id})`,
+          `${oneLine(gap.question.question, 2_000)} (ampmesh flow approve ${id} ${gap.question.id})`,
           true,
         );
       if (isRuled && !isOutOfBudget) return leave(gap, reason);
