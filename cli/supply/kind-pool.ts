@@ -77,6 +77,10 @@ export class KindPool {
     return this.#crashedAtMs !== undefined && !this.#isLongAgo(this.#crashedAtMs);
   }
 
+  hasSpokenSince(atMs: number): boolean {
+    return this.#serving.some(({ activeAtMs }) => activeAtMs > atMs);
+  }
+
   count() {
     const open = [...this.#instances].reduce((sum, one) => sum + one.open, 0);
     return { running: this.#serving.length, idle: this.#listIdle().length, open };

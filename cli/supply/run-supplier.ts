@@ -49,7 +49,10 @@ export async function runSupplier({ folder, nodes, signal, note }: SupplierInit)
   const lost = Promise.withResolvers<void>();
   agent.on('lost', lost.reject);
   agent.on('down', (reason) => note(`Lost the node (${reason}); nothing starts here until it is back.`));
-  agent.on('up', () => note('Attached again.'));
+  agent.on('up', () => {
+    note('Attached again.');
+    needs.catchUp().catch(onProblem);
+  });
   const topic = openTopic(agent, 'ampmesh/supply/1');
   const others = new Map<string, { readonly atMs: number; readonly stocks: readonly Stock[] }>();
   const queued = new WeakMap<KindPool, number>();

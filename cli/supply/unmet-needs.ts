@@ -17,8 +17,8 @@ export interface UnmetNeedsInit {
 
 type Call = DeliveredOf<'broadcast'>;
 
-/** How long an agent may take to start, how long one word to its asker holds, and the least wait for its offer. Judgement. */
-const waitMs = { start: 300_000, word: 40_000, offer: 3_000 } as const;
+/** How long an agent may take to start, how long one word to its asker holds, and the wait for its offer. Judgement. */
+const waitMs = { start: 300_000, word: 40_000, offerMin: 3_000, offerMax: 20_000, last: 1_000 } as const;
 /** A running agent whose words are as near as this to a file's does the same. Judgement. */
 const sameMin = 0.8;
 const needsMax = 256;
@@ -32,6 +32,11 @@ export class UnmetNeeds {
     readonly sinceMs: number;
     told: { readonly doing: string; readonly atMs: number };
   }>();
+  /** Asks that were repeated for agents that have just started. */
+  readonly #repeated = new Map<
+    Call,
+    { readonly ready: readonly KindPool[]; readonly atMs: number; readonly forMs: number }
+  >();
 
   constructor(init: UnmetNeedsInit) {
     this.#init = init;
@@ -53,12 +58,21 @@ export class UnmetNeeds {
   }
 
   isNeeded(pool: KindPool): boolean {
-    return [...this.#needs].some(({ pools }) => pools.includes(pool));
+    return (
+      [...this.#needs].some(({ pools }) => pools.includes(pool)) ||
+      [...this.#repeated.values()].some(({ ready }) => ready.includes(pool))
+    );
   }
 
   /** Answer the calls whose agents are there, or will not come. */
   look(): void {
     const { findObstacle, isElsewhere } = this.#init;
+    for (const [call, { ready, atMs, forMs }] of this.#repeated) {
+      const haveSpoken = ready.every((pool) => pool.hasSpokenSince(atMs));
+      // From here on the asker waits by the agents' own words.
+      if (haveSpoken) this.#say(call, { forMs: waitMs.last });
+      if (haveSpoken || Date.now() > atMs + forMs) this.#repeated.delete(call);
+    }
     for (const need of this.#needs) {
       const { call, pools, sinceMs, told } = need;
       const tookMs = Date.now() - sinceMs;
@@ -67,8 +81,8 @@ export class UnmetNeeds {
       const isComing = starting.length > 0 || absent.some((pool) => findObstacle(pool) === undefined);
       if (isComing && tookMs < waitMs.start) {
         const doing = starting.length > 0 ? `starts ${listNames(starting)}` : '';
-        if (call?.job !== true || (doing === told.doing && Date.now() - told.atMs < waitMs.word / 4))
-          continue;
+        if (call?.job !== true && call?.ext?.waitsForSupply !== true) continue;
+        if (doing === told.doing && Date.now() - told.atMs < waitMs.word / 4) continue;
         need.told = { doing, atMs: Date.now() };
         this.#say(call, { forMs: waitMs.word, ...(doing && { doing }) });
         continue;
@@ -81,10 +95,13 @@ export class UnmetNeeds {
           (pool) => `could start ${pool.file.name}, but ${findObstacle(pool) ?? 'it did not come in time'}.`,
         )
         .join(' ');
+      // A machine that is slow to start it is slow to bring its offer.
+      const forMs = Math.min(waitMs.offerMax, Math.max(waitMs.offerMin, tookMs));
+      if (call?.job === true && ready.length > 0)
+        this.#repeated.set(call, { ready, atMs: Date.now(), forMs });
       if (call?.job === true)
         this.#say(call, {
-          // A machine that is slow to start it is slow to bring its offer.
-          forMs: ready.length > 0 ? Math.max(waitMs.offer, tookMs) : 0,
+          forMs: ready.length > 0 ? forMs : 0,
           askAgain: ready.length > 0,
           ...(trouble && { trouble }),
         });

@@ -35,8 +35,8 @@ const askers = new WeakMap<Agent, { readonly breaker: Breakers; readonly busy: D
 /** Agents that fit within this share of the first are of its kind. Judgement. */
 const sameKindShare = 0.95;
 const othersFaults: readonly string[] = ['AMP-1406', 'AMP-1407', 'AMP-1408', 'AMP-1505'];
-/** How long `agent serve` has to start somebody, when nobody is found. Judgement. */
-const supplyMs = 10_000;
+/** When nobody is found: the wait for a supplier, after each of its words that it starts somebody, and in all. Judgement. */
+const supplyMs = { unheard: 10_000, heard: 30_000, max: 300_000 } as const;
 const lookMs = 250;
 
 /** @throws AmpError of the last try, with each try's error in `facts.errors`; AMP-2009 when all breakers are open. */
@@ -137,14 +137,21 @@ async function findOrCall(
     );
   let found = await find();
   if (found.length === 0 && mayCall) {
-    await agent.broadcast(targets.capability, needing(targets.needs));
-    for (
-      const untilMs = Date.now() + supplyMs;
-      found.length === 0 && Date.now() < untilMs;
-      found = await find()
-    ) {
-      signal?.throwIfAborted();
-      await new Promise((resolve) => setTimeout(resolve, lookMs));
+    const id = newTaskId();
+    const calledAtMs = Date.now();
+    let untilMs = calledAtMs + supplyMs.unheard;
+    const stop = agent.on('message', ({ type, thread }) => {
+      if (type === 'progress' && thread === id)
+        untilMs = Math.min(calledAtMs + supplyMs.max, Date.now() + supplyMs.heard);
+    });
+    try {
+      await agent.broadcast(capability, { id, ext: { ...needing(needs).ext, waitsForSupply: true } });
+      for (; found.length === 0 && Date.now() < untilMs; found = await find()) {
+        signal?.throwIfAborted();
+        await new Promise((resolve) => setTimeout(resolve, lookMs));
+      }
+    } finally {
+      stop();
     }
   }
   if (found.length === 0) throw new AmpError('AMP-1406', `No agent is found for "${targets.capability}".`);
