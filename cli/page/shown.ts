@@ -21,6 +21,7 @@ export interface ShownNow {
   readonly waitingCount: number;
   readonly approvals: readonly PendingApproval[];
   readonly inbox: readonly InboxItem[];
+  readonly answered: readonly { readonly at: number; readonly how: string; readonly text: string }[];
   /** The latest. */
   readonly jobs: readonly ShownJob[];
   readonly runningCount: number;
@@ -117,7 +118,8 @@ export interface InboxItem {
   readonly fencing?: number;
   readonly options?: readonly string[];
   readonly rule?: string;
-  readonly isDone?: boolean;
+  /** What became of it, in words. */
+  readonly done?: { readonly at: number; readonly how: string };
 }
 
 export interface ShownFiles {

@@ -77,6 +77,25 @@ export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: Fin
     stints.delete(job);
   }
 
+  function writeRoot(job: JobHead): void {
+    if (job.end === undefined) return;
+    const { tokens, cost } = sumSpent(Object.values(job.spent));
+    write({
+      ...placeOf(job),
+      name: 'ask',
+      spanId: rootOf(job),
+      fromMs: job.at,
+      toMs: job.end.at,
+      attributes: {
+        'gen_ai.conversation.id': job.id,
+        'ampmesh.job.end': job.end.how,
+        'ampmesh.job.tokens': tokens,
+        'ampmesh.job.cost': cost,
+      },
+      error: job.end.how === 'complete' ? undefined : job.end.how,
+    });
+  }
+
   function writeFacts(job: JobHead, told: Set<string>): void {
     if (job.space === undefined) return;
     const found = peer.memory.look('graph', { space: job.space, statuses: ['fact'] }, undefined, 1_000);
@@ -104,6 +123,8 @@ export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: Fin
     seeSent(job: JobHead, message: Envelope): void {
       const { type, id, from, name = from, at } = message;
       if (job.isAskedHere && job.end === undefined && !facts.has(job)) facts.set(job, new Set());
+      // The asker has moved here, since its first node is gone.
+      if (type === 'dissolve' && from === job.asker && !job.isAskedHere) writeRoot(job);
       if (type === 'progress') return;
       const causes = [message.parent ?? [], ('references' in message && message.references) || []].flat();
       write({
@@ -147,22 +168,7 @@ export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: Fin
     },
     seeEnd(job: JobHead): void {
       endStints(job);
-      if (!job.isAskedHere || job.end === undefined) return;
-      const { tokens, cost } = sumSpent(Object.values(job.spent));
-      write({
-        ...placeOf(job),
-        name: 'ask',
-        spanId: rootOf(job),
-        fromMs: job.at,
-        toMs: job.end.at,
-        attributes: {
-          'gen_ai.conversation.id': job.id,
-          'ampmesh.job.end': job.end.how,
-          'ampmesh.job.tokens': tokens,
-          'ampmesh.job.cost': cost,
-        },
-        error: job.end.how === 'complete' ? undefined : job.end.how,
-      });
+      if (job.isAskedHere) writeRoot(job);
     },
     /** Once a second. */
     look(): void {

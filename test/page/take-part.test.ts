@@ -8,6 +8,7 @@ import {
   callForProposals,
   type Did,
   decide,
+  onBallot,
   runExpert,
   type Space,
 } from '../../client/index.ts';
@@ -60,14 +61,15 @@ describe.runIf(hasChromium)('a person at the page', { timeout: 180_000 }, () => 
       content: 'Check this lease',
       to: [ada],
       skills: ['Checks legal contracts'],
-      bidMs: 60_000,
+      bidMs: 20_000,
       leaseMs: 10_000,
       endMs: 120_000,
     });
     await page.waitForFunction(() => Reflect.get(window, 'told') === 'Check this lease');
-    await inspect('inbox');
     await press('Bid');
+    await region('Answered lately').getByText('You bid').waitFor();
     await page.getByLabel('Your result').fill('The lease is sound');
+    await inspect('inbox');
     await press('Deliver');
     expect(JSON.stringify(await called)).toContain('The lease is sound');
   });
@@ -102,7 +104,7 @@ describe.runIf(hasChromium)('a person at the page', { timeout: 180_000 }, () => 
     await press('Review');
     await page.getByLabel('What should be different').fill('It lacks a period of notice');
     await press('Raise a concern');
-    await page.getByText('Settled').waitFor();
+    await page.getByText('Settled', { exact: true }).waitFor();
     await press('Review');
     await press('Accept');
     const ballot = {
@@ -110,14 +112,16 @@ describe.runIf(hasChromium)('a person at the page', { timeout: 180_000 }, () => 
       options: ['yes', 'no'],
       rule: 'majority',
       deadlineMs: 60_000,
-      voters: [ada],
+      voters: [ada, asker.did],
     } as const;
+    onBallot(asker, () => 'no');
     const decided = decide(asker, (await space.promise).id, ballot);
     await page.getByLabel('no', { exact: true }).check();
     await press('Vote');
     expect((await decided).outcome).toBe('no');
     await page.getByText('Certificate verified').waitFor();
     await page.getByLabel('Your part', { exact: true }).fill('The contract is lawful.');
+    await inspect('member');
     await press('Contribute');
     expect(await job).toMatchObject({
       end: 'complete',

@@ -13,11 +13,13 @@ import {
   div,
   h1,
   labelled,
+  li,
   pageLink,
   para,
   small,
   tag,
   tonedCard,
+  ul,
 } from './parts/tags.ts';
 import { ActForm, numberIn, textIn } from './parts/widgets.ts';
 import { momentText } from './parts/words.ts';
@@ -43,7 +45,11 @@ const kinds = {
 const permission = () =>
   isSecureContext && 'Notification' in globalThis ? Notification.permission : 'impossible';
 
-export function InboxView({ now: { approvals, inbox, waitingCount, me, node } }: { readonly now: ShownNow }) {
+export function InboxView({
+  now: { approvals, inbox, answered, waitingCount, me, node },
+}: {
+  readonly now: ShownNow;
+}) {
   const [allowed, setAllowed] = useState(permission);
   const hiddenCount = waitingCount - approvals.length - inbox.length;
   const told = {
@@ -72,6 +78,16 @@ export function InboxView({ now: { approvals, inbox, waitingCount, me, node } }:
         approvals.map(drawApproval),
         inbox.map(drawInboxItem),
         hiddenCount > 0 && para('quiet', `${hiddenCount} more appear as you answer these.`),
+        answered.length > 0 &&
+          card(
+            'Answered lately',
+            ul(
+              'list',
+              answered.map(({ at, how, text }) =>
+                li('', small(momentText(at)), ` ${how}`, div('quiet', text)),
+              ),
+            ),
+          ),
       ),
       div(
         'stack',

@@ -45,6 +45,13 @@ export type PageAct = z.infer<typeof actSchema>;
 
 /** Jobs of one person at once: the node's own process watches each. Judgement. */
 const asksMax = 16;
+const receipts = {
+  ask: 'You offered; if you are chosen, your part appears here',
+  call: 'You bid; if you win, the task appears here when bidding ends',
+  part: 'You contributed',
+  task: 'You delivered',
+  ballot: 'You voted',
+};
 const voteMs = 10_000;
 /** People are not asked how sure they are. */
 const confidence = 0.9;
@@ -113,7 +120,7 @@ export async function perform(insight: Insight, viewer: PageViewer, wanted: Page
       else if (answer !== undefined) await agent.send(writeAnswer(person, item, answer));
       else if (item.kind === 'ask') person.sayJudging(item, 0);
       else if (hasRight(viewer.access, 'join')) await agent.send(writePass(person, item));
-      return person.settle(item);
+      return person.settle(item, answer === undefined ? 'You passed' : receipts[item.kind]);
     }
   }
 }

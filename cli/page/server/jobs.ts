@@ -162,7 +162,16 @@ export function openJobViews(insight: Insight) {
     },
     standOf,
     membersOf,
-    list: (viewer: PageViewer) => journal.list().filter((head) => maySeeJob(viewer, head)),
+    // A node whose agent was invited and never came in does not learn how the job goes on.
+    list: (viewer: PageViewer) =>
+      journal
+        .list()
+        .filter(
+          (head) =>
+            maySeeJob(viewer, head) &&
+            (head.isAskedHere ||
+              membersOf(head).some(({ agent }) => peer.nodeOf(agent as Did) === peer.self)),
+        ),
     summarise(viewer: PageViewer, head: JobHead): ShownJob {
       const { id, query, askerName, at, end, isAskedHere } = head;
       const spent = sumSpent(maySeeLetters(viewer, head) ? Object.values(head.spent) : []);

@@ -10,7 +10,7 @@ import { listNodes, nameOfNode } from './nodes.ts';
 import type { PageViewer } from './person.ts';
 import type { Traffic } from './traffic.ts';
 
-const shownMax = { events: 30, jobs: 6, heldUp: 20, approvals: 50, inbox: 50 } as const;
+const shownMax = { events: 30, jobs: 6, heldUp: 20, approvals: 50, inbox: 50, answered: 8 } as const;
 /** A job without a contribution, and a task without a worker, need attention after so long. Judgement. */
 const stalledMs = 20_000;
 const alarmMs = 3_600_000;
@@ -138,9 +138,19 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
       ...(may('GET /doctor') ? findWorkFaults(viewer) : []),
     ];
     const events = may('GET /events') ? recent.filter((event) => maySeeEvent(viewer, event)) : [];
-    const approvals = may('GET /approvals')
-      ? peer.approvals.list().filter(({ answer }) => answer === undefined)
-      : [];
+    const asked = may('GET /approvals') ? peer.approvals.list() : [];
+    const approvals = asked.filter(({ answer }) => answer === undefined);
+    const answered = asked.flatMap(({ answer, question: text }) =>
+      answer === undefined
+        ? []
+        : {
+            at: answer.at,
+            how: [answer.verdict === 'approve' ? 'Approved' : 'Denied', answer.option, answer.reason]
+              .filter(Boolean)
+              .join(': '),
+            text,
+          },
+    );
     return {
       nowMs,
       node: nameOfNode(insight, viewer, peer.self),
@@ -159,6 +169,10 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
       jobs: [...new Set([...running, ...known])]
         .slice(0, shownMax.jobs)
         .map((head) => jobs.summarise(viewer, head)),
+      answered: [...answered, ...(person?.answered() ?? [])]
+        .sort((a, b) => b.at - a.at)
+        .slice(0, shownMax.answered)
+        .map((one) => ({ ...one, text: one.text.slice(0, 200) })),
       runningCount: running.length,
       events: events
         .slice(-shownMax.events)

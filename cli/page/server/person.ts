@@ -26,13 +26,13 @@ const textCharsMax = 20_000;
 export function openPerson(caller: DoorCaller, { peer, journal, notify }: Insight) {
   const { store, name } = caller;
   const { did } = caller.key;
-  const isOver = ({ isDone, untilMs, kind, about }: InboxItem) =>
-    isDone === true ||
+  const isOver = ({ done, untilMs, kind, about }: InboxItem) =>
+    done !== undefined ||
     untilMs < Date.now() ||
     (kind === 'ballot' ? peer.decisions.find(about) : journal.find(about)?.end) !== undefined;
   const rows = openDoorRows<InboxItem>(store, 'inbox', isOver);
   const inbox = () => rows.list().filter((item) => !isOver(item));
-  const settle = (item: InboxItem) => rows.put({ ...item, isDone: true });
+  const settle = (item: InboxItem, how: string) => rows.put({ ...item, done: { at: Date.now(), how } });
   /** The jobs that the person has asked and that still run, by id. */
   const asks = new Map<string, AbortController>();
   /** The parts that the person has offered, by job. */
@@ -56,7 +56,8 @@ export function openPerson(caller: DoorCaller, { peer, journal, notify }: Insigh
         agent.send({ type: 'accept', to, space, invitation: id, ...(thread && { thread }) }),
       );
     if (message.type === 'cancel')
-      for (const item of inbox()) if (item.about === message.task && item.from === to) settle(item);
+      for (const item of inbox())
+        if (item.about === message.task && item.from === to) settle(item, 'Withdrawn by its asker');
     const wanted = readWanted(message);
     if (wanted === undefined || rows.get(id) !== undefined) return;
     if (wanted.kind === 'ask' && rows.list().some(({ about }) => about === wanted.about)) return;
@@ -108,7 +109,9 @@ export function openPerson(caller: DoorCaller, { peer, journal, notify }: Insigh
         };
       case 'ballot': {
         const { question: text, decision: about, options, rule } = message;
-        return message.record === undefined ? undefined : { kind: 'ballot', text, about, options, rule };
+        // All members hear a ballot; its record names those who vote.
+        const isVoter = JSON.stringify(message.record ?? {}).includes(did);
+        return isVoter ? { kind: 'ballot', text, about, options, rule } : undefined;
       }
       default:
         return undefined;
@@ -139,6 +142,7 @@ export function openPerson(caller: DoorCaller, { peer, journal, notify }: Insigh
     promised,
     inbox,
     settle,
+    answered: () => rows.list().flatMap(({ done, text }) => (done === undefined ? [] : { ...done, text })),
     sayJudging,
     agent: () => delegate.agent(),
     onProblem: caller.onProblem,

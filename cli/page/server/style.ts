@@ -51,6 +51,7 @@ main.entrance { max-width: 32rem; padding-top: 12vh }
 .row { display: flex; flex-wrap: wrap; gap: .3rem .5rem; align-items: center }
 .row > .grow { flex: 1 1 12rem }
 .row.fields { align-items: end }
+.row.fields :is(select, input, button) { height: 2.3rem }
 .row.fields > button { margin: .4rem 0 }
 .list { list-style: none; margin: 0; padding: 0 }
 .list > li { padding: .55rem 0; border-top: 1px solid var(--line) }
@@ -70,6 +71,7 @@ td small { display: block }
 .mesh { max-height: none; display: block }
 .edges { stroke: var(--brand); opacity: .25; pointer-events: none }
 .dot.down { opacity: .7 }
+.dot.down circle { fill: var(--ground) }
 .events { max-height: 18rem; font-size: .8rem; contain: content }
 .events bdi { white-space: nowrap; overflow: hidden; text-overflow: ellipsis }
 .curve path { display: none }

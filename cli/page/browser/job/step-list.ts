@@ -5,8 +5,8 @@ import type { JobStory } from '../../shown.ts';
 import { saveAs } from '../parts/agent-files.ts';
 import { doAct } from '../parts/node-calls.ts';
 import { Prose } from '../parts/prose.ts';
-import { badge, button, card, div, labelled, li, pre, small, span, strong, ul } from '../parts/tags.ts';
-import { ActForm, textIn, useFirst } from '../parts/widgets.ts';
+import { badge, button, card, div, labelled, li, para, pre, small, span, strong, ul } from '../parts/tags.ts';
+import { ActForm, Dialog, textIn, useFirst } from '../parts/widgets.ts';
 import { durationText, shorten } from '../parts/words.ts';
 import type { JobMoment } from './moment.ts';
 import { type JobStep, nameIn } from './steps.ts';
@@ -32,14 +32,16 @@ const headline = (story: JobStory, { at, agent, verb }: JobStep) =>
   span('grow', small(durationText(at - story.head.at)), ' ', strong(nameIn(story, agent)), ` ${verb}`);
 
 export function StepList(props: StepListProps) {
+  const [reviewed, onReview] = useState<JobStep>();
   const [shown, more] = useFirst(props.steps.toReversed(), 12);
   return card(
     'Every step, the latest first',
     ul(
       'list',
-      shown.map((step) => h(StepRow, { ...props, key: step.id, step })),
+      shown.map((step) => h(StepRow, { ...props, key: step.id, step, onReview })),
     ),
     more,
+    reviewed && h(ReviewDialog, { ...props, step: reviewed, onClose: () => onReview(undefined) }),
   );
 }
 
@@ -48,29 +50,15 @@ function StepRow({
   step,
   speaker,
   onWhy,
-}: StepListProps & { readonly step: JobStep }) {
+  onReview,
+}: StepListProps & { readonly step: JobStep; onReview(step: JobStep): void }) {
   const [isWhole, setWhole] = useState(false);
-  const [isAnswering, setAnswering] = useState(false);
   const { id, text, entry } = step;
   const part = view.contributions.find((one) => one.id === id);
   const concern = view.concerns.find((one) => one.id === id);
   const certificate = story.certificates[id];
   const mayAnswer = speaker !== undefined && part !== undefined && part.supersededBy === undefined;
   const isOwn = step.agent === speaker;
-
-  async function onSend(pressed: string, fields: FormData): Promise<void> {
-    const said = textIn(fields, 'text') ?? '';
-    if (said === '' && pressed !== 'accept') throw new Error('Say what should be different.');
-    const open = view.concerns.find((one) => one.isOpen && one.about.includes(id));
-    await doAct({
-      act: pressed as 'concern' | 'change' | 'accept' | 'revise',
-      space: story.head.space!,
-      of: id,
-      text: said,
-      concern: open?.id,
-    });
-    setAnswering(false);
-  }
 
   return li(
     '',
@@ -84,7 +72,7 @@ function StepRow({
           ? badge('good', 'Certificate verified')
           : badge('fault', 'Certificate not valid')),
       briefOf(text) !== text && button(isWhole ? 'Less' : 'Read all', () => setWhole(!isWhole), 'slight'),
-      mayAnswer && button(isOwn ? 'Revise' : 'Review', () => setAnswering(!isAnswering), 'slight'),
+      mayAnswer && button(isOwn ? 'Revise' : 'Review', () => onReview(step), 'slight'),
       step.causes.length > 0 && button('Why?', () => onWhy(id), 'slight'),
     ),
     isWhole ? h(Prose, { text, files }) : div('quiet', briefOf(text)),
@@ -100,22 +88,50 @@ function StepRow({
           'slight',
         ),
       ],
-    mayAnswer &&
-      isAnswering &&
-      h(
-        ActForm,
-        {
-          buttons: isOwn
-            ? { revise: 'Send the revision' }
-            : { concern: 'Raise a concern', change: 'Ask for a change', accept: 'Accept' },
-          onSend,
-        },
-        labelled(isOwn ? 'Your part' : 'What should be different', {
-          name: 'text',
-          rows: 3,
-          defaultValue: isOwn ? text : '',
-        }),
-      ),
+  );
+}
+
+/** Apart from the list, which moves on while somebody writes. */
+function ReviewDialog({
+  moment: { story, view, files },
+  step: { id, agent, text },
+  speaker,
+  onClose,
+}: StepListProps & { readonly step: JobStep; onClose(): void }) {
+  const isOwn = agent === speaker;
+  const isRevised = view.contributions.some((one) => one.id === id && one.supersededBy !== undefined);
+  async function onSend(pressed: string, fields: FormData): Promise<void> {
+    const said = textIn(fields, 'text') ?? '';
+    if (said === '' && pressed !== 'accept') throw new Error('Say what should be different.');
+    const open = view.concerns.find((one) => one.isOpen && one.about.includes(id));
+    await doAct({
+      act: pressed as 'concern' | 'change' | 'accept' | 'revise',
+      space: story.head.space!,
+      of: id,
+      text: said,
+      concern: open?.id,
+    });
+    onClose();
+  }
+  return h(
+    Dialog,
+    { title: `The part of ${nameIn(story, agent)}`, onClose },
+    isRevised && para('failed', 'Its author has revised it meanwhile.'),
+    h(
+      ActForm,
+      {
+        buttons: isOwn
+          ? { revise: 'Send the revision' }
+          : { concern: 'Raise a concern', change: 'Ask for a change', accept: 'Accept' },
+        onSend,
+      },
+      labelled(isOwn ? 'Your part' : 'What should be different', {
+        name: 'text',
+        rows: 3,
+        defaultValue: isOwn ? text : '',
+      }),
+    ),
+    !isOwn && h(Prose, { text, files }),
   );
 }
 
