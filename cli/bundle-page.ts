@@ -1,5 +1,6 @@
 /** The script of a page, `….page.ts`, with all that it imports. The published package holds it ready as `….page.js`. */
 import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 
 /** @param path of the source, also where only the package is there */
 export async function bundlePage(path: string): Promise<string> {
@@ -11,6 +12,13 @@ export async function bundlePage(path: string): Promise<string> {
     format: 'esm',
     minify: true,
     write: false,
+    plugins: [
+      {
+        // Our modules do nothing by being loaded: what an index names and the page does not use is left out.
+        name: 'only-what-is-used',
+        setup: (hooks) => hooks.onResolve({ filter: /^\..*\.ts$/ }, (one) => ({ path: resolve(one.resolveDir, one.path), sideEffects: false })),
+      },
+    ],
   });
   return outputFiles[0]!.text;
 }

@@ -90,10 +90,10 @@ export function MeshView({ dots, edges, passes, chosen, onChoose, frame, groups,
     groups?.map(drawGroup),
     h('path', {
       class: 'edges',
-      d: edges.map(([a, b]) => (groups ? arc(spots[a]!, spots[b]!) : way(a, b))).join(''),
+      d: edges.map(([a, b]) => (groups?.length ? arc(spots[a]!, spots[b]!) : way(a, b))).join(''),
     }),
     passes.map(drawPass),
-    frame && dots.length > circleMax ? drawCrowd(dots, radius) : dots.map(drawDot),
+    frame && dots.length > circleMax ? drawCrowd(dots, radius, onChoose) : dots.map(drawDot),
   );
 }
 
@@ -120,13 +120,17 @@ function drawGroup({ x, y, width, height, name, note, isDown, href }: DotGroup) 
 }
 
 /** One path for all dots of a colour: hundreds of elements would take a frame's time. */
-function drawCrowd(dots: readonly Dot[], radius: number) {
+function drawCrowd(dots: readonly Dot[], radius: number, onChoose: (dot: number) => void) {
+function onClick({ offsetX, offsetY }: MouseEvent): void {
+const at = dots.findIndex(({ x, y }) => Math.hypot(x - offsetX, y - offsetY) <= radius + 1);
+if (at >= 0) onChoose(at);
+}
   const alike = Map.groupBy(dots, ({ isDown, shade = 0 }) =>
     isDown ? 'var(--bad)' : colourOf(Math.ceil(shade * 4) / 4),
   );
   return [...alike].map(([stroke, some]) =>
     h('path', {
-      class: 'crowd',
+      class: 'crowd', onClick,
       stroke,
       'stroke-width': 2 * radius,
       d: some.map(({ x, y }) => `M${x} ${y}h0`).join(''),

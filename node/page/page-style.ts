@@ -29,7 +29,7 @@ input { accent-color: var(--brand) }
 .dot.down { opacity: .3; stroke-dasharray: 3 }
 .dot.chosen circle { stroke: var(--accent); stroke-width: 4 }
 .label { fill: var(--ink); font-size: 11px; paint-order: stroke; stroke: var(--ground); stroke-width: 3; stroke-dasharray: none }
-.crowd { stroke-linecap: round; pointer-events: none }
+.crowd { stroke-linecap: round; cursor: pointer }
 .group rect { fill: var(--ground); stroke: var(--line) }
 .group:hover rect { stroke: var(--brand) }
 .group text { fill: var(--quiet); font-size: 11px }

@@ -47,7 +47,7 @@ export function drawMesh(nodes: readonly ShownNode[], { agents, talk }: ShownAge
       small(
         `Each dot is ${groups.length === 0 ? 'a node' : 'an agent'}: idle`,
         span('shades'),
-        'busy. ',
+        'busy. ', dots.some(({ isDown }) => isDown) && 'Hollow or red: away. ',
         edges.length > 0 && 'Lines: who spoke to whom lately, as this node saw it.',
       ),
     ),

@@ -112,7 +112,7 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
       event.text ??
       event.model ??
       event.verdict;
-    return [who, what, detail]
+    return [who, what, /^\{.*?"title":"([^"]+)/.exec(String(detail))?.[1] ?? detail]
       .filter((part) => typeof part === 'string')
       .join(' · ')
       .slice(0, 160);

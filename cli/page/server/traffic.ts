@@ -5,7 +5,7 @@ export type Traffic = ReturnType<typeof watchTraffic>;
 
 const windowSeconds = 120;
 /** More lines than these show nothing. */
-const pairsMax = 120;
+const pairsMax = 50;
 
 export function watchTraffic({ peer, journal }: Insight) {
   /** The second in which each pair last spoke, the oldest first. */

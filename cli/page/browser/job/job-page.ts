@@ -36,6 +36,9 @@ import { TeamCard } from './team-card.ts';
 
 const titleChars = 160;
 
+/** A long answer pushes the rest far down. */
+const jumpTo = (words: string, selector: string) => button(`↓ ${words}`, () => document.querySelector(selector)?.scrollIntoView(), 'slight');
+
 export function JobPage({ now, id }: { readonly now: ShownNow; readonly id: string }) {
   const [everyMs, setEveryMs] = useState(700);
   const { value, error } = usePolled<JobStory | { isPending: true }>(`page/jobs/${id}`, everyMs);
@@ -100,6 +103,9 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
             `Asked by ${nameIn(story, head.asker)} at ${momentText(head.at)} · ${durationText(player.atMs)}`,
           ),
         ),
+        moment.files.length > 0 && jumpTo('Files', '#files'),
+        jumpTo('Who was chosen', '[aria-label^="Who was chosen"]'),
+        jumpTo('Steps', '[aria-label^="Who builds"]'),
         isOpen && story.mayStop && jobButton('stop', 'Stop the job'),
         isOpen &&
           !story.isMember &&
@@ -184,7 +190,7 @@ function drawAnswer({ answer, files, end, view }: JobMoment, onWhy: (steps: read
         answer.open.map((line) => li('', end === undefined ? line.replace(' (nobody did it)', '') : line)),
       ),
     ],
-    files.length > 0 && [h3('', 'Files'), h(FileList, { files })],
+    files.length > 0 && [h3({ id: 'files' }, 'Files'), h(FileList, { files })],
     answer.text !== '' &&
       para(
         'row',

@@ -25,7 +25,7 @@ const briefOf = (text: string) =>
     text
       .trim()
       .split('\n\n', 1)[0]!
-      .replace(/^#+ |\*\*/g, ''),
+      .replace(/^#+ |\*\*|!\[|\]\([^)]{0,255}\)/g, ''),
     220,
   );
 const headline = (story: JobStory, { at, agent, verb }: JobStep) =>
