@@ -16,7 +16,11 @@ export async function bundlePage(path: string): Promise<string> {
       {
         // Our modules do nothing by being loaded: what an index names and the page does not use is left out.
         name: 'only-what-is-used',
-        setup: (hooks) => hooks.onResolve({ filter: /^\..*\.ts$/ }, (one) => ({ path: resolve(one.resolveDir, one.path), sideEffects: false })),
+        setup: (hooks) =>
+          hooks.onResolve({ filter: /^\..*\.ts$/ }, (one) => ({
+            path: resolve(one.resolveDir, one.path),
+            sideEffects: false,
+          })),
       },
     ],
   });

@@ -261,9 +261,10 @@ async function startOn(
       }),
       metrics: metrics.render,
       resend: (id) => resend(peer, clock, id),
-      answerApproval: (id, { verdict, option, reason }) =>
+      answerApproval: (id, { verdict, option, reason }, by) =>
         peer.approvals.answer(id, {
           verdict,
+          by,
           ...(option === undefined ? {} : { option }),
           ...(reason === undefined ? {} : { reason }),
         }),

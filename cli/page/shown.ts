@@ -55,6 +55,7 @@ export interface ShownAgent {
   readonly did: string;
   readonly name: string;
   readonly node: string;
+  readonly isPerson: boolean;
   /** 0 to 1; none while it is away. */
   readonly load: number | undefined;
   /** Its first, cut short. */
@@ -89,6 +90,8 @@ export interface JobStory {
   readonly entries: readonly Envelope[];
   /** Entries that hold only the beginning of their content. */
   readonly longIds: readonly string[];
+  /** What its members put to a person at this node, answered or not. */
+  readonly approvals: readonly PendingApproval[];
   /** Of all who appear in it, by DID. */
   readonly who: Readonly<
     Record<string, { readonly name: string; readonly node: string; readonly isAway: boolean }>

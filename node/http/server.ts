@@ -71,7 +71,7 @@ export interface HttpComponents {
   /** Try a dead letter again; false when it is unknown. */
   readonly resend: (id: string) => boolean;
   /** A person answers what waits for one. */
-  readonly answerApproval: (id: string, answer: ApprovalRequest) => Checked<unknown>;
+  readonly answerApproval: (id: string, answer: ApprovalRequest, by: string) => Checked<unknown>;
   readonly dial: (address: string) => Promise<string>;
   readonly tokens: {
     list(): unknown;
@@ -136,7 +136,9 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   });
   serve('POST /approvals/:id', express.json({ limit: '16kb' }), ({ params: { id = '' }, body }, response) => {
     const read = matchSchema(approvalRequest, body as JsonObject);
-    const answered = read.ok ? components.answerApproval(id, read.value) : read;
+    const { person, access } = response.locals as { person?: string; access: Access };
+    const by = (person ?? access.name) === access.name ? access.name : `${person} (${access.name})`;
+    const answered = read.ok ? components.answerApproval(id, read.value, by) : read;
     if (answered.ok) response.json(answered.value);
     else response.status(answered.refusal.code === 'AMP-1859' ? 404 : 400).json({ error: answered.refusal });
   });

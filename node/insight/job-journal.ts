@@ -8,6 +8,7 @@ export interface JobHead {
   /** Of the ask. */
   readonly id: string;
   readonly query: string;
+  readonly files: Envelope['attachments'];
   readonly asker: string;
   readonly askerName: string | undefined;
   /** Only the asker's node sees all offers and costs. */
@@ -151,9 +152,21 @@ export class JobJournal {
     const id = ask.thread ?? ask.id;
     const known = this.find(id);
     if (known !== undefined) return known;
-    const { from: asker, name: askerName, at, trace } = ask;
+    const { from: asker, name: askerName, at, trace, attachments: files } = ask;
     const query = ask.query.slice(0, 1_000).toWellFormed();
-    const head = { id, query, asker, askerName, isAskedHere, at, trace, lastAt: at, noteCount: 0, spent: {} };
+    const head = {
+      id,
+      query,
+      files,
+      asker,
+      askerName,
+      isAskedHere,
+      at,
+      trace,
+      lastAt: at,
+      noteCount: 0,
+      spent: {},
+    };
     this.#heads.set(id, head);
     if (this.#lastWoken !== undefined) this.seeEvent(this.#lastWoken);
     return head;

@@ -12,6 +12,7 @@ export interface Dot extends Spot {
   /** Its colour, from 0 to 1; `undefined` for a white one. */
   readonly shade: number | undefined;
   readonly isDown: boolean;
+  readonly isSquare?: boolean;
   /** Stands below it, in a picture with a `frame`. */
   readonly label?: string | undefined;
 }
@@ -58,7 +59,7 @@ export function MeshView({ dots, edges, passes, chosen, onChoose, frame, groups,
     const at = { cx: a.x + (b.x - a.x) * share, cy: a.y + (b.y - a.y) * share };
     return h('g', { class: 'pass' }, h('path', { d: way(from, to) }), h('circle', { ...at, r: 3.5 }));
   };
-  const drawDot = ({ name, shade, isDown, label }: Dot, i: number) =>
+  const drawDot = ({ name, shade, isDown, label, isSquare }: Dot, i: number) =>
     h(
       'g',
       {
@@ -67,10 +68,19 @@ export function MeshView({ dots, edges, passes, chosen, onChoose, frame, groups,
         onClick: () => onChoose(i === chosen ? undefined : i),
       },
       h('title', null, isDown ? `${name}, down` : name),
-      h('circle', {
-        r: radius,
-        fill: colourOf(shade),
-      }),
+      isSquare
+        ? h('rect', {
+            x: -radius,
+            y: -radius,
+            width: 2 * radius,
+            height: 2 * radius,
+            rx: 3,
+            fill: colourOf(shade),
+          })
+        : h('circle', {
+            r: radius,
+            fill: colourOf(shade),
+          }),
       label !== undefined && h('text', { class: 'label', y: radius + 14 }, label),
       !frame &&
         dots.length <= namedMax &&
@@ -121,16 +131,17 @@ function drawGroup({ x, y, width, height, name, note, isDown, href }: DotGroup) 
 
 /** One path for all dots of a colour: hundreds of elements would take a frame's time. */
 function drawCrowd(dots: readonly Dot[], radius: number, onChoose: (dot: number) => void) {
-function onClick({ offsetX, offsetY }: MouseEvent): void {
-const at = dots.findIndex(({ x, y }) => Math.hypot(x - offsetX, y - offsetY) <= radius + 1);
-if (at >= 0) onChoose(at);
-}
+  function onClick({ offsetX, offsetY }: MouseEvent): void {
+    const at = dots.findIndex(({ x, y }) => Math.hypot(x - offsetX, y - offsetY) <= radius + 1);
+    if (at >= 0) onChoose(at);
+  }
   const alike = Map.groupBy(dots, ({ isDown, shade = 0 }) =>
     isDown ? 'var(--bad)' : colourOf(Math.ceil(shade * 4) / 4),
   );
   return [...alike].map(([stroke, some]) =>
     h('path', {
-      class: 'crowd', onClick,
+      class: 'crowd',
+      onClick,
       stroke,
       'stroke-width': 2 * radius,
       d: some.map(({ x, y }) => `M${x} ${y}h0`).join(''),

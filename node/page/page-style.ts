@@ -25,7 +25,7 @@ input { accent-color: var(--brand) }
 .pass { fill: var(--accent) }
 .pass path { stroke: var(--accent); opacity: .35 }
 .dot { cursor: pointer; font-size: 12px; text-anchor: middle }
-.dot circle { stroke: var(--quiet) }
+.dot circle, .dot rect { stroke: var(--quiet) }
 .dot.down { opacity: .3; stroke-dasharray: 3 }
 .dot.chosen circle { stroke: var(--accent); stroke-width: 4 }
 .label { fill: var(--ink); font-size: 11px; paint-order: stroke; stroke: var(--ground); stroke-width: 3; stroke-dasharray: none }

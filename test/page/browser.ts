@@ -1,21 +1,40 @@
 /** Debian's Chromium, which reaches loopback alone, and what the page's tests ask of each view. */
-import { existsSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import axe from 'axe-core';
 import { chromium, type Page } from 'playwright-core';
+import { until } from '../harness/nodes.ts';
 
 const executablePath = '/usr/bin/chromium';
 export const hasChromium = existsSync(executablePath);
 if (!hasChromium) console.log('SKIPPED the page in a browser: no chromium');
 
+const args = [
+  '--no-sandbox',
+  '--no-proxy-server',
+  '--disable-gpu',
+  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+];
+
 export function launchBrowser() {
-  const args = [
-    '--no-sandbox',
-    '--no-proxy-server',
-    '--disable-gpu',
-    '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
-  ];
   return chromium.launch({ executablePath, args });
+}
+
+/** For measurements: as a plain child it has the priority that the test has. `launch` starts it apart. */
+export async function launchAsChild(folder: string, signal: AbortSignal) {
+  const own = [
+    '--headless',
+    '--remote-debugging-port=0',
+    '--disable-background-networking',
+    '--disable-dev-shm-usage',
+    `--user-data-dir=${folder}`,
+  ];
+  const child = spawn(executablePath, [...args, ...own, 'about:blank'], { stdio: 'ignore' });
+  signal.addEventListener('abort', () => child.kill('SIGKILL'));
+  const file = join(folder, 'DevToolsActivePort');
+  await until(() => existsSync(file) && readFileSync(file).length > 0);
+  return chromium.connectOverCDP(`ws://127.0.0.1:${readFileSync(file, 'utf8').replace('\n', '')}`);
 }
 
 /** Errors in the console and requests to other origins, as they come. */

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { makeId } from '../../client/connection/index.ts';
 import { type Agent, runExpert } from '../../client/index.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
-import { hasChromium, inspectView, launchBrowser } from './browser.ts';
+import { hasChromium, inspectView, launchAsChild } from './browser.ts';
 import { callRoute, linkOf } from './scene.ts';
 
 interface TraceEvent extends Record<'pid' | 'tid' | 'ts', number> {
@@ -85,7 +85,9 @@ test.runIf(hasChromium && process.env.AMPMESH_TEST_PAGE === 'all')(
       await sleep(windowMs);
       return ((ticks() - before) * 1_000) / (performance.now() - fromMs);
     }
-    const browser = await launchBrowser();
+    const ended = new AbortController();
+    onTestFinished(() => ended.abort());
+    const browser = await launchAsChild(`${mesh.folder}/browser`, ended.signal);
     onTestFinished(() => browser.close(), 60_000);
     const views = [];
     for (const [place, shown] of [

@@ -107,15 +107,19 @@ describe.runIf(hasChromium)('the page', { timeout: 180_000 }, () => {
       /trend-guesser[\s\S]*below 20\s%[\s\S]*piano-tuner[\s\S]*not woken/,
     );
     faults.push(...(await inspectView(page, 'job')));
+    await page.getByLabel('Reason').fill('Within budget');
     await page.getByRole('button', { name: 'Approve' }).press('Enter');
 
     await page.getByText('Complete', { exact: true }).waitFor();
+    expect(await region('Approvals').textContent()).toMatch(
+      /Approvedby ada \(operator\).*Within budget.*buy_market_data/,
+    );
     const answer = await region('The answer').textContent();
     for (const part of ['52700', 'about 146,000', markup]) expect(answer).toContain(part);
     const cost =
       sum(scene.models.calls.map((call) => call.promptTokens * price.in + call.answerTokens * price.out)) /
       1e6;
-    expect(await region('Cost').locator('.big').textContent()).toBe(costText(cost));
+    expect(await region('Model cost').locator('.big').textContent()).toBe(costText(cost));
     await region('The answer rests on').getByText(teamClaim).waitFor();
     faults.push(...(await inspectView(page, 'answer')));
     await page.getByRole('button', { name: 'Why this answer?' }).press('Enter');
@@ -197,6 +201,9 @@ describe.runIf(hasChromium)('the page', { timeout: 180_000 }, () => {
         expect.not.stringMatching(/North|May I pay|lisbon|"cost"/),
       ]);
     }
+    const inJobs = { what: 'in-jobs', filter: { space: 'commons' }, text: 'best month' };
+    expect(await (await callRoute(scene.node, '/page/memory', inJobs)).text()).toContain(teamClaim);
+    expect(await (await callRoute(guest, '/page/memory', inJobs)).json()).toEqual([]);
     const seen = await (await callRoute(await tokenFor('boss', 'approve'), '/page/now')).json();
     expect(seen).toMatchObject({ approvals: [{ id: bait }], jobs: [], nodes: [], events: [] });
   });
@@ -219,12 +226,12 @@ describe.runIf(hasChromium)('the page', { timeout: 180_000 }, () => {
       { ...both, origin: 'http://127.0.0.1:9' },
     ];
     expect(await Promise.all(tries.map(statusWith))).toEqual([200, 401, 401, 401, 403]);
-    const cost = await region('Cost').textContent();
+    const cost = await region('Model cost').textContent();
     await scene.node.stop();
     await page.getByText('The node does not answer. This is how').waitFor();
     await scene.mesh.restart(0, { port: Number(new URL(httpUrl).port) });
     await page.reload();
-    expect(await region('Cost').textContent()).toBe(cost);
+    expect(await region('Model cost').textContent()).toBe(cost);
     await page.getByRole('button', { name: 'Sign out' }).click();
     await page.getByText('Sign in with a link').waitFor();
     expect(await statusWith(both)).toBe(401);

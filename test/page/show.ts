@@ -11,17 +11,23 @@ const end = () => void stop().then(() => process.exit());
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, end);
 setTimeout(end, lifeMs);
 
+const made = await callRoute(node, '/tokens', {
+  name: 'ada',
+  may: ['operate'],
+  expiresAt: Date.now() + 2 * lifeMs,
+});
+const ada = { httpUrl: node.httpUrl, token: (await made.json()).token };
 console.error(
-  `Setting the mesh up, for about a minute. Links: node cli/ampmesh.js open --node ${node.httpUrl} --token-file ${node.tokenFile}`,
+  `Setting the mesh up, for about a minute. Links: node cli/ampmesh.js open --node ${node.httpUrl} --token=${ada.token}`,
 );
 const lost = await mesh.start({ name: 'warsaw' });
 const asker = await mesh.attach(node, 'grace');
 await untilKnown(asker, [await mesh.attach(lost, 'translator', [{ text: 'Translates Polish letters' }])]);
-await callRoute(node, '/page/files/proofreader.yaml', {
+await callRoute(ada, '/page/files/proofreader.yaml', {
   do: 'save',
   text: `can: Proofreads texts\n${modelLine}\n`,
 });
-const attention = async () => JSON.stringify((await (await callRoute(node, '/page/now')).json()).attention);
+const attention = async () => JSON.stringify((await (await callRoute(ada, '/page/now')).json()).attention);
 await attention();
 
 const files = [await asker.blobs.put('sales.csv', 'text/csv', new TextEncoder().encode(sales))];
@@ -34,6 +40,6 @@ await first;
 await lost.stop();
 ask(`${question} for summer`).catch(({ message }: Error) => console.log(message));
 await until(async () => /unreachable.*held up/.test(await attention()));
-console.log(`${await linkOf(node)}
+console.log(`${await linkOf(ada)}
 The link works once; the command above prints another.
 Ends after ${lifeMs / 60_000} minutes, or with: kill ${process.pid}`);

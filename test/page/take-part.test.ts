@@ -136,8 +136,22 @@ describe.runIf(hasChromium)('a person at the page', { timeout: 180_000 }, () => 
     await go('Jobs');
     await page.getByLabel('Your question').fill('Knit socks');
     await inspect('jobs');
+    await page
+      .locator('[type=file]')
+      .setInputFiles({ name: 'Süd.csv', mimeType: 'text/csv', buffer: Buffer.from('München;4', 'latin1') });
+    await page.getByText('Süd.csv').waitFor();
+    await go('Memory');
+    await go('Now');
     await press('Ask');
     await page.getByText('No agent offers').waitFor();
+    await page.getByText('attached file').click();
+    await press('Open');
+    await page.getByText('München;4').waitFor();
+    await scene.mesh.nodes[2]!.stop();
+    await page.getByText('report-writer is on the unreachable node oslo').waitFor();
+    await inspect('nobody');
+    await press('Ask again');
+    expect(await page.getByLabel('Your question').inputValue()).toBe('Knit socks');
   });
 
   test('searches the memory by meaning, and sees conflicts and traces', async () => {
@@ -149,8 +163,13 @@ describe.runIf(hasChromium)('a person at the page', { timeout: 180_000 }, () => 
     await press('Search');
     expect(await region('Nearest in meaning').getByRole('link').first().textContent()).toBe(fact);
     await page.getByRole('link', { name: fact }).click();
+    await page.getByLabel('Your reason').fill('net prices');
     await press('Dispute');
-    await region('History').getByText('Ada L').waitFor();
+    await region('History').getByText('Ada L disputes it; evidence: net prices').waitFor();
+    await page.getByText('2 for, 1 against').waitFor();
+    await page.getByText('Only independent voices').waitFor();
+    await press('Take it back');
+    await page.getByText('2 for, 0 against').waitFor();
   });
 
   test('writes, starts, changes and stops an agent', async () => {

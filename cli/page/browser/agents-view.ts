@@ -44,7 +44,7 @@ export function AgentsView({ now, node }: { readonly now: ShownNow; readonly nod
   const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
     setSought(currentTarget.value.trim().toLowerCase());
   const rows = shown.map((one) => [
-    [pageLink(`agents/${one.did}`, one.name), small(versionText(one))],
+    [pageLink(`agents/${one.did}`, one.name), small(one.isPerson ? 'a person' : versionText(one))],
     loadBadge(one),
     nodeText(now, one.node),
     one.skill,
@@ -61,7 +61,7 @@ export function AgentsView({ now, node }: { readonly now: ShownNow; readonly nod
       labelled('Filter by name, skill or node', { type: 'search', onInput }),
       value === undefined
         ? loading(error)
-        : rows.length > 0 && rowsTable(['Agent', 'State', 'Node', 'Can', 'Cost in the jobs here'], rows),
+        : rows.length > 0 && rowsTable(['Agent', 'State', 'Node', 'Can', 'Model cost here'], rows),
       more,
     ),
     node === null && now.me.may.includes('operate') && h(FolderCard, null),
@@ -114,7 +114,7 @@ export function AgentView({ now, did }: { readonly now: ShownNow; readonly did: 
       ),
       div(
         'stack',
-        card('Cost', costs.length === 0 ? para('quiet', 'None reported.') : costs),
+        card('Model cost', costs.length === 0 ? para('quiet', 'None reported.') : costs),
         versions.length > 0 &&
           card(
             'Versions',

@@ -3,17 +3,30 @@ import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { sha256 } from '../../../client/connection/index.ts';
 import { toHex } from '../../../protocol/bytes.ts';
+import type { FileReference } from '../../../protocol/messages.ts';
 import { callNode, doAct } from './parts/node-calls.ts';
 import { button, checkable, div, folded, labelled, small, tag } from './parts/tags.ts';
-import { ActForm, numberIn, textIn } from './parts/widgets.ts';
+import { ActForm, drafts, numberIn, textIn } from './parts/widgets.ts';
 import { counted } from './parts/words.ts';
 
 /** A browser hashes a file only as a whole, in memory. */
 const fileBytesMax = 256 * 2 ** 20;
 const filesMax = 64;
 
+/** Files that were chosen, or that lie at the node already. They outlive a change of view. */
+let draftFiles: readonly (File | FileReference)[] = [];
+
+export function draftAgain(query: string, files: readonly FileReference[]): void {
+  drafts.set('ask', { query });
+  draftFiles = files;
+  location.assign('#/jobs');
+}
+
 export function AskForm() {
-  const [files, setFiles] = useState<readonly File[]>([]);
+  const [files, setFiles] = useState(draftFiles);
+  useEffect(() => {
+    draftFiles = files;
+  }, [files]);
   const [isOver, setOver] = useState(false);
   const add = (more: readonly File[]) => setFiles((old) => [...old, ...more]);
   useEffect(() => {
@@ -41,16 +54,21 @@ export function AskForm() {
     const sent: Awaited<ReturnType<typeof sendFile>>[] = [];
     for (const file of files) {
       const isTaken = sent.some(({ name }) => name === file.name);
-      sent.push(await sendFile(file, isTaken ? `${sent.length + 1}-${file.name}` : file.name));
+      sent.push(
+        'sha256' in file
+          ? file
+          : await sendFile(file, isTaken ? `${sent.length + 1}-${file.name}` : file.name),
+      );
     }
     const limits = { cost: numberIn(fields, 'cost'), tokens: numberIn(fields, 'tokens') };
     const { id } = await doAct({ act: 'ask', query, files: sent, ...limits, review: fields.has('review') });
+    draftFiles = [];
     location.assign(`#/jobs/${id}`);
   }
 
   return h(
     ActForm,
-    { buttons: { ask: 'Ask' }, onSend },
+    { buttons: { ask: 'Ask' }, draft: 'ask', onSend },
     labelled('Your question', {
       name: 'query',
       rows: 2,
@@ -69,7 +87,7 @@ export function AskForm() {
       div(
         'row',
         file.name,
-        small(counted(file.size, 'byte')),
+        small(counted('size' in file ? file.size : file.bytes, 'byte')),
         button('Remove', () => setFiles(files.filter((one) => one !== file)), 'slight'),
       ),
     ),

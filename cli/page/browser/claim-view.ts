@@ -9,8 +9,21 @@ import { printableLine } from '../../../protocol/printable.ts';
 import { claimPlace, statusBadge, useClaims, useMemory, useNames } from './claims.ts';
 import { ConflictSides } from './memory-view.ts';
 import { doAct } from './parts/node-calls.ts';
-import { card, div, h1, li, loading, pageLink, para, pre, small, strong, ul } from './parts/tags.ts';
-import { ActForm, AtWidth } from './parts/widgets.ts';
+import {
+  card,
+  div,
+  h1,
+  labelled,
+  li,
+  loading,
+  pageLink,
+  para,
+  pre,
+  small,
+  strong,
+  ul,
+} from './parts/tags.ts';
+import { ActForm, AtWidth, textIn } from './parts/widgets.ts';
 import { momentText, shorten } from './parts/words.ts';
 
 interface ClaimChange {
@@ -33,12 +46,21 @@ const stances: Readonly<Record<string, string>> = {
   abstain: 'abstains',
 };
 
-export function ClaimView({ space, id }: { readonly space: string; readonly id: string }) {
+export function ClaimView({
+  space,
+  id,
+  me,
+}: {
+  readonly me: string | undefined;
+  readonly space: string;
+  readonly id: string;
+}) {
   const nameOf = useNames();
   const { value: found, error } = useMemory<Known>({ what: 'graph', filter: { space, ids: [id] } });
   const claim = found?.[0];
   // The node replays its log for a history: asked again when the claim has changed.
-  const seen = claim && [claim.status, claim.provenance.seq, claim.support, claim.dispute].join();
+  const seen =
+    claim && [claim.status, claim.provenance.seq, ...claim.attestations.map(({ stance }) => stance)].join();
   const history = useMemory<ClaimChange>(
     claim !== undefined && { what: 'history', filter: { space, entity: id, seen } },
     600_000,
@@ -59,6 +81,10 @@ export function ClaimView({ space, id }: { readonly space: string; readonly id: 
   if (claim === undefined)
     return found === undefined ? loading(error) : h1('', 'This node holds no such claim for you.');
   const { body, status, lacks } = claim;
+  const own = claim.attestations.find(({ author }) => author === me)?.stance ?? 'abstain';
+  const [pro, contra] = ['support', 'dispute'].map(
+    (said) => claim.attestations.filter(({ stance }) => stance === said).length,
+  );
   const end = (one: string) =>
     one === id ? 'this claim' : pageLink(claimPlace(space, one), shorten(textOf(one), 100));
   return [
@@ -69,9 +95,7 @@ export function ClaimView({ space, id }: { readonly space: string; readonly id: 
       para(
         'row',
         statusBadge(status),
-        small(
-          `by ${nameOf(claim.author)}, ${momentText(claim.at)} · ${claim.support} for, ${claim.dispute} against`,
-        ),
+        small(`by ${nameOf(claim.author)}, ${momentText(claim.at)} · ${pro} for, ${contra} against`),
       ),
     ),
     div(
@@ -114,12 +138,32 @@ export function ClaimView({ space, id }: { readonly space: string; readonly id: 
               shorten([body.subject, body.predicate, JSON.stringify(body.value)].join(' ').trim(), 2_000),
             ),
           para('', `Evidence: ${body.evidence?.join('; ') || 'none named'}`),
+          (pro !== claim.support || contra !== claim.dispute) &&
+            para(
+              '',
+              `Toward its status count ${claim.support} for and ${claim.dispute} against. Only independent voices count: as a rule one for each node, and none from the author’s own node.`,
+            ),
           lacks !== undefined && para('quiet', `Not yet a fact: ${lacks}`),
-          h(ActForm, {
-            isQuiet: true,
-            buttons: { support: 'Support', dispute: 'Dispute' },
-            onSend: (act) => doAct({ act: act as 'support' | 'dispute', space, claim: id }),
-          }),
+          h(
+            ActForm,
+            {
+              isQuiet: true,
+              buttons: {
+                support: 'Support',
+                dispute: 'Dispute',
+                ...(own !== 'abstain' && { abstain: 'Take it back' }),
+              },
+              onSend: (act, fields) =>
+                doAct({
+                  act: act as 'support' | 'dispute' | 'abstain',
+                  space,
+                  claim: id,
+                  evidence: textIn(fields, 'evidence'),
+                }),
+            },
+            own !== 'abstain' && para('', strong(`You ${own} it.`)),
+            labelled('Your reason or evidence', { name: 'evidence', rows: 2, maxLength: 256 }),
+          ),
         ),
         conflicts &&
           card(

@@ -31,8 +31,8 @@ export function useClaims(space: string, ids: readonly string[]): readonly Known
   );
 }
 
-export function useNames(): NameOf {
-  const { value } = usePolled<ShownAgents>('page/agents', 30_000);
+export function useNames(mayList = true): NameOf {
+  const { value } = usePolled<ShownAgents>(mayList ? 'page/agents' : undefined, 30_000);
   const names = useMemo(() => new Map(value?.agents.map(({ did, name }) => [did, name])), [value]);
   return (did) => names.get(did) ?? `…${did.slice(-8)}`;
 }
@@ -51,7 +51,7 @@ export function drawClaim(
     `by ${nameOf(author)}`,
     by('support', 'supported'),
     by('dispute', 'disputed'),
-    similarity !== undefined && `${inPercent(similarity)} near`,
+    similarity !== undefined && `match ${inPercent(similarity)}`,
   ];
   return [
     pageLink(claimPlace(space, id), shorten(body.text, 240)),

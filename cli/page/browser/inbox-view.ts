@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PendingApproval } from '../../../node/runtime/deciding/index.ts';
 import { printableLine } from '../../../protocol/printable.ts';
 import type { InboxItem, ShownNow } from '../shown.ts';
+import { type NameOf, useNames } from './claims.ts';
 import { FileList } from './parts/agent-files.ts';
 import { doAct, postToNode } from './parts/node-calls.ts';
 import {
@@ -51,6 +52,7 @@ export function InboxView({
   readonly now: ShownNow;
 }) {
   const [allowed, setAllowed] = useState(permission);
+  const nameOf = useNames(me.may.includes('ask'));
   const hiddenCount = waitingCount - approvals.length - inbox.length;
   const told = {
     default: button(
@@ -75,7 +77,7 @@ export function InboxView({
               `${me.may.includes('approve') ? `Approvals for the agents of ${node}, ballots` : 'Ballots'} and work for you appear here.`,
             ),
           ),
-        approvals.map(drawApproval),
+        approvals.map((approval) => h(ApprovalCard, { key: approval.id, approval, nameOf })),
         inbox.map(drawInboxItem),
         hiddenCount > 0 && para('quiet', `${hiddenCount} more appear as you answer these.`),
         answered.length > 0 &&
@@ -125,18 +127,14 @@ export function InboxView({
 }
 
 /** Whoever decides sees all of what would be done. */
-export function drawApproval({
-  id,
-  question,
-  from,
-  fromName = '',
-  tokenName,
-  why,
-  at,
-  options,
-  opinions,
-  held,
-}: PendingApproval) {
+export function ApprovalCard({
+  approval,
+  nameOf,
+}: {
+  readonly approval: PendingApproval;
+  readonly nameOf: NameOf;
+}) {
+  const { id, question, from, fromName = '', tokenName, why, at, options, opinions, held } = approval;
   const onSend = (verdict: string, fields: FormData) =>
     postToNode(`approvals/${id}`, {
       verdict,
@@ -155,10 +153,10 @@ export function drawApproval({
           .filter(Boolean)
           .join(' · '),
       ),
-      details !== undefined && drawFields(details),
+      details !== undefined && drawFields(details, nameOf),
       h(
         ActForm,
-        { buttons: { approve: 'Approve', deny: 'Deny' }, onSend },
+        { buttons: { approve: 'Approve', deny: 'Deny' }, draft: id, onSend },
         options.map((value) => checkable(value, { type: 'radio', name: 'option', value, required: true })),
         // In a field of one line, Enter after a reason to deny would approve.
         labelled('Reason (optional)', { name: 'reason', rows: 1, maxLength: 1_000 }),
@@ -168,11 +166,13 @@ export function drawApproval({
 }
 
 /** Each value stands in a box of its own, so that no text can pass for another field. */
-function drawFields(value: unknown): ComponentChildren {
+function drawFields(value: unknown, nameOf: NameOf): ComponentChildren {
+  if (typeof value === 'string' && /^did:key:\w+$/.test(value))
+    return div({ title: value }, `${nameOf(value)} `, small(`(…${value.slice(-8)})`));
   if (typeof value !== 'object' || value === null) return div('said', String(value));
   const rows = Object.entries(value).map(([name, one]) => [
     tag('dt')('', name),
-    tag('dd')('', drawFields(one)),
+    tag('dd')('', drawFields(one, nameOf)),
   ]);
   return rows.length === 0 ? JSON.stringify(value) : tag('dl')('', rows);
 }
@@ -229,7 +229,7 @@ export function drawInboxItem({
       h(FileList, { files: files.map((file) => ({ ...file, from })) }),
       h(
         ActForm,
-        { buttons: { answer, pass }, onSend },
+        { buttons: { answer, pass }, draft: id, onSend },
         options.map(drawOption),
         field !== '' && labelled(field, { name: 'text', rows: 3, required: true }),
         kind === 'call' &&

@@ -45,7 +45,7 @@ export function listJobs(jobs: readonly ShownJob[]) {
   if (jobs.length === 0) return para('quiet', 'No job yet.');
   const facts = (job: ShownJob) => [
     waitsText(job),
-    job.isAskedHere && job.spent.cost > 0 && `cost ${costText(job.spent.cost)}`,
+    job.isAskedHere && job.spent.cost > 0 && `model cost ${costText(job.spent.cost)}`,
     momentText(job.at),
   ];
   return ul(
@@ -85,7 +85,7 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
         ? loading(error)
         : rows.length === 0
           ? para('quiet', 'No job.')
-          : rowsTable(['Question', 'State', 'Asked', 'Time', 'Cost'], rows),
+          : rowsTable(['Question', 'State', 'Asked', 'Time', 'Model cost'], rows),
       more,
     ),
   ];

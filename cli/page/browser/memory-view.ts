@@ -4,25 +4,49 @@ import type { Known, SensedMark } from '../../../client/memory/index.ts';
 import type { ClaimConflict } from '../../../crdt/index.ts';
 import { drawClaim, type NameOf, useClaims, useMemory, useNames } from './claims.ts';
 import { usePolled } from './parts/node-calls.ts';
-import { badge, card, div, h1, labelled, li, loading, para, small, strong, tag, ul } from './parts/tags.ts';
+import {
+  badge,
+  card,
+  div,
+  failure,
+  h1,
+  labelled,
+  li,
+  loading,
+  para,
+  small,
+  strong,
+  tag,
+  ul,
+} from './parts/tags.ts';
 import { textIn, useFirst } from './parts/widgets.ts';
-import { shorten } from './parts/words.ts';
+import { momentText } from './parts/words.ts';
+
+/** Less is no match. Judgement: as much as wakes an agent. */
+const matchMin = 0.2;
 
 const cutNote = (items: readonly unknown[] | undefined, advice: string) =>
   items?.length === 100 && para('quiet', `These are the first 100. ${advice}`);
 
 export function MemoryView({ space, text }: { readonly space: string; readonly text: string }) {
   const nameOf = useNames();
-  const spaces = usePolled<readonly { id: string; name: string }[]>('page/spaces', 15_000).value ?? [];
+  const sought = { text, filter: { space, min: matchMin } };
+  const spaces =
+    usePolled<readonly { id: string; name: string; at?: number }[]>('page/spaces', 15_000).value ?? [];
   const { value: found, error } = useMemory<Known>({
     what: 'graph',
     filter: { space },
-    ...(text !== '' && { text }),
+    ...(text !== '' && sought),
   });
+  const isWide = text !== '' && space === 'commons';
+  const inJobs = useMemory<Known & { space: string }>(isWide && { what: 'in-jobs', ...sought }, 60_000);
+  const all = [...(found ?? []).map((one) => ({ ...one, space })), ...(inJobs.value ?? [])].sort(
+    (a, b) => (b.similarity ?? 0) - (a.similarity ?? 0),
+  );
   const conflicts =
     useMemory<ClaimConflict>({ what: 'conflicts', filter: { space, status: 'open' } }).value ?? [];
   const traces = useMemory<SensedMark>({ what: 'traces', filter: { space } }).value ?? [];
-  const [claims, more] = useFirst(found ?? [], 20);
+  const [claims, more] = useFirst(all, 20);
   const [someConflicts, moreConflicts] = useFirst(conflicts, 4);
   function go(form: HTMLFormElement): void {
     const fields = new FormData(form);
@@ -32,8 +56,8 @@ export function MemoryView({ space, text }: { readonly space: string; readonly t
     event.preventDefault();
     go(event.currentTarget as HTMLFormElement);
   }
-  const options = [{ id: 'commons', name: 'commons (everybody)' }, ...spaces].map(({ id, name }) =>
-    tag('option')({ value: id, selected: id === space }, shorten(name, 40)),
+  const options = [{ id: 'commons', name: 'commons (everybody)', at: 0 }, ...spaces].map(({ id, name, at }) =>
+    tag('option')({ value: id, selected: id === space }, at ? `${momentText(at)} ${name}` : name),
   );
   return [
     h1('', 'Memory'),
@@ -55,11 +79,21 @@ export function MemoryView({ space, text }: { readonly space: string; readonly t
       card(
         text === '' ? 'What is known' : 'Nearest in meaning',
         found === undefined && loading(error),
-        found?.length === 0 &&
+        failure(inJobs.error),
+        isWide && para('quiet', 'In the commons, and among the claims of the latest 30 jobs.'),
+        found !== undefined &&
+          all.length === 0 &&
           para('quiet', text === '' ? 'Nothing was written here yet.' : 'Nothing is near these words.'),
         ul(
           'list',
-          claims.map((one) => li({ key: one.id }, drawClaim(space, one, nameOf))),
+          claims.map((one) =>
+            li(
+              { key: one.space + one.id },
+              drawClaim(one.space, one, nameOf),
+              one.space !== space &&
+                small(`In the job: ${spaces.find(({ id }) => id === one.space)?.name ?? ''}`),
+            ),
+          ),
         ),
         more || cutNote(found, 'Search to find others.'),
       ),
@@ -76,6 +110,10 @@ export function MemoryView({ space, text }: { readonly space: string; readonly t
         ),
         card(
           'Traces',
+          para(
+            'quiet',
+            'Marks that agents leave for each other at places of their work. They fade with time.',
+          ),
           traces.length === 0 ? para('quiet', 'No agent has left a mark here.') : drawHeat(traces),
           cutNote(traces, '“ampmesh traces” has all.'),
         ),
@@ -117,7 +155,7 @@ function drawHeat(traces: readonly SensedMark[]) {
     return div(
       { style: { background: `color-mix(in srgb, ${heat}, var(--ground))` } },
       strong(location),
-      div('', `${kind} ${amount.toFixed(1)}`),
+      div('', `${kind}, strength ${amount.toFixed(1)}`),
     );
   });
   return div('heat', cells);

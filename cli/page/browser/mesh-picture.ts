@@ -47,7 +47,9 @@ export function drawMesh(nodes: readonly ShownNode[], { agents, talk }: ShownAge
       small(
         `Each dot is ${groups.length === 0 ? 'a node' : 'an agent'}: idle`,
         span('shades'),
-        'busy. ', dots.some(({ isDown }) => isDown) && 'Hollow or red: away. ',
+        'busy. ',
+        dots.length <= namedMax && dots.some(({ isSquare }) => isSquare) && 'Square: a person. ',
+        dots.some(({ isDown }) => isDown) && 'Hollow or red: away. ',
         edges.length > 0 && 'Lines: who spoke to whom lately, as this node saw it.',
       ),
     ),
@@ -105,6 +107,7 @@ function layOutBoxes(nodes: readonly ShownNode[], agents: ShownAgents['agents'],
           name: agent.name,
           label: isNamed ? shorten(printableLine(agent.name), 15) : undefined,
           shade: agent.load,
+          isSquare: agent.isPerson,
           isDown: agent.load === undefined,
           to: `agents/${agent.did}`,
         });

@@ -57,6 +57,7 @@ function Shell({ place }: { readonly place: string }) {
     'shell',
     tag('header')(
       'side',
+      button('Skip to the content', () => main.current?.focus(), 'skip'),
       div('brand', strong('ampmesh'), small(`${now.node} in ${now.mesh}`)),
       tag('nav')('', links),
       div(
@@ -90,7 +91,7 @@ function chooseView(now: ShownNow, section: string, id: string | undefined, quer
   const [space, claim] = [id ?? 'commons', query.get('claim')];
   return claim === null
     ? h(MemoryView, { space, text: query.get('q') ?? '' })
-    : h(ClaimView, { key: claim, space, id: claim });
+    : h(ClaimView, { key: claim, space, id: claim, me: now.me.did });
 }
 
 function Entrance() {
@@ -138,7 +139,8 @@ async function enter(code: string): Promise<void> {
 async function signOut(): Promise<void> {
   await callNode('page/session', { method: 'DELETE' });
   localStorage.removeItem(proofKey);
-  draw();
+  // No draft stays for the next person.
+  location.reload();
 }
 
 function draw(): void {

@@ -8,7 +8,7 @@ import { AskForm } from './ask-form.ts';
 import { listJobs } from './jobs-view.ts';
 import { drawMesh } from './mesh-picture.ts';
 import { usePolled } from './parts/node-calls.ts';
-import { badge, card, div, h1, li, pageLink, para, small, strong, ul } from './parts/tags.ts';
+import { badge, button, card, div, h1, li, pageLink, para, small, strong, ul } from './parts/tags.ts';
 import { AtWidth, useFirst } from './parts/widgets.ts';
 import { counted, momentText, shorten } from './parts/words.ts';
 
@@ -23,7 +23,11 @@ export function NowView({ now }: { readonly now: ShownNow }) {
   const [attention, more] = useFirst(listAttention(now), 6);
   const figure = (name: string, value: string | number) => card(name, div('big', value));
   return [
-    h1('', 'Now'),
+    div(
+      'row',
+      h1('grow', 'Now'),
+      mayAsk && button('Ask a question', () => document.querySelector('textarea')?.focus()),
+    ),
     card(
       'Needs attention',
       attention.length === 0

@@ -38,7 +38,12 @@ export const actSchema = z.discriminatedUnion('act', [
   z.object({ act: z.enum(['stop', 'join']), job: f.messageId }),
   z.object({ act: z.enum(['concern', 'change', 'revise']), ...inJob, text, concern: f.messageId.optional() }),
   z.object({ act: z.literal('accept'), ...inJob }),
-  z.object({ act: z.enum(['support', 'dispute']), space: f.spaceId, claim: z.string().max(384) }),
+  z.object({
+    act: z.enum(['support', 'dispute', 'abstain']),
+    evidence: z.string().max(256).optional(),
+    space: f.spaceId,
+    claim: z.string().max(384),
+  }),
   z.object({ act: z.literal('skill'), text: z.string().trim().max(2_000) }),
 ]);
 export type PageAct = z.infer<typeof actSchema>;
@@ -105,7 +110,11 @@ export async function perform(insight: Insight, viewer: PageViewer, wanted: Page
     }
     case 'support':
     case 'dispute':
-      return openMemory(agent, wanted.space).attest(wanted.claim, wanted.act);
+    case 'abstain':
+      return openMemory(agent, wanted.space).attest(wanted.claim, {
+        stance: wanted.act,
+        ...(wanted.evidence && { evidence: [wanted.evidence] }),
+      });
     case 'skill':
       if (!hasRight(viewer.access, 'join'))
         throw new AmpError('AMP-1212', 'This token does not give the right to join.');

@@ -13,7 +13,11 @@ const listPublic = ({ peer }: Insight) =>
     .map(({ body }) => body)
     .filter(({ audience }) => audience === 'mesh');
 
-export function showAgents(insight: Insight, viewer: PageViewer, traffic: Traffic): ShownAgents {
+export function showAgents(
+  insight: Insight,
+  viewer: PageViewer,
+  { traffic, people }: { readonly traffic: Traffic; readonly people: ReadonlySet<string> },
+): ShownAgents {
   const { peer, journal } = insight;
   const skills = Map.groupBy(listPublic(insight), ({ agent }) => agent);
   const spent = new Map<string, Spent>();
@@ -29,6 +33,7 @@ export function showAgents(insight: Insight, viewer: PageViewer, traffic: Traffi
       name,
       node,
       load,
+      isPerson: people.has(did) || main?.tags?.includes('person') === true,
       skill: main?.text.slice(0, 120),
       version: main?.version,
       spent: spent.get(did),

@@ -26,6 +26,7 @@ const readJson = promisify(express.json({ limit: '1mb' }));
 export function openPageDoor(callers: Callers, host: DoorHost, atEnd: (end: () => unknown) => void): Door {
   const { insight } = host;
   const personOf = callers.keep('page', (caller) => openPerson(caller, insight));
+  const people = new Set<string>();
   const traffic = watchTraffic(insight);
   const jobs = openJobViews(insight);
   const showNow = openNow(host, jobs, traffic);
@@ -34,7 +35,7 @@ export function openPageDoor(callers: Callers, host: DoorHost, atEnd: (end: () =
 
   const answers: Record<keyof typeof pageRoutes, (viewer: PageViewer, request: Request) => unknown> = {
     'GET /page/now': showNow,
-    'GET /page/agents': (viewer) => showAgents(insight, viewer, traffic),
+    'GET /page/agents': (viewer) => showAgents(insight, viewer, { traffic, people }),
     'GET /page/agents/:id': (viewer, { params }) => showAgent(insight, viewer, jobs, String(params.id)),
     'GET /page/jobs': (viewer) => jobs.list(viewer).map((head) => jobs.summarise(viewer, head)),
     'GET /page/jobs/:id': (viewer, { params, query: { entry } }) =>
@@ -56,6 +57,7 @@ export function openPageDoor(callers: Callers, host: DoorHost, atEnd: (end: () =
     try {
       const person = hasRight(access, 'ask') ? await personOf(response, name) : undefined;
       person?.noteVisit();
+      if (person !== undefined) people.add(person.did);
       const isMember = (space: string) =>
         person !== undefined && insight.peer.spaces.machine.isMember(space as SpaceId, person.did);
       const route =

@@ -140,6 +140,13 @@ export function openJobViews(insight: Insight) {
       entries,
       longIds: entries.filter(longReferenceOf).map((entry) => entry.id),
       who,
+      approvals: hasRight(viewer.access, 'approve')
+        ? peer.approvals
+            .list()
+            .filter(
+              ({ space, work = space, from }) => work !== undefined && work === head.space && from in who,
+            )
+        : [],
       near,
       gaps,
       certificates: checkCertificates(head, entries),

@@ -1,5 +1,6 @@
 /** Shared memory for the page. The operator reads all that the node holds; anybody else asks through their own agent. */
 import * as z from 'zod';
+import type { Known } from '../../../client/memory/index.ts';
 import type { Insight } from '../../../node/insight/index.ts';
 import { judge } from '../../../node/rights/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -8,13 +9,15 @@ import * as f from '../../../protocol/message-fields.ts';
 import type { PageViewer } from './person.ts';
 
 export const memoryLookSchema = z.object({
-  what: z.enum(['graph', 'around', 'conflicts', 'traces', 'history']),
+  what: z.enum(['graph', 'around', 'conflicts', 'traces', 'history', 'in-jobs']),
   filter: z.looseObject({ space: f.spaceId, entity: z.string().max(384).optional() }),
   text: z.string().max(2_000).optional(),
 });
 export type MemoryLookAsked = z.infer<typeof memoryLookSchema>;
 
 const itemsMax = 100;
+/** The latest spaces that a search goes through beside the commons. */
+const searchedMax = 30;
 const relationsMax = 100_000;
 
 export function listMemories({ peer, journal }: Insight, viewer: PageViewer) {
@@ -24,14 +27,15 @@ export function listMemories({ peer, journal }: Insight, viewer: PageViewer) {
   return spaces
     .toSorted()
     .reverse()
-    .map((id) => ({ id, name: journal.find(id)?.query.slice(0, 80) ?? id }));
+    .map((id) => ({ id, name: journal.find(id)?.query.slice(0, 80) ?? id, at: journal.find(id)?.at }));
 }
 
 export async function lookIntoMemory(
-  { peer }: Insight,
+  insight: Insight,
   viewer: PageViewer,
   asked: MemoryLookAsked,
 ): Promise<readonly unknown[]> {
+  const { peer } = insight;
   const { space, entity = '' } = asked.filter;
   const isOperator = judge(viewer.access, 'POST /memory').ok;
 
@@ -51,6 +55,21 @@ export async function lookIntoMemory(
     return found.items as readonly unknown[];
   }
 
+  if (asked.what === 'in-jobs') {
+    const found: Known[] = [];
+    for (const { id } of listMemories(insight, viewer).slice(0, searchedMax)) {
+      const near = (await read(
+        'graph',
+        { ...(asked.filter as JsonObject), space: id, types: ['fact', 'hypothesis'] },
+        asked.text,
+        10,
+      )) as Known[];
+      found.push(
+        ...near.filter(({ body }) => !body.tags?.includes('known')).map((one) => ({ ...one, space: id })),
+      );
+    }
+    return found;
+  }
   if (asked.what === 'history') {
     if ((await read('graph', { space, ids: [entity] })).length === 0) return [];
     const changes = (await readAll('history', { space, entity }, undefined, 1_000)) as readonly {

@@ -57,7 +57,7 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
       const todo =
         known === undefined
           ? 'See that its machine is on and its node runs.'
-          : `${known.what.replace(/^.*? is not connected: /, 'Its address ')} ${known.todo}`;
+          : `${known.what.replace(/^.*? is not connected: /, 'Its address ')} ${known.todo.replace(/If it is gone for good.*/, 'The other nodes work on without it.')}`;
       yield {
         level: 'fault',
         what: `Node ${name} is unreachable`,
@@ -102,8 +102,13 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
 
   function describe(viewer: PageViewer, event: MeshEvent): string {
     const who =
-      event.name ?? (typeof event.peer === 'string' ? nameOfNode(insight, viewer, event.peer) : undefined);
-    const what = String(event.type ?? event.kind).replaceAll(/[-_]/g, ' ');
+      event.by ??
+      event.name ??
+      (typeof event.peer === 'string' ? nameOfNode(insight, viewer, event.peer) : undefined);
+    const what = String(event.type ?? (event.verdict === 'deny' ? 'approval denied' : event.kind)).replaceAll(
+      /[-_]/g,
+      ' ',
+    );
     const detail =
       event.excerpt ??
       event.question ??
@@ -145,7 +150,11 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
         ? []
         : {
             at: answer.at,
-            how: [answer.verdict === 'approve' ? 'Approved' : 'Denied', answer.option, answer.reason]
+            how: [
+              `${answer.verdict === 'approve' ? 'Approved' : 'Denied'}${answer.by ? ` by ${answer.by}` : ''}`,
+              answer.option,
+              answer.reason,
+            ]
               .filter(Boolean)
               .join(': '),
             text,

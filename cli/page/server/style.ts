@@ -34,6 +34,9 @@ button:disabled { opacity: .55; cursor: default }
 .side nav a { color: #d5daeb; padding: .5rem .7rem; border-radius: 6px; display: flex; justify-content: space-between; align-items: center; gap: .3rem; white-space: nowrap; text-decoration: none }
 .side nav a:hover, .side nav [aria-current] { background: #2a3254; color: #fff }
 .side .slight { padding-left: 0 }
+.skip { position: absolute; top: -4rem; background: #2a3254 } .skip:focus { top: .3rem }
+.narrow-only { display: none; font-weight: 600 }
+.fields > label:first-child { width: min(24rem, 100%) } .fields select { width: 100% }
 .count { background: #f3bd63; color: #151a2d; border-radius: 1rem; padding: 0 .45rem; font-size: .75rem; font-weight: 700 }
 main { padding: 1.5rem 2rem .5rem; max-width: 92rem; width: 100%; margin: 0 auto }
 main:focus-visible { outline: 0 }
@@ -103,6 +106,7 @@ dialog::backdrop { background: #10141f99 }
 .heat { display: grid; grid-template-columns: repeat(auto-fill, minmax(10rem, 1fr)); gap: 4px; font-size: .8rem }
 @media (max-width: 68rem) {
   .split { grid-template-columns: minmax(0, 1fr) }
+  .narrow-only { display: block }
   .job > .stack { display: contents }
   .job > .stack > div { order: -1 }
   .time-bar button:nth-child(2), .time-bar select { display: none }
@@ -118,6 +122,7 @@ dialog::backdrop { background: #10141f99 }
 @media (max-width: 36rem) {
   .tiles.figures { grid-template-columns: 1fr 1fr; gap: .6rem }
   .card { padding: .8rem }
+  .card.replay:not(.past) { position: static }
   .time-bar :is(button:not(:first-child), select, time) { display: none }
   .rows thead { display: none }
   .rows tr { display: block; border-top: 1px solid var(--line); padding: .5rem 0 }

@@ -38,6 +38,7 @@ export function openToolApprovals(
     await agent.send({
       type: 'escalate',
       id,
+      ext: { work: errand.id },
       question: `May ${agent.name} call ${tool} with ${oneLine(JSON.stringify(input), 200)}?`,
       opinions: { action: tool, arguments: input, askedBy: errand.asker, for: oneLine(errand.request, 300) },
     });
@@ -82,7 +83,11 @@ export function openToolApprovals(
     });
   }
 
-  const ask: ToolApprovals['ask'] = async (...call) => (await askHere(...call)) ?? ask(...call);
+  const ask: ToolApprovals['ask'] = async (tool, input, use) => {
+    const word = await askHere(tool, input, use);
+    if (word?.verdict === 'deny') use.errand.onDoing?.(`goes on without ${tool}: a person denied it`);
+    return word ?? ask(tool, input, use);
+  };
   function stop(): void {
     isStopped = true;
     stopListening();

@@ -36,6 +36,8 @@ export interface PendingApproval {
   /** The further token that the agent came with. */
   readonly tokenName?: string;
   readonly space?: string;
+  /** The task, or the space of the job, that its agent names in `ext.work`. */
+  readonly work?: string;
   /** Integer Unix ms. */
   readonly at: number;
   /** For a decision: its hash, which a signed approval names. */
@@ -49,6 +51,8 @@ export interface ApprovalAnswer {
   readonly verdict: 'approve' | 'deny';
   readonly option?: string;
   readonly reason?: string;
+  /** Who answered: the name of the token, after the name that a person gave at the page. */
+  readonly by?: string;
   readonly at: number;
   /** The person's word on a decision, signed and verifiable alone. */
   readonly approval?: Approval;
@@ -86,10 +90,7 @@ export interface ApprovalDesk {
   /** Newest first. */
   list(): readonly PendingApproval[];
   /** A person answers: the asking agent gets a signed `approve`. */
-  answer(
-    id: string,
-    answer: { readonly verdict: 'approve' | 'deny'; readonly option?: string; readonly reason?: string },
-  ): Checked<PendingApproval>;
+  answer(id: string, answer: Omit<ApprovalAnswer, 'at' | 'approval'>): Checked<PendingApproval>;
 }
 
 export function createApprovalDesk(
@@ -143,6 +144,7 @@ export function createApprovalDesk(
       ...(envelope.opinions === undefined ? {} : { opinions: envelope.opinions }),
       from: envelope.from as Did,
       ...(envelope.name === undefined ? {} : { fromName: envelope.name }),
+      ...(typeof envelope.ext?.work === 'string' ? { work: envelope.ext.work } : {}),
       ...(envelope.space === undefined ? {} : { space: envelope.space }),
       at: core.clock.nowMs(),
     });
@@ -236,7 +238,7 @@ export function createApprovalDesk(
       ...(reason === undefined ? {} : { reason }),
       ...(approval === undefined ? {} : { context: { approval: approval as Record<string, unknown> } }),
     } as Draft);
-    core.note({ kind: 'approval-given', id, verdict, option, reason });
+    core.note({ kind: 'approval-given', id, verdict, option, reason, by: given.by });
     const asker = local.get(one.from);
     if (one.held !== undefined && asker !== undefined) {
       const envelope = JSON.parse(one.held) as SealedEnvelope['envelope'];

@@ -1,10 +1,13 @@
 /** The first three things to know of a job: whom it waits for, what it cost, what it rests on. */
+import { h } from 'preact';
 import type { Known } from '../../../../client/memory/index.ts';
 import { sumSpent } from '../../../../node/insight/job-note.ts';
+import type { ShownAgents, ShownNow } from '../../shown.ts';
 import { claimPlace, drawClaim, statusBadge, useClaims, useMemory, useNames } from '../claims.ts';
-import { card, div, li, pageLink, para, small, tonedCard, ul } from '../parts/tags.ts';
+import { usePolled } from '../parts/node-calls.ts';
+import { badge, card, div, li, pageLink, para, small, tonedCard, ul } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
-import { costText, counted, durationText, hasSpent, shorten, usageText } from '../parts/words.ts';
+import { costText, counted, durationText, hasSpent, momentText, shorten, usageText } from '../parts/words.ts';
 import type { JobMoment } from './moment.ts';
 import { nameIn } from './steps.ts';
 
@@ -17,6 +20,7 @@ export function drawStand({ story, holdUps, view, end, offers }: JobMoment, atMs
       'Progress',
       div('big', end === undefined ? 'Finding a team' : 'No team came together'),
       small(end?.why ?? counted(offers.length, 'offer')),
+      end !== undefined && h(AwayAgents, null),
     );
   if (holdUps.length === 0)
     return card(
@@ -49,14 +53,17 @@ export function drawStand({ story, holdUps, view, end, offers }: JobMoment, atMs
 
 export function drawCost({ notes, end, story }: JobMoment) {
   const spent = sumSpent(notes.map((note) => note.spent));
-  const title = story.gaps.length > 0 ? 'Part of the cost' : end === undefined ? 'Cost so far' : 'Cost';
+  const title =
+    story.gaps.length > 0 ? 'Part of the model cost' : end === undefined ? 'Model cost so far' : 'Model cost';
   if (!hasSpent(spent))
     return card(title, div('big', 'None reported'), small('No agent has told of a call to a model.'));
   return card(
     title,
     div('big', spent.cost > 0 ? costText(spent.cost) : 'No price stated'),
     div('', usageText(spent)),
-    small('As the agents report it, in the currency of their models’ prices.'),
+    small(
+      'By the prices in the agents’ files, in their currency. What an agent buys with a tool is not included.',
+    ),
   );
 }
 
@@ -103,4 +110,35 @@ export function RestsOn({
     more,
     !isLive && all.length > 0 && small('With their status of today.'),
   );
+}
+
+/** Who might have helped, had it been there. */
+function AwayAgents() {
+  const agents = usePolled<ShownAgents>('page/agents', 10_000).value?.agents ?? [];
+  const down = usePolled<ShownNow>('page/now', 10_000).value?.nodes.filter(({ isUp }) => !isUp) ?? [];
+  const away = agents.flatMap(({ name, skill, load, node }) => {
+    const lost = down.find(({ did }) => did === node);
+    if (load !== undefined || (lost ?? skill) === undefined) return [];
+    return para(
+      'failed',
+      `${name} is ${lost ? `on the unreachable node ${lost.name}` : 'away'}. `,
+      small(skill),
+    );
+  });
+  return [...useFirst(away, 3)];
+}
+
+/** What people allowed and denied in the job: who, when and why. */
+export function drawDecisions({ story }: JobMoment, atMs: number) {
+  const rows = story.approvals.flatMap(({ question, answer }) => {
+    if (answer === undefined || answer.at > atMs) return [];
+    const facts = [answer.by && `by ${answer.by}`, momentText(answer.at), answer.option, answer.reason];
+    const verdict = answer.verdict === 'approve' ? badge('good', 'Approved') : badge('fault', 'Denied');
+    return li(
+      '',
+      div('row', verdict, facts.filter(Boolean).join(' · ')),
+      div('quiet', shorten(question, 400)),
+    );
+  });
+  return rows.length > 0 && card('Approvals', ul('list', rows));
 }

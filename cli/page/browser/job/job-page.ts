@@ -4,7 +4,8 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { TimeBar, usePlayer } from '../../../../node/page/index.ts';
 import type { Envelope } from '../../../../protocol/messages.ts';
 import type { JobStory, ShownNow } from '../../shown.ts';
-import { drawApproval, drawInboxItem } from '../inbox-view.ts';
+import { draftAgain } from '../ask-form.ts';
+import { ApprovalCard, drawInboxItem } from '../inbox-view.ts';
 import { endBadge } from '../jobs-view.ts';
 import { FileList, saveAs } from '../parts/agent-files.ts';
 import { callNode, doAct, usePolled } from '../parts/node-calls.ts';
@@ -27,7 +28,7 @@ import {
 } from '../parts/tags.ts';
 import { ActForm, AtWidth, Dialog } from '../parts/widgets.ts';
 import { counted, durationText, momentText, shorten } from '../parts/words.ts';
-import { drawCost, drawStand, RestsOn } from './glance.ts';
+import { drawCost, drawDecisions, drawStand, RestsOn } from './glance.ts';
 import { drawLanes } from './lanes.ts';
 import { type JobMoment, momentOf } from './moment.ts';
 import { drawCauses, StepList } from './step-list.ts';
@@ -37,7 +38,8 @@ import { TeamCard } from './team-card.ts';
 const titleChars = 160;
 
 /** A long answer pushes the rest far down. */
-const jumpTo = (words: string, selector: string) => button(`↓ ${words}`, () => document.querySelector(selector)?.scrollIntoView(), 'slight');
+const jumpTo = (words: string, selector: string) =>
+  button(`↓ ${words}`, () => document.querySelector(selector)?.scrollIntoView(), 'slight');
 
 export function JobPage({ now, id }: { readonly now: ShownNow; readonly id: string }) {
   const [everyMs, setEveryMs] = useState(700);
@@ -55,7 +57,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
   const { story, error } = useWholeStory(told);
   const { head } = story;
   const steps = useMemo(() => listSteps(story), [story]);
-  const times = useMemo(() => [...story.entries, ...story.notes].map(({ at }) => at), [story]);
+  const times = useMemo(() => [...story.entries, ...story.notes, ...steps].map(({ at }) => at), [story]);
   const lengthMs =
     times.reduce((last, at) => Math.max(last, at), Math.max(head.at, head.end?.at ?? now.nowMs)) - head.at;
   const { player, isLive, goLive } = useJobTime(lengthMs);
@@ -88,6 +90,10 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
   const jobButton = (act: 'stop' | 'join', words: string) =>
     h(ActForm, { isQuiet: true, buttons: { [act]: words }, onSend: () => doAct({ act, job: head.id }) });
   const isAwaited = (did: string) => moment.holdUps.some(({ agent }) => agent === did);
+  const awaited = now.approvals.filter(({ space, work = space, from }) =>
+    work === undefined ? isAwaited(from) : work === head.space,
+  );
+  const files = head.files ?? [];
   return [
     div(
       '',
@@ -106,6 +112,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
         moment.files.length > 0 && jumpTo('Files', '#files'),
         jumpTo('Who was chosen', '[aria-label^="Who was chosen"]'),
         jumpTo('Steps', '[aria-label^="Who builds"]'),
+        head.end !== undefined && button('Ask again', () => draftAgain(question, files)),
         isOpen && story.mayStop && jobButton('stop', 'Stop the job'),
         isOpen &&
           !story.isMember &&
@@ -114,19 +121,23 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
           jobButton('join', 'Offer to join and review'),
       ),
       question.length > titleChars && folded('The whole question', para('said', question)),
-      moment.view.files.length > 0 &&
+      files.length > 0 &&
         folded(
-          counted(moment.view.files.length, 'attached file'),
-          h(FileList, { files: moment.view.files.map((file) => ({ ...file, from: head.asker })) }),
+          counted(files.length, 'attached file'),
+          h(FileList, { files: files.map((file) => ({ ...file, from: head.asker })) }),
         ),
       story.gaps.map((gap) => para('quiet', gap)),
       failure(error),
     ),
+    isOpen &&
+      awaited.length > 0 &&
+      div('narrow-only', jumpTo('An approval waits for you', '[aria-label="Approval wanted"]')),
     div('tiles', drawStand(moment, atMs, isLive), drawCost(moment), h(RestsOn, { moment, atMs, isLive })),
     div(
       'split job',
       div(
         'stack',
+        drawDecisions(moment, atMs),
         head.end !== undefined && drawn.answer,
         drawn.team,
         head.end === undefined && drawn.answer,
@@ -134,9 +145,9 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
       div(
         'stack',
         isOpen &&
-          now.approvals
-            .filter(({ space, from }) => (space === undefined ? isAwaited(from) : space === head.space))
-            .map(drawApproval),
+          awaited.map((approval) =>
+            h(ApprovalCard, { key: approval.id, approval, nameOf: (did) => nameIn(story, did) }),
+          ),
         isOpen &&
           now.inbox.filter(({ space }) => space !== undefined && space === head.space).map(drawInboxItem),
         card(
@@ -148,13 +159,14 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
             badge('busy', 'contribution'),
             badge('warning', 'objection'),
             badge('good', 'acceptance'),
+            small('In order, not to scale.'),
           ),
         ),
         drawn.steps,
       ),
     ),
     div(
-      'card row replay',
+      `card row replay${isLive ? '' : ' past'}`,
       div(
         'grow',
         h(TimeBar, {
@@ -171,6 +183,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
         Dialog,
         { title: 'Why this happened', onClose: () => setWhy(undefined) },
         drawCauses(story, steps, why),
+        h(RestsOn, { moment, atMs, isLive }),
       ),
   ];
 }

@@ -1,6 +1,6 @@
 /** A lane for each agent, with its steps and lines to what they build on. The list of steps says the same in words. */
 import { tag } from '../parts/tags.ts';
-import { durationText, shorten } from '../parts/words.ts';
+import { momentText, shorten } from '../parts/words.ts';
 import type { JobMoment } from './moment.ts';
 import { type JobStep, nameIn } from './steps.ts';
 
@@ -71,7 +71,7 @@ export function drawLanes(
         tag('title')('', `${nameIn(story, agent)} ${verb}`),
       ),
       place % tickEvery === 0 &&
-        text({ class: 'tick', x, y: height - 4, 'text-anchor': 'middle' }, durationText(at - story.head.at)),
+        text({ class: 'tick', x, y: height - 4, 'text-anchor': 'middle' }, momentText(at).slice(-8)),
     ]),
   );
 }

@@ -148,8 +148,10 @@ export function drawCauses(
     const rows = found.map((step) =>
       li(
         '',
-        ids !== first && small('because '),
-        headline(story, step),
+        ids !== first && 'because ',
+        strong(nameIn(story, step.agent)),
+        ` ${step.verb} `,
+        small(`after ${durationText(step.at - story.head.at)}`),
         div('quiet', briefOf(step.text)),
         draw(step.causes),
       ),

@@ -58,11 +58,27 @@ export function listSteps(story: JobStory): readonly JobStep[] {
       tellEntry(entry, [...others].map((did) => nameIn(story, did)).join(', ')),
     );
   }
+  for (const { id, at, from: agent, question, answer } of story.approvals) {
+    if (!authors.has(id))
+      add({ id, at, agent, causes: [noted.get(`offer ${agent}`) ?? head.id] }, [
+        'asks for approval',
+        'warning',
+        question,
+      ]);
+    if (answer === undefined) continue;
+    const [verb, tone] =
+      answer.verdict === 'approve' ? (['gets approval', 'good'] as const) : (['is denied', 'fault'] as const);
+    add({ id: `answer ${id}`, at: answer.at, agent, causes: [id] }, [
+      answer.by ? `${verb} by ${answer.by}` : verb,
+      tone,
+      answer.reason,
+    ]);
+  }
   return steps.sort((a, b) => a.at - b.at);
 }
 
 function tellNote({ kind, text, confidence = 0, similarity }: JobNote): Told | undefined {
-  const near = similarity === undefined ? '' : `, its skills ${inPercent(similarity)} near the question`;
+  const near = similarity === undefined ? '' : `, skills match ${inPercent(similarity)}`;
   if (kind === 'offer') return [`offers (${inPercent(confidence)} sure${near})`, 'plain', text];
   return kind === 'declined' && text !== undefined ? ['fails before it can offer', 'fault', text] : undefined;
 }
@@ -80,7 +96,11 @@ function tellEntry(entry: Envelope, others: string): Told | undefined {
       return [`raises a concern about ${part}`, 'warning', text];
     case 'review':
       if (entry.verdict === 'change') return [`wants a change to ${part}`, 'warning', text];
-      return [entry.ext?.judged === true ? `accepts ${part}` : `checks the form of ${part}`, 'good', text];
+      return [
+        entry.ext?.judged === true ? `accepts ${part}` : `(automatic) finds ${part} well-formed`,
+        'good',
+        text,
+      ];
     case 'question':
       return ['asks the team', 'plain', text];
     case 'answer':
@@ -94,7 +114,11 @@ function tellEntry(entry: Envelope, others: string): Told | undefined {
     case 'leave':
       return ['leaves', 'plain', entry.reason];
     case 'dissolve':
-      return ['ends the job', 'plain', entry.reason];
+      return [
+        entry.reason === 'asker' ? 'stops the job' : '(automatic) closes the job',
+        'plain',
+        entry.reason,
+      ];
     case 'progress': {
       const gaveUp =
         typeof entry.content === 'object' && (entry.content.gaveUp as { reason?: unknown } | undefined);

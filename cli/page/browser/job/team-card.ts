@@ -10,7 +10,7 @@ import { nameIn } from './steps.ts';
 /** Below this an asker takes no offer, unless it says otherwise. */
 const usualConfidenceMin = 0.2;
 const nearText = (similarity: number) =>
-  `Its skills are ${inPercent(Math.max(0, similarity))} near the question.`;
+  `Match of its skills with the question: ${inPercent(Math.max(0, similarity))}.`;
 
 export function TeamCard({ moment }: { readonly moment: JobMoment }) {
   const { story, notes, offers, team, view, holdUps } = moment;
@@ -24,7 +24,8 @@ export function TeamCard({ moment }: { readonly moment: JobMoment }) {
     small(story.who[did] && `at ${story.who[did].node}`),
   ];
   const costOf = (did: string) =>
-    drawSpent(sumSpent(notes.filter(({ agent }) => agent === did).map(({ spent }) => spent)));
+    drawSpent(sumSpent(notes.filter(({ agent }) => agent === did).map(({ spent }) => spent))) ||
+    small('none reported');
   function stateOf(did: string) {
     if (holdUps.some(({ agent }) => agent === did)) return badge('warning', 'Holds it up');
     if (holdUps.some(({ blocks }) => blocks.includes(did))) return badge('plain', 'Waits');
@@ -38,13 +39,13 @@ export function TeamCard({ moment }: { readonly moment: JobMoment }) {
     team.size === 0
       ? para('quiet', 'Nobody so far.')
       : rowsTable(
-          ['Agent', 'State', 'Why it was chosen', 'Cost'],
+          ['Agent', 'State', 'Why it was chosen', 'Model cost'],
           [...team].map((did) => [who(did), stateOf(did), explainChoice(moment, did), costOf(did)]),
         ),
     others.length > 0 && [
       h3('', 'Not in the team'),
       rowsTable(
-        ['Agent', 'Why not', 'Cost'],
+        ['Agent', 'Why not', 'Model cost'],
         others.map((did) => [who(did), explainAbsence(moment, did), costOf(did)]),
       ),
     ],

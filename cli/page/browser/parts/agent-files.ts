@@ -34,11 +34,22 @@ async function readAsDataUrl({ sha256, from, mediaType: type }: AgentsFile): Pro
   });
 }
 
+/** UTF-16 by its mark; what is no UTF-8 was most likely saved by a Western Windows. */
+function decodeShown(bytes: Uint8Array): string {
+  if (bytes[0]! + bytes[1]! === 0xff + 0xfe)
+    return new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-16be').decode(bytes);
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+  } catch {
+    return new TextDecoder('windows-1252').decode(bytes);
+  }
+}
+
 /** The frame can load nothing, so a document's pictures, styles and scripts go into it. */
 async function readForShow(file: AgentsFile, beside: readonly AgentsFile[]): Promise<string> {
   if (file.bytes > shownBytesMax) throw new Error(`${file.name} is too large to show: download it.`);
   if (file.mediaType.startsWith('image/')) return readAsDataUrl(file);
-  let text = await (await fetchBlob(file.sha256, file.from)).text();
+  let text = decodeShown(new Uint8Array(await (await fetchBlob(file.sha256, file.from)).arrayBuffer()));
   if (text.includes('\0')) throw new Error(`${file.name} is no text: download it.`);
   if (!file.mediaType.startsWith('text/html')) return text;
   const folder = file.name.replace(/[^/]*$/, '');

@@ -11,11 +11,33 @@ interface ActFormProps extends WithChildren {
   /** By the value that `onSend` gets, with their words. Only the first checks the fields. */
   readonly buttons: Readonly<Record<string, string>>;
   readonly isQuiet?: boolean;
+  /** Under this name, what was typed outlives a change of view. */
+  readonly draft?: string;
   onSend(pressed: string, fields: FormData): Promise<unknown>;
 }
 
+export const drafts = new Map<string, Readonly<Record<string, unknown>>>();
+
 /** A form that cannot be sent twice at once, and keeps what was typed when the node refuses. */
-export function ActForm({ buttons, isQuiet, onSend, children }: ActFormProps) {
+export function ActForm({ buttons, isQuiet, draft = '', onSend, children }: ActFormProps) {
+  const ref = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => {
+    const form = ref.current!;
+    const kept = drafts.get(draft);
+    for (const field of kept === undefined
+      ? []
+      : form.querySelectorAll<HTMLInputElement>('[name]:not([name=choice])')) {
+      if (field.type === 'checkbox' || field.type === 'radio')
+        field.checked = kept![field.name] === field.value;
+      else field.value = String(kept![field.name] ?? '');
+    }
+    // An answered form goes; the keyboard then goes on from the content, not from the top of the page.
+    return () => {
+      if (form.contains(document.activeElement))
+        document.querySelector('main')?.focus({ preventScroll: true });
+    };
+  }, []);
+  const onInput = () => draft !== '' && drafts.set(draft, Object.fromEntries(new FormData(ref.current!)));
   const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: string }>({});
   function onSubmit(event: SubmitEvent): void {
     event.preventDefault();
@@ -23,7 +45,10 @@ export function ActForm({ buttons, isQuiet, onSend, children }: ActFormProps) {
     setState({ isBusy: true });
     const pressed = (event.submitter as HTMLButtonElement | null)?.value ?? '';
     onSend(pressed, new FormData(event.currentTarget as HTMLFormElement)).then(
-      () => setState({}),
+      () => {
+        drafts.delete(draft);
+        setState({});
+      },
       ({ message }: Error) => setState({ error: message }),
     );
   }
@@ -39,7 +64,7 @@ export function ActForm({ buttons, isQuiet, onSend, children }: ActFormProps) {
     ),
   );
   return tag('form')(
-    { onSubmit },
+    { ref, onSubmit, onInput },
     children,
     div('row', row, isBusy && div({ class: 'quiet', role: 'status' }, 'Sending…')),
     failure(error),
