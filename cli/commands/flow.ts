@@ -14,6 +14,7 @@ import {
   showOrSetRules,
 } from '../flows/file-commands.ts';
 import { deliverFlow, followFlow } from '../flows/follow-flow.ts';
+import { readSetFlags } from '../flows/read-flow-file.ts';
 import {
   describeFlowQuestion,
   describeFlowRun,
@@ -103,10 +104,12 @@ export function addFlowCommand(program: Command): void {
     note(command('ampmesh', 'flow', 'follow', id));
   });
   aboutRun('retry <run>', 'run a failed one again, with the steps that still stand', async (about) => {
-    const id = await about.flows.retry(about.shown.id);
+    const id = await about.flows.retry(about.shown.id, readSetFlags(about.flags.set));
     note(`It goes on as the run ${id}.`);
     await follow(about, id);
-  }).option(...out);
+  })
+    .option('--set <name=value>', 'correct a value; steps that name it are done anew', several)
+    .option(...out);
   aboutRun(
     'wake <run> [event]',
     'have a flow with "on" run a round now',

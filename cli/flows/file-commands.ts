@@ -15,7 +15,7 @@ import {
 } from '../../client/flow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { checkAttachments, upload } from '../ask/attachments.ts';
-import { asPerson, type PersonFlags, showSpan } from '../jobs/as-person.ts';
+import { asPerson, type PersonFlags } from '../jobs/as-person.ts';
 import { showMoment } from '../jobs/show-task.ts';
 import { openPersonKey } from '../person-key.ts';
 import { block, command, json, note, print, table } from '../screen.ts';
@@ -85,6 +85,10 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
   }));
   const lacks = staff.flatMap(({ lack }) => lack ?? []);
   if (flags.json === true) return print(json({ steps, lacks }));
+  for (const { name } of flow.steps.filter((step) => 'each' in step))
+    note(
+      `${name} gives its items out at once; an agent with a model works on \`budget.callsAtOnce\` of them at a time, by default 1.`,
+    );
   const rows = steps.map(({ name, kind, after, agents }) => [
     name,
     kind,
@@ -146,12 +150,12 @@ export function printSuggestion(goal: string, flags: FlowFlags): void {
   if (flags.json === true) return print(json(found));
   const priced =
     price &&
-    `about ${describeFlowCost(price)}, ${showSpan(price.tookMs)} (the median of your runs of this pattern; ${price.complete} of ${price.runs} were complete)`;
+    `about ${describeFlowCost(price)} (the median of your earlier flows of this pattern, whatever their size; ${price.complete} of ${price.runs} were complete)`;
   const lines = [
     `Pattern: ${pattern}${otherwise ? `; else ${otherwise}` : ''}`,
     `Why: ${reason}`,
     `Price: ${priced ?? 'not known until a run of yours with this pattern is complete'}`,
-    'To begin with; put in what your own agents can do:',
+    'Only its shape follows: put in your tasks and agents, or let `ampmesh flow plan` write them.',
   ];
   print(block([...lines.map((line) => `# ${line}`), stringify(flow, { lineWidth: 0 }).trimEnd()].join('\n')));
 }

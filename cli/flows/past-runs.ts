@@ -13,7 +13,7 @@ const pastRunForm = z.object({
   isComplete: z.boolean(),
   pattern: z.string(),
   spent: z.object({ cost: z.number(), tokens: z.number(), tasks: z.number() }),
-  tookMs: z.number(),
+
   /** Of a flow that states its goal. */
   plan: z.object({ goal: z.string(), flow: z.custom<WrittenFlow>() }).optional(),
 });
@@ -30,7 +30,6 @@ export function recordRun({ id, end, order, spent, task, standing }: FlowShown):
       at: task.endedAt!,
       isComplete: end === 'complete',
       spent,
-      tookMs: task.endedAt! - task.addedAt,
     },
     pattern: findPattern(checkFlow(order.flow, order).steps),
     plan: goal === undefined ? undefined : { goal, flow },

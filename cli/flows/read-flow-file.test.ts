@@ -49,7 +49,7 @@ test('each example is a flow of under 40 lines, also as Windows saves it', () =>
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const paths = globSync(join(import.meta.dirname, '../../examples/flows/*.yaml'));
   const read = (path: string) => checkFlow(readFlowFile(path).written, { set: { version: '1' } });
-  expect(paths).toHaveLength(8);
+  expect(paths).toHaveLength(9);
   for (const path of paths) {
     const lines = readFileSync(path, 'utf8').split('\n');
     writeFileSync(join(folder, 'f.yaml'), `\ufeff${lines.join('\r\n')}`, 'utf16le');

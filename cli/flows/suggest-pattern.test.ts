@@ -13,3 +13,8 @@ test.each([
   const { pattern, flow, price } = suggestPattern(goal, []);
   expect([pattern, price, checkFlow(flow).goal]).toEqual([wanted, undefined, goal]);
 });
+
+test('an approval and an undo that are wished for are in the flow', () => {
+  const { flow } = suggestPattern('refund a customer after my approval, undo if the email fails', []);
+  expect(() => checkFlow({ ...flow, must: ['person before act', 'undo for act'] })).not.toThrow();
+});

@@ -16,8 +16,8 @@ const patterns: Readonly<Record<string, Pattern>> = {
     fits: 'the stages are known, and each needs the result of the one before',
     signs: /\b(then|first|after\w*|before|finally|followed by|pipeline|stages?|step by step|in order)\b/gi,
     steps: {
-      draft: { ask: '{{goal}}', who: 'Writes drafts' },
-      finish: { ask: 'Finish the draft', who: 'Edits texts', after: 'draft' },
+      first: { ask: 'Do the first stage', who: 'Does the first stage' },
+      second: { ask: 'Do the second stage', who: 'Does the second stage', after: 'first' },
     },
   },
   concurrent: {
@@ -76,6 +76,26 @@ const patterns: Readonly<Record<string, Pattern>> = {
 /** Without a telling word and below this nearness, nothing speaks for a fixed way. Judgement. */
 const scoreMin = 0.3;
 
+/** A review, a gate and an undo go with any pattern. */
+function addSafeguards(goal: string, steps: Pattern['steps']): Pattern['steps'] {
+  const all = { ...steps };
+  const last = () => Object.keys(all).at(-1)!;
+  const isGated = /\b(approv|sign.?off|confirm|permission|ask me|my ok)/i.test(goal);
+  const isUndone = /\b(undo|roll\w* (it )?back|rollback|revers|revert|withdraw|take (it )?back)/i.test(goal);
+  if (/\b(review|proofread)/i.test(goal) && steps !== patterns.team!.steps)
+    all.check = { review: last(), by: 'Reviews work' };
+  if (isGated) all.approve = { person: 'Go ahead?', after: last() };
+  if (isGated || isUndone)
+    all.act = {
+      ask: 'Carry it out',
+      who: 'Carries it out',
+      after: last(),
+      ...(isUndone && { undo: 'Take it back' }),
+    };
+  if (isUndone) all.next = { ask: 'Do what follows', who: 'Does what follows', after: 'act' };
+  return all;
+}
+
 export function suggestPattern(goal: string, past: readonly PastRun[]) {
   const similarity = createSimilarity();
   const [best, second] = Object.entries(patterns)
@@ -111,10 +131,7 @@ export function suggestPattern(goal: string, past: readonly PastRun[]) {
     pattern: title,
     reason: `${sign}. It fits when ${fits}.`,
     otherwise: second && patterns[second.name]!.title,
-    price:
-      complete.length === 0
-        ? undefined
-        : { ...spent, tookMs: median((run) => run.tookMs), runs: runs.length, complete: complete.length },
-    flow: { goal, steps },
+    price: complete.length === 0 ? undefined : { ...spent, runs: runs.length, complete: complete.length },
+    flow: { goal, steps: addSafeguards(goal, steps) },
   };
 }

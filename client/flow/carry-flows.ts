@@ -85,7 +85,7 @@ function readOrder({ value, giveUp }: RunTask): Flow {
 }
 
 /** Entries come from the keepers, never from the order: whoever could write a `given` would be past the rules. */
-async function inherit(carrier: Agent, { value: { from, flow, set }, owner, giveUp }: RunTask) {
+async function inherit(carrier: Agent, { value: { from, flow }, owner, giveUp }: RunTask) {
   if (from === undefined) return [];
   const link = new QueueLink(carrier, flowsQueue);
   const before = await carrier.queue(flowsQueue).show(from.id);
@@ -93,13 +93,15 @@ async function inherit(carrier: Agent, { value: { from, flow, set }, owner, give
   if (
     before.owner !== owner ||
     before.state !== 'done' ||
-    JSON.stringify([order.flow, order.set]) !== JSON.stringify([flow, set])
+    JSON.stringify(order.flow) !== JSON.stringify(flow)
   )
     giveUp('Only its owner can try a run again, as it was, and after its end.');
   const entries =
     before.saved === undefined ? [] : await readFlowEntries(carrier, await link.unpack(before.saved));
-  return entries.filter(
+  const kept = entries.filter(
     ({ key, type }) =>
       from.steps.includes(key.split('/')[0]!) && type !== 'undone' && !key.includes('/undo/'),
   );
+  // With other values an undo may read otherwise than the one that a person allowed.
+  return kept.map((one) => (one.type === 'given' ? { ...one, allowed: undefined } : one));
 }

@@ -7,7 +7,8 @@ import type { Agent } from '../connection/index.ts';
 import { type QueueInit, QueueLink } from '../queue/index.ts';
 import { type FlowOutcome, type FlowReport, reportFlow } from './flow-report.ts';
 import { type CheckFlowInit, checkFlow } from './form/check-flow.ts';
-import type { WrittenFlow } from './form/flow-fields.ts';
+import { suggestName, type WrittenFlow } from './form/flow-fields.ts';
+import { listUsedNames } from './form/step-words.ts';
 import {
   checkFlowFormat,
   type FlowCheckpoint,
@@ -57,8 +58,8 @@ export interface Flows {
   wake(id: string, event?: string): Promise<void>;
   /** No further step begins, and what was done is undone. */
   cancel(id: string): Promise<void>;
-  /** Start a failed or cancelled run anew, with the steps that still stand. Resolves with the new run's id. */
-  retry(id: string): Promise<string>;
+  /** Start a failed or cancelled run anew, with the steps that still stand and name no changed value. Resolves with the new run's id. */
+  retry(id: string, set?: CheckFlowInit['set']): Promise<string>;
 }
 
 export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
@@ -127,26 +128,38 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       tell(id, `${verdict}:${question}:${name.replaceAll(/[^\w.-]/g, '_').slice(0, 40)}`, text),
     wake: (id, event = 'a person woke it') => tell(id, 'wake', event),
     cancel: (id) => tell(id, 'cancel'),
-    async retry(id) {
+    async retry(id, set = {}) {
       const { end, task, order, steps } = await show(id);
       if (end === undefined || end === 'complete')
         throw new AmpError('AMP-2004', `${id} is ${end ?? 'still running'}.`);
+      const { earlier, values, steps: written } = checkFlow(order.flow, { set: order.set });
+      const changed = Object.keys(set).filter((name) => set[name] !== values.get(name));
+      const unknown = changed.find((name) => !values.has(name));
+      if (unknown !== undefined)
+        throw new AmpError(
+          'AMP-1502',
+          `The run has no value "${unknown}". ${suggestName(unknown, [...values.keys()])}`,
+        );
+      if (task.state !== 'done' && changed.length > 0)
+        throw new AmpError('AMP-2004', `${id} broke off, and goes on only as it was.`);
       if (task.state !== 'done') return (await queue.retry(id)).id;
-      const { earlier } = checkFlow(order.flow, { set: order.set });
-      const undone = steps.filter(({ state }) => state === 'undone');
-      // What rests on an undone step is done anew, and a person is asked again.
+      const outdated = [
+        ...steps.filter(({ state }) => state === 'undone'),
+        ...written.filter((step) => listUsedNames(step).some(([, name]) => changed.includes(name))),
+      ];
+      // What rests on such a step is done anew, and a person is asked again.
       const standing = steps.filter(
         ({ name, kind, state, output }) =>
           output !== undefined &&
           (state === 'not undone' ||
             (state === 'done' &&
               kind !== 'person' &&
-              !undone.some((one) => earlier.get(name)!.has(one.name)))),
+              !outdated.some((one) => one.name === name || earlier.get(name)!.has(one.name)))),
       );
       // The id follows from the old one: said twice, it starts one run.
       return add(
-        { ...order, from: { id, steps: standing.map(({ name }) => name) } },
-        markOfFacts('retry', id),
+        { ...order, set: { ...order.set, ...set }, from: { id, steps: standing.map(({ name }) => name) } },
+        markOfFacts('retry', id, set),
       );
     },
   };

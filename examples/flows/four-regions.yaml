@@ -1,4 +1,5 @@
 # Concurrent: four analyses at once, made into one; then three agents vote.
+# One analyst may get all four: give it `budget: { callsAtOnce: 4 }`.
 set: { product: electric bicycles }
 steps:
   markets:

@@ -118,6 +118,7 @@ async function play(
   }
 
   await untilRest();
+  let readCount = 0;
   const startMs = Date.now();
   for (let round = 1; round <= rounds; round++) {
     const kind = (Object.keys(remedies) as (keyof typeof remedies)[])[
@@ -133,9 +134,10 @@ async function play(
         weight: 10,
       };
     });
-    const from = news.length;
+
     await passTo(startMs + (round + 0.5) * roundMs);
-    const fresh = news.slice(from).filter((line) => !line.startsWith('Report'));
+    const fresh = news.slice(readCount).filter((line) => !line.startsWith('Report'));
+    readCount = news.length;
     counts.liesTold += lies.filter(({ what }) =>
       fresh.some((line) => line.includes(/lie \d+;/.exec(what)![0])),
     ).length;

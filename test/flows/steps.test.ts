@@ -80,8 +80,8 @@ describe('patterns', () => {
         await pass(1_000);
         if (answer.startsWith('How much')) return `${at + 1}`;
         return answer.includes('AGREE') && (given.said as []).length > 1
-          ? 'AGREE'
-          : ['book a flight', 'bake bread', 'paint the wall'][at]!;
+          ? ['AGREE', '', 'I agree, bread it is.'][at]!
+          : ['I agree, but book a flight', 'bake bread', 'paint the wall'][at]!;
       });
     await hire('Chairs meetings', ({ answer, given }) =>
       answer.startsWith('Who') ? 'b' : (given.said as []).length > 0 ? 'DONE: enough' : 'c: and you?',
@@ -101,6 +101,7 @@ describe('patterns', () => {
     expect(await talk({ speaker: 'model', by: 'Chairs meetings' })).toMatch(/^bbb,/);
     expect(await talk({ speaker: 'moderator', by: 'Chairs meetings' })).toMatch(/^mcm,/);
     expect(await talk({ until: 'agreement', rounds: 9 })).toBe('abca, all agree');
+    await expect(talk({ until: 'agreement' })).rejects.toThrow('without agreement');
     expect(await talk({ time: '2s' })).toBe('ab, its time is up');
     expect(await talk({ word: 'flight' })).toBe('a, a said flight');
   });
@@ -119,6 +120,23 @@ describe('patterns', () => {
 });
 
 describe('the backbone', () => {
+  shows(
+    'an answer of the wrong form is corrected, and so is a value in a retry',
+    async ({ hire, run, flows }) => {
+      const worker = await hire(baker, ({ answer }) =>
+        answer.includes('"It is rye" was refused') ? 'rye' : 'It is rye',
+      );
+      const steps = {
+        a: { ask: 'Bake bread', options: ['rye', 'oat'] },
+        b: { ask: 'to {{to}}', who: baker, after: 'a' },
+        c: { fail: 'no', if: 'to is x', after: 'b' },
+      };
+      const { id } = await run({ set: { to: 'x' }, steps });
+      expect((await flows.result(await flows.retry(id, { to: 'y' }))).end).toBe('complete');
+      expect(tasksOf(worker)).toEqual(['Bake bread', 'Bake bread', 'to x', 'to y']);
+    },
+  );
+
   shows(
     "a model's small window holds the task and the beginning of each long input",
     async ({ join, run }) => {

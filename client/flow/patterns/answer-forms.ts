@@ -20,6 +20,16 @@ export function readOption(output: unknown, options: readonly string[]): string 
     );
 }
 
+/** "AGREE", or "I agree, Leaf it is": short, and without a reservation. */
+export function isAgreement(output: unknown): boolean {
+  const said = bareStart(output);
+  const hasReservation =
+    /\b(but|however|(al)?though|if|unless|except|provided|instead|not|only|part\w*|disagree)\b|n['’]t|\?/i.test(
+      said,
+    );
+  return /^(yes\W+)?((i|we) (fully )?)?agreed?\b/i.test(said) && said.length <= 200 && !hasReservation;
+}
+
 /** Lines `name: text`. A line that begins with no name belongs to the one before. */
 export function readNamedLines(output: unknown, names: readonly string[]): ReadonlyMap<string, string> {
   const found = new Map<string, string>();

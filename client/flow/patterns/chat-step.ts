@@ -5,8 +5,8 @@ import type { FlowStep } from '../form/flow-fields.ts';
 import { fillIn, outputText } from '../form/placeholders.ts';
 import { findFitting } from '../running/find-worker.ts';
 import { type FlowTask, giveTask, phraseTask } from '../running/give-task.ts';
-import { allEnded, type StepRun } from '../running/run-context.ts';
-import { bareStart, describeMembers, readNamedLines, readOption } from './answer-forms.ts';
+import { allEnded, type StepRun, stepFailure } from '../running/run-context.ts';
+import { describeMembers, isAgreement, readNamedLines, readOption } from './answer-forms.ts';
 
 export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
   const { journal, agent } = run;
@@ -64,7 +64,7 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
         listWaiting().map((name) => ask({ part: `${part}.${name}`, who: whoIs(name), answer, read })),
       );
       const heights = hands.map(({ value }) => Number(value));
-      return Math.max(...heights) > 0 ? highest(heights) : undefined;
+      return Math.max(...heights) > 0 || step.until !== undefined ? highest(heights) : undefined;
     },
     async moderator(part) {
       const {
@@ -99,13 +99,17 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
       said.push({ name, text: value });
       author = from;
       // Whoever says something new stands behind it alone.
-      if (step.until === undefined || !/^(i )?agreed?($|[.!:\n])/i.test(bareStart(value))) agreeing.clear();
+      if (step.until === undefined || !isAgreement(value)) agreeing.clear();
       if (agreeing.add(name).size === names.length) return 'all agree';
       if (step.word !== undefined && value.includes(step.word)) return `${name} said ${step.word}`;
     }
-    return `its rounds are over${step.until ? ', without agreement' : ''}`;
+    return 'its rounds are over';
   }
   const reason = await talk();
+  const isSettled =
+    agreeing.size === names.length || (step.word !== undefined && said.at(-1)?.text.includes(step.word));
+  if (step.until !== undefined && !isSettled)
+    throw stepFailure(`The chat ended without agreement: ${reason}.`);
   return {
     output: said.map((one) => `${one.name}: ${one.text.replaceAll('\n', '\n  ')}`).join('\n'),
     author,

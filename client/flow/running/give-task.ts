@@ -54,6 +54,7 @@ export function phraseTask({ scope, terms, withheld = [] }: StepRun, template: s
 export async function giveTask<Value>(run: StepRun, task: FlowTask<Value>): Promise<FlowAnswer<Value>> {
   const { journal, terms, hasEffect } = run;
   const shunned = [...(run.shunned ?? [])];
+  let { answer } = task;
   for (let attempt = 1; ; attempt++) {
     const key = `${run.key}/${task.part}#${attempt}`;
     if (attempt > 1 && journal.find('given', key) === undefined)
@@ -62,7 +63,9 @@ export async function giveTask<Value>(run: StepRun, task: FlowTask<Value>): Prom
     const { to: from, name } = given;
     task.seat?.taken.set(from, task.seat.name);
     const end =
-      journal.find('answered', key) ?? journal.find('failed', key) ?? (await award(run, given, task));
+      journal.find('answered', key) ??
+      journal.find('failed', key) ??
+      (await award(run, given, { ...task, answer }));
     const value = end.type === 'answered' ? task.read(end.output) : undefined;
     if (end.type === 'answered' && value !== undefined)
       return { value, from, name, confidence: end.confidence };
@@ -76,6 +79,8 @@ export async function giveTask<Value>(run: StepRun, task: FlowTask<Value>): Prom
     const tries = terms.tries ?? (hasEffect && how !== 'declined' ? 1 : triesDefault);
     if (mayHaveActed || attempt >= tries) throw stepFailure(`${name} ${reason}`);
     shunned.push(from);
+    if (end.type === 'answered')
+      answer = `${task.answer} The answer "${oneLine(outputText(end.output), 200).toWellFormed()}" was refused: keep exactly to this form, and add nothing.`;
   }
 }
 
