@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Did, NodeId, SpaceId } from '../brand.ts';
 import type { Members } from '../records.ts';
 import type { Verified } from '../signing.ts';
-import type { SpaceEntry } from './space-content.ts';
+import { entryKeyOf, type SpaceEntry } from './space-content.ts';
 import { type SpaceEffect, SpaceMachine } from './space-machine.ts';
 
 const space = '01890a5d-ac96-774b-bcce-b302099a8057' as SpaceId;
@@ -226,4 +226,21 @@ describe('comparing', () => {
     }
     expect(rounds).toBeGreaterThanOrEqual(8);
   });
+});
+
+test('a node that only lacks entries keeps its pause between comparisons; one that has some to give shortens it', () => {
+  const machine = open();
+  machine.step({ type: 'entry-seen', entry: entry(1), atMs: 0 });
+  machine.step({ type: 'timer-fired', timer: 'space-sync', atMs: 500 });
+  const isWokenBy = (have: readonly string[]) =>
+    machine
+      .step({
+        type: 'packet',
+        node: 'n' as NodeId,
+        isHolder: true,
+        atMs: 501,
+        packet: { kind: 'pull', space, version: 1, have },
+      })
+      .some(({ type }) => type === 'set-timer');
+  expect([isWokenBy([entry(1), entry(2)].map(entryKeyOf)), isWokenBy([])]).toEqual([false, true]);
 });

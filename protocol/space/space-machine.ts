@@ -196,7 +196,11 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     if (space?.members === undefined) return ignore('unknown-space');
     // Only a node of a member gets what was said here.
     if (!isHolder) return ignore('not-a-holder');
-    return [...this.#wake(space, atMs), ...this.#answerPull(node, space, packet.version, packet.have)];
+    const answer = this.#answerPull(node, space, packet.version, packet.have);
+    // Only a node that has something to give compares again soon. One whose member has moved away lacks entries for
+    // good, and would exchange the whole list of them twice a second.
+    const isGiving = answer.some((one) => one.type === 'send-packet' && one.packet.kind !== 'pull');
+    return isGiving ? [...this.#wake(space, atMs), ...answer] : answer;
   }
 
   #compare(node: NodeId, digest: SpaceDigest): readonly SpaceEffect[] {
