@@ -144,6 +144,7 @@ test('the command line sends files along, says which results are missing, and kn
 }, 120_000);
 
 test('a job and a task with a file outlive the leader through which they came; the job goes on from a checkpoint after a rollback', async () => {
+  await worker.queue('files').configure({ tries: 3 });
   const leader = mesh.nodes.find((node) => node.peer.keeping.listStats().length > 0)!;
   const [second, third] = mesh.nodes.filter((node) => node !== leader);
   const owner = await createAgentKey();
