@@ -9,6 +9,7 @@ import { summariseJob } from '../ask/job-summary.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { exitCodes, reportError } from '../exit.ts';
+import { chooseWording } from '../knowing/own-wordings.ts';
 import { describeRemembered } from '../knowing/remembering.ts';
 import { findNodes } from '../local-nodes.ts';
 import { type AskOutcome, runAsk } from '../run-ask.ts';
@@ -26,6 +27,7 @@ interface AskFlags {
   readonly priority?: string;
   readonly review?: boolean;
   readonly budget?: string;
+  readonly sameAs?: string;
   readonly fresh?: boolean;
   readonly share?: boolean;
   readonly json?: boolean;
@@ -64,6 +66,10 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--review', 'each part must be judged by another agent of the trade')
     .option('--budget <limits>', 'what models may use: tokens=200000,cost=0.50,calls=40, or some of them')
     .option('--fresh', 'work it out anew, although the same was answered within a day')
+    .option(
+      '--same-as <question>',
+      'it asks the same as this earlier question: take its answer, now and later',
+    )
     .option('--share', 'write question and answer into the commons, for everybody in the mesh')
     .option('--json', 'one line of JSON at the end instead of the timeline')
     .action(runCommand);
@@ -73,7 +79,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const seconds = Number(flags.timeout ?? (flags.detach === true ? 86_400 : 900));
   if (!(seconds > 0))
     throw new AmpError('AMP-1502', `--timeout must be a number of seconds, not "${flags.timeout}".`);
-  const { intent, attach } = await readIntent(said, flags.attach ?? []);
+  const { intent: typed, attach } = await readIntent(said, flags.attach ?? []);
+  const intent = chooseWording(typed, flags);
   const budget = flags.budget === undefined ? {} : { budget: parseBudget(flags.budget) };
   const needs = parseNeeds(flags.needs);
   const isJson = flags.json === true;

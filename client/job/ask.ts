@@ -135,7 +135,7 @@ export async function runJob(
     const hiring = new Set<Did>();
     const hirePlain = async (offer: JobOffer): Promise<void> => {
       hiring.add(offer.agent);
-      const hired = { query: init.query, files: init.files ?? [], deadlineAtMs };
+      const hired = { query: init.query, files: init.files ?? [], deadlineAtMs, known: init.context?.known };
       await hire(agent, space, offer, {
         ...hired,
         signal: over.signal,

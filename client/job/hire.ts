@@ -3,6 +3,7 @@
  * gives such an agent its part as a task and brings what it answers into the job, in its name: reviewed like any other.
  */
 import type { Did } from '../../protocol/brand.ts';
+import { utf8 } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Agent } from '../connection/index.ts';
@@ -15,6 +16,8 @@ import { errorTextOf } from './tries.ts';
 export interface HireInit {
   readonly query: string;
   readonly files: readonly FileReference[];
+  /** `context.known` of the job. */
+  readonly known?: unknown;
   readonly deadlineAtMs: number;
   readonly signal: AbortSignal;
   /** Add its part to the goal, before it gets the task. */
@@ -112,6 +115,7 @@ async function workOff(agent: Agent, did: Did, init: HireInit): Promise<TaskResu
         fencing,
         deadlineMs: Math.max(1, init.deadlineAtMs - Date.now()),
         attachments: init.files,
+        known: fitKnown(init),
         signal: watch.signal,
         onDelivered: watch.noteDelivered,
       });
@@ -121,6 +125,20 @@ async function workOff(agent: Agent, did: Did, init: HireInit): Promise<TaskResu
       watch.stop();
     }
   }
+}
+
+/** An award has 4 KiB for what is added to it. */
+const knownBytesMax = 3_800;
+
+/** The first claims, as many as fit. */
+function fitKnown({ known, onProblem }: HireInit): readonly unknown[] | undefined {
+  if (!Array.isArray(known)) return undefined;
+  const fitting = known.filter(
+    (_, at) => utf8(JSON.stringify(known.slice(0, at + 1))).length <= knownBytesMax,
+  );
+  if (fitting.length < known.length)
+    onProblem(`Only ${fitting.length} of ${known.length} known claims fit into a task.`);
+  return fitting;
 }
 
 const restarted = new Error('started again');

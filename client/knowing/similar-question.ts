@@ -26,10 +26,22 @@ export function describeSimilar(
     .filter(({ share }) => share >= sharedMin)
     .sort((a, b) => b.share - a.share)
     .find(({ text }) => isKept(text));
-  return (
-    nearest &&
-    `"${nearest.text}" is similar, but may ask something else. Ask in those words to get its answer`
-  );
+  if (nearest === undefined) return undefined;
+  const [then, now] = [listOnlyIn(nearest.text, question), listOnlyIn(question, nearest.text)];
+  const difference = then + now === '' ? 'the order of its words' : `${then || '…'} / ${now || '…'}`;
+  return `an earlier question differs in ${difference}. If it asks the same, add --same-as with its words: "${nearest.text}"`;
+}
+
+function listOnlyIn(text: string, other: string): string {
+  const split = (one: string) =>
+    one
+      .toLowerCase()
+      .split(/[?.,!]*(?:\s+|$)/)
+      .filter(Boolean);
+  const others = new Set(split(other));
+  return split(text)
+    .filter((word) => !others.has(word))
+    .join(' ');
 }
 
 function listTelling(text: string): readonly string[] {

@@ -59,6 +59,14 @@ const turnLines = `
   ^NOUN be caused by$ → causes $1
   ^by who be NOUN DONE → who $2~ $1
   ^who be NOUN DONE by$ → who $2~ $1
+  ^(when|where|why|how|how often|yes/no if) NOUN gets? DONE → $1 be $2 $3
+  ^yes/no if (?:be it possible to|be i (?:able|allowed) to|be way to|may i) → yes/no if can i
+  ^where can (?:i|we|one) find → where be
+  ^(where|when) (?:can|should) i → $1 i
+  ^(?:process|procedure|steps) for ([a-z]+)ing → how-to $1ed~
+  ^NOUN (?:limit|cap) → maximum $1
+  ^(?:limit|cap) (?:on|for) → maximum
+  ^(how-many) (days|hours|weeks) of WORD → $1 $3 $2
   ^how be NOUN DONE → how-to $2~ $1
   ^(how-much|how-many|how|when|where|why|yes/no if) be NOUN DONE by NOUN → $1 $4 $3~ $2
   ^((?:how-many |how-much )?)NOUN be DONE by NOUN → $1$2 $4 $3~

@@ -7,7 +7,7 @@ export const fitMin = 0.25;
 /** The same for all such agents, so that their record decides between them. */
 export const plainConfidence = 0.6;
 /** An agent that is nearer to a request by this factor is plainly the one that is meant. Judgement. */
-const nearerFactor = 2;
+const nearerFactor = 1.5;
 /** Texts in one search. */
 const searchedMax = 8;
 

@@ -26,6 +26,8 @@ export interface Work extends WorkHand {
   readonly from: Did;
   readonly content: TeamContent;
   readonly attachments: readonly FileReference[];
+  /** What the shared memory says about an asker's question: `{ id, text, status }` each. */
+  readonly known?: unknown;
   /** What it was called out for, or the one skill that this part of a team's job needs. */
   readonly skills: readonly string[];
   /** Higher with each attempt at the same work. */
@@ -130,6 +132,7 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
       begin({
         ...{ ...task, id: id as MessageId, skills: [], ...context },
         attachments: award.attachments ?? [],
+        known: award.ext?.known,
         // Who does not hear it does without.
         progress: (share) => void progress(share).catch(() => undefined),
         partial: (part) => void partial(part).catch(() => undefined),

@@ -253,6 +253,8 @@ export interface RequestTaskInit {
   readonly budget?: Budget | undefined;
   /** The worker keeps its answer: the same `task` and `fencing` again get it once more, without the work. */
   readonly isRepeatable?: boolean;
+  /** Claims that bear on it. They travel as `ext.known`, which holds under 4 KiB. */
+  readonly known?: readonly unknown[] | undefined;
   /** The agent has the task. */
   readonly onDelivered?: () => void;
 }
@@ -334,9 +336,13 @@ export async function requestTask(
     if (init.signal?.aborted === true) throw init.signal.reason;
     awardId = newTaskId();
     const files = init.attachments === undefined ? {} : { attachments: [...init.attachments] };
+    const ext = {
+      ...(init.isRepeatable && { [repeatableMark]: true }),
+      ...(init.known && { known: init.known }),
+    };
     const terms = {
       ...(init.budget && { budget: init.budget }),
-      ...(init.isRepeatable && { ext: { [repeatableMark]: true } }),
+      ...(Object.keys(ext).length > 0 && { ext }),
     };
     const award = { type: 'award', id: awardId, to, task, fencing, content, ...files, ...terms } as const;
     // A quick agent may answer before its award is reported as taken in.

@@ -1,5 +1,6 @@
 /** The embedder of every node: the lexicon's vector, and behind it the sum of the words' vectors from the table. */
 import { type BuiltinEmbedder, builtinSettings } from './builtin.ts';
+import { drawSigns, hashText } from './hash.ts';
 import { addLayer, wordsSpace } from './layers.ts';
 import { phraseScopes } from './negation.ts';
 import { discountSettings } from './setting.ts';
@@ -45,12 +46,20 @@ function sumWords(text: string, table: WordTable): Float32Array {
       counts.set(word, (counts.get(word) ?? 0) + factors[at]!);
   const sum = new Float32Array(wordDimensions);
   for (const [word, count] of counts) {
-    const vector = table(word);
+    const vector = table(word) ?? drawWord(word, table);
     if (vector === undefined) continue;
     const weight = (count > 1 ? Math.sqrt(count) : count) * Math.sqrt(weightOf(word));
     for (let at = 0; at < wordDimensions; at++) sum[at]! += weight * vector[at]!;
   }
   return sum;
+}
+
+/** Jargon and names that the table lacks ("VPN") get a direction by their letters, so that they meet themselves. */
+function drawWord(word: string, table: WordTable): Float32Array | undefined {
+  if (!/^\p{L}../u.test(word)) return undefined;
+  const signs = drawSigns(hashText(word.replace(/(?<=...)s$/, ''), 1), wordDimensions);
+  // It weighs as much as a telling word: that word's numbers, with signs by lot.
+  return table('router')?.map((value, at) => value * signs[at]!);
 }
 
 /** Words that are not mere grammar. */

@@ -7,6 +7,7 @@ import { readVector } from '../../discovery/vector-annex.ts';
 import { catalog } from '../../examples/agents/catalog.ts';
 import { experts } from '../../examples/agents/saas/index.ts';
 import { openWordVectors } from '../../node/adapters/embedders/index.ts';
+import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { wakeThresholdDefault } from '../../node/runtime/talk/index.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
@@ -58,4 +59,11 @@ test('a holder of the last release finds its own space and buckets in a query wi
 
 test('another file is refused as the table', () => {
   expect(() => readWordTable((_, count) => new DataView(new ArrayBuffer(count)))).toThrow('AMP-2401');
+});
+
+test('a word that the table lacks meets itself, and no other such word', () => {
+  const near = createWordSimilarity();
+  const can = 'Support for passwords, Zyxqel and printers';
+  expect(near('How do I connect to Zyxqel?', can)).toBeGreaterThan(0.3);
+  expect(near('How do I connect to Qwvorx?', can)).toBeLessThan(0.2);
 });

@@ -13,6 +13,7 @@ import {
   rateAnswer,
   runExpert,
 } from '../../client/index.ts';
+import { offerForAsks, serveWork } from '../../client/work/index.ts';
 import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { runCommand } from '../rights/scene.ts';
@@ -148,6 +149,16 @@ test.concurrent('synonyms that both stand in the file, an edited agent and the m
   expect(await whyNot('Which lawyer is in court today?')).toContain('with "today"');
 }, 90_000);
 
+test.concurrent('a worker that knows no spaces gets the known claims with its task', async () => {
+  const worker = await mesh.attach(0, 'keeper', [{ text: 'Keeps bees and harvests honey' }]);
+  stops.push(
+    offerForAsks(worker),
+    serveWork(worker, { work: ({ known }) => JSON.stringify({ known }) }).stop,
+  );
+  await openMemory(bob, 'commons').claim({ type: 'fact', text: 'The bees gave 40 jars of honey' });
+  expect(composeAnswer(await ask(ann, 'How much honey did the bees give?')).text).toContain('40 jars');
+}, 90_000);
+
 const run = (...words: string[]) => runCommand(mesh.nodes[0]!, ...words);
 
 test.concurrent('at the command line: remembered with its source, rated bad, and then another agent is taken', async () => {
@@ -158,6 +169,8 @@ test.concurrent('at the command line: remembered with its source, rated bad, and
     /Remembered from your job .* s ago: "How do I tune a piano\?"\s+Verified by nobody/,
   );
   expect(readFileSync(join(out, 'answer.md'), 'utf8')).toMatch(/boaster knows[\s\S]*Remembered from/);
+  for (const flags of [['--same-as', 'How do I tune a piano?'], []])
+    expect((await run('ask', 'Piano sounds off', '--out', out, ...flags)).text).toContain('Remembered from');
   expect((await run('rate', 'bad')).text).toContain('forgotten');
   expect((await run('ask', 'How do I tune a piano?', '--out', out)).text).toContain('master knows');
 }, 90_000);

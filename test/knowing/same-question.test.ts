@@ -33,6 +33,8 @@ test.each(
   Which orders did Ann approve? | Which orders were approved by Ann?
   How many customers cancelled? | What is the number of customers who canceled?
   What was the VAT in the EU in Q3? | what was the vat in the eu in q3
+  When is salary paid? | When do salaries get paid?
+  Can I print in colour? | Is it possible to print in color?
   Who wrote Hamlet? | Who is the author of Hamlet?
   How tall is the Eiffel Tower? | What's the Eiffel Tower's height?
   How much does a bike cost? | What is the price of a bicycle?
@@ -92,6 +94,8 @@ test.each(
   Which firms paid Ann? | Which firms were paid by Ann?
   Why did revenue fall? | Why did revenue rise?
   convert 5 mw to hp | Convert 5 MW to hp
+  Who paid in cash for gold? | Who paid for cash in gold?
+  What is the gold price in silver? | What is the silver price in gold?
   Who paid? | Who was paid?
   Who owns the mill? | Who owned the mill?
   Who is a doctor? | Who has a doctor?

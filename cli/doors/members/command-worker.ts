@@ -42,8 +42,8 @@ async function runFor(
   command: readonly string[],
   { work, text, files, out }: OutsideTask,
 ): Promise<TeamContent> {
-  const { id, from, content, deadlineAt, isResumed, revise, signal } = work;
-  const line = JSON.stringify({ id, from, text, content, files, out, deadlineAt, isResumed, revise });
+  const { id, from, content, deadlineAt, isResumed, revise, known, signal } = work;
+  const line = JSON.stringify({ id, from, text, content, files, out, deadlineAt, isResumed, revise, known });
   const advice = 'write that into the folder `out`';
   return readPrinted(
     (await runToEnd(command, { line, signal, bytesMax: printedBytesMax, advice })).trimEnd(),

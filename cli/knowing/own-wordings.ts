@@ -1,0 +1,28 @@
+/** Wordings of which the person said with `--same-as` that they ask the same as another. Each goes after a week without use. */
+import { hash } from 'node:crypto';
+import { AmpError } from '../../protocol/errors.ts';
+import { note } from '../screen.ts';
+import { openAnswerFiles } from './answer-files.ts';
+
+const bucket = 'wording-1';
+
+/** The words in which the question is asked. `fresh` forgets what was said of it. @throws AmpError AMP-1502 */
+export function chooseWording(
+  question: string,
+  { sameAs, fresh }: { readonly sameAs?: string; readonly fresh?: boolean },
+): string {
+  if (sameAs?.trim() === '')
+    throw new AmpError('AMP-1502', '--same-as needs the earlier question, in quotes.');
+  const store = openAnswerFiles();
+  const key = hash('sha256', question);
+  const kept = store.load(bucket, key);
+  const other: string | undefined =
+    sameAs?.trim() ?? (fresh === true || kept === undefined ? undefined : JSON.parse(kept));
+  if (other === undefined) {
+    if (kept !== undefined) store.save(bucket, key, null);
+    return question;
+  }
+  store.save(bucket, key, JSON.stringify(other));
+  note(`Asked as "${other}", by your --same-as. --fresh undoes that.`);
+  return other;
+}
