@@ -1,7 +1,8 @@
 /** A person as a member, the memory and the agents' files, in a real browser. */
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import {
   type Agent,
   ask,
@@ -9,8 +10,10 @@ import {
   type Did,
   decide,
   onBallot,
+  openFlows,
   runExpert,
   type Space,
+  serveWork,
 } from '../../client/index.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, fact, type Scene, startScene } from './scene.ts';
@@ -130,6 +133,22 @@ describe.runIf(hasChromium)('a person at the page', { timeout: 180_000 }, () => 
     for (let count = 0; count < 2; count += 1) await region('The answer').getByText('Show more').click();
     await region('The answer').getByText('The very end.').waitFor();
     drafter.close();
+  });
+
+  test('follows the steps of a flow, and lets it through its gate', async () => {
+    onTestFinished(carryJobsAt(scene.node));
+    serveWork(scene.bookkeeper, { work: async () => 'All is booked.' });
+    const steps = {
+      book: { ask: 'Book the invoices' },
+      close: { person: 'Close the month?', after: 'book' },
+    };
+    await openFlows(asker).start({ name: 'Month end', steps });
+    await go('Jobs');
+    await page.getByRole('link', { name: 'Month end' }).click();
+    await region('Steps').getByText('All is booked.').waitFor();
+    await inspect('flow');
+    await press('Approve');
+    await page.getByText('complete', { exact: true }).waitFor();
   });
 
   test('hears why nobody helps', async () => {

@@ -4,6 +4,7 @@ import { useState } from 'preact/hooks';
 import type { Spent } from '../../../node/insight/job-note.ts';
 import type { ShownJob, ShownNow } from '../shown.ts';
 import { AskForm } from './ask-form.ts';
+import { FlowsCard } from './flows-view.ts';
 import { usePolled } from './parts/node-calls.ts';
 import {
   badge,
@@ -78,6 +79,7 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
   return [
     h1('', 'Jobs'),
     card('Ask the mesh', h(AskForm, null)),
+    h(FlowsCard, null),
     card(
       'Asked or worked on at this node',
       labelled('Filter by words, asker or state', { type: 'search', onInput }),

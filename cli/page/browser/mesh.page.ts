@@ -4,6 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ShownNow } from '../shown.ts';
 import { AgentsView, AgentView } from './agents-view.ts';
 import { ClaimView } from './claim-view.ts';
+import { FlowRunView } from './flows-view.ts';
 import { InboxView, useNotifications } from './inbox-view.ts';
 import { JobPage } from './job/job-page.ts';
 import { JobsView } from './jobs-view.ts';
@@ -83,6 +84,7 @@ function Shell({ place }: { readonly place: string }) {
 }
 
 function chooseView(now: ShownNow, section: string, id: string | undefined, query: URLSearchParams) {
+  if (section === 'flows' && id) return h(FlowRunView, { id });
   if (section === 'inbox') return h(InboxView, { now });
   if (section === 'jobs') return id ? h(JobPage, { now, id }) : h(JobsView, { now });
   if (section === 'agents')

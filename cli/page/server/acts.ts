@@ -9,6 +9,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { mediaTypeOfName } from '../../ask/attachments.ts';
 import type { InboxItem } from '../shown.ts';
+import { flowsOfViewer } from './flows.ts';
 import { findVisibleJob } from './jobs.ts';
 import type { PageViewer, Person } from './person.ts';
 
@@ -34,6 +35,7 @@ const inJob = { space: f.spaceId, of: f.messageId };
 export const actSchema = z.discriminatedUnion('act', [
   askAct,
   answerAct,
+  z.object({ act: z.enum(['approve', 'deny']), run: f.line, question: f.line, text: text.optional() }),
   z.object({ act: z.literal('pass'), item: f.messageId }),
   z.object({ act: z.enum(['stop', 'join']), job: f.messageId }),
   z.object({ act: z.enum(['concern', 'change', 'revise']), ...inJob, text, concern: f.messageId.optional() }),
@@ -115,6 +117,9 @@ export async function perform(insight: Insight, viewer: PageViewer, wanted: Page
         stance: wanted.act,
         ...(wanted.evidence && { evidence: [wanted.evidence] }),
       });
+    case 'approve':
+    case 'deny':
+      return (await flowsOfViewer(viewer)).answer(wanted.run, wanted.question, wanted.act, wanted.text);
     case 'skill':
       if (!hasRight(viewer.access, 'join'))
         throw new AmpError('AMP-1212', 'This token does not give the right to join.');

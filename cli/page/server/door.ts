@@ -14,6 +14,7 @@ import { accessOfCall, type Callers } from '../../doors/callers.ts';
 import { actSchema, perform } from './acts.ts';
 import { fileOrderSchema, openAgentFolder } from './agent-folder.ts';
 import { showAgent, showAgents } from './agents.ts';
+import { listFlowRuns, showFlowRun } from './flows.ts';
 import { openJobViews } from './jobs.ts';
 import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
 import { openNow } from './now.ts';
@@ -42,6 +43,8 @@ export function openPageDoor(callers: Callers, host: DoorHost, atEnd: (end: () =
       typeof entry === 'string'
         ? jobs.readWhole(viewer, String(params.id), entry)
         : jobs.tell(viewer, String(params.id)),
+    'GET /page/flows': (viewer) => listFlowRuns(insight, viewer),
+    'GET /page/flows/:id': (viewer, { params }) => showFlowRun(insight, viewer, String(params.id)),
     'GET /page/spaces': (viewer) => listMemories(insight, viewer),
     'POST /page/memory': async (viewer, request) =>
       lookIntoMemory(insight, viewer, await read(request, memoryLookSchema)),
