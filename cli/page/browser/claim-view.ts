@@ -24,7 +24,7 @@ import {
   ul,
 } from './parts/tags.ts';
 import { ActForm, AtWidth, textIn } from './parts/widgets.ts';
-import { momentText, shorten } from './parts/words.ts';
+import { momentText, shortly } from './parts/words.ts';
 
 interface ClaimChange {
   readonly at: number;
@@ -86,12 +86,12 @@ export function ClaimView({
     (said) => claim.attestations.filter(({ stance }) => stance === said).length,
   );
   const end = (one: string) =>
-    one === id ? 'this claim' : pageLink(claimPlace(space, one), shorten(textOf(one), 100));
+    one === id ? 'this claim' : pageLink(claimPlace(space, one), shortly(textOf(one), 100));
   return [
     div(
       '',
       pageLink(`memory/${space}`, '← Memory'),
-      h1('', shorten(body.text, 200)),
+      h1('', shortly(body.text, 200)),
       para(
         'row',
         statusBadge(status),
@@ -114,7 +114,7 @@ export function ClaimView({
                 ' ',
                 strong(nameOf(change.author)),
                 ' ',
-                tellChange(change, (one) => (one === id ? 'this claim' : `“${shorten(textOf(one), 80)}”`)),
+                tellChange(change, (one) => (one === id ? 'this claim' : `“${shortly(textOf(one), 80)}”`)),
               ),
             ),
           ),
@@ -135,7 +135,7 @@ export function ClaimView({
           body.value !== undefined &&
             pre(
               '',
-              shorten([body.subject, body.predicate, JSON.stringify(body.value)].join(' ').trim(), 2_000),
+              shortly([body.subject, body.predicate, JSON.stringify(body.value)].join(' ').trim(), 2_000),
             ),
           para('', `Evidence: ${body.evidence?.join('; ') || 'none named'}`),
           (pro !== claim.support || contra !== claim.dispute) &&
@@ -187,7 +187,7 @@ function tellChange({ key, value }: ClaimChange, quote: (id: string) => string):
   if (key.startsWith('r/'))
     return `notes that ${quote(String(value.from))} ${value.kind} ${quote(String(value.to))}`;
   if (key.startsWith('x/')) return `retracts it${value.reason ? `: ${value.reason}` : ''}`;
-  return `claims “${shorten(String(value.text), 300)}”${evidence}`;
+  return `claims “${shortly(String(value.text), 300)}”${evidence}`;
 }
 
 /** The first of `ids` is the claim itself. The layout is worked out once and stands still. */
@@ -219,7 +219,7 @@ function drawAround(
     x: scale('x', at, width, 90),
     y: scale('y', at, height, 30),
     name: textOf(id),
-    label: shorten(printableLine(textOf(id)), 28),
+    label: shortly(printableLine(textOf(id)), 28),
     shade: Number(at === 0),
     isDown: false,
   }));

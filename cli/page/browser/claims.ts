@@ -5,7 +5,7 @@ import type { MemoryLookAsked } from '../server/memory.ts';
 import type { ShownAgents } from '../shown.ts';
 import { usePolled } from './parts/node-calls.ts';
 import { badge, div, pageLink, small, type Tone } from './parts/tags.ts';
-import { inPercent, shorten } from './parts/words.ts';
+import { inPercent, shortly } from './parts/words.ts';
 
 export type NameOf = (did: string) => string;
 
@@ -44,7 +44,7 @@ export function drawClaim(
 ) {
   const by = (stance: string, word: string) => {
     const names = attestations.filter((one) => one.stance === stance).map((one) => nameOf(one.author));
-    return names.length > 0 && `${word} by ${shorten(names.join(', '), 80)}`;
+    return names.length > 0 && `${word} by ${shortly(names.join(', '), 80)}`;
   };
   const facts = [
     !['fact', 'hypothesis'].includes(body.type) && body.type,
@@ -54,7 +54,7 @@ export function drawClaim(
     similarity !== undefined && `match ${inPercent(similarity)}`,
   ];
   return [
-    pageLink(claimPlace(space, id), shorten(body.text, 240)),
+    pageLink(claimPlace(space, id), shortly(body.text, 240)),
     div('row', statusBadge(status), small(facts.filter(Boolean).join(' · '))),
   ];
 }

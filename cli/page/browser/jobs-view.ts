@@ -22,7 +22,7 @@ import {
   ul,
 } from './parts/tags.ts';
 import { useFirst } from './parts/widgets.ts';
-import { costText, durationText, hasSpent, momentText, shorten, usageText } from './parts/words.ts';
+import { costText, durationText, hasSpent, momentText, shortly, usageText } from './parts/words.ts';
 
 const ends = new Map<string | undefined, readonly [Tone, string]>([
   [undefined, ['busy', 'Running']],
@@ -40,7 +40,7 @@ export const endBadge = (end: ShownJob['end']) =>
 export const drawSpent = (spent: Spent | undefined) =>
   hasSpent(spent) && [spent.cost > 0 && costText(spent.cost), small(usageText(spent))];
 const waitsText = ({ waitsFor }: ShownJob) =>
-  waitsFor.length > 0 && `held up by ${shorten(waitsFor.join(', '), 60)}`;
+  waitsFor.length > 0 && `held up by ${shortly(waitsFor.join(', '), 60)}`;
 
 export function listJobs(jobs: readonly ShownJob[]) {
   if (jobs.length === 0) return para('quiet', 'No job yet.');
@@ -54,7 +54,7 @@ export function listJobs(jobs: readonly ShownJob[]) {
     jobs.map((job) =>
       li(
         { key: job.id },
-        pageLink(`jobs/${job.id}`, shorten(job.query, 110)),
+        pageLink(`jobs/${job.id}`, shortly(job.query, 110)),
         div('row', endBadge(job.end), small(facts(job).filter(Boolean).join(' · '))),
       ),
     ),

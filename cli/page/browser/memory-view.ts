@@ -28,7 +28,7 @@ const matchMin = 0.2;
 const cutNote = (items: readonly unknown[] | undefined, advice: string) =>
   items?.length === 100 && para('quiet', `These are the first 100. ${advice}`);
 
-export function MemoryView({ space, text }: { readonly space: string; readonly text: string }) {
+export function MemoryPage({ space, text }: { readonly space: string; readonly text: string }) {
   const nameOf = useNames();
   const sought = { text, filter: { space, min: matchMin } };
   const spaces =

@@ -5,7 +5,7 @@ import { compareText } from '../../../protocol/bytes.ts';
 import { printableLine } from '../../../protocol/printable.ts';
 import type { ShownAgents, ShownNode } from '../shown.ts';
 import { para, small, span } from './parts/tags.ts';
-import { counted, shorten } from './parts/words.ts';
+import { counted, shortly } from './parts/words.ts';
 
 /** With more agents their names are left out; with more nodes each node is one dot. */
 const namedMax = 60;
@@ -94,7 +94,7 @@ function layOutBoxes(nodes: readonly ShownNode[], agents: ShownAgents['agents'],
         y,
         width: boxWidth,
         height,
-        name: shorten(printableLine(name), 20),
+        name: shortly(printableLine(name), 20),
         note,
         isDown: !isUp,
         href: `#/agents?node=${did}`,
@@ -105,7 +105,7 @@ function layOutBoxes(nodes: readonly ShownNode[], agents: ShownAgents['agents'],
           x: Math.round(x + gap / 2 + (((place % perRow) + 0.5) * (boxWidth - gap)) / perRow),
           y: y + headHeight + Math.floor(place / perRow) * cell.height + cell.radius + 2,
           name: agent.name,
-          label: isNamed ? shorten(printableLine(agent.name), 15) : undefined,
+          label: isNamed ? shortly(printableLine(agent.name), 15) : undefined,
           shade: agent.load,
           isSquare: agent.isPerson,
           isDown: agent.load === undefined,

@@ -8,7 +8,7 @@ import { FlowRunView } from './flows-view.ts';
 import { InboxView, useNotifications } from './inbox-view.ts';
 import { JobPage } from './job/job-page.ts';
 import { JobsView } from './jobs-view.ts';
-import { MemoryView } from './memory-view.ts';
+import { MemoryPage } from './memory-view.ts';
 import { NowView } from './now-view.ts';
 import { callNode, postToNode, proofKey, usePolled } from './parts/node-calls.ts';
 import {
@@ -92,7 +92,7 @@ function chooseView(now: ShownNow, section: string, id: string | undefined, quer
   if (section !== 'memory') return h(NowView, { now });
   const [space, claim] = [id ?? 'commons', query.get('claim')];
   return claim === null
-    ? h(MemoryView, { space, text: query.get('q') ?? '' })
+    ? h(MemoryPage, { space, text: query.get('q') ?? '' })
     : h(ClaimView, { key: claim, space, id: claim, me: now.me.did });
 }
 

@@ -10,7 +10,7 @@ import { drawMesh } from './mesh-picture.ts';
 import { usePolled } from './parts/node-calls.ts';
 import { badge, button, card, div, h1, li, pageLink, para, small, strong, ul } from './parts/tags.ts';
 import { AtWidth, useFirst } from './parts/widgets.ts';
-import { counted, momentText, shorten } from './parts/words.ts';
+import { counted, momentText, shortly } from './parts/words.ts';
 
 export function NowView({ now }: { readonly now: ShownNow }) {
   const { nodes, rates, me } = now;
@@ -81,7 +81,7 @@ function listAttention({ attention, approvals, inbox, waitingCount }: ShownNow):
   const waiting = {
     level: 'warning',
     what,
-    todo: shorten(approvals[0]?.question ?? inbox[0]?.text ?? '', 200),
+    todo: shortly(approvals[0]?.question ?? inbox[0]?.text ?? '', 200),
     to: 'inbox',
   } as const;
   return attention.toSpliced(attention.filter(({ level }) => level === 'fault').length, 0, waiting);

@@ -7,7 +7,7 @@ import { claimPlace, drawClaim, statusBadge, useClaims, useMemory, useNames } fr
 import { usePolled } from '../parts/node-calls.ts';
 import { badge, card, div, li, pageLink, para, small, tonedCard, ul } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
-import { costText, counted, durationText, hasSpent, momentText, shorten, usageText } from '../parts/words.ts';
+import { costText, counted, durationText, hasSpent, momentText, shortly, usageText } from '../parts/words.ts';
 import type { JobMoment } from './moment.ts';
 import { nameIn } from './steps.ts';
 
@@ -30,7 +30,7 @@ export function drawStand({ story, holdUps, view, end, offers }: JobMoment, atMs
     );
   const rows = holdUps.slice(0, holdUpsMax).map(({ agent, why, doing, sinceMs, blocks }) => [
     div('big', nameIn(story, agent)),
-    div('', `${shorten(why, 140)} for ${durationText(atMs - sinceMs)}.`),
+    div('', `${shortly(why, 140)} for ${durationText(atMs - sinceMs)}.`),
     isLive &&
       story.who[agent]?.isAway &&
       div('failed', `It is away from its node, ${story.who[agent].node}.`),
@@ -137,7 +137,7 @@ export function drawDecisions({ story }: JobMoment, atMs: number) {
     return li(
       '',
       div('row', verdict, facts.filter(Boolean).join(' · ')),
-      div('quiet', shorten(question, 400)),
+      div('quiet', shortly(question, 400)),
     );
   });
   return rows.length > 0 && card('Approvals', ul('list', rows));

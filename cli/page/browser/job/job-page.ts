@@ -27,7 +27,7 @@ import {
   ul,
 } from '../parts/tags.ts';
 import { ActForm, AtWidth, Dialog } from '../parts/widgets.ts';
-import { counted, durationText, momentText, shorten } from '../parts/words.ts';
+import { counted, durationText, momentText, shortly } from '../parts/words.ts';
 import { drawCost, drawDecisions, drawStand, RestsOn } from './glance.ts';
 import { drawLanes } from './lanes.ts';
 import { type JobMoment, momentOf } from './moment.ts';
@@ -98,7 +98,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
     div(
       '',
       pageLink('jobs', '← Jobs'),
-      h1('', shorten(question, titleChars)),
+      h1('', shortly(question, titleChars)),
       div(
         'row',
         endBadge(moment.end),

@@ -1,6 +1,6 @@
 /** A lane for each agent, with its steps and lines to what they build on. The list of steps says the same in words. */
 import { tag } from '../parts/tags.ts';
-import { momentText, shorten } from '../parts/words.ts';
+import { momentText, shortly } from '../parts/words.ts';
 import type { JobMoment } from './moment.ts';
 import { type JobStep, nameIn } from './steps.ts';
 
@@ -30,7 +30,7 @@ export function drawLanes(
     const own = shown.filter((step) => step.agent === agent);
     const isLate = holdUps.some((one) => one.agent === agent);
     return [
-      text({ y: yOf(agent) + 4 }, shorten(nameIn(story, agent), Math.floor(left / 8))),
+      text({ y: yOf(agent) + 4 }, shortly(nameIn(story, agent), Math.floor(left / 8))),
       path({ class: 'lane', d: `M${left} ${yOf(agent)}H${right}` }),
       own.length > 0 &&
         path({

@@ -7,7 +7,7 @@ import { doAct } from '../parts/node-calls.ts';
 import { Prose } from '../parts/prose.ts';
 import { badge, button, card, div, labelled, li, para, pre, small, span, strong, ul } from '../parts/tags.ts';
 import { ActForm, Dialog, textIn, useFirst } from '../parts/widgets.ts';
-import { durationText, shorten } from '../parts/words.ts';
+import { durationText, shortly } from '../parts/words.ts';
 import type { JobMoment } from './moment.ts';
 import { type JobStep, nameIn } from './steps.ts';
 
@@ -21,7 +21,7 @@ interface StepListProps {
 
 /** The first paragraph, without the marks of Markdown. */
 const briefOf = (text: string) =>
-  shorten(
+  shortly(
     text
       .trim()
       .split('\n\n', 1)[0]!

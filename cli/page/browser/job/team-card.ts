@@ -3,7 +3,7 @@ import { type JobNote, sumSpent } from '../../../../node/insight/job-note.ts';
 import { drawSpent } from '../jobs-view.ts';
 import { badge, card, h3, pageLink, para, rowsTable, small } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
-import { inPercent, shorten } from '../parts/words.ts';
+import { inPercent, shortly } from '../parts/words.ts';
 import type { JobMoment } from './moment.ts';
 import { nameIn } from './steps.ts';
 
@@ -63,7 +63,7 @@ function explainChoice(moment: JobMoment, did: string) {
   const { story, offers, view, team } = moment;
   const offer = offers.find(({ agent }) => agent === did);
   const parts = view.requirements.filter(({ id }) => view.providers.get(id)?.some((one) => one === did));
-  const what = shorten(
+  const what = shortly(
     parts.map(({ text }) => `“${text}”`).join(', ') || `“${offer?.text ?? 'to help'}”`,
     200,
   );
@@ -73,7 +73,7 @@ function explainChoice(moment: JobMoment, did: string) {
       `${nameIn(story, agent)} (${inPercent(confidence)} sure, ${team.has(agent) ? 'in the team too' : 'passed over'})`,
   );
   const against =
-    rivals.length === 0 ? 'Nobody else offered that.' : `Also offered by ${shorten(rivals.join(', '), 200)}.`;
+    rivals.length === 0 ? 'Nobody else offered that.' : `Also offered by ${shortly(rivals.join(', '), 200)}.`;
   return [
     `It offered ${what}${offer.suffices ? ' as the whole answer' : ''} and was ${inPercent(offer.confidence ?? 0)} sure. ${against}`,
     offer.similarity !== undefined && small(nearText(offer.similarity)),

@@ -5,7 +5,7 @@ import type { FileReference } from '../../../../protocol/messages.ts';
 import { callNode, type Polled } from './node-calls.ts';
 import { div, li, loading, pre, small, strong, tag, ul } from './tags.ts';
 import { ActForm } from './widgets.ts';
-import { counted, shorten } from './words.ts';
+import { counted, shortly } from './words.ts';
 
 export type AgentsFile = FileReference & { readonly from: string };
 
@@ -80,7 +80,7 @@ export function FilePreview({
   if (value === undefined) return loading(error);
   if (file.mediaType.startsWith('image/'))
     return h('img', { class: 'preview', src: value, alt: alt || file.name });
-  if (!file.mediaType.startsWith('text/html')) return pre('', shorten(value, shownCharsMax));
+  if (!file.mediaType.startsWith('text/html')) return pre('', shortly(value, shownCharsMax));
   const onLoad = ({ currentTarget }: Event) =>
     (currentTarget as HTMLIFrameElement).contentWindow?.postMessage({ html: value }, '*');
   return div(

@@ -1,7 +1,7 @@
 /** Figures and times for people. */
 import type { Spent } from '../../../../node/insight/job-note.ts';
 
-export const shorten = (text: string, max: number) =>
+export const shortly = (text: string, max: number) =>
   text.length > max ? `${text.slice(0, max - 1).toWellFormed()}…` : text;
 export const inPercent = (share: number) => `${Math.round(share * 100)}\u00a0%`;
 export const counted = (count: number, noun: string) =>
