@@ -1,4 +1,6 @@
 /** What goes wrong between nodes on real networks, each on loopback. The nodes' clock runs fast, so that minutes pass in seconds. */
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { multiaddr } from '@multiformats/multiaddr';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createDirectLanes } from '../../node/adapters/direct-lanes.ts';
@@ -46,7 +48,6 @@ async function run(init: Partial<Libp2pTransportInit> = {}, speed = 2) {
   return {
     ...transport,
     port,
-    nowMs,
     /** What starts the same node again, at the same address. */
     again: { seed, listen: [`/ip4/127.0.0.1/tcp/${port}`] },
     at: (other: number) => `/ip4/127.0.0.1/tcp/${other}/p2p/${transport.libp2p.peerId}`,
@@ -191,13 +192,18 @@ test('a bootstrap address without a name leads to whoever listens there next', a
   await meet(await run({ listen: first.again.listen }), b);
 });
 
-test('a peer that was met is dialled again after half an hour of failures', async () => {
+test('a peer that was met is dialled again after twenty failures', async () => {
   const [a, b] = [await run(), await run()];
   await b.dial(a.at(a.port));
   await meet(a, b);
   await a.stop();
-  const { atMs } = b.setSpeed(1_500);
-  await until(() => b.nowMs() - atMs > 1_800_000);
+  let failureCount = 0;
+  const wall = createServer((socket) => socket.resetAndDestroy()).listen(a.port, '127.0.0.1');
+  onTestFinished(() => void wall.close());
+  wall.on('connection', () => failureCount++);
+  b.setSpeed(200);
+  await until(() => failureCount >= 20);
+  await once(wall.close(), 'close');
   b.setSpeed(10);
   await meet(await run(a.again), b);
 });

@@ -66,7 +66,7 @@ test.each([
       .toEqual([right.did, right.did]);
 });
 
-test.each(['hosted', 'with its own key'])(
+test.each(process.env.AMPMESH_TEST_MACHINES === 'all' ? ['hosted', 'with its own key'] : ['hosted'])(
   'what an agent %s claimed while the clock was ahead reaches the others, and a later word replaces it',
   async (kind) => {
     const key = await createAgentKey();
@@ -128,7 +128,7 @@ test.each([
   const store = openSqliteStore({ file: join(mesh.folder, 'n0/node.sqlite') });
   store.commit([row]);
   store.close();
-  await expect(mesh.start()).rejects.toThrow(/AMP-2301.*"(mail|frame)" in format 2/);
+  await expect(mesh.start().then(() => 'ready')).rejects.toThrow(/AMP-2301.*"(mail|frame)" in format 2/);
 });
 
 test('a letter to an absent agent of the same node expires', async () => {
