@@ -18,7 +18,7 @@ describe.runIf(isOn)('a process', { timeout: 180_000 }, () => {
   beforeAll(async () => {
     mesh = nodesInProcess({ swarmKey });
     first = await mesh.start();
-  });
+  }, 180_000);
   afterAll(() => mesh.stop());
 
   function ampmesh(...words: readonly string[]) {
