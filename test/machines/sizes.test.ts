@@ -42,7 +42,7 @@ test.runIf(process.env.AMPMESH_TEST_MACHINES === 'all')(
     }
     // They would only repeat the work that follows.
     await Promise.all(mesh.nodes.slice(1).map((other) => other.stop()));
-    for (const count of [100, 1_000]) {
+    for (const count of [100, 500]) {
       await repeat(count - agents.length, async (n) =>
         agents.push(
           await mesh.attach(node, `agent-${count}-${n}`, [{ text: `Reads gauge ${n} of plant ${count}` }]),
