@@ -21,7 +21,12 @@ export interface ShownNow {
   readonly waitingCount: number;
   readonly approvals: readonly PendingApproval[];
   readonly inbox: readonly InboxItem[];
-  readonly answered: readonly { readonly at: number; readonly how: string; readonly text: string }[];
+  readonly answered: readonly {
+    readonly at: number;
+    readonly how: string;
+    readonly text: string;
+    readonly job?: Pick<JobHead, 'id' | 'query'> | undefined;
+  }[];
   /** The latest. */
   readonly jobs: readonly ShownJob[];
   readonly runningCount: number;

@@ -35,7 +35,7 @@ const ask = (query: string) =>
   askOrRecall(asker, { query, files, deadlineMs: 2 * lifeMs, offerWindowMs: 3_000, firstOfferMs: 30_000 });
 const first = ask(`${question} for spring`);
 await until(() => node.peer.approvals.list().length > 0);
-node.peer.approvals.answer(node.peer.approvals.list()[0]!.id, { verdict: 'approve' });
+node.peer.approvals.answer(node.peer.approvals.list()[0]!.id, { verdict: 'approve', by: 'grace' });
 await first;
 await lost.stop();
 ask(`${question} for summer`).catch(({ message }: Error) => console.log(message));

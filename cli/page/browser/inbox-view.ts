@@ -85,8 +85,14 @@ export function InboxView({
             'Answered lately',
             ul(
               'list',
-              answered.map(({ at, how, text }) =>
-                li('', small(momentText(at)), ` ${how}`, div('quiet', text)),
+              answered.map(({ at, how, text, job }) =>
+                li(
+                  '',
+                  small(momentText(at)),
+                  ` ${how}`,
+                  div('quiet', text),
+                  job && pageLink(`jobs/${job.id}`, `Job: ${job.query}`),
+                ),
               ),
             ),
           ),

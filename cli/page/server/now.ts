@@ -139,17 +139,28 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
       .filter((head) => nowMs - jobs.standOf(head).progressAt > stalledMs);
     const attention = [
       ...(may('GET /status') ? findNodeFaults(nodes) : []),
-      ...stalled.flatMap((head) => warnOfHoldUp(jobs.summarise(viewer, head))),
+      ...stalled.flatMap((head) =>
+        warnOfHoldUp(
+          jobs.summarise(viewer, head),
+          may('GET /approvals') &&
+            peer.approvals.list().some(({ work, answer }) => !answer && work === head.space),
+        ),
+      ),
       ...(may('GET /doctor') ? findWorkFaults(viewer) : []),
     ];
     const events = may('GET /events') ? recent.filter((event) => maySeeEvent(viewer, event)) : [];
+    function jobOf(space: string | undefined) {
+      const head = known.find((one) => space !== undefined && one.space === space);
+      return head && { id: head.id, query: head.query.slice(0, 200) };
+    }
     const asked = may('GET /approvals') ? peer.approvals.list() : [];
     const approvals = asked.filter(({ answer }) => answer === undefined);
-    const answered = asked.flatMap(({ answer, question: text }) =>
+    const answered = asked.flatMap(({ answer, question: text, space, work = space }) =>
       answer === undefined
         ? []
         : {
             at: answer.at,
+            job: jobOf(work),
             how: [
               `${answer.verdict === 'approve' ? 'Approved' : 'Denied'}${answer.by ? ` by ${answer.by}` : ''}`,
               answer.option,
@@ -193,10 +204,18 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
 
 const warn = (what: string, todo: string): Attention => ({ level: 'warning', what, todo });
 
-function warnOfHoldUp({ id, query, waitsFor }: ShownJob): readonly Attention[] {
+function warnOfHoldUp({ id, query, waitsFor }: ShownJob, needsApproval: boolean): readonly Attention[] {
   return waitsFor.length === 0
     ? []
-    : [{ ...warn(`A job is held up by ${waitsFor.join(', ')}`, query), to: `jobs/${id}` }];
+    : [
+        {
+          ...warn(
+            `A job is held up by ${waitsFor.join(', ')}${needsApproval ? ' and waits for your approval' : ''}`,
+            query,
+          ),
+          to: `jobs/${id}`,
+        },
+      ];
 }
 
 /** Signs of life and bookkeeping would drown the rest. */

@@ -109,6 +109,8 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
             `Asked by ${nameIn(story, head.asker)} at ${momentText(head.at)} · ${durationText(player.atMs)}`,
           ),
         ),
+        moment.answer.text !== '' &&
+          jumpTo('Answer', '[aria-label="The answer"], [aria-label="The answer so far"]'),
         moment.files.length > 0 && jumpTo('Files', '#files'),
         jumpTo('Who was chosen', '[aria-label^="Who was chosen"]'),
         jumpTo('Steps', '[aria-label^="Who builds"]'),
@@ -157,7 +159,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
             'row',
             badge('plain', 'offer'),
             badge('busy', 'contribution'),
-            badge('warning', 'objection'),
+            badge('warning', 'objection or wait'),
             badge('good', 'acceptance'),
             small('In order, not to scale.'),
           ),

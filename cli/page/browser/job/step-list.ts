@@ -7,7 +7,7 @@ import { doAct } from '../parts/node-calls.ts';
 import { Prose } from '../parts/prose.ts';
 import { badge, button, card, div, labelled, li, para, pre, small, span, strong, ul } from '../parts/tags.ts';
 import { ActForm, Dialog, textIn, useFirst } from '../parts/widgets.ts';
-import { durationText, shortly } from '../parts/words.ts';
+import { durationText, momentText, shortly } from '../parts/words.ts';
 import type { JobMoment } from './moment.ts';
 import { type JobStep, nameIn } from './steps.ts';
 
@@ -29,7 +29,7 @@ const briefOf = (text: string) =>
     220,
   );
 const headline = (story: JobStory, { at, agent, verb }: JobStep) =>
-  span('grow', small(durationText(at - story.head.at)), ' ', strong(nameIn(story, agent)), ` ${verb}`);
+  span('grow', small(momentText(at)), ' ', strong(nameIn(story, agent)), ` ${verb}`);
 
 export function StepList(props: StepListProps) {
   const [reviewed, onReview] = useState<JobStep>();
