@@ -6,7 +6,13 @@ import { exitCodes } from '../exit.ts';
 import { type ExportedEntity, type ExportedGraph, toGraphml, toTurtle } from '../graph-export.ts';
 import { addGraphWriting } from '../knowing/graph-writing.ts';
 import { file, json, print, table } from '../screen.ts';
-import { addMemoryFlags, askSpace, type MemoryFlags, type MemoryView, shortEntity } from './memory-access.ts';
+import {
+  addMemoryFlags,
+  askSpace,
+  type MemoryFlags,
+  type SpaceAnswer,
+  shortEntity,
+} from './memory-access.ts';
 
 /** Entities in one export. */
 const exportMax = 100_000;
@@ -73,7 +79,7 @@ async function query(text: string | undefined, flags: QueryFlags): Promise<void>
   showEntities(found, flags);
 }
 
-function showEntities(found: MemoryView, flags: MemoryFlags): void {
+function showEntities(found: SpaceAnswer, flags: MemoryFlags): void {
   if (flags.json === true) return print(json(found));
   if (found.items.length === 0) return print('none');
   const entities = found.items as unknown as (ExportedEntity & { lacks?: string })[];

@@ -9,7 +9,7 @@ export interface MemoryFlags extends NodeChoice {
   readonly space: string;
 }
 
-export interface MemoryView {
+export interface SpaceAnswer {
   readonly items: readonly Record<string, unknown>[];
   readonly explain: Readonly<Record<string, unknown>>;
 }
@@ -22,10 +22,10 @@ export function askSpace(
   flags: MemoryFlags,
   what: string,
   more: { readonly filter?: object; readonly text?: string; readonly limit?: number } = {},
-): Promise<MemoryView> {
+): Promise<SpaceAnswer> {
   const node: NodeAccess = findNodes(flags, 'operator')[0]!;
   const filter = { space: flags.space, ...more.filter };
-  return readView<MemoryView>(node, '/memory', {
+  return readView<SpaceAnswer>(node, '/memory', {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ what, ...more, filter }),

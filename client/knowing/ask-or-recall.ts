@@ -4,7 +4,14 @@ import type { Agent } from '../connection/index.ts';
 import { type AskInit, ask, type JobResult } from '../job/index.ts';
 import { openMemory } from '../memory/index.ts';
 import { findEarlier, listSameOwn, type RecallInit } from './find-earlier.ts';
-import { forgetOwn, type KeptAnswer, type Remembered, saveOwn, share, topicOfAsk } from './kept-answers.ts';
+import {
+  forgetOwn,
+  type KeptAnswer,
+  type Remembered,
+  saveOwn,
+  shareAnswer,
+  topicOfAsk,
+} from './kept-answers.ts';
 import { findKnown, type GivenClaim } from './known-claims.ts';
 import { describeFleeting, isAboutAsker } from './lasting.ts';
 import { listMakers, type Maker } from './makers.ts';
@@ -140,7 +147,7 @@ async function save(agent: Agent, init: RecallInit, kept: KeptAnswer): Promise<v
       'The answer is not shared: "I", "me" and "my" mean somebody else to a colleague. Name the person.',
     );
   const memory = openMemory(agent, init.memory ?? 'commons');
-  const entity = await share(memory, topic, { ...kept, sharerName: init.sharerName });
+  const entity = await shareAnswer(memory, topic, { ...kept, sharerName: init.sharerName });
   if (init.answers !== undefined) saveOwn(init.answers, topic, { ...kept, entity });
   init.onNote?.(`shared the answer in ${memory.space}`);
 }

@@ -103,7 +103,7 @@ const sharedSchema = z.object({
 });
 
 /** Resolves with the claim's id. @throws AmpError AMP-2402 for an answer that is too long. */
-export async function share(
+export async function shareAnswer(
   memory: Memory,
   topic: string,
   { question, makers, sharerName, restsOn, result, at }: KeptAnswer,

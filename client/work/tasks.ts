@@ -88,15 +88,15 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
   const answers = keepGivenAnswers(agent, store);
   let isStopped = false;
 
-  function take(message: Delivered): void {
+  function onMessage(message: Delivered): void {
     // What was bid for is a contract: `serveContracts` does that work.
     const isContract = message.type === 'award' && bids.has(`${message.from} ${message.task}`);
     if (message.type === 'award' && message.to === agent.did && message.terms === undefined && !isContract)
-      takeAward(message);
+      admitAward(message);
     if (message.type === 'cancel') cancel(`${message.from} ${message.task}`);
   }
 
-  function takeAward(award: DeliveredOf<'award'>): void {
+  function admitAward(award: DeliveredOf<'award'>): void {
     const task: Task = {
       id: award.task,
       fencing: award.fencing,
@@ -184,10 +184,10 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
   for (const key of store?.keys(awardBucket) ?? []) {
     const award = JSON.parse(store!.load(awardBucket, key)!) as DeliveredOf<'award'>;
     resumed.add(key);
-    if ((award.deadlineAt ?? Number.POSITIVE_INFINITY) > Date.now()) takeAward(award);
+    if ((award.deadlineAt ?? Number.POSITIVE_INFINITY) > Date.now()) admitAward(award);
     else store!.save(awardBucket, key, null);
   }
-  const unlisten = agent.on('message', take);
+  const unlisten = agent.on('message', onMessage);
   const unsent = agent.on('sent', (message) => {
     if (message.type !== 'bid' || message.terms === undefined) return;
     bids.add(`${message.to} ${message.task}`);
@@ -288,7 +288,7 @@ export async function requestTask(
   const done = Promise.withResolvers<TaskResult>();
   let awardId = '';
 
-  function take(message: Delivered): void {
+  function onMessage(message: Delivered): void {
     if (!('task' in message) || message.task !== task || message.from !== to) return;
     if (!('fencing' in message) || message.fencing !== fencing) return;
     if (message.type === 'partial') init.onPartial?.(message.content, message.index);
@@ -315,7 +315,7 @@ export async function requestTask(
     void sendOrReport(agent, { type: 'cancel', to, task });
   }
 
-  const unlisten = agent.on('message', take);
+  const unlisten = agent.on('message', onMessage);
   const unreceipt = agent.on('receipt', ({ level, ids, reason }) => {
     if (level === 'delivered' && ids.includes(awardId)) init.onDelivered?.();
     if (level === 'dead' && ids.includes(awardId))

@@ -69,12 +69,12 @@ export function admitForkProof(state: ReplicaState, proof: ForkProof, isNews: bo
   state.effects.push({ type: 'frozen', author, epoch, seq: seq - 1, proof });
   if (isNews) state.effects.push({ type: 'publish-proof', proof });
   dropParked(state, log);
-  shorten(state, log);
+  shortenChain(state, log);
   touch(state, log);
 }
 
 /** Bring a chain back to the last frame that counts: forget the rest and rebuild from the store. */
-export function shorten(state: ReplicaState, log: EpochLog): undefined {
+export function shortenChain(state: ReplicaState, log: EpochLog): undefined {
   if (log.seq <= log.limit || log.isSuperseded) return;
   const { space } = state.settings;
   const { author, epoch, seq, limit } = log;
@@ -122,5 +122,5 @@ function replace(state: ReplicaState, log: EpochLog, fresh: EpochLog): undefined
     (slot) => fresh.index.slot(slot.key) ?? { ...slot, value: undefined },
   );
   state.tell(author, emptied);
-  shorten(state, fresh);
+  shortenChain(state, fresh);
 }

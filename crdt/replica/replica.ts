@@ -10,7 +10,7 @@ import type { EntryValue } from '../frames/entry-value.ts';
 import type { ForkProof } from '../frames/fork-proof.ts';
 import { loadAll } from './boot.ts';
 import { admitCheckpoint } from './checkpoints.ts';
-import { admitForkProof, shorten } from './forks.ts';
+import { admitForkProof, shortenChain } from './forks.ts';
 import { admitFrame, retryParked } from './intake.ts';
 import { findWinner, ReplicaState } from './replica-state.ts';
 import type {
@@ -158,7 +158,7 @@ function applyMembership(state: ReplicaState): undefined {
     if (cutAt === log.cutAt) continue;
     log.cutAt = cutAt;
     touch(state, log);
-    shorten(state, log);
+    shortenChain(state, log);
   }
   retryParked(state);
 }

@@ -11,7 +11,7 @@ import { think } from './patience.ts';
 import { formByHead, formByName, headBytes } from './work/file-form.ts';
 import { readCorrections } from './work/table/corrections.ts';
 import { tableBytesMax } from './work/table/table.ts';
-import type { AttachedFile, OutputFile } from './work/work.ts';
+import type { GivenFile, OutputFile } from './work/work.ts';
 
 /** Own files remembered for keeping again; the oldest are let go first (judgement). */
 const keptBytesMax = 64 * 1024 * 1024;
@@ -50,7 +50,7 @@ export function createKeeper(agent: Pick<Agent, 'blobs' | 'on'>): FileKeeper {
  */
 export async function readAttachments(
   situation: Pick<Situation, 'view' | 'read' | 'signal' | 'agent'>,
-): Promise<AttachedFile[]> {
+): Promise<GivenFile[]> {
   for (let tries = 1; ; tries += 1) {
     try {
       const files = situation.view.files.slice(0, filesMax);
@@ -63,14 +63,14 @@ export async function readAttachments(
 }
 
 /** What is too large to hold, by hash and question: read once for all agents of this process, however often they look. */
-const large = new Map<string, Promise<AttachedFile>>();
+const large = new Map<string, Promise<GivenFile>>();
 /** Judgement: each takes some ten megabytes. */
 const largeMax = 4;
 
 async function readAttachment(
   file: FileReference,
   situation: Pick<Situation, 'view' | 'read' | 'signal' | 'agent'>,
-): Promise<AttachedFile> {
+): Promise<GivenFile> {
   const { name, mediaType, sha256 } = file;
   const isLarge = file.bytes > tableBytesMax || /\.parquet$/i.test(name);
   if (!isLarge) return { name, mediaType, bytes: await situation.read(file) };
@@ -87,7 +87,7 @@ async function readAttachment(
 async function readLarge(
   file: FileReference,
   { view, signal, agent }: Pick<Situation, 'view' | 'signal' | 'agent'>,
-): Promise<AttachedFile> {
+): Promise<GivenFile> {
   const { name, mediaType, sha256 } = file;
   const stream = (): Promise<AsyncIterable<Uint8Array>> =>
     streamFile(agent, { sha256, from: view.asker, signal });

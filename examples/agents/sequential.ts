@@ -3,7 +3,7 @@
  * hears anybody but those before it, and nobody answers a doubt.
  */
 import { think } from './patience.ts';
-import type { AttachedFile, HeardContribution, WorkModule } from './work/work.ts';
+import type { GivenFile, HeardContribution, WorkModule } from './work/work.ts';
 
 export interface SequentialRun {
   readonly contributions: readonly HeardContribution[];
@@ -13,7 +13,7 @@ export interface SequentialRun {
 /** Run the modules in the given order. */
 export async function runSequentially(
   modules: readonly WorkModule[],
-  told: { intent: string; attachments?: readonly AttachedFile[]; pace?: number },
+  told: { intent: string; attachments?: readonly GivenFile[]; pace?: number },
 ): Promise<SequentialRun> {
   const startedAt = performance.now();
   const contributions: HeardContribution[] = [];

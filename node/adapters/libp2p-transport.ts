@@ -196,7 +196,7 @@ export async function createLibp2pTransport(
     });
     await links.serve();
     for (const topic of topics) pubsub.topicValidators.set(topic, admitMessage);
-    pubsubInside.addEventListener('gossipsub:message', takeMessage);
+    pubsubInside.addEventListener('gossipsub:message', judgeGossip);
     pubsub.addEventListener('subscription-change', ({ detail }) => {
       const node = toNodeId(detail.peerId);
       if (node !== undefined) newcomers.delete(node);
@@ -257,7 +257,7 @@ export async function createLibp2pTransport(
     return isAdmitted ? TopicValidatorResult.Accept : TopicValidatorResult.Ignore;
   }
 
-  function takeMessage({ detail }: CustomEvent<GossipDetail>): void {
+  function judgeGossip({ detail }: CustomEvent<GossipDetail>): void {
     const { msg, msgId, propagationSource } = detail;
     const report = (verdict: GossipVerdict) =>
       pubsubInside.reportMessageValidationResult(msgId, propagationSource.toString(), verdict);

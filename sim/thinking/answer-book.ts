@@ -35,7 +35,7 @@ export function readAnswers(path: string): ReadonlyMap<string, ThinkingAnswer> {
   return answers;
 }
 
-export function keepAnswer(
+export function recordAnswer(
   path: string,
   question: ThinkingQuestion,
   { text, tokenCount }: ThinkingAnswer,

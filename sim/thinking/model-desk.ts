@@ -5,7 +5,7 @@
 import { MessageChannel } from 'node:worker_threads';
 import { bulkhead, DelegateBackoff, handleWhen, type IPolicy, IterableBackoff, retry, wrap } from 'cockatiel';
 import { AmpError } from '../../protocol/errors.ts';
-import { keepAnswer, readAnswers } from './answer-book.ts';
+import { readAnswers, recordAnswer } from './answer-book.ts';
 import type { Answered, Asked, LineEnd } from './line.ts';
 import type { SimModelSettings, ThinkingAnswer, ThinkingQuestion } from './question.ts';
 
@@ -71,7 +71,7 @@ export class SimModelDesk {
       this.#spend(settings);
       return this.#call(settings, question);
     });
-    keepAnswer(path, question, answer);
+    recordAnswer(path, question, answer);
     return answer;
   }
 

@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import {
-  type AttachedFile,
   charts,
   codeMetrics,
   convert,
   correlations,
   csvProfile,
   entities,
+  type GivenFile,
   groups,
   type HeardContribution,
   keywords,
@@ -26,23 +26,20 @@ import { dataBytesMax } from '../../examples/agents/work/work.ts';
 
 const folder = join(import.meta.dirname, '../../examples/data');
 
-function dataFile(name: string): AttachedFile {
+function dataFile(name: string): GivenFile {
   return { name, mediaType: '', bytes: new Uint8Array(readFileSync(join(folder, name))) };
 }
 
-function csv(content: string, name = 'x.csv'): AttachedFile {
+function csv(content: string, name = 'x.csv'): GivenFile {
   return { name, mediaType: 'text/csv', bytes: new TextEncoder().encode(content) };
 }
 
-function ask(
-  attachments: readonly AttachedFile[],
-  contributions: readonly HeardContribution[] = [],
-): WorkInput {
+function ask(attachments: readonly GivenFile[], contributions: readonly HeardContribution[] = []): WorkInput {
   return { intent: 'what stands out in this data?', attachments, contributions, concerns: [] };
 }
 
 /** All modules that fit, one after another, each hearing those before it. */
-function runAll(attachments: readonly AttachedFile[]): HeardContribution[] {
+function runAll(attachments: readonly GivenFile[]): HeardContribution[] {
   const facts = attachments.map((file) => ({
     name: file.name,
     mediaType: file.mediaType,

@@ -11,7 +11,7 @@ import {
 import { createSimilarity } from '../../discovery/embed/index.ts';
 import { catalog } from '../../examples/agents/catalog.ts';
 import { type StartedAgent, startAgent } from '../../examples/agents/start-agent.ts';
-import type { AttachedFile } from '../../examples/agents/work/index.ts';
+import type { GivenFile } from '../../examples/agents/work/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
@@ -23,7 +23,7 @@ export interface TestMesh {
   readonly folder: string;
   /** What agents noted, in order: "statistics: offers: …". */
   readonly notes: readonly string[];
-  ask(query: string, files?: readonly AttachedFile[], rest?: Partial<AskInit>): Promise<JobResult>;
+  ask(query: string, files?: readonly GivenFile[], rest?: Partial<AskInit>): Promise<JobResult>;
   /** Start one more agent while the mesh runs. */
   join(name: string, told?: { pace?: number }): Promise<StartedAgent>;
   /** Its connection ends as if its process had been killed: it says nothing more. */

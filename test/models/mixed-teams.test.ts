@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { composeAnswer } from '../../client/index.ts';
 import { teams } from '../../examples/agents/catalog.ts';
 import { readHeard } from '../../examples/agents/wire.ts';
-import type { AttachedFile } from '../../examples/agents/work/index.ts';
+import type { GivenFile } from '../../examples/agents/work/index.ts';
 import { startMesh } from '../examples/mesh.ts';
 import { runApp } from '../examples/run-app.ts';
 import { acceptApp } from '../examples/saas-acceptance.ts';
@@ -17,7 +17,7 @@ async function askMixedTeam(
   offline: readonly string[],
   thinking: readonly { name: string; can: string; requires: string; after: string }[],
   query: string,
-  files: readonly AttachedFile[] = [],
+  files: readonly GivenFile[] = [],
 ) {
   const shop = await openWorkshop([{}]);
   const mesh = await startMesh({ nodes: 3, agents: offline, offerWindowMs: 5_000 });

@@ -5,7 +5,7 @@
 import { sayFarValue } from './answer/far-value.ts';
 import { type TableWords, wordsOfTable } from './answer/pieces.ts';
 import type { Understanding } from './answer/query.ts';
-import { readQuestion } from './answer/read-question.ts';
+import { readTableQuestion } from './answer/read-question.ts';
 import { runQuery } from './answer/run-query.ts';
 import { sayAnswer, sayDifference, type WordedAnswer } from './answer/say-answer.ts';
 import { isTabular } from './judge.ts';
@@ -47,7 +47,7 @@ function judgeTable(intent: string, fact: AttachmentFact): Judgement | null {
   const reading = head === undefined ? undefined : readTable({ name, bytes: wholeLines(head, fact.size) });
   const isSeen = reading !== undefined && 'table' in reading;
   const known = isSeen ? wordsOfTable(reading.table) : noWords;
-  const read = readQuestion(intent, known);
+  const read = readTableQuestion(intent, known);
   if (read === null) return null;
   const isRead = read.queries.length > 0;
   // A name that is not there is an answer too; in a longer table it may stand further down.
@@ -70,7 +70,7 @@ function wholeLines(head: Uint8Array, size: number): Uint8Array {
 }
 
 function answerFrom(table: Table, question: string): TablePart {
-  const { queries, problem, warning, isDifference }: Understanding = readQuestion(
+  const { queries, problem, warning, isDifference }: Understanding = readTableQuestion(
     question,
     wordsOfTable(table),
   ) ?? {

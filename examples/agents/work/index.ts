@@ -26,10 +26,10 @@ import type { WorkModule } from './work.ts';
 
 export { readTable, type Table, type TableReading } from './table/table.ts';
 export type {
-  AttachedFile,
   AttachmentFact,
   Concern,
   Finding,
+  GivenFile,
   HeardContribution,
   Judgement,
   OutputFile,

@@ -3,7 +3,7 @@
  * the plain facts of what is attached. Below its own threshold it stays silent; nobody asks it why.
  */
 import { type FileForm, formByName, formOf } from './file-form.ts';
-import type { AttachedFile, AttachmentFact, Judgement, Similarity } from './work.ts';
+import type { AttachmentFact, GivenFile, Judgement, Similarity } from './work.ts';
 
 interface TradeWords {
   /** What the agent does, and sentences of people who would need it. */
@@ -86,7 +86,7 @@ function formIn(fact: AttachmentFact): FileForm | undefined {
 }
 
 /** The facts of a file whose bytes are there. */
-export function factOf(file: AttachedFile): AttachmentFact {
+export function factOf(file: GivenFile): AttachmentFact {
   const form = file.reading === undefined ? formOf(file) : 'table';
   return { name: file.name, mediaType: file.mediaType, size: file.bytes.length, form };
 }

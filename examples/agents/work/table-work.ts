@@ -7,9 +7,9 @@ import type { Column } from './table/column.ts';
 import { readCorrections } from './table/corrections.ts';
 import { readTable, type Table, type TableReading } from './table/table.ts';
 import {
-  type AttachedFile,
   type Finding,
   finish,
+  type GivenFile,
   type OutputFile,
   type WorkedPart,
   type WorkInput,
@@ -119,7 +119,7 @@ const readingsMax = 16;
 const smallBytesMax = 512 * 1024;
 
 /** Read an attached table with what the question says of it. */
-export function readOnce(file: AttachedFile, question: string): TableReading {
+export function readOnce(file: GivenFile, question: string): TableReading {
   if (file.reading !== undefined) return file.reading;
   const told = readCorrections(question);
   if (file.bytes.length > smallBytesMax) return readTable(file, told);

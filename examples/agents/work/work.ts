@@ -26,7 +26,7 @@ export interface AttachmentFact {
   readonly head?: Uint8Array;
 }
 
-export interface AttachedFile {
+export interface GivenFile {
   readonly name: string;
   readonly mediaType: string;
   /** The first ones only, where `reading` is there. */
@@ -67,7 +67,7 @@ export interface HeardContribution extends WorkedPart {
 
 export interface WorkInput {
   readonly intent: string;
-  readonly attachments: readonly AttachedFile[];
+  readonly attachments: readonly GivenFile[];
   /** What others have contributed so far, in the order heard; empty is normal. */
   readonly contributions: readonly HeardContribution[];
   /** Concerns others raised about this module's earlier contribution. */

@@ -26,7 +26,7 @@ const question = z.object({
   /** Try whether the asker can be dialled. */
   wantsCall: z.boolean().optional(),
 });
-export type Question = z.infer<typeof question>;
+export type HelloQuestion = z.infer<typeof question>;
 
 const answer = z.object({
   circle,
@@ -41,9 +41,9 @@ const answer = z.object({
   neighbours: z.array(z.object({ node: z.string().max(64), addresses })).max(neighboursToldMax),
   call: z.object({ seenAs: z.string().max(64), result: z.string().max(32) }).optional(),
 });
-export type Answer = z.infer<typeof answer>;
+export type HelloAnswer = z.infer<typeof answer>;
 
-export function askHello(stream: Stream, asked: Question, signal: AbortSignal): Promise<Answer> {
+export function askHello(stream: Stream, asked: HelloQuestion, signal: AbortSignal): Promise<HelloAnswer> {
   return whileOpen(stream, signal, async () => {
     const [heard] = await Promise.all([readJson(stream), writeJson(stream, asked, signal)]);
     return answer.parse(heard);
@@ -52,7 +52,7 @@ export function askHello(stream: Stream, asked: Question, signal: AbortSignal): 
 
 export function answerHello(
   stream: Stream,
-  reply: (asked: Question) => Promise<Answer>,
+  reply: (asked: HelloQuestion) => Promise<HelloAnswer>,
   signal: AbortSignal,
 ): Promise<void> {
   return whileOpen(stream, signal, async () =>
@@ -64,7 +64,10 @@ export function answerHello(
  * Whether the asker's port takes a connection: `reached`, `blocked`, or `translated` when it comes from an address that
  * it does not listen on. Only the address that it comes from is called, so nobody can aim this node at a third party.
  */
-export async function callBack({ remoteAddr, direct }: Connection, asked: Question): Promise<Answer['call']> {
+export async function callBack(
+  { remoteAddr, direct }: Connection,
+  asked: HelloQuestion,
+): Promise<HelloAnswer['call']> {
   const seenAs = ipOf(remoteAddr.toString());
   if (!direct || seenAs === undefined || isRelayed(remoteAddr.toString())) return undefined;
   const own = asked.addresses.find(

@@ -9,7 +9,7 @@ import { createKnownPeers } from './known-peers.ts';
 import { gatherWrites } from './libp2p-inside.ts';
 import { findLinkProblems, type Problem } from './link-problems.ts';
 import { type NeighbourFacts, Neighbours, type NodeCard } from './neighbours.ts';
-import { createPeerDialer, type PeerDialerInit, type Wanted } from './peer-dialer.ts';
+import { createPeerDialer, type PeerDialerInit, type WantedPeer } from './peer-dialer.ts';
 
 const lookEveryMs = 1_000;
 /** Looks before a node that is not there counts as missing: time for a handshake over a slow link. */
@@ -84,7 +84,7 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
   }
 
   /** Being connected here means that the two have yet to tell each other who they are. */
-  const isOverdue = ({ node, isConnected, isConfigured }: Wanted) =>
+  const isOverdue = ({ node, isConnected, isConfigured }: WantedPeer) =>
     lookCount - (left.get(node)?.atLook ?? 0) > missingLooks && (isConfigured || !isConnected);
 
   function nameOf(node: NodeId | undefined): string {

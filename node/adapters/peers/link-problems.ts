@@ -2,7 +2,7 @@
 import type { NodeId } from '../../../protocol/brand.ts';
 import { isRelayed } from './addresses.ts';
 import { isClockOff, type NeighbourFacts } from './neighbours.ts';
-import type { Wanted } from './peer-dialer.ts';
+import type { WantedPeer } from './peer-dialer.ts';
 import type { DialState } from './race-addresses.ts';
 
 export const problemKinds = ['alone', 'clock', 'link', 'hidden', 'absent', 'disk', 'keepers'] as const;
@@ -19,7 +19,7 @@ export interface Problem {
 export interface LinkFacts {
   readonly neighbours: readonly NeighbourFacts[];
   /** Empty while the first dials are young. */
-  readonly wanted: readonly Wanted[];
+  readonly wanted: readonly WantedPeer[];
   /** Whether a connected node has said which protocols it speaks. */
   readonly isIdentified: (node: NodeId | undefined) => boolean;
   readonly hasEnough: boolean;

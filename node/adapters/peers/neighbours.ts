@@ -9,12 +9,12 @@ import type { MeshLibp2p } from '../libp2p-node.ts';
 import { toNodeId } from '../node-id.ts';
 import { addressesMax, isLoopback, isRelayed, withoutName } from './addresses.ts';
 import {
-  type Answer,
   answerHello,
   askHello,
   callBack,
+  type HelloAnswer,
+  type HelloQuestion,
   neighboursToldMax,
-  type Question,
 } from './hello-protocol.ts';
 import { componentsOf } from './libp2p-inside.ts';
 import type { PeerDialer } from './peer-dialer.ts';
@@ -27,7 +27,7 @@ export const clockOffMs = 30_000;
 const detoursMax = 3;
 
 /** What a node tells of itself. */
-export type NodeCard = Pick<Answer, 'name' | 'release' | 'features'>;
+export type NodeCard = Pick<HelloAnswer, 'name' | 'release' | 'features'>;
 
 /** Nodes of the first release tell no card and no time. */
 export interface NeighbourFacts extends Partial<NodeCard> {
@@ -36,7 +36,7 @@ export interface NeighbourFacts extends Partial<NodeCard> {
   clockAheadMs?: number;
   roundTripMs?: number;
   /** Whether it could dial this node. */
-  call?: Answer['call'];
+  call?: HelloAnswer['call'];
   /** Questions in a row that it did not answer. */
   unansweredCount: number;
 }
@@ -129,7 +129,10 @@ export class Neighbours {
 
   /** How many other nodes there are at least: the neighbours of this one, or of one of them. */
   nearCount(): number {
-    return Math.max(this.#all.size, ...[...this.#all.values()].map(({ connectedTo }) => connectedTo.size + 1));
+    return Math.max(
+      this.#all.size,
+      ...[...this.#all.values()].map(({ connectedTo }) => connectedTo.size + 1),
+    );
   }
 
   /** Ask all of them now, and have each try to dial this node. */
@@ -195,7 +198,7 @@ export class Neighbours {
     }
   }
 
-  #learn(neighbour: Neighbour, connection: Connection, answer: Answer, sentAtMs: number): void {
+  #learn(neighbour: Neighbour, connection: Connection, answer: HelloAnswer, sentAtMs: number): void {
     const { clock, dialer, onClockMended } = this.#parts;
     const { facts } = neighbour;
     const { name, release, features, call = facts.call } = answer;
@@ -220,7 +223,7 @@ export class Neighbours {
     dialer.plan();
   }
 
-  async #answer(connection: Connection, asked: Question): Promise<Answer> {
+  async #answer(connection: Connection, asked: HelloQuestion): Promise<HelloAnswer> {
     const { clock, dialer } = this.#parts;
     const heardAtMs = clock.nowMs();
     const asker = this.#all.get(toNodeId(connection.remotePeer)!);

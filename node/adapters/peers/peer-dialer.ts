@@ -46,7 +46,7 @@ export interface PeerDialerInit {
 }
 
 /** A node that is configured or was met, and how the last dial went. */
-export interface Wanted {
+export interface WantedPeer {
   readonly node: NodeId | undefined;
   readonly isConfigured: boolean;
   readonly isConnected: boolean;
@@ -64,7 +64,7 @@ export interface PeerDialer {
   addressesOf(node: NodeId): readonly string[];
   onPeerDown(node: NodeId): void;
   onSilent(node: NodeId): void;
-  wanted(): readonly Wanted[];
+  wanted(): readonly WantedPeer[];
   setBootstrap(addresses: readonly string[]): void;
   stop(): void;
 }

@@ -12,7 +12,7 @@ import { unitOf } from './units.ts';
 import { closeness, questionWords } from './words.ts';
 
 /** `null` when no figure of this table is asked for. */
-export function readQuestion(question: string, table: TableWords): Understanding | null {
+export function readTableQuestion(question: string, table: TableWords): Understanding | null {
   const pieces = cutQuestion(question, table);
   const clauses = readClauses(pieces, table);
   const letters = clauses.map((clause) => lettersOf(clause.said)).join('');

@@ -1,12 +1,12 @@
 /** Prose to paragraphs, sentences and words; English and German stop words; a guess at the language. */
 import { decodeText } from '../table/decode.ts';
-import type { AttachedFile } from '../work.ts';
+import type { GivenFile } from '../work.ts';
 
 /** Characters of one text that are looked at (judgement: some 500 pages). */
 export const textCharsMax = 1_500_000;
 
 /** The text of a file with HTML tags and Markdown marks taken off; `null` when it is binary. */
-export function readProse(file: AttachedFile): string | null {
+export function readProse(file: GivenFile): string | null {
   const decoded = decodeText(file.bytes);
   if (decoded === null) return null;
   const text = decoded.text.slice(0, textCharsMax).replace(/\r\n?/g, '\n');
