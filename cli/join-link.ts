@@ -34,7 +34,8 @@ export function readJoinLink(link: string): JoinFacts {
   if (swarmKey !== undefined && typeof swarmKey !== 'string') return fail();
   if (operators !== undefined && !areTexts(operators)) return fail();
   return {
-    ...{ mesh, bootstrap },
+    mesh,
+    bootstrap,
     ...(swarmKey === undefined ? {} : { swarmKey }),
     ...(operators === undefined ? {} : { operators }),
   };

@@ -151,7 +151,13 @@ export function withdrawalOf(record: CapabilityRecord, nowMs: number): Capabilit
   const { record: kind, mesh, agent, node, capability, seq, audience, key, attachment } = record;
   const signer = key === undefined ? {} : { key, ...(attachment === undefined ? {} : { attachment }) };
   return {
-    ...{ record: kind, mesh, agent, node, capability, audience, ...signer },
+    record: kind,
+    mesh,
+    agent,
+    node,
+    capability,
+    audience,
+    ...signer,
     seq: seq + 1,
     withdrawn: true,
     text: '',

@@ -134,7 +134,9 @@ function summarise(parts: readonly SkillAnswer[]): readonly AgentSummary[] {
   }
   return [...agents]
     .map(([agent, { node, best }]) => ({
-      ...{ agent, node, skills: [...best.keys()] },
+      agent,
+      node,
+      skills: [...best.keys()],
       score: [...best.values()].reduce((sum, score) => sum + score, 0),
     }))
     .sort((a, b) => b.skills.length - a.skills.length || b.score - a.score || (a.agent < b.agent ? -1 : 1));

@@ -85,9 +85,16 @@ export function searchRecords(
     return { skill, isCovered: hits.length > 0, hits };
   });
   return composeSearchAnswer(parts, {
-    ...{ via: found.via, space, nodesAskedCount: 1, nodesAnsweredCount: 1, messageCount: 0, byteCount: 0 },
-    ...{ recordCount: index?.size ?? 0, refusedCount: 0 },
-    ...{ isMaybeIncomplete: reasons.length > 0, reasons },
+    via: found.via,
+    space,
+    nodesAskedCount: 1,
+    nodesAnsweredCount: 1,
+    messageCount: 0,
+    byteCount: 0,
+    recordCount: index?.size ?? 0,
+    refusedCount: 0,
+    isMaybeIncomplete: reasons.length > 0,
+    reasons,
   });
 }
 
@@ -140,8 +147,12 @@ export function factsOf(
 function toHit(hit: VectorHit<HeldRecord>, load: number | undefined, standing: AgentStanding): Hit {
   const { body, id } = hit.payload.sealed;
   return {
-    ...{ agent: body.agent as Did, node: body.node as NodeId, capability: body.capability },
-    ...{ score: hit.score, factors: explainRank(hit.similarity, factsOf(body, load, standing)) },
-    ...{ record: body, recordId: id },
+    agent: body.agent as Did,
+    node: body.node as NodeId,
+    capability: body.capability,
+    score: hit.score,
+    factors: explainRank(hit.similarity, factsOf(body, load, standing)),
+    record: body,
+    recordId: id,
   };
 }

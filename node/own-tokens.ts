@@ -17,8 +17,10 @@ export interface OwnTokens {
 export function openOwnTokens(data: string): OwnTokens {
   const [tokenFile, agentTokenFile] = [join(data, 'token'), join(data, 'agent-token')];
   return {
-    ...{ token: openToken(tokenFile), tokenFile },
-    ...{ agentToken: openToken(agentTokenFile), agentTokenFile },
+    token: openToken(tokenFile),
+    tokenFile,
+    agentToken: openToken(agentTokenFile),
+    agentTokenFile,
   };
 }
 

@@ -83,7 +83,10 @@ export async function startNode(given: NodeInit): Promise<RunningNode> {
     did: node.did,
     agentUrl: node.agentUrl,
     httpUrl: node.httpUrl,
-    ...{ token, tokenFile, agentToken, agentTokenFile },
+    token,
+    tokenFile,
+    agentToken,
+    agentTokenFile,
     get peer() {
       return node.peer;
     },

@@ -144,7 +144,10 @@ async function startNode(
   const transport = await createLibp2pTransport(
     { store, clock, rng },
     {
-      ...{ seed: keys.exportSeed(self), meshId, topics: [topic], connectionsWanted: neighbourCount },
+      seed: keys.exportSeed(self),
+      meshId,
+      topics: [topic],
+      connectionsWanted: neighbourCount,
       listen: [`/memory/bench-${process.pid}-${at}`],
     },
   );
@@ -204,8 +207,16 @@ function attach(
   { agent, node, atMs }: { readonly agent: Signer['agent']; readonly node: string; readonly atMs: number },
 ): Attachment {
   return signObject(keys, agent, recordDomains.attachment, {
-    ...{ record: 'attachment' as const, mesh: meshId, agent, node, epoch: '0'.repeat(32), sessionKey: agent },
-    ...{ scopes: [...attachmentScopes], seq: atMs, name: 'bench', at: atMs },
+    record: 'attachment' as const,
+    mesh: meshId,
+    agent,
+    node,
+    epoch: '0'.repeat(32),
+    sessionKey: agent,
+    scopes: [...attachmentScopes],
+    seq: atMs,
+    name: 'bench',
+    at: atMs,
     expiresAt: atMs + limits.attachmentLifetimeMs,
   });
 }

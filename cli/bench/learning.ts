@@ -122,16 +122,25 @@ function measureSelection(worlds: readonly number[]) {
     successPlaybook: meanOfRuns(runs.map((run) => run.playbook.success)),
     successMemoryless: meanOfRuns(runs.map((run) => run.memoryless.success)),
     successBestSoFar: meanOfRuns(runs.map((run) => run.bestSoFar.success)),
-    ...{ successOverMemoryless: overMemoryless.mean, successOverMemorylessLow: overMemoryless.low },
-    ...{ successOverBestSoFar: overBest.mean, successOverBestSoFarLow: overBest.low },
+    successOverMemoryless: overMemoryless.mean,
+    successOverMemorylessLow: overMemoryless.low,
+    successOverBestSoFar: overBest.mean,
+    successOverBestSoFarLow: overBest.low,
     costPlaybook: meanOfRuns(runs.map((run) => run.playbook.costPerSuccess)),
     costMemoryless: meanOfRuns(runs.map((run) => run.memoryless.costPerSuccess)),
     costBestSoFar: meanOfRuns(runs.map((run) => run.bestSoFar.costPerSuccess)),
-    ...{ costOverMemoryless: costMemoryless.mean, costOverMemorylessHigh: costMemoryless.high },
-    ...{ costOverBestSoFar: costBest.mean, costOverBestSoFarHigh: costBest.high },
-    ...{ worthOverMemoryless: worthMemoryless.mean, worthOverMemorylessLow: worthMemoryless.low },
-    ...{ worthOverBestSoFar: worthBest.mean, worthOverBestSoFarLow: worthBest.low },
-    ...{ successRise: rise.mean, successRiseLow: rise.low, costFall: fall.mean, costFallHigh: fall.high },
+    costOverMemoryless: costMemoryless.mean,
+    costOverMemorylessHigh: costMemoryless.high,
+    costOverBestSoFar: costBest.mean,
+    costOverBestSoFarHigh: costBest.high,
+    worthOverMemoryless: worthMemoryless.mean,
+    worthOverMemorylessLow: worthMemoryless.low,
+    worthOverBestSoFar: worthBest.mean,
+    worthOverBestSoFarLow: worthBest.low,
+    successRise: rise.mean,
+    successRiseLow: rise.low,
+    costFall: fall.mean,
+    costFallHigh: fall.high,
   };
 }
 
@@ -203,7 +212,9 @@ function measureFirstTeams(worlds: readonly number[]) {
   return {
     firstTeamValueWithPlaybook: meanOfRuns(runs.map((run) => run.withBook)),
     firstTeamValueWithout: meanOfRuns(runs.map((run) => run.without)),
-    ...{ firstTeamGain: gain.mean, firstTeamGainLow: gain.low, firstTeamGainHigh: gain.high },
+    firstTeamGain: gain.mean,
+    firstTeamGainLow: gain.low,
+    firstTeamGainHigh: gain.high,
   };
 }
 

@@ -50,15 +50,13 @@ const startMs = 1_800_000_000_000;
 
 export async function runReputationBench(options: ReputationBenchOptions = {}): Promise<BenchReport> {
   const settings: Settings = {
-    ...{
-      runCount: 12,
-      agentCount: 50,
-      taskCount: 50,
-      roundCount: 20,
-      liarShare: 0.3,
-      seed: 1,
-      scenarios: allScenarios,
-    },
+    runCount: 12,
+    agentCount: 50,
+    taskCount: 50,
+    roundCount: 20,
+    liarShare: 0.3,
+    seed: 1,
+    scenarios: allScenarios,
     ...options,
   };
   const figures: Record<string, number> = {};
@@ -273,8 +271,16 @@ function makeOutcome(
 ): Verified<SealedOutcome> {
   const task = `01890000-0000-7000-8000-${number.toString(16).padStart(12, '0')}`;
   const body: OutcomeRecord = {
-    ...{ record: 'outcome', mesh: 'bench', rater, agent: bid.agent.did, capability, task, score },
-    ...{ confidence: bid.confidence, at, sig: '' },
+    record: 'outcome',
+    mesh: 'bench',
+    rater,
+    agent: bid.agent.did,
+    capability,
+    task,
+    score,
+    confidence: bid.confidence,
+    at,
+    sig: '',
   };
   // Signatures are checked before the book sees an outcome; here nothing is at stake in them.
   return { body, bytes: new Uint8Array(), id: task } as Verified<SealedOutcome>;

@@ -162,8 +162,16 @@ function runContract(
 ): void {
   const task = `01890000-0000-7000-8000-${String(index).padStart(12, '0')}` as MessageId;
   const cfp: Cfp = {
-    ...{ task, content: 'x', skills: ['a'], criteria: { rule: 'cost' }, ceiling: {}, minConfidence: 0 },
-    ...{ bidsMax: 16, deadlineAt: 1_000, leaseMs: 1_000, endsAt: 9_000 },
+    task,
+    content: 'x',
+    skills: ['a'],
+    criteria: { rule: 'cost' },
+    ceiling: {},
+    minConfidence: 0,
+    bidsMax: 16,
+    deadlineAt: 1_000,
+    leaseMs: 1_000,
+    endsAt: 9_000,
   };
   const initiator = createInitiator({ keys }, { self, cfp });
   initiator.step({ type: 'open-call', atMs: 0 });

@@ -74,7 +74,8 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
   // Hosted: an asker that does not vote itself signs through its node.
   const agent = await connectAgent({
     nodes: findNodes(flags, 'agent').map((node) => ({ url: node.agentUrl, token: node.token })),
-    ...{ name: `decider-${process.pid}-${Date.now().toString(36)}`, reconnectMs: 15_000 },
+    name: `decider-${process.pid}-${Date.now().toString(36)}`,
+    reconnectMs: 15_000,
   });
   try {
     const voters = await findVoters(agent, flags.who, count);
@@ -92,8 +93,12 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
       );
     }
     const result = await decideTier(agent, space.id, {
-      ...{ tier, question, options: flags.option, voters: accepted },
-      ...{ ballotMs: ballotSeconds * 1_000, phaseMs: phaseSeconds * 1_000 },
+      tier,
+      question,
+      options: flags.option,
+      voters: accepted,
+      ballotMs: ballotSeconds * 1_000,
+      phaseMs: phaseSeconds * 1_000,
       onStep: (step) => say(describeStep(step)),
     });
     await space.dissolve(result.outcome);

@@ -25,12 +25,10 @@ export function recordRun({ id, end, order, spent, task, standing }: FlowShown):
   if (end === 'cancelled' || standing !== undefined) return;
   const { goal, name, must, ...flow } = order.flow;
   const run: PastRun = {
-    ...{
-      format: 1,
-      at: task.endedAt!,
-      isComplete: end === 'complete',
-      spent,
-    },
+    format: 1,
+    at: task.endedAt!,
+    isComplete: end === 'complete',
+    spent,
     pattern: findPattern(checkFlow(order.flow, order).steps),
     plan: goal === undefined ? undefined : { goal, flow },
   };

@@ -109,13 +109,11 @@ export function printFlow(shown: FlowShown): void {
   const { id, task, steps, standing, reason, spent } = shown;
   const carriers = [...task.attempts, ...(task.lease ? [task.lease] : [])].map(({ name }) => name);
   const facts = {
-    ...{
-      id,
-      flow: describeFlowRun(shown),
-      state: describeFlowState(shown),
-      reason,
-      began: showMoment(task.addedAt),
-    },
+    id,
+    flow: describeFlowRun(shown),
+    state: describeFlowState(shown),
+    reason,
+    began: showMoment(task.addedAt),
     'carried by': [...new Set(carriers)].join(', '),
     trouble: task.attempts.at(-1)?.end === 'failed' && task.attempts.at(-1)!.error,
     spent: standing

@@ -111,7 +111,13 @@ function conclude(
   const unwatched = file.thresholds.filter((threshold) => !isWatched(threshold)).map(({ metric }) => metric);
   const ok = thresholds.every((one) => one.ok);
   const summary = {
-    ...{ scenario: file.name, mode: 'live', seeds, metrics, thresholds, unwatched, ok },
+    scenario: file.name,
+    mode: 'live',
+    seeds,
+    metrics,
+    thresholds,
+    unwatched,
+    ok,
     ...(simulated === undefined ? {} : { simulated: beside }),
   };
   if (isJson) print(json(summary));

@@ -71,7 +71,9 @@ export async function runSupplier({ folder, nodes, signal, note }: SupplierInit)
   const listElsewhere = ({ file }: KindPool) =>
     [...others.values()].flatMap(({ stocks }) => stocks.filter(({ name }) => name === file.name));
   const needs = new UnmetNeeds({
-    ...{ agent, findObstacle, onProblem },
+    agent,
+    findObstacle,
+    onProblem,
     pools: () => served.pools,
     isElsewhere: (pool, what) => listElsewhere(pool).some((stock) => stock[what] > 0),
   });

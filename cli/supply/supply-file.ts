@@ -31,7 +31,10 @@ const serveFields = z
 
 const { name, can, needs } = agentFields.shape;
 const commandFields = z.strictObject({
-  ...{ name, can, needs, serve: serveFields },
+  name,
+  can,
+  needs,
+  serve: serveFields,
   run: z
     .array(z.coerce.string(), { error: 'must be a list of words, like [python3, count.py]' })
     .min(1)

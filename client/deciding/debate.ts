@@ -162,7 +162,10 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     const author = message.from as Did;
     const of = phase === 'propose' ? undefined : authorOf(option);
     const contribution: DebateContribution = {
-      ...{ phase, round, author, text: `${option}\n${text}` },
+      phase,
+      round,
+      author,
+      text: `${option}\n${text}`,
       ...(of === undefined ? {} : { of }),
     };
     // The node has checked the signature of every message that it hands over.

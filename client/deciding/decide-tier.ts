@@ -62,8 +62,11 @@ export async function decideTier(agent: Agent, space: string, init: DecideTierIn
     switch (next.type) {
       case 'open-ballot': {
         const outcome = await decide(agent, space, {
-          ...{ question: init.question, options: init.options, rule: ruleName(next.rule) },
-          ...{ deadlineMs: init.ballotMs ?? 10_000, voters: init.voters },
+          question: init.question,
+          options: init.options,
+          rule: ruleName(next.rule),
+          deadlineMs: init.ballotMs ?? 10_000,
+          voters: init.voters,
           ...(init.weights === undefined ? {} : { weights: init.weights }),
         });
         const rule = next.rule.method;
@@ -72,7 +75,9 @@ export async function decideTier(agent: Agent, space: string, init: DecideTierIn
       }
       case 'open-debate': {
         const end = await debate(agent, space, {
-          ...{ question: init.question, options: init.options, roundCount: next.roundCount },
+          question: init.question,
+          options: init.options,
+          roundCount: next.roundCount,
           phaseMs: init.phaseMs ?? 30_000,
           ...(resume === undefined ? {} : { store: resume.store, id: debateId }),
           participants: init.voters.map((did) => ({ did, weight: init.weights?.[did] ?? 1 })),

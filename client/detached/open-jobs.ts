@@ -45,7 +45,10 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
   const queue = openQueue<JobOrder, StoredJobResult>(agent, jobsQueue, init);
   const { show, cancel, retry, rollback } = queue;
   return {
-    ...{ show, cancel, retry, rollback },
+    show,
+    cancel,
+    retry,
+    rollback,
     async start({ files, id, priority, deadlineMs = 86_400_000, ...order }) {
       const { items } = await new QueueLink(agent, undefined, init).call<KeeperShown>('keepers', {});
       const label = order.query.slice(0, labelLength).toWellFormed();

@@ -56,15 +56,15 @@ async function carry(carrier: Agent, task: RunTask, { connect }: CarryFlowsInit)
     look();
     const store = await openFlowStore(carrier, task, first, lost.signal);
     const run = {
-      ...{
-        id: task.id,
-        name: flow.name,
-        agent,
-        files: task.value.files,
-        notes: task.notes,
-        seeking: new Set<string>(),
-      },
-      ...{ lost: lost.signal, cancelled: cancelled.signal, rules: followRules(carrier, flow.rules) },
+      id: task.id,
+      name: flow.name,
+      agent,
+      files: task.value.files,
+      notes: task.notes,
+      seeking: new Set<string>(),
+      lost: lost.signal,
+      cancelled: cancelled.signal,
+      rules: followRules(carrier, flow.rules),
     };
     if (flow.on === undefined) return await runSteps({ ...run, journal: store.journal }, flow);
     const restMs = await keepStanding(run, flow, store);

@@ -65,7 +65,12 @@ export function reportFlow(flow: Flow, journal: FlowJournal): FlowReport {
     const undone = journal.find('undone', name);
     const answers = journal.list('answered', under);
     return {
-      ...{ name, kind, by, output: end?.output, author: end?.author, reason: undone?.problem ?? end?.reason },
+      name,
+      kind,
+      by,
+      output: end?.output,
+      author: end?.author,
+      reason: undone?.problem ?? end?.reason,
       state: undone
         ? undone.problem === undefined
           ? 'undone'

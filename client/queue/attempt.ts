@@ -118,7 +118,15 @@ export class Attempt<Value, State> {
     const { signal } = this.#abort;
     signal.throwIfAborted();
     const task: Omit<QueuedTask<Value>, 'state' | 'checkpoint'> = {
-      ...{ id, owner, addedAt, isLastTry, leftMs, after, value, files, signal },
+      id,
+      owner,
+      addedAt,
+      isLastTry,
+      leftMs,
+      after,
+      value,
+      files,
+      signal,
       attempt: fencing,
       lastProgress: progress,
       notes: () => this.#notes ?? this.#claimed.notes ?? [],

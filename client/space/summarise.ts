@@ -37,7 +37,7 @@ export type SummaryRequest = {
     readonly type: string;
     readonly text: string;
   }[];
-}
+};
 
 /** One entry's words that travel, and entries in one request: well within the longest message. Judgement. */
 const excerptLength = 1_000;
@@ -63,11 +63,21 @@ export async function summariseThread(agent: Agent, init: SummariseInit): Promis
   const memory = openMemory(agent, space);
   const place = thread === undefined ? {} : { thread };
   const source = await memory.claim({
-    ...{ type: 'thread', id: `thread-${thread ?? space}`, text: entries[0]!.text, ...place },
+    type: 'thread',
+    id: `thread-${thread ?? space}`,
+    text: entries[0]!.text,
+    ...place,
   });
   const entity = await memory.claim({
-    ...{ type: 'message', text, subject: thread ?? space, predicate: 'summary', value: { of }, ...place },
-    ...{ tags: ['summary'], model: answer.from, evidence: [answer.id, ...of.slice(-evidenceMax + 1)] },
+    type: 'message',
+    text,
+    subject: thread ?? space,
+    predicate: 'summary',
+    value: { of },
+    ...place,
+    tags: ['summary'],
+    model: answer.from,
+    evidence: [answer.id, ...of.slice(-evidenceMax + 1)],
   });
   await memory.relate('derived-from', entity, source);
   return { text, by: answer.from as Did, of, entity };

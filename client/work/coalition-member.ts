@@ -71,7 +71,12 @@ export function serveCoalitions(
 
   function openSeat(coalition: MessageId, asker: Did, grant: Amount, saved?: string): Seat {
     return serveSeat({
-      ...{ agent, handler, store, coalition, asker, saved },
+      agent,
+      handler,
+      store,
+      coalition,
+      asker,
+      saved,
       budget: openSeatBudget(store, coalition, grant),
       form: (inner) => formCoalition(agent, inner),
       onClose: () => seats.delete(coalition),

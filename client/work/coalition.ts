@@ -62,9 +62,18 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
   const skills = call.items.map((item) => item.skill);
   const ratings = await Ratings.ask(agent, skills);
   const asked: TeamCall = {
-    ...{ coalition: call.coalition, goal: call.goal, content: init.content, skills, budget: call.budget },
-    ...{ sizeMax: call.sizeMax, minConfidence: init.minConfidence ?? 0, to: init.to },
-    ...{ bidMs: init.bidMs ?? 2_000, leaseMs: call.leaseMs, endsAt: call.endsAt, bonusOf: init.bonusOf },
+    coalition: call.coalition,
+    goal: call.goal,
+    content: init.content,
+    skills,
+    budget: call.budget,
+    sizeMax: call.sizeMax,
+    minConfidence: init.minConfidence ?? 0,
+    to: init.to,
+    bidMs: init.bidMs ?? 2_000,
+    leaseMs: call.leaseMs,
+    endsAt: call.endsAt,
+    bonusOf: init.bonusOf,
   };
   const bids = await gatherBids(agent, asked, ratings, ({ from }) => init.onEvent?.({ kind: 'bid', from }));
   const bidders = bids.map(({ from }) => from);
@@ -131,9 +140,18 @@ function runCoalition(
 
   store.save(callBucket, coalition, JSON.stringify(call));
   const machine = createAsker({
-    ...{ self: agent.did, mesh: agent.mesh, coalition, goal: call.goal, items: call.items },
-    ...{ budget: call.budget, sizeMax: call.sizeMax, leaseMs: call.leaseMs, itemMs: call.itemMs },
-    ...{ formingMs: call.formingMs, endsAt: call.endsAt, depth: call.depth },
+    self: agent.did,
+    mesh: agent.mesh,
+    coalition,
+    goal: call.goal,
+    items: call.items,
+    budget: call.budget,
+    sizeMax: call.sizeMax,
+    leaseMs: call.leaseMs,
+    itemMs: call.itemMs,
+    formingMs: call.formingMs,
+    endsAt: call.endsAt,
+    depth: call.depth,
     ...(saved === undefined ? {} : { saved }),
   });
   const ledger = openLedger(store, call);
@@ -212,7 +230,11 @@ function runCoalition(
     const onDone = (task: MessageId, worker: Did) => void doneBy.set(task, worker);
     const saved = store.load(memberBucket, coalition);
     const seat = serveSeat({
-      ...{ agent, store, coalition, asker: agent.did, saved },
+      agent,
+      store,
+      coalition,
+      asker: agent.did,
+      saved,
       handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, onDone }) },
       budget: openSeatBudget(store, coalition, hired.grant),
       form: (inner) => formCoalition(agent, inner),
@@ -232,7 +254,13 @@ function runCoalition(
   async function judgeItem(from: Did, body: Result): Promise<void> {
     const { task, fencing, content, spent, complete, reason } = body;
     const result: ItemResult = {
-      ...{ task, skill: skillOf(task), from: workerOf(task, from), fencing, content, spent, complete },
+      task,
+      skill: skillOf(task),
+      from: workerOf(task, from),
+      fencing,
+      content,
+      spent,
+      complete,
       ...(reason === undefined ? {} : { reason }),
     };
     // A judge that fails has not accepted: whoever did the work may say it again.

@@ -193,8 +193,15 @@ function serveOne({ agent, voice, handler, store, asker, cfp, saved }: ServeInit
       { task: cfp.task, budget: openGrant({ ...grant, timeMs: amountMax }), onEnd },
       (hand) =>
         handler.work({
-          ...{ task: cfp.task, asker, content: given, skills: cfp.skills, fencing, grant },
-          ...{ isResumed: resumed, deadlineAt: cfp.endsAt, ...hand },
+          task: cfp.task,
+          asker,
+          content: given,
+          skills: cfp.skills,
+          fencing,
+          grant,
+          isResumed: resumed,
+          deadlineAt: cfp.endsAt,
+          ...hand,
           progress: (share) => step({ type: 'note-progress', share, atMs: Date.now() }),
           partial: (part) => step({ type: 'hand-partial', content: part, atMs: Date.now() }),
         }),

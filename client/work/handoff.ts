@@ -160,9 +160,14 @@ function writeHandoff(self: Did, handoff: MessageId, init: HandoffInit): Handoff
   const { full = true, tags = [], isTeammate = false, lengthMax = contextLengthMax } = init.filter ?? {};
   const entries = filterContext(init.entries ?? [], { full, tags, isTeammate, lengthMax });
   return {
-    ...{ task: init.task, handoff, content: init.content, full, entries: [...entries] },
+    task: init.task,
+    handoff,
+    content: init.content,
+    full,
+    entries: [...entries],
     path: [...(init.path ?? []), self],
-    ...{ fencing: init.fencing ?? 1, grant: init.grant ?? nothing },
+    fencing: init.fencing ?? 1,
+    grant: init.grant ?? nothing,
     answerBy: Date.now() + (init.answerMs ?? 5_000),
   };
 }
@@ -252,7 +257,14 @@ function runHandoff({ agent, voice, handler, store, handoff, saved, isPlain, onD
   function start({ task, content, entries, full, path, fencing, grant }: Handoff, isResumed: boolean): void {
     const from = path.at(-1)!;
     handler.start({
-      ...{ task, from, content, entries, isFull: full, fencing, grant, isResumed },
+      task,
+      from,
+      content,
+      entries,
+      isFull: full,
+      fencing,
+      grant,
+      isResumed,
       path,
       giveBack: (reason) => step({ type: 'return-task', atMs: Date.now(), reason }),
       finish(result) {

@@ -57,7 +57,9 @@ export function stewardResource(agent: Agent, init: ResourceQueueInit): () => vo
         return timers.apply(effect);
       case 'grant-resource':
         return tell(agent, 'answer', effect.agent, {
-          ...{ kind: 'resource-granted', resource, untilMs: effect.untilMs },
+          kind: 'resource-granted',
+          resource,
+          untilMs: effect.untilMs,
         });
       case 'revoke-resource':
         return tell(agent, 'answer', effect.agent, { kind: 'resource-revoked', resource });

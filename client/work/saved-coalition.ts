@@ -34,11 +34,17 @@ export function toCall(init: CoalitionInit): SavedCall {
     ...(typeof one === 'string' ? { skill: one } : one),
   }));
   return {
-    ...{ coalition: makeId(), goal: init.goal, items, budget: init.budget ?? {} },
+    coalition: makeId(),
+    goal: init.goal,
+    items,
+    budget: init.budget ?? {},
     sizeMax: init.sizeMax ?? items.length,
-    ...{ formingMs: init.formingMs ?? 3_000, leaseMs: init.leaseMs ?? 5_000 },
-    ...{ itemMs: init.itemMs ?? 60_000, endsAt: Date.now() + (init.endMs ?? 300_000) },
-    ...{ depth: init.depth ?? 0, policy: init.policy },
+    formingMs: init.formingMs ?? 3_000,
+    leaseMs: init.leaseMs ?? 5_000,
+    itemMs: init.itemMs ?? 60_000,
+    endsAt: Date.now() + (init.endMs ?? 300_000),
+    depth: init.depth ?? 0,
+    policy: init.policy,
   };
 }
 
@@ -52,7 +58,8 @@ export function openLedger(store: AgentStore, { coalition, budget }: SavedCall) 
   const saved = store.load('ledger', coalition);
   const granted = Object.fromEntries(amountKinds.map((kind) => [kind, budget[kind] ?? amountMax]));
   return createLedger({
-    ...{ key: coalition, granted: granted as Amount },
+    key: coalition,
+    granted: granted as Amount,
     ...(saved === undefined ? {} : { saved }),
   });
 }

@@ -130,7 +130,10 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
     agent,
     ({ id, award, ...task }, { progress, partial, ...context }) =>
       begin({
-        ...{ ...task, id: id as MessageId, skills: [], ...context },
+        ...task,
+        id: id as MessageId,
+        skills: [],
+        ...context,
         attachments: award.attachments ?? [],
         known: award.ext?.known,
         // Who does not hear it does without.
@@ -157,7 +160,10 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
 
 /** What some ways of giving work have no word for. */
 const unsaid = {
-  ...{ attachments: [], isResumed: false, revise: undefined, space: undefined },
+  attachments: [],
+  isResumed: false,
+  revise: undefined,
+  space: undefined,
   progress: () => undefined,
   partial: () => undefined,
   note: () => undefined,

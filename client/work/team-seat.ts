@@ -179,7 +179,15 @@ export function serveSeat(init: SeatInit): Seat {
     hand: WorkHand,
   ): ItemWork {
     return {
-      ...{ coalition, asker: from, goal, task, skill, content, fencing, revise, space },
+      coalition,
+      asker: from,
+      goal,
+      task,
+      skill,
+      content,
+      fencing,
+      revise,
+      space,
       ...hand,
       form: (inner) => formInside(task, hand.signal, inner),
     };

@@ -77,8 +77,16 @@ export interface Ask {
 
 export function newSearch(bucket: string): Search {
   return {
-    ...{ bucket, ring: 0, state: 'looking', request: '', dueAtMs: 0, next: [] },
-    ...{ waiting: new Set<NodeId>(), wantedCount: 0, answeredCount: 0, fullCount: 0 },
+    bucket,
+    ring: 0,
+    state: 'looking',
+    request: '',
+    dueAtMs: 0,
+    next: [],
+    waiting: new Set<NodeId>(),
+    wantedCount: 0,
+    answeredCount: 0,
+    fullCount: 0,
   };
 }
 

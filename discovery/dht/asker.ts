@@ -98,21 +98,38 @@ export class Asker {
       const vector = embedLayers(vectors, skill, sentences?.[at]);
       if (everybody !== undefined)
         return {
-          ...{ skill, vector, candidates: new Map(), spare: [] },
+          skill,
+          vector,
+          candidates: new Map(),
+          spare: [],
           searches: [newSearch(everybody.bucket)],
         };
       const probes = buckets.probesFor(vectors.embed(skill), 4 * probeCount).filter(isInUse);
       return {
-        ...{ skill, vector, candidates: new Map() },
+        skill,
+        vector,
+        candidates: new Map(),
         searches: probes.slice(0, probeCount).map((bucket) => newSearch(bucket)),
         spare: probes.slice(probeCount, 2 * probeCount),
       };
     });
     const ask: Ask = {
-      ...{ request, query, limit: query.limit ?? queryDefaults.limit, skills },
-      ...{ asked: new Set(), answered: new Set(), loads: new Map(), probed: new Set(), probes: new Map() },
-      ...{ deadlineMs: nowMs + settings.deadlineMs, reasons: new Set(), isProbing: false },
-      ...{ messageCount: 0, byteCount: 0, recordCount: 0, refusedCount: 0 },
+      request,
+      query,
+      limit: query.limit ?? queryDefaults.limit,
+      skills,
+      asked: new Set(),
+      answered: new Set(),
+      loads: new Map(),
+      probed: new Set(),
+      probes: new Map(),
+      deadlineMs: nowMs + settings.deadlineMs,
+      reasons: new Set(),
+      isProbing: false,
+      messageCount: 0,
+      byteCount: 0,
+      recordCount: 0,
+      refusedCount: 0,
     };
     this.#asks.set(request, ask);
     if (!texts.ok) ask.reasons.add('empty-query');
@@ -283,7 +300,8 @@ export class Asker {
     const { enoughCount, wantedCount } = planAsking(ask, skill, holders.length, this.#components);
     search.wantedCount = wantedCount;
     const message: IndexMessageOf<'query'> = {
-      ...{ kind: 'query', request: search.request },
+      kind: 'query',
+      request: search.request,
       ...writeQueryVector(vectors, search.bucket, skill.vector),
       limit: search.wantedCount,
       similarityMin: known[enoughCount - 1]?.similarity ?? similarityMinOf(ask),

@@ -33,11 +33,16 @@ export function composeFound(found: DhtFound, context: ComposeContext): SearchAn
     return { skill, isCovered: hits.length > 0, hits };
   });
   return composeSearchAnswer(parts, {
-    ...{ via: 'dht', space: context.space },
-    ...{ nodesAskedCount: found.nodesAskedCount, nodesAnsweredCount: found.nodesAnsweredCount },
-    ...{ messageCount: found.messageCount, byteCount: found.byteCount },
-    ...{ recordCount: found.recordCount, refusedCount: found.refusedCount },
-    ...{ isMaybeIncomplete: true, reasons: ['some-buckets-only', ...found.reasons] },
+    via: 'dht',
+    space: context.space,
+    nodesAskedCount: found.nodesAskedCount,
+    nodesAnsweredCount: found.nodesAnsweredCount,
+    messageCount: found.messageCount,
+    byteCount: found.byteCount,
+    recordCount: found.recordCount,
+    refusedCount: found.refusedCount,
+    isMaybeIncomplete: true,
+    reasons: ['some-buckets-only', ...found.reasons],
   });
 }
 
@@ -45,7 +50,12 @@ function toHit({ capability, similarity, load }: DhtCandidate, standing: AgentSt
   const { body, id } = capability;
   const factors = explainRank(similarity, factsOf(body, load, standing));
   return {
-    ...{ agent: body.agent as Did, node: body.node as NodeId, capability: body.capability },
-    ...{ score: scoreOf(factors), factors, record: body, recordId: id },
+    agent: body.agent as Did,
+    node: body.node as NodeId,
+    capability: body.capability,
+    score: scoreOf(factors),
+    factors,
+    record: body,
+    recordId: id,
   };
 }

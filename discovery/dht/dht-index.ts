@@ -30,7 +30,10 @@ const timer = 'dht-index';
 const ownBucket = 'own';
 /** Own records are bounded by what their agents may announce; they stay until they expire or are replaced. */
 const unlimited = {
-  ...{ bucketRecordsMax: 1e6, holderRecordsMax: 1e6, agentRecordsMax: 1e6, nodeRecordsMax: 1e6 },
+  bucketRecordsMax: 1e6,
+  holderRecordsMax: 1e6,
+  agentRecordsMax: 1e6,
+  nodeRecordsMax: 1e6,
   holdMs: discoveryLimits.recordLifetimeMs,
 };
 const ownDefaults: DhtSettings = { ...dhtDefaults, ...unlimited };

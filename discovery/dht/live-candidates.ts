@@ -56,9 +56,16 @@ export function concludeAsk(ask: Ask, here: OwnLoads): DhtFound {
     return { skill: skill.skill, candidates };
   });
   return {
-    ...{ type: 'found', request: ask.request, query: ask.query, skills },
-    ...{ nodesAskedCount: ask.asked.size, nodesAnsweredCount: ask.answered.size },
-    ...{ messageCount: ask.messageCount, byteCount: ask.byteCount },
-    ...{ recordCount: ask.recordCount, refusedCount: ask.refusedCount, reasons: [...ask.reasons] },
+    type: 'found',
+    request: ask.request,
+    query: ask.query,
+    skills,
+    nodesAskedCount: ask.asked.size,
+    nodesAnsweredCount: ask.answered.size,
+    messageCount: ask.messageCount,
+    byteCount: ask.byteCount,
+    recordCount: ask.recordCount,
+    refusedCount: ask.refusedCount,
+    reasons: [...ask.reasons],
   };
 }

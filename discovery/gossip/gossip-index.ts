@@ -94,7 +94,10 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       describe: (node) => `${node} ${this.#table.publicIdsOf(node).join(' ')}`,
     });
     this.#antiEntropy = new AntiEntropy({
-      ...{ self: init.self, digests: this.#digests, table: this.#table, leases: this.#leases },
+      self: init.self,
+      digests: this.#digests,
+      table: this.#table,
+      leases: this.#leases,
       mayNodeSee: (node, held) => components.mayNodeSee?.(node, held) ?? false,
     });
   }
@@ -293,8 +296,13 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   #signBeacon(atMs: number, intervalMs: number, isLeaving = false): readonly GossipIndexEffect[] {
     this.#beaconSeq = Math.max(this.#beaconSeq + 1, atMs);
     const draft: BeaconDraft = {
-      ...{ record: 'presence', mesh: this.#init.mesh, node: this.#init.self, seq: this.#beaconSeq },
-      ...{ at: atMs, intervalMs, records: this.#table.digestOf(this.#init.self) },
+      record: 'presence',
+      mesh: this.#init.mesh,
+      node: this.#init.self,
+      seq: this.#beaconSeq,
+      at: atMs,
+      intervalMs,
+      records: this.#table.digestOf(this.#init.self),
       ...(isLeaving ? { leaving: true } : {}),
       ...describeLoad(this.#busy, this.#away),
     };

@@ -77,8 +77,14 @@ export function createDriftWatch(): DriftWatch {
   /** Most recently seen last. */
   function touch(agent: Did, dimensions: number): Watched {
     const found = watched.get(agent) ?? {
-      ...{ count: 0, centre: new Float64Array(dimensions), first: [], mean: 0, deviation: 1 },
-      ...{ sum: 0, stage: 'steady' as const, best: [] },
+      count: 0,
+      centre: new Float64Array(dimensions),
+      first: [],
+      mean: 0,
+      deviation: 1,
+      sum: 0,
+      stage: 'steady' as const,
+      best: [],
     };
     watched.delete(agent);
     watched.set(agent, found);

@@ -141,7 +141,8 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
     const { good, bad, raterCount } = this.#sum(byCapability?.get(capability) ?? new Map(), nowMs);
     return {
       mean: (good + prior * priorStrength) / (good + bad + priorStrength),
-      ...{ weight: good + bad, raterCount },
+      weight: good + bad,
+      raterCount,
     };
   }
 
@@ -221,7 +222,8 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
     }
     const crowdKeep = Math.min(1, crowdWeightMax / Math.max(crowd.good + crowd.bad, 1e-9));
     return {
-      ...{ good: sum.good + crowd.good * crowdKeep, bad: sum.bad + crowd.bad * crowdKeep },
+      good: sum.good + crowd.good * crowdKeep,
+      bad: sum.bad + crowd.bad * crowdKeep,
       raterCount: sum.raterCount,
     };
   }
@@ -240,7 +242,9 @@ export class StandingBook implements Machine<StandingInput, StandingEffect> {
     this.#learn(outcome);
     this.#learnCalibration(outcome);
     const timer: SetTimer = {
-      ...{ type: 'set-timer', timer: trustTimer, dueAtMs: atMs + standingDefaults.trustIntervalMs },
+      type: 'set-timer',
+      timer: trustTimer,
+      dueAtMs: atMs + standingDefaults.trustIntervalMs,
     };
     const isFirst = !this.#isTrustDue;
     this.#isTrustDue = true;

@@ -105,8 +105,13 @@ function makeRooms(components: MeshPeerComponents, init: MeshPeerInit): Rooms {
     { index: init.index },
   );
   const experience = new ExperienceRoom({
-    ...{ core, whereabouts, spaces, vectors, capabilities },
-    ...{ speaker: above, claims: above },
+    core,
+    whereabouts,
+    spaces,
+    vectors,
+    capabilities,
+    speaker: above,
+    claims: above,
   });
   const deciding = new DecidingRoom({ core, whereabouts, spaces, speaker: above, heldListener: above }, init);
   const memory = new MemoryRoom(

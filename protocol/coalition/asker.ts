@@ -350,7 +350,9 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   function returnItem(item: Item, agent: Did, content: Content | undefined): readonly AskerEffect[] {
     item.judging = 0;
     const body: Review = {
-      ...{ of: item.task, fencing: item.fencing, verdict: 'change' },
+      of: item.task,
+      fencing: item.fencing,
+      verdict: 'change',
       ...(content === undefined ? {} : { content }),
     };
     return [persist(), { type: 'send-review', to: [...new Set([agent, leader()!])], body }];
@@ -450,9 +452,18 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     state.phase = 'ended';
     const { mesh, goal } = init;
     state.outcome = concludeTeam({
-      ...{ mesh, coalition, asker: self, goal, isStarted, reason, atMs },
-      ...{ items: state.items, coordinators: state.coordinators, startedAt: state.startedAt },
-      ...{ members: seats.team(), spent: seats.spent() },
+      mesh,
+      coalition,
+      asker: self,
+      goal,
+      isStarted,
+      reason,
+      atMs,
+      items: state.items,
+      coordinators: state.coordinators,
+      startedAt: state.startedAt,
+      members: seats.team(),
+      spent: seats.spent(),
     });
     return [
       persist(),
@@ -477,18 +488,20 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   function sendInvite(one: RosterSeat | undefined): AskerEffect {
     const { member, grant } = one!;
     const body: Invite = {
-      ...{
-        coalition,
-        goal: init.goal,
-        items: [...init.items],
-        version: state.version,
-        asker: self,
-        term: state.term,
-      },
+      coalition,
+      goal: init.goal,
+      items: [...init.items],
+      version: state.version,
+      asker: self,
+      term: state.term,
       members: seats.members().map((seat) => seat.member),
       ...(state.term > 0 ? { coordinator: leader()! } : {}),
       accepted: state.items.filter((item) => item.accepted).map((item) => item.task),
-      ...{ grant, depth: init.depth ?? 0, leaseMs: init.leaseMs, itemMs: init.itemMs, endsAt: init.endsAt },
+      grant,
+      depth: init.depth ?? 0,
+      leaseMs: init.leaseMs,
+      itemMs: init.itemMs,
+      endsAt: init.endsAt,
     };
     return { type: 'send-invite', to: member.agent, body };
   }
@@ -523,10 +536,25 @@ export const askerBucket = 'coalition-asker';
 
 function emptyState(init: AskerInit): AskerState {
   return {
-    ...{ phase: 'new', round: 0, version: 1, term: 0, coordinators: [], startedAt: 0 },
-    ...{ candidates: [], refused: [], seats: [], outcome: null },
+    phase: 'new',
+    round: 0,
+    version: 1,
+    term: 0,
+    coordinators: [],
+    startedAt: 0,
+    candidates: [],
+    refused: [],
+    seats: [],
+    outcome: null,
     items: init.items.map(({ task, skill }) => ({
-      ...{ task, skill, fencing: 0, holder: null, parked: null, judging: 0, shortfall: null, accepted: null },
+      task,
+      skill,
+      fencing: 0,
+      holder: null,
+      parked: null,
+      judging: 0,
+      shortfall: null,
+      accepted: null,
     })),
   };
 }

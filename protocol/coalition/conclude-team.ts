@@ -70,7 +70,9 @@ function describeItem({
   shortfall,
 }: TeamItem): UnsignedOutcome['items'][number] {
   return {
-    ...{ task, skill, fencing },
+    task,
+    skill,
+    fencing,
     ...(accepted ? { agent: accepted.agent } : {}),
     ...(accepted && shortfall !== null ? { shortfall } : {}),
     ...(accepted?.quality == null ? {} : { quality: accepted.quality }),

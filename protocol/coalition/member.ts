@@ -209,7 +209,11 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
 
   function sendAward(task: MessageId, known: KnownItem, to: readonly Did[]): MemberEffect {
     const body: Award = {
-      ...{ task, fencing: known.fencing, winner: known.holder!, bids: [], grant: nothing },
+      task,
+      fencing: known.fencing,
+      winner: known.holder!,
+      bids: [],
+      grant: nothing,
       bid: noBid,
     };
     return { type: 'send-award', to, body };
@@ -301,7 +305,9 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     own.result = null;
     const { content } = body;
     const again: MemberEffect = {
-      ...{ type: 'start-item', task: body.of, fencing: own.fencing },
+      type: 'start-item',
+      task: body.of,
+      fencing: own.fencing,
       ...(content === undefined ? {} : { revise: content }),
     };
     return [persist(), again];
@@ -312,7 +318,11 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     if (state.phase !== 'member' || !own || own.result) return ignore('not-working');
     const { task, content, spent, complete, reason } = input;
     own.result = {
-      ...{ task, fencing: own.fencing, content, spent, complete },
+      task,
+      fencing: own.fencing,
+      content,
+      spent,
+      complete,
       ...(reason === undefined ? {} : { reason }),
     };
     if (isLeading()) items.of(task).status = 'reported';

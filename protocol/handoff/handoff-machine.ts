@@ -227,7 +227,9 @@ export function createHandoff(init: HandoffMachineInit): Machine<HandoffInput, H
 
   function respond(answer: HandoffResponse['answer'], reason?: string): HandoffEffect {
     const body: HandoffResponse = {
-      ...{ task: state.body!.task, handoff: init.handoff, answer },
+      task: state.body!.task,
+      handoff: init.handoff,
+      answer,
       ...(reason === undefined ? {} : { reason }),
     };
     return { type: 'send-response', to: state.peer!, body };

@@ -37,7 +37,11 @@ const all = Number.MAX_SAFE_INTEGER;
 
 /** A keeper that has nothing waits for a copy. */
 const blank: SavedState = {
-  ...{ term: 0, folded: 0, keepers: [], foldedLength: 0, copiedTo: '' },
+  term: 0,
+  folded: 0,
+  keepers: [],
+  foldedLength: 0,
+  copiedTo: '',
   dropped: { index: 0, term: 0 },
 };
 

@@ -192,14 +192,14 @@ export class Leadership {
 
   #follow(node: NodeId): Follower {
     const follower = {
-      ...{
-        after: this.#parts.disk.lastIndex,
-        stored: -1,
-        copy: undefined,
-        isAwaited: false,
-        isFarBehind: false,
-      },
-      ...{ sentAtTick: this.#tick, heardAtTick: this.#tick, toldCommitted: 0 },
+      after: this.#parts.disk.lastIndex,
+      stored: -1,
+      copy: undefined,
+      isAwaited: false,
+      isFarBehind: false,
+      sentAtTick: this.#tick,
+      heardAtTick: this.#tick,
+      toldCommitted: 0,
     };
     this.#followers.set(node, follower);
     return follower;

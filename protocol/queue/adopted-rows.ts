@@ -11,7 +11,12 @@ const text = z.string().max(128);
 const task = z
   .object({
     ...terms.shape,
-    ...{ id, owner: text, seq: whole, dueAt: whole, fencing: whole, failureCount: whole },
+    id,
+    owner: text,
+    seq: whole,
+    dueAt: whole,
+    fencing: whole,
+    failureCount: whole,
     queue: z.string().regex(/^[\w.:@-]{1,64}$/),
     state: z.enum(taskStates),
     endedAt: whole.optional(),

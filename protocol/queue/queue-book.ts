@@ -134,7 +134,12 @@ export class QueueBook {
     const number = task.checkpoints.findLast((one) => one.isSuperseded !== true)?.number;
     const endAt = Math.min(timeoutAt(task), task.deadlineAt ?? Number.POSITIVE_INFINITY);
     return {
-      ...{ id, owner, fencing, progress, notes, addedAt },
+      id,
+      owner,
+      fencing,
+      progress,
+      notes,
+      addedAt,
       ...this.rows.readPayload(id, 'input'),
       leaseMs: this.settings.leaseMs,
       leftMs: Number.isFinite(endAt) ? Math.max(0, endAt - atMs) : undefined,

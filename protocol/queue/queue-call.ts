@@ -30,18 +30,27 @@ export interface QueueAnswer {
 
 /** The least role for each verb, beside a task's owner. */
 const leastRoles: Readonly<Record<QueueVerb, QueueRole>> = {
-  ...{ add: 'guest', keepers: 'guest' },
-  ...{
-    claim: 'agent',
-    renew: 'agent',
-    checkpoint: 'agent',
-    finish: 'agent',
-    fail: 'agent',
-    release: 'agent',
-  },
-  ...{ results: 'agent', show: 'agent', list: 'agent', stats: 'agent' },
-  ...{ configure: 'agent', schedule: 'agent', unschedule: 'agent' },
-  ...{ cancel: 'operator', retry: 'operator', rollback: 'operator', tell: 'operator', recover: 'operator' },
+  add: 'guest',
+  keepers: 'guest',
+
+  claim: 'agent',
+  renew: 'agent',
+  checkpoint: 'agent',
+  finish: 'agent',
+  fail: 'agent',
+  release: 'agent',
+  results: 'agent',
+  show: 'agent',
+  list: 'agent',
+  stats: 'agent',
+  configure: 'agent',
+  schedule: 'agent',
+  unschedule: 'agent',
+  cancel: 'operator',
+  retry: 'operator',
+  rollback: 'operator',
+  tell: 'operator',
+  recover: 'operator',
 };
 const ownersVerbs: readonly QueueVerb[] = ['results', 'show', 'list', 'cancel', 'retry', 'rollback', 'tell'];
 

@@ -128,9 +128,16 @@ function readTeamSaying(message: Envelope): WorkSaying | undefined {
 function readCall(call: EnvelopeOf<'cfp'>): Cfp {
   const { task, content, deadlineAt, criteria, skills = [], minConfidence = 0, budget } = call;
   return {
-    ...{ task: task as MessageId, content, skills, minConfidence, deadlineAt, leaseMs: plainLeaseMs },
+    task: task as MessageId,
+    content,
+    skills,
+    minConfidence,
+    deadlineAt,
+    leaseMs: plainLeaseMs,
     criteria: criteria === undefined ? { rule: 'quality' } : { rule: 'weighted', weights: criteria },
-    ...{ ceiling: toCeiling(budget), bidsMax: bidsPerCallMax, endsAt: deadlineAt + plainWorkMs },
+    ceiling: toCeiling(budget),
+    bidsMax: bidsPerCallMax,
+    endsAt: deadlineAt + plainWorkMs,
   };
 }
 
@@ -148,8 +155,15 @@ function readBid(bid: EnvelopeOf<'bid'>, called: readonly string[]): Bid {
 function readHandoff(handoff: EnvelopeOf<'handoff'>): Handoff {
   const { id, from, task, content, full = true, at, ttlMs } = handoff;
   return {
-    ...{ task: task as MessageId, handoff: id as MessageId, content, full, entries: [], path: [from as Did] },
-    ...{ fencing: 1, grant: nothing, answerBy: at + ttlMs },
+    task: task as MessageId,
+    handoff: id as MessageId,
+    content,
+    full,
+    entries: [],
+    path: [from as Did],
+    fencing: 1,
+    grant: nothing,
+    answerBy: at + ttlMs,
   };
 }
 

@@ -15,8 +15,17 @@ import { enterAgent, leaveAgent, noAgent } from './pulse.ts';
 
 /** Of this realm, so that what Node makes of bytes and texts is what the module calls so. */
 const lent = {
-  ...{ ArrayBuffer, Uint8Array, Buffer, TextEncoder, TextDecoder, URL, URLSearchParams },
-  ...{ atob, btoa, console, structuredClone },
+  ArrayBuffer,
+  Uint8Array,
+  Buffer,
+  TextEncoder,
+  TextDecoder,
+  URL,
+  URLSearchParams,
+  atob,
+  btoa,
+  console,
+  structuredClone,
 };
 
 /** When memory is collected is nobody's choice. */

@@ -64,8 +64,16 @@ export function readProgram(path: string): ReadProgram {
       absWorkingDir: folder,
       alias: { 'ampmesh/client': ownClient },
       outfile: join(folder, 'behaviour.js'),
-      ...{ bundle: true, platform: 'node', format: 'cjs', target: 'esnext', charset: 'utf8' },
-      ...{ sourcemap: 'external', metafile: true, write: false, logLevel: 'silent', define: ownAddress },
+      bundle: true,
+      platform: 'node',
+      format: 'cjs',
+      target: 'esnext',
+      charset: 'utf8',
+      sourcemap: 'external',
+      metafile: true,
+      write: false,
+      logLevel: 'silent',
+      define: ownAddress,
     });
   } catch (error) {
     return { ok: false, problem: `${path} cannot be loaded: ${describeFailure(error as BuildFailure)}` };

@@ -129,8 +129,14 @@ class ErrorsRun {
         const maker = form === 'single' ? 0 : first + (number % (agents - first));
         const inputs = stage === 0 ? [] : [before[i]!, before[this.#random.below(width)]!];
         parts.push({
-          ...{ number, maker, reviewers: this.#reviewersOf(maker), inputs: [...new Set(inputs)] },
-          ...{ revision: 0, isBegun: false, isWrong: false, isDone: false },
+          number,
+          maker,
+          reviewers: this.#reviewersOf(maker),
+          inputs: [...new Set(inputs)],
+          revision: 0,
+          isBegun: false,
+          isWrong: false,
+          isDone: false,
         });
       }
     }

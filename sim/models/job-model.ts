@@ -221,15 +221,15 @@ class JobRun {
     const from = this.#random.below(Math.max(1, agents - 1));
     const named = this.#crew.listSkilled(part.skill, from, bidders).filter((agent) => agent !== lead);
     const contract = new Contract({
-      ...{
-        crew: this.#crew,
-        part,
-        asker: lead,
-        bidders: named.length > 0 ? named : [0],
-        bidWindowMs,
-        bidThinkMs,
-      },
-      ...{ attempt, leaseMs, onResult: () => this.#finish(part.number) },
+      crew: this.#crew,
+      part,
+      asker: lead,
+      bidders: named.length > 0 ? named : [0],
+      bidWindowMs,
+      bidThinkMs,
+      attempt,
+      leaseMs,
+      onResult: () => this.#finish(part.number),
       onFailure: () => this.#callAgain(part, attempt),
     });
     this.#contracts.set(contract.thread, contract);

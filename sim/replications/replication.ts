@@ -77,7 +77,13 @@ export function judgeSamples(replication: Replication, samples: readonly Sample[
   const figures = replication.figures.map((figure) => judgeFigure(figure, samples));
   const { id, title, citation, mechanism, inputs, confirmed } = replication;
   return {
-    ...{ id, title, citation, mechanism, inputs, confirmed, caveat },
+    id,
+    title,
+    citation,
+    mechanism,
+    inputs,
+    confirmed,
+    caveat,
     seedCount: samples.length,
     figures,
     pass: figures.every(({ pass }) => pass),

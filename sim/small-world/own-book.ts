@@ -30,8 +30,17 @@ export function createOwnBook(world: SmallWorld, asker: number): OwnBook {
       const members = [{ agent: world.dids[agent]!, skills: [kind] }];
       const play = sealPlay(
         {
-          ...{ record: 'play', mesh: 'sim', asker: self, coalition: taskId(0xfffff, ++count), kind, members },
-          ...{ talk: 'direct', proposals: 'shared', score, cost: 0, at: world.nowMs },
+          record: 'play',
+          mesh: 'sim',
+          asker: self,
+          coalition: taskId(0xfffff, ++count),
+          kind,
+          members,
+          talk: 'direct',
+          proposals: 'shared',
+          score,
+          cost: 0,
+          at: world.nowMs,
         },
         keys,
       );

@@ -94,8 +94,16 @@ export class Team {
       thread: this.thread,
       make: (saved) =>
         createAsker({
-          ...{ self: world.dids[asker]!, mesh: 'sim', coalition: this.coalition, goal: 'the job' },
-          ...{ items: this.items, budget, sizeMax, leaseMs, itemMs, formingMs },
+          self: world.dids[asker]!,
+          mesh: 'sim',
+          coalition: this.coalition,
+          goal: 'the job',
+          items: this.items,
+          budget,
+          sizeMax,
+          leaseMs,
+          itemMs,
+          formingMs,
           endsAt: this.#endsAtMs,
           ...(init.depth === undefined ? {} : { depth: init.depth }),
           ...(saved === undefined ? {} : { saved }),
@@ -137,7 +145,9 @@ export class Team {
       thread: this.thread,
       make: (saved) =>
         createMember({
-          ...{ self: world.dids[agent]!, coalition: this.coalition, asker: world.dids[asker]! },
+          self: world.dids[agent]!,
+          coalition: this.coalition,
+          asker: world.dids[asker]!,
           ...(saved === undefined ? {} : { saved }),
         }),
       watch: (effect) => watch?.(agent, effect),

@@ -85,7 +85,13 @@ function simulate(nodeCount: number, options: DhtBenchOptions, texts: Texts): Re
   const settings = { ...dhtDefaults, ...options.settings };
   const buckets = createConceptKeys(vectors, settings.copyCount);
   const simulation = new DhtSimulation({
-    ...{ nodeCount, agentsPerNode, liarShare, replacedPerMinute, vectors, buckets, settings },
+    nodeCount,
+    agentsPerNode,
+    liarShare,
+    replacedPerMinute,
+    vectors,
+    buckets,
+    settings,
     ...texts,
     random,
   });

@@ -189,10 +189,18 @@ function makeCorpus(agentCount: number, dimensions: number, random: () => number
 function makeRecord(number: number, random: () => number): CapabilityRecord {
   const hash = (text: string) => new Uint8Array(createHash('sha256').update(text).digest());
   return capabilityForm.schema.parse({
-    ...{ record: 'capability', mesh: 'bench', agent: encodeDid(hash(`agent ${number}`)) },
-    ...{ node: encodeDid(hash(`node ${number % 100}`)), capability: 'main', seq: 1, text: 'x' },
+    record: 'capability',
+    mesh: 'bench',
+    agent: encodeDid(hash(`agent ${number}`)),
+    node: encodeDid(hash(`node ${number % 100}`)),
+    capability: 'main',
+    seq: 1,
+    text: 'x',
     tags: [`t${Math.floor(random() * 50)}`, `t${Math.floor(random() * 50)}`],
     cost: { amount: Math.floor(random() * 10), unit: 'EUR' },
-    ...{ audience: 'mesh', createdAt: 0, expiresAt: 1, sig: 'A'.repeat(86) },
+    audience: 'mesh',
+    createdAt: 0,
+    expiresAt: 1,
+    sig: 'A'.repeat(86),
   });
 }

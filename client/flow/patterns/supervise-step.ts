@@ -27,7 +27,9 @@ export function runSuperviseStep(run: StepRun, step: FlowStep<'supervise'>) {
       const part = `${task.part}.${round}`;
       const soFar = round === 0 ? {} : { results: Object.fromEntries(results) };
       const { value, from } = await giveTask(run, {
-        ...{ who, part, text: task.text },
+        who,
+        part,
+        text: task.text,
         given: { ...task.given, team: describeMembers(team), ...soFar },
         answer:
           round === 0

@@ -37,7 +37,14 @@ export async function keepStanding(
   const on = flow.on!;
   const calendar = new Intl.DateTimeFormat('sv', { timeZone: on.timezone });
   const standing: FlowStanding = structuredClone(store.standing) ?? {
-    ...{ round: 0, marks: {}, gaps: [], record: [], reports: [], news: [], newsCount: 0, untold: [] },
+    round: 0,
+    marks: {},
+    gaps: [],
+    record: [],
+    reports: [],
+    news: [],
+    newsCount: 0,
+    untold: [],
     today: beginDay(calendar.format(Date.now())),
     nextAt: on.every !== undefined || (flow.loop && !on.cron) ? Date.now() : findNextTime(on),
   };

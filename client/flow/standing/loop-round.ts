@@ -61,7 +61,9 @@ export async function runLoopRound(
     const seen = await allEnded(
       seats.map((sought, looker) =>
         giveTask(looking, {
-          ...{ ...sought, text, part: `${part}.${looker}` },
+          ...sought,
+          text,
+          part: `${part}.${looker}`,
           given: {
             ...given,
             actions,

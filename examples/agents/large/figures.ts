@@ -117,7 +117,15 @@ async function describeValues(asked: Asked): Promise<Column> {
   const sum = numberOf(row!.total);
   const statistics = {
     ...range,
-    ...{ column: column.name, count: n, missing: rows - n, sum, mean: sum / n, q1, median, q3, p95 },
+    column: column.name,
+    count: n,
+    missing: rows - n,
+    sum,
+    mean: sum / n,
+    q1,
+    median,
+    q3,
+    p95,
     sd: n < 2 ? null : numberOf(row!.sd),
     skewness: typeof row!.skew === 'number' && Number.isFinite(row!.skew) ? row!.skew : null,
   };

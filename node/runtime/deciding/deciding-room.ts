@@ -57,7 +57,12 @@ export class DecidingRoom {
     const { local, registry, attachments, envelopes } = whereabouts;
     this.#decisions = createDecisionDesk(
       {
-        ...{ core, local, spaces, speaker, consensus: this.consensus, approvals: this.approvals },
+        core,
+        local,
+        spaces,
+        speaker,
+        consensus: this.consensus,
+        approvals: this.approvals,
         locate: (agent) => registry.locate(agent),
         attached: () => registry.list(),
         openEnvelope(object, signers): Envelope | undefined {

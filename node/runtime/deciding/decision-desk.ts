@@ -75,13 +75,18 @@ export function createDecisionDesk(
   const { core, local, spaces, consensus, approvals, locate } = components;
   const store = createDecisionStore(core);
   const tally = createSimpleTally({
-    ...{ core, local, nodeOf, send },
+    core,
+    local,
+    nodeOf,
+    send,
     onCounted: (known, certificate) =>
       conclude(known, outcomeOf(known, certificate.outcome, certificate as JsonObject)),
   });
   const agreement = createCountAgreement(
     {
-      ...{ core, consensus, onLie },
+      core,
+      consensus,
+      onLie,
       onAgreed: (known, outcome, file) => conclude(known, outcomeOf(known, outcome, file as JsonObject)),
       onUndecided(known, level, file) {
         const outcome = { type: 'undecided', reason: 'no-agreement' } as const;

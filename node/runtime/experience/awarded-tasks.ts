@@ -85,10 +85,15 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
     }
     const { content = '' } = award;
     tasks.set(key, {
-      ...{ rater: award.from as Did, agent, task: award.task, fencing: award.fencing },
+      rater: award.from as Did,
+      agent,
+      task: award.task,
+      fencing: award.fencing,
       text: (typeof content === 'string' ? content : JSON.stringify(content)).slice(0, excerptLength),
-      ...{ deadlineAt: award.deadlineAt, openedAtMs: core.clock.nowMs() },
-      ...{ confidence: bids.get(key), answeredAtMs: undefined },
+      deadlineAt: award.deadlineAt,
+      openedAtMs: core.clock.nowMs(),
+      confidence: bids.get(key),
+      answeredAtMs: undefined,
     });
     bids.delete(key);
     if (!isSweeping) sweep();

@@ -47,7 +47,9 @@ export class ExperienceRoom implements EvidenceKeeper {
     if (this.#outcomes !== undefined) return this.#outcomes;
     const { core, vectors, whereabouts, spaces, capabilities } = this.#parts;
     this.#outcomes = createOutcomeDesk({
-      ...{ core, vectors, agents: whereabouts.local },
+      core,
+      vectors,
+      agents: whereabouts.local,
       capabilitiesOf: (agent) => capabilities.capabilitiesOf(agent),
       entriesOf: (space) => spaces.envelopes(space),
       onAnswered: (rater, agent, answer) => this.learning.answered(rater, agent, answer),
@@ -61,7 +63,11 @@ export class ExperienceRoom implements EvidenceKeeper {
     if (this.#learning !== undefined) return this.#learning;
     const { core, vectors, whereabouts, spaces, speaker, claims } = this.#parts;
     this.#learning = createLearningDesk({
-      ...{ core, vectors, speaker, claims, agents: whereabouts.local },
+      core,
+      vectors,
+      speaker,
+      claims,
+      agents: whereabouts.local,
       findOperator: () => findOperatorAgent(whereabouts),
       entriesOf: (space) => spaces.envelopes(space),
       onHeld: (id, isHeld) => this.evidence.noted('play', id, isHeld),

@@ -101,7 +101,9 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
   function context(): PlayContext {
     const { mesh, keys } = core;
     return {
-      ...{ mesh, keys, nowMs: core.clock.nowMs() },
+      mesh,
+      keys,
+      nowMs: core.clock.nowMs(),
       // As with outcomes: the right to sign counts when it was signed.
       checkAuthority: (record) =>
         findSigner(
@@ -157,8 +159,14 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
     if (!by.isHosted && !by.attachment.scopes.includes('records'))
       return core.countIgnored('playbook', 'no-scope');
     const draft: PlayDraft = {
-      ...{ record: 'play', mesh: core.mesh, asker, coalition: space, kind: kindOf(goal), ...seen },
-      ...{ cost: 0, at: core.clock.nowMs() },
+      record: 'play',
+      mesh: core.mesh,
+      asker,
+      coalition: space,
+      kind: kindOf(goal),
+      ...seen,
+      cost: 0,
+      at: core.clock.nowMs(),
       ...(by.isHosted ? {} : { key: by.attachment.sessionKey, attachment: by.attachment }),
     };
     const play = sealPlay(draft, core.keys);
@@ -293,7 +301,11 @@ export function createLearningDesk(components: LearningDeskComponents): Learning
 
   function behaviourOf(agent: Did): Mutable<ObservedConduct> {
     const known = behaviours.get(agent) ?? {
-      ...{ agent, ledCount: 0, doneBySkill: {}, rescuedCount: 0, settledCount: 0 },
+      agent,
+      ledCount: 0,
+      doneBySkill: {},
+      rescuedCount: 0,
+      settledCount: 0,
     };
     behaviours.delete(agent);
     behaviours.set(agent, known);

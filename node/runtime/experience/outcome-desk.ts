@@ -120,7 +120,9 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
   function context(): OutcomeContext {
     const { mesh, keys } = core;
     return {
-      ...{ mesh, keys, nowMs: core.clock.nowMs() },
+      mesh,
+      keys,
+      nowMs: core.clock.nowMs(),
       // An outcome is evidence for a month, its attachment lives a day: the right to sign counts when it was signed.
       checkAuthority: (record) =>
         findSigner(
@@ -198,7 +200,10 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
     for (const [agent, isGood] of standing) {
       const task = envelope.space;
       sign(rater, agent, {
-        ...{ task, score: isGood ? 1 : 0, text: view.goal, capability: undefined },
+        task,
+        score: isGood ? 1 : 0,
+        text: view.goal,
+        capability: undefined,
         confidence: claims.get(agent),
       });
     }
@@ -230,16 +235,14 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
     const { task, score, isSchemaBreach, text, confidence } = verdict;
     const capability = verdict.capability ?? chosenCapability(agent, text)?.capability ?? 'main';
     const draft: OutcomeDraft = {
-      ...{
-        record: 'outcome',
-        mesh: core.mesh,
-        rater,
-        agent,
-        capability,
-        task,
-        score,
-        at: core.clock.nowMs(),
-      },
+      record: 'outcome',
+      mesh: core.mesh,
+      rater,
+      agent,
+      capability,
+      task,
+      score,
+      at: core.clock.nowMs(),
       ...(isSchemaBreach === undefined ? {} : { isSchemaBreach }),
       ...(confidence === undefined ? {} : { confidence }),
       ...(by.isHosted ? {} : { key: by.attachment.sessionKey, attachment: by.attachment }),
@@ -352,7 +355,11 @@ export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDes
       const { mean, weight, raterCount } = book.reputationOf(agent, capability, nowMs);
       const brier = book.brierOf(agent, capability, nowMs);
       return {
-        ...{ agent, capability, reputationMean: mean, outcomeWeight: weight, raterCount },
+        agent,
+        capability,
+        reputationMean: mean,
+        outcomeWeight: weight,
+        raterCount,
         ...(brier.weight === 0 ? {} : { brierRaw: brier.raw, brierCalibrated: brier.calibrated }),
       };
     });

@@ -22,7 +22,8 @@ export function playOfTeam({ goal, members, items }: UnsignedOutcome): SeenPlay 
       agent,
       skills: done.filter((item) => item.agent === agent).map(({ skill }) => skill),
     })),
-    ...{ talk: 'direct', proposals: 'shared' },
+    talk: 'direct',
+    proposals: 'shared',
     score: items.length === 0 ? 0 : done.reduce((sum, item) => sum + (item.quality ?? 1), 0) / items.length,
   };
 }
@@ -30,7 +31,9 @@ export function playOfTeam({ goal, members, items }: UnsignedOutcome): SeenPlay 
 /** Of a job in the open; who wrote more claims than entries worked through the shared memory. */
 export function playOfJob(view: JobView, entries: readonly Envelope[], claimCount: number): SeenPlay {
   return {
-    ...{ goal: view.goal, members: membersOf(view), score: scoreOf(view) },
+    goal: view.goal,
+    members: membersOf(view),
+    score: scoreOf(view),
     talk: claimCount > entries.length ? 'shared-memory' : talkOf(entries),
     proposals: haveRivals(view) ? 'rival' : 'shared',
   };

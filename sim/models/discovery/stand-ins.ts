@@ -56,9 +56,16 @@ export function draftOf(
 ): CapabilityDraft {
   const { nowMs = fakeNowMs, ...rest } = fields;
   return {
-    ...{ record: 'capability', mesh: fakeMesh, agent: standInDid(agent), node: standInDid(0, 'node') },
-    ...{ capability: 'main', seq: 1, text, audience: 'mesh' },
-    ...{ createdAt: nowMs, expiresAt: nowMs + hourMs },
+    record: 'capability',
+    mesh: fakeMesh,
+    agent: standInDid(agent),
+    node: standInDid(0, 'node'),
+    capability: 'main',
+    seq: 1,
+    text,
+    audience: 'mesh',
+    createdAt: nowMs,
+    expiresAt: nowMs + hourMs,
     ...rest,
   };
 }

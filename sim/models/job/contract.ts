@@ -50,12 +50,21 @@ export class Contract {
     this.thread = `part-${part.number}-call-${init.attempt}`;
     const task = taskId(init.attempt, part.number);
     const cfp: Cfp = {
-      ...{ task, content: 'x'.repeat(part.bytes), skills: [part.skill], criteria: { rule: 'time' } },
-      ...{ ceiling: {}, minConfidence: 0, bidsMax: 64, deadlineAt: world.nowMs + bidWindowMs, leaseMs },
+      task,
+      content: 'x'.repeat(part.bytes),
+      skills: [part.skill],
+      criteria: { rule: 'time' },
+      ceiling: {},
+      minConfidence: 0,
+      bidsMax: 64,
+      deadlineAt: world.nowMs + bidWindowMs,
+      leaseMs,
       endsAt: world.nowMs + endsAfterMs,
     };
     this.#asker = new Desk<InitiatorInput, InitiatorEffect>({
-      ...{ world, agent: asker, thread: this.thread },
+      world,
+      agent: asker,
+      thread: this.thread,
       make: () => createInitiator({ keys }, { self: world.dids[asker]!, cfp }),
       act: (effect) => this.#actAsker(effect),
     });
@@ -63,7 +72,9 @@ export class Contract {
       this.#bidders.set(
         bidder,
         new Desk<ParticipantInput, ParticipantEffect>({
-          ...{ world, agent: bidder, thread: this.thread },
+          world,
+          agent: bidder,
+          thread: this.thread,
           make: () =>
             createParticipant({ keys }, { self: world.dids[bidder]!, initiator: world.dids[asker]!, task }),
           act: (effect) => this.#actBidder(bidder, effect),

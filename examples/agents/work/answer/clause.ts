@@ -88,7 +88,9 @@ function readClause(raw: Pieces, table: TableWords) {
   const implied = pieces.filter((one) => 'QND'.includes(one.tag) && 'aoh'.includes(one.sign?.tag ?? '-'));
   const nouns = pieces.filter((piece) => piece.tag === 'R').map((piece) => piece.text);
   return {
-    ...{ columns, pieces, said: raw },
+    columns,
+    pieces,
+    said: raw,
     letters: lettersOf(pieces),
     leftOut: placed
       .filter((piece) => piece.isLeftOut === true || piece.tag === 'u')

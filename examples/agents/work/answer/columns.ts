@@ -69,7 +69,10 @@ function nameColumn(written: Column) {
   const isOfEach = words.some((word) => word.plain === 'unit' || levelStems.has(word.stem));
   const isNumber = type === 'number' && !isNumbering && !isFlag;
   return {
-    ...{ column, unit, isFlag, isProduct },
+    column,
+    unit,
+    isFlag,
+    isProduct,
     /** No two rows have the same. */
     isKey,
     /** Numbers of orders, years, codes. */

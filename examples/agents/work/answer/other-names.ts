@@ -9,8 +9,16 @@ const regions = new Intl.DisplayNames('en', { type: 'region', fallback: 'none' }
 
 /** Where the likeliest place of a language is not the one that is named after it, and dialects that name a people. */
 const locales: Readonly<Record<string, string>> = {
-  ...{ en: 'GB', pt: 'PT', 'en-US': 'US', 'en-GB': 'GB', 'en-CA': 'CA', 'en-AU': 'AU', 'fr-CH': 'CH' },
-  ...{ 'de-AT': 'AT', 'es-MX': 'MX', 'pt-BR': 'BR' },
+  en: 'GB',
+  pt: 'PT',
+  'en-US': 'US',
+  'en-GB': 'GB',
+  'en-CA': 'CA',
+  'en-AU': 'AU',
+  'fr-CH': 'CH',
+  'de-AT': 'AT',
+  'es-MX': 'MX',
+  'pt-BR': 'BR',
 };
 
 let known: readonly (readonly string[])[] | undefined;

@@ -38,7 +38,9 @@ function lookUpWhole(query: Query, { rowCount }: Table): QueryOutcome | undefine
   if (query.conditions.length > 0 || query.group !== undefined || query.order !== undefined) return undefined;
   const known = measure?.whole?.statistics;
   const figures: Partial<Record<Aggregate, number | null>> = {
-    ...{ ...known, count: rowCount, deviation: known?.sd ?? null },
+    ...known,
+    count: rowCount,
+    deviation: known?.sd ?? null,
   };
   const value = figures[aggregate] ?? undefined;
   return value === undefined ? undefined : { aggregate, matched: rowCount, kind: 'figure', value };
@@ -174,13 +176,15 @@ function namePeriod(atMs: number, cell: string, period: AskedPeriod): string {
   const monday = new Date(atMs - ((date.getUTCDay() + 6) % 7) * 86_400_000);
   const [decade, year, month, day] = [3, 4, 7, 10].map((length) => text.slice(0, length));
   const names: Record<AskedPeriod, string> = {
-    ...{ decade: `${decade}0s`, year: year!, month: month!, day: day! },
+    decade: `${decade}0s`,
+    year: year!,
+    month: month!,
+    day: day!,
     quarter: `${text.slice(0, 4)} Q${Math.ceil((date.getUTCMonth() + 1) / 3)}`,
     week: `week of ${monday.toISOString().slice(0, 10)}`,
-    ...{
-      weekday: date.toLocaleString('en', { weekday: 'long', timeZone: 'UTC' }),
-      hour: `${text.slice(11, 13)}:00`,
-    },
+
+    weekday: date.toLocaleString('en', { weekday: 'long', timeZone: 'UTC' }),
+    hour: `${text.slice(11, 13)}:00`,
   };
   return names[period];
 }

@@ -108,9 +108,16 @@ function nameSome(entries: readonly Entry[], most: number): string {
 }
 
 const aggregateNames: Record<Aggregate, string> = {
-  ...{ sum: 'total', mean: 'average', median: 'median', min: 'smallest', max: 'largest', value: '' },
-  ...{ count: 'number of', distinct: 'number of different' },
-  ...{ deviation: 'standard deviation of', correlation: 'correlation of' },
+  sum: 'total',
+  mean: 'average',
+  median: 'median',
+  min: 'smallest',
+  max: 'largest',
+  value: '',
+  count: 'number of',
+  distinct: 'number of different',
+  deviation: 'standard deviation of',
+  correlation: 'correlation of',
 };
 
 /** "average price, for each cut where color is E (120 rows)". */

@@ -40,7 +40,9 @@ export function barsAskedFor(table: Table, intent: string): AskedBars | undefine
     value: measure === 'total' ? sum : sum / count,
   }));
   return {
-    ...{ category: category.name, column: column.name, measure },
+    category: category.name,
+    column: column.name,
+    measure,
     bars: bars.sort((a, b) => b.value - a.value),
   };
 }
