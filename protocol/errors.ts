@@ -4,7 +4,8 @@
  *
  * Ranges: 10xx messages, 11xx identity and signatures, 12xx the agents' socket, 13xx storage and delivery,
  * 14xx spaces, threads and jobs, 15xx configuration and command line, 16xx discovery, 17xx shared memory,
- * 18xx teams and decisions, 19xx the simulator.
+ * 18xx teams and decisions, 19xx the simulator, 20xx jobs and queues, 21xx models, 22xx doors, 23xx machines,
+ * 24xx meaning, 25xx the page, 26xx flows.
  */
 export const errorTable = {
   'AMP-1001': { name: 'not-json', todo: 'Send one UTF-8 JSON object per text message.' },
@@ -376,8 +377,8 @@ export const errorTable = {
   'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name a fallback.' },
   'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the tree; nothing of it was begun.' },
   'AMP-2601': { name: 'bad-flow', todo: 'Nothing was run; docs/flows.md lists all fields.' },
-  'AMP-2602': { name: 'step-failed', todo: '`ampmesh flow show` has each step with its reason.' },
-  'AMP-2603': { name: 'against-the-rules', todo: '`ampmesh flow rules` shows the rules of the mesh.' },
+  'AMP-2602': { name: 'step-failed', todo: 'See each step with its reason: `ampmesh flow show`.' },
+  'AMP-2603': { name: 'against-the-rules', todo: 'See the rules of the mesh: `ampmesh flow rules`.' },
   'AMP-2604': {
     name: 'no-plan',
     todo: 'Say the goal in other words, ask for less, or write the flow yourself.',

@@ -56,7 +56,7 @@ export type StoreValue = string | Uint8Array;
 export type StoredRow = {
   readonly key: string;
   readonly value: StoreValue;
-}
+};
 
 /** A small durable key-value store with ordered keys (by UTF-8 bytes) in named buckets. */
 export interface Store {

@@ -10,7 +10,15 @@ import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts'
 import { QueueLink } from '../../client/queue/index.ts';
 import { buildCommand } from '../build-command.ts';
 import { openBullmq, type QueueLoad } from './queue-bullmq.ts';
-import { atLeast, atMost, type BenchGoal, type BenchReport, describeMachine, median, skippedGoal } from './report.ts';
+import {
+  atLeast,
+  atMost,
+  type BenchGoal,
+  type BenchReport,
+  describeMachine,
+  median,
+  skippedGoal,
+} from './report.ts';
 import { type NodeProcess, spawnNode } from './spawn-node.ts';
 
 const nodeCount = 5;
@@ -108,14 +116,16 @@ async function measureOrder(agents: readonly Agent[]): Promise<readonly BenchGoa
   const [counted, urgent] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
   const begun: unknown[] = [];
   // Workers begin at different moments, as they do outside a benchmark.
-  const workers = await Promise.all(queues.map(async (queue, at) => {
-    await sleep((at * taskMs) / workerCount);
-    return queue.serve(({ value }) => {
-      if (value === 'urgent') urgent.resolve(performance.now());
-      if (begun.push(value) === countedTasks) counted.resolve();
-      return sleep(taskMs);
-    });
-  }));
+  const workers = await Promise.all(
+    queues.map(async (queue, at) => {
+      await sleep((at * taskMs) / workerCount);
+      return queue.serve(({ value }) => {
+        if (value === 'urgent') urgent.resolve(performance.now());
+        if (begun.push(value) === countedTasks) counted.resolve();
+        return sleep(taskMs);
+      });
+    }),
+  );
   await counted.promise;
   const shares = backlogs.map((_, asker) => begun.filter((one) => one === asker).length);
   const addedAtMs = performance.now();
@@ -124,6 +134,10 @@ async function measureOrder(agents: readonly Agent[]): Promise<readonly BenchGoa
   await Promise.all(workers.map((worker) => worker.stop()));
   return [
     atMost('wait of an urgent task added last, in lengths of a task', waitedMs / taskMs, 1),
-    atMost('largest share of equal askers against the smallest', Math.max(...shares) / Math.min(...shares), 1.1),
+    atMost(
+      'largest share of equal askers against the smallest',
+      Math.max(...shares) / Math.min(...shares),
+      1.1,
+    ),
   ];
 }

@@ -52,8 +52,7 @@ export function createSealer({ key, name, welcome, keep }: SealerInit): Sealer {
     const head = { amp: '1', id, mesh: node.mesh, name, at, ttlMs: saying.ttlMs ?? ttlDefaultMs };
     const said = key === undefined ? { ...saying, id } : { ...saying, ...head, from: key.did };
     const { message, whole } = await pack(said as JsonObject, node);
-    if (key === undefined)
-      return { id, message: message as Draft, whole: whole as Draft };
+    if (key === undefined) return { id, message: message as Draft, whole: whole as Draft };
     const sig = toBase64Url(await key.sign(utf8(`amp/1/envelope\n${toCanonicalJson(message)}`)));
     return {
       id,

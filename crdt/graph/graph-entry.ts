@@ -71,7 +71,7 @@ export type EntityBody = {
   readonly state?: 'active' | 'waiting' | 'settled';
   /** When it was first said, ms; counts as at most the frame's time. Kept when an epoch is compacted. */
   readonly at?: number;
-}
+};
 
 export type RelationBody = {
   readonly kind: RelationKind;
@@ -79,7 +79,7 @@ export type RelationBody = {
   readonly from: string;
   readonly to: string;
   readonly at?: number;
-}
+};
 
 export type AttestationBody = {
   /** Id of the entity. */
@@ -91,7 +91,7 @@ export type AttestationBody = {
   /** Digest of the content attested: a later change of the entity does not inherit it. See `contentDigest`. */
   readonly content?: string;
   readonly at?: number;
-}
+};
 
 export interface RetractionBody {
   readonly reason?: string;
@@ -105,14 +105,14 @@ export type ResolutionBody = {
   readonly keep: string;
   readonly reason?: string;
   readonly at?: number;
-}
+};
 
 /** A claim of another author, repeated. */
 export type QuoteBody = {
   /** Id of the entity. */
   readonly target: string;
   readonly body: EntityBody;
-}
+};
 
 const texts = {
   text: 8_192,
@@ -159,9 +159,7 @@ function findWrongEntityField(body: Fields): string | undefined {
 
 export function readEntity(value: EntryValue | undefined): EntityBody | undefined {
   const body = fieldsOf(value);
-  return body !== undefined && findWrongEntityField(body) === undefined
-    ? (body as EntityBody)
-    : undefined;
+  return body !== undefined && findWrongEntityField(body) === undefined ? (body as EntityBody) : undefined;
 }
 
 export function readRelation(value: EntryValue | undefined): RelationBody | undefined {

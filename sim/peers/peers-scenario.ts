@@ -52,7 +52,7 @@ export type PeersScenario = {
   readonly mustHappen?: readonly string[];
   /** Every peer decodes its own bytes. */
   readonly wire?: boolean;
-}
+};
 
 const rate = optional(number(0, 1_000));
 

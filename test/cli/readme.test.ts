@@ -33,6 +33,7 @@ const firstMinutes: Readonly<Record<string, Expected>> = {
   'npx ampmesh discover': { says: /Draw SVG charts/ },
   'npx ampmesh decisions ask': { says: /^no \(by ballot\)$/m },
   'npx ampmesh graph query': { says: /^none$/m },
+  'npx ampmesh open': { says: /^http:.*#code=\S+$/m },
   'npx ampmesh status': { says: /^onlineAgentCount +[1-9]/m },
   'npx ampmesh events -f': { says: /attaches to/, staysUp: true },
 };

@@ -158,7 +158,8 @@ export class KeeperDesk implements TimerOwner {
     const { group } = this.machine;
     if (group?.leader === undefined) return;
     const dueAtMs = this.#relay.gatherUntilMs;
-    if (dueAtMs > atMs) return this.#core.timers.apply('keepers', { type: 'set-timer', timer: 'gather', dueAtMs }, this);
+    if (dueAtMs > atMs)
+      return this.#core.timers.apply('keepers', { type: 'set-timer', timer: 'gather', dueAtMs }, this);
     for (const lines of packLines(this.#relay.drain(group, atMs))) {
       const packet = { word: { kind: 'calls' }, lines } as const;
       if (group.leader === this.#core.self) this.hear(group.leader, packet);

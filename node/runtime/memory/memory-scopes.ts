@@ -44,7 +44,7 @@ export function changeScopes(
   if (members.closed === true) return refuse('AMP-1405', 'The space is closed.', 'space');
   if (!areScopes(scopes))
     return refuse('AMP-1005', 'Scopes name, by DID or "*", the blocks to "write" and to "read".', 'scopes');
-  const earlier = keep ? findEarlierCopy(replica, members.policy, scopes as Stated | undefined) : [];
+  const earlier = keep ? findEarlierRights(replica, members.policy, scopes as Stated | undefined) : [];
   if (earlier.length > earlierScopesMax || JSON.stringify(earlier).length > earlierTextMax)
     return refuse(
       'AMP-1707',
@@ -73,7 +73,7 @@ function withScopes(
 }
 
 /** The rights that something written still needs, once `next` is in force: those of before, and the present ones. */
-export function findEarlierCopy(
+export function findEarlierRights(
   replica: Pick<Replica, 'entries' | 'heads'>,
   policy: unknown,
   next: Stated | undefined,

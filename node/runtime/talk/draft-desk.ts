@@ -54,8 +54,7 @@ export class DraftDesk {
     const draft = this.#complete(agent, given);
     const invited = isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
     if (invited?.ok === false) return invited;
-    const members =
-      invited === undefined ? {} : { members: invited.value as Record<string, unknown> };
+    const members = invited === undefined ? {} : { members: invited.value as Record<string, unknown> };
     try {
       const said = this.#withDigest(
         agent,
