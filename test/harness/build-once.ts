@@ -5,7 +5,8 @@ import { buildCommand, copyAssets } from '../../cli/build-command.ts';
 
 export async function setup(): Promise<() => void> {
   const folder = resolve(`.scratch/built-${process.pid}`);
-  process.env.AMPMESH_TEST_COMMAND = await buildCommand(folder);
+  await buildCommand(folder);
+  process.env.AMPMESH_TEST_COMMAND = `${folder}/dist/cli/ampmesh.js`;
   copyAssets(folder);
   cpSync('protocol/schema', `${folder}/protocol/schema`, { recursive: true });
   return () => rmSync(folder, { recursive: true });
