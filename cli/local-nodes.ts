@@ -92,20 +92,42 @@ export interface NodeAccess {
   readonly name: string;
   /** Where the operator's key is, when the node runs on this machine. */
   readonly keyFile?: string;
+  /** The nodes of this mesh's name when it was found. Only with these may another node stand in for it. */
+  readonly foundAmong?: readonly MeshMark[] | undefined;
 }
 
-/** A node of this machine is found again when it comes back on another port. */
+type MeshMark = Pick<LocalNode, 'mesh' | 'folder' | 'isFirst'>;
+
+/** Meshes of two projects may have one name; each then has a first node of its own. */
+function isOneMesh(nodes: readonly MeshMark[]): boolean {
+  return (
+    new Set(nodes.map(({ mesh }) => mesh)).size === 1 &&
+    new Set(nodes.filter((one) => one.isFirst).map((one) => one.folder)).size <= 1
+  );
+}
+
+/** A node of this machine is found again on another port. While it is gone, another of its mesh may stand in. */
 export function relocateNode(node: NodeAccess): NodeAccess {
-  const { agentUrl, httpUrl } = listLocalNodes().find(({ tokenFile }) => tokenFile === node.keyFile) ?? node;
-  return { ...node, agentUrl, httpUrl };
+  const running = listLocalNodes();
+  const same = running.find(({ tokenFile }) => tokenFile === node.keyFile);
+  if (same !== undefined) return { ...node, agentUrl: same.agentUrl, httpUrl: same.httpUrl };
+  const { foundAmong = [] } = node;
+  const others = running.filter(({ mesh }) => mesh === foundAmong[0]?.mesh);
+  const other = others.find((one) => existsSync(one.agentTokenFile ?? one.tokenFile));
+  if (other === undefined || !isOneMesh([...foundAmong, ...others])) return node;
+  return { ...accessOf(other, 'agent', undefined), foundAmong };
 }
 
-/** For an agent that runs for long: looked up at each attempt to connect. */
-export function followAddress(node: NodeAccess) {
+/** For an agent that runs for long: looked up at each attempt to connect. It stays with a node while that runs. */
+export function followAddress(first: NodeAccess) {
+  let node = first;
   return {
-    token: node.token,
     get url() {
-      return relocateNode(node).agentUrl;
+      node = relocateNode(node);
+      return node.agentUrl;
+    },
+    get token() {
+      return node.token;
     },
   };
 }
@@ -133,7 +155,7 @@ export function findNodes(
   environment: NodeJS.ProcessEnv = process.env,
 ): readonly NodeAccess[] {
   const named = choice.node ?? environment.AMPMESH_NODE;
-  if (named?.includes('://') !== true) waitForFirstNode();
+  if (named?.includes('://') !== true) waitForStartingNode(named);
   const running = listLocalNodes();
   const token =
     choice.token ??
@@ -144,7 +166,12 @@ export function findNodes(
     if (running.length === 0) throw new AmpError('AMP-1503', 'No node runs on this machine.');
     const own = nodesOfProject(running, process.cwd());
     if (choice.json !== true) note(`Node ${describe(own[0]!)}`);
-    return own.map((node) => accessOf(node, speaker, token));
+    const mayMove = speaker === 'agent' && token === undefined;
+    // Without their links, which are secrets.
+    const foundAmong = running
+      .filter(({ mesh }) => mesh === own[0]!.mesh)
+      .map(({ link: _, ...mark }) => mark);
+    return own.map((node) => ({ ...accessOf(node, speaker, token), ...(mayMove ? { foundAmong } : {}) }));
   }
   const all = named.split(',').map((one) => one.trim());
   const up = all.filter((one) => one.includes('://') || running.some(({ name }) => name === one));
@@ -163,9 +190,6 @@ export function nodesOfProject(running: readonly LocalNode[], here: string): rea
   const fail = (what: string): never => {
     throw new AmpError('AMP-1503', `${what} Choose one with --node: ${running.map(describe).join('; ')}.`);
   };
-  const isOneMesh = (nodes: readonly LocalNode[]) =>
-    new Set(nodes.map(({ mesh }) => mesh)).size === 1 &&
-    new Set(nodes.filter((one) => one.isFirst).map((one) => one.folder)).size <= 1;
   const near = running.filter((node) => node.folder === here);
   if (near.length > 0) {
     const named = [...new Set([...near, ...running])].filter(({ mesh }) => mesh === near[0]!.mesh);
@@ -180,8 +204,11 @@ export function nodesOfProject(running: readonly LocalNode[], here: string): rea
     : fail('Nodes of several projects run, and none was started in this folder.');
 }
 
-function waitForFirstNode(): void {
-  const mustWait = () => listStarting().some(isAlive) && listLocalNodes().length === 0;
+/** While any node starts, it may be the one that is meant: unless one of that name, or of this folder, runs already. */
+function waitForStartingNode(named: string | undefined): void {
+  const names = named?.split(',').map((one) => one.trim());
+  const isMeant = (node: LocalNode) => names?.includes(node.name) ?? node.folder === process.cwd();
+  const mustWait = () => listStarting().some(isAlive) && !listLocalNodes().some(isMeant);
   if (mustWait()) note('A node is starting; waiting for it.');
   while (mustWait()) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
 }

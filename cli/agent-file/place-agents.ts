@@ -18,7 +18,8 @@ export async function placeAgents(
 ): Promise<readonly NodeAccess[]> {
   if (needs === undefined) return nodes;
   const lacks = await Promise.all(nodes.map((node) => findLack(node, needs)));
-  const fitting = nodes.filter((_, at) => lacks[at] === undefined);
+  // No other node may stand in for these: it might lack what is needed.
+  const fitting = nodes.filter((_, at) => lacks[at] === undefined).map(({ foundAmong: _, ...node }) => node);
   if (fitting.length === 0)
     throw new AmpError('AMP-2104', `No node has what ${name} needs. ${lacks.join(' ')}`);
   return fitting;

@@ -61,9 +61,6 @@ async function runInit(flags: InitFlags): Promise<void> {
   if (existsSync(file))
     throw new AmpError('AMP-1502', `${file} is there already: remove it, or choose another --dir.`, { file });
   const announce = (flags.address ?? '127.0.0.1').split(',').map((host) => toMultiaddr(host.trim(), port));
-  const everywhere = announce.map(
-    (one) => `${one.startsWith('/ip6/') ? '/ip6/::' : '/ip4/0.0.0.0'}/tcp/${port}`,
-  );
   const data = join(folder, '.ampmesh', flags.name);
   const did = createIdentity(data);
   const swarmKey = flags.closed === true ? randomBytes(32).toString('hex') : undefined;
@@ -71,7 +68,7 @@ async function runInit(flags: InitFlags): Promise<void> {
     name: flags.name,
     mesh: flags.mesh,
     data,
-    ...(flags.address === undefined ? { listen: announce } : { listen: [...new Set(everywhere)], announce }),
+    ...(flags.address === undefined ? { listen: announce } : { listen: listenFor(announce, port), announce }),
     ...(swarmKey === undefined ? {} : { swarmKey }),
     // Tokens that are made at this node are good in the whole mesh.
     operators: [did],
@@ -107,6 +104,14 @@ async function runInit(flags: InitFlags): Promise<void> {
       ? ['', `Loopback only: give --address ${others[0]?.address} so that other machines can reach it.`]
       : []),
   );
+}
+
+/** Loopback listens on loopback alone. Any other address may be a router's, so its whole family is listened on. */
+function listenFor(announce: readonly string[], port: number): readonly string[] {
+  const everywhere = (one: string) => `${one.startsWith('/ip6/') ? '/ip6/::' : '/ip4/0.0.0.0'}/tcp/${port}`;
+  const all = announce.map((one) => one.replace(/^\/dns\/localhost\//i, '/ip4/127.0.0.1/'));
+  const open = all.filter((one) => !/^\/(ip4\/127\.|ip6\/[0:]+:0*1\/)/.test(one)).map(everywhere);
+  return [...new Set([...open, ...all.filter((one) => !open.includes(everywhere(one)))])];
 }
 
 function toMultiaddr(host: string, port: number): string {

@@ -44,6 +44,7 @@ interface Asked {
 
 /** Rows of a table for people; `--json` lists all. */
 const shownMax = 200;
+const progressMs = 5_000;
 
 export function addQueueCommand(program: Command): void {
   const parent = program
@@ -190,11 +191,17 @@ async function listDone(asked: Asked): Promise<{ ids: string[]; lack?: string }>
     Array.fromAsync(queue.list(state), ({ id, seq, firstSeq }) => ({ id, order: firstSeq ?? seq }));
   const hasAny = async (state: QueuedState) =>
     (await queue.list(state)[Symbol.asyncIterator]().next()).done !== true;
+  let toldAtMs = 0;
   while (
     flags.wait === true &&
     ((await hasAny('waiting')) || (await hasAny('working')) || (await hasAny('waiting')))
-  )
+  ) {
+    if (Date.now() - toldAtMs > progressMs) {
+      toldAtMs = Date.now();
+      await noteProgress(queue);
+    }
     await sleep(1_000);
+  }
   const missing: string[] = [];
   for (const state of ['waiting', 'working', 'dead'] as const) {
     const { length } = await list(state);
@@ -205,6 +212,16 @@ async function listDone(asked: Asked): Promise<{ ids: string[]; lack?: string }>
   const lack = `Not all results: ${done.length} done, ${missing.join(', ')}. --wait waits for open ones; "queue retry ${queue.name} --dead" resends dead ones.`;
   const ids = done.sort((a, b) => a.order - b.order).map(({ id }) => id);
   return missing.length === 0 ? { ids } : { ids, lack };
+}
+
+/** A guest is not told the counts. */
+async function noteProgress(queue: Queue): Promise<void> {
+  const stats = await queue.stats().catch((error: AmpError) => {
+    if (error.code !== 'AMP-1212') throw error;
+  });
+  if (stats === undefined) return note('Waiting for open tasks.');
+  const { done, working, waiting, dead, workers } = stats;
+  note(`${done} done, ${working} working, ${waiting} waiting, ${dead} dead; workers: ${workers}.`);
 }
 
 /** When nothing was found: a mistyped name is no empty queue. A guest is not told which there are. */

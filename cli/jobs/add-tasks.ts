@@ -67,7 +67,8 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     }
     const batches: string[][] = [];
     const uploads = bulkhead(uploadedAtOnce, withFilesAtOnce);
-    let toldAtMs = Date.now();
+    const beganAtMs = Date.now();
+    let toldAtMs = beganAtMs;
     while (tasks.length > 0) {
       if (Date.now() - toldAtMs > progressMs && flags.json !== true) {
         toldAtMs = Date.now();
@@ -89,6 +90,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     }
     if (flags.wait === true)
       note(`Added ${texts.length}; waiting for workers. They stay in the queue if you stop here.`);
+    else if (toldAtMs !== beganAtMs) note(`Added ${texts.length} of ${texts.length}.`);
     for (const ids of batches)
       for (const [at, ended] of (await Promise.allSettled(ids.map((one) => queue.result(one)))).entries()) {
         if (ended.status === 'fulfilled') printResult({ id: ids[at]!, result: ended.value }, flags);

@@ -1,7 +1,7 @@
 /** Tasks and jobs for people. */
 import type { TaskPayload } from '../../protocol/queue/requests.ts';
 import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
-import { json, print, table } from '../screen.ts';
+import { json, note, print, table } from '../screen.ts';
 import { type PersonFlags, showSpan } from './as-person.ts';
 
 /** In the machine's time zone. */
@@ -16,6 +16,11 @@ export function describeTaskState({ state, isDegraded, lease, dueAt, reason }: T
   return reason === undefined ? state : `${state}: ${reason}`;
 }
 
+/** A terminal wraps a long reason. In a pipe a task stays one line, with the reason's beginning and end. */
+function shortenState(state: string): string {
+  return process.stdout.isTTY ? state : state.replace(/^(.{30}).{2,}(.{30})$/su, '$1…$2');
+}
+
 export function printTasks(tasks: readonly TaskRecord[], flags: PersonFlags): void {
   if (flags.json === true) for (const task of tasks) print(json(task));
   else if (tasks.length === 0) print('none');
@@ -23,10 +28,12 @@ export function printTasks(tasks: readonly TaskRecord[], flags: PersonFlags): vo
     const rows = tasks.map((task) => [
       task.id,
       showMoment(task.addedAt),
-      describeTaskState(task),
+      shortenState(describeTaskState(task)),
       task.label ?? '',
     ]);
     print(table(['id', 'added', 'state', 'what'], rows));
+    if (tasks.map(describeTaskState).some((state) => shortenState(state) !== state))
+      note('Long reasons are shortened; "show" and --json give them whole.');
   }
 }
 

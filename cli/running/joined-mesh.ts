@@ -43,6 +43,11 @@ export interface SettledNode extends ResolvedSettings {
 export function readJoinArgument(given: string): JoinFacts {
   const isFile = given === '-' || (!given.startsWith('ampmesh:') && existsSync(given));
   const text = isFile ? readSavedText(given) : given;
+  if (isFile && text.trim() === '')
+    throw new AmpError(
+      'AMP-1504',
+      `${given === '-' ? 'Standard input' : `The file ${given}`} is empty: "ampmesh link" prints a link while its node runs.`,
+    );
   return readJoinLink(/ampmesh:join#[\w-]*/.exec(text)?.[0] ?? given);
 }
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { findNodes, publishLocalNode } from '../../cli/local-nodes.ts';
+import { findNodes, followAddress, publishLocalNode } from '../../cli/local-nodes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-local-'));
 const tokenFile = join(folder, 'token');
@@ -54,4 +54,26 @@ test('of two nodes with one name the older is taken, and both are named', () => 
   expect(findNodes({ node: 'twin' }, 'operator', {})).toMatchObject([{ httpUrl: 'http://127.0.0.1:7711' }]);
   expect(write.mock.calls.join()).toMatch(/2 nodes here are called "twin".*:7711.*:7712/);
   write.mockRestore();
+});
+
+test('an agent goes to a node that started after it, unless its own was named or the other is of another project', () => {
+  const start = (name: string, isFirst: boolean, project = name) => {
+    writeFileSync(join(folder, name), `token of ${name}`);
+    return publishLocalNode({
+      ...{ name, isFirst, pid: process.pid, mesh: 'moving', startedAtMs: 0, folder: project },
+      ...{ agentUrl: name, httpUrl: name, tokenFile: join(folder, name) },
+    });
+  };
+  const stopOwn = start('own', true, process.cwd());
+  const follow = (node?: string) => followAddress(findNodes({ node, json: true }, 'agent', {})[0]!);
+  const [free, named] = [follow(), follow('own')];
+  stopOwn();
+  const stopForeign = start('foreign', true);
+  expect(free.url).toBe('own');
+  stopForeign();
+  start('later', false);
+  expect({ ...free }).toEqual({ url: 'later', token: 'token of later' });
+  expect(named.url).toBe('own');
+  start('own', true, process.cwd());
+  expect(free.url).toBe('later');
 });
