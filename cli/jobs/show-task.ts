@@ -18,7 +18,7 @@ export function describeTaskState({ state, isDegraded, lease, dueAt, reason }: T
 
 /** A terminal wraps a long reason. In a pipe a task stays one line, with the reason's beginning and end. */
 function shortenState(state: string): string {
-  return process.stdout.isTTY ? state : state.replace(/^(.{30}).{2,}(.{30})$/su, '$1…$2');
+  return process.stdout.isTTY ? state : state.replace(/^(.{35}).{2,}(.{30})$/su, '$1…$2');
 }
 
 export function printTasks(tasks: readonly TaskRecord[], flags: PersonFlags): void {
