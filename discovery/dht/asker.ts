@@ -8,7 +8,6 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { CompactMap } from '../../protocol/compact-map.ts';
 import { capabilityKey } from '../capability-record.ts';
 import { compareQuantized } from '../embed/index.ts';
-import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import {
   type IndexMessageOf,
   type OpenedEntry,
@@ -17,7 +16,6 @@ import {
 } from '../index-messages.ts';
 import { embedLayers, embedRecord } from '../layered-vector.ts';
 import { passesFilter, queryDefaults, type SearchQuery, skillsOf } from '../query.ts';
-import type { VectorSource } from '../vector-source.ts';
 import type { FindClosest } from './announcer.ts';
 import { estimateCost, planAsking } from './ask-budget.ts';
 import {
@@ -30,27 +28,10 @@ import {
   similarityMinOf,
   sortCandidates,
 } from './ask-state.ts';
-import { type BucketKeys, domainMark } from './bucket-keys.ts';
-import type { DhtSettings } from './dht-settings.ts';
-import { chooseProbes, concludeAsk, type OwnLoads } from './live-candidates.ts';
+import type { AskerComponents, DhtAskerEffect } from './asker-types.ts';
+import { domainMark } from './bucket-keys.ts';
+import { chooseProbes, concludeAsk } from './live-candidates.ts';
 import { writeQueryVector } from './query-vector.ts';
-
-export interface AskerComponents extends OwnLoads {
-  readonly settings: DhtSettings;
-  readonly vectors: VectorSource;
-  readonly buckets: BucketKeys;
-  keyOf(bucket: string): Uint8Array;
-  nextRequest(): string;
-  /** What this node itself holds of a bucket, and which agents are attached to it. */
-  ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[];
-  readonly self: NodeId;
-  /** All other nodes, and the bucket of their own records, in a mesh that is small enough to ask them all. */
-  everybody(skillCount: number): { readonly bucket: string; readonly nodes: readonly NodeId[] } | undefined;
-  /** Whether this node turns away records of the bucket. */
-  isFullHere(bucket: string): boolean;
-}
-
-export type DhtAskerEffect = FindClosest | SendIndexMessage | DhtFound;
 
 export class Asker {
   readonly #components: AskerComponents;

@@ -4,7 +4,8 @@ import type { Did } from '../../protocol/brand.ts';
 import { createStandInKeys, fakeMesh, fakeNowMs, standInDid } from '../../test/discovery/fakes.ts';
 import { ConfidenceCalibration } from './calibration.ts';
 import { decodeOutcome, type OutcomeDraft, outcomeAgeMaxMs, sealOutcome } from './outcome-record.ts';
-import { StandingBook, type StandingInput, standingDefaults, trustTimer } from './standing-book.ts';
+import { StandingBook, type StandingInput, trustTimer } from './standing-book.ts';
+import { standingDefaults } from './standing-settings.ts';
 import { computeTrust } from './trust.ts';
 
 const keys = createStandInKeys();
