@@ -37,7 +37,10 @@ const linkRequest = z.object({
 });
 const makeSecret = () => randomBytes(32).toString('base64url');
 
-export function createPageSessions(store: Store, node: string) {
+export function createPageSessions(
+  store: Store,
+  node: string,
+): Record<'recognise' | 'makeLink' | 'enter' | 'leave', RequestHandler> {
   // Nodes of one machine share the browser's cookies.
   const cookie = `ampmesh-${node.slice(-12)}`;
   const links = new Map<string, Visitor & { readonly untilMs: number }>();
@@ -136,7 +139,7 @@ export function createPageSessions(store: Store, node: string) {
       }
       response.json({});
     },
-  } satisfies Record<string, RequestHandler>;
+  };
 }
 
 export function defaultPersonName(access: Access): string {

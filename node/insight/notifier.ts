@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { printableLine } from '../../protocol/printable.ts';
 
-interface Notice {
+export interface Notice {
   readonly id: string;
   readonly kind: string;
   /** The name of the person; none for whoever may approve. */

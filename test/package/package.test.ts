@@ -31,7 +31,7 @@ function run(command: string, args: readonly string[], cwd = home): Promise<stri
 beforeAll(async () => {
   const copy = join(folder, 'copy');
   const isOurs = (path: string) =>
-    !/^(node_modules|dist|coverage|\.git|\.ampmesh|ampmesh-out)$/.test(basename(path));
+    !/^(node_modules|dist|coverage|\.git|\.scratch|\.ampmesh|ampmesh-out)$/.test(basename(path));
   cpSync(root, copy, { recursive: true, filter: isOurs });
   symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
   await run('npm', ['pack', '--offline', '--pack-destination', folder], copy);

@@ -46,11 +46,11 @@ afterAll(() => world?.stop(), 20_000);
 describe('a resource', () => {
   test('goes to whoever it is worth most, its lease ends, and nobody is left out', async () => {
     const [ann, bob, cid] = agents;
-    const end = stewardResource(cid, { resource: 'gpu', units: 1, leaseMs: 600 });
+    const end = stewardResource(cid, { resource: 'gpu', units: 1, leaseMs: 1_500 });
     const ask = (agent: Agent, utility: number) =>
       requestResource(agent, cid.did, { resource: 'gpu', utility, waitMs: 8_000 });
-    const first = await ask(ann, 1);
     const dan = await world.attach(world.nodes[0]!, 'dan');
+    const first = await ask(ann, 1);
     const order: string[] = [];
     const waiting = [
       ask(bob, 5).then((held) => {
