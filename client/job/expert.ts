@@ -31,8 +31,8 @@ export function runExpert(
 ): () => void {
   const experts: readonly Expert[] = 'judge' in expert ? [expert] : expert;
   const jobs = new Map<string, () => void>();
-  /** When each ask was heard last, integer Unix ms; forgotten after `repeatedMs`. */
-  const heardAsks = new Map<string, number>();
+  /** When each ask was heard last, integer Unix ms; forgotten after `repeatedMs`, or when its team forms. */
+  const heardAsks = new Map<string, { readonly atMs: number; readonly ask: string }>();
   const note = init.onNote ?? (() => undefined);
   const calls = createCalls(init);
   const kept = keepOpenJobs(agent, init.store);
@@ -56,10 +56,10 @@ export function runExpert(
     const files = (message.attachments ?? []).map((file) => file.sha256);
     const key = JSON.stringify([message.from, message.query, files, message.context ?? {}, message.thread]);
     const nowMs = Date.now();
-    for (const [known, atMs] of heardAsks) if (nowMs - atMs > repeatedMs) heardAsks.delete(known);
-    const isKnown = heardAsks.has(key);
-    heardAsks.set(key, nowMs);
-    return isKnown;
+    for (const [known, { atMs }] of heardAsks) if (nowMs - atMs > repeatedMs) heardAsks.delete(known);
+    const first = heardAsks.get(key);
+    heardAsks.set(key, { atMs: nowMs, ask: first?.ask ?? message.thread ?? message.id });
+    return first !== undefined;
   }
 
   async function hear(message: DeliveredOf<'broadcast'>): Promise<void> {
@@ -114,6 +114,8 @@ export function runExpert(
     const id = message.space!;
     // An asker of an equal job reads along: it is not asked for its trade.
     if (jobs.has(id) || message.reader === true) return;
+    // The offer is used up: the same words after a quick job need one of their own.
+    for (const [key, { ask }] of heardAsks) if (ask === message.thread) heardAsks.delete(key);
     const provides = judged.get(message.thread ?? '') ?? [];
     kept.keep(id, provides);
     enter(followSpace(agent, id), provides, digestOf(message));

@@ -6,6 +6,7 @@ import { connectSpace, type Expert, type JobResult, runExpert, type Space } from
 import { teams } from '../../examples/agents/catalog.ts';
 import type { MeshEvent } from '../../node/runtime/core/events.ts';
 import type { Did } from '../../protocol/brand.ts';
+import { leaseMs } from '../../protocol/job/coordination.ts';
 import { coordinate } from '../../protocol/job/roles.ts';
 import { until } from '../harness/nodes.ts';
 import { startMesh, type TestMesh } from './mesh.ts';
@@ -29,7 +30,8 @@ function coordinatorsOf({ view, names }: JobResult): string[] {
 }
 
 test('of fifteen agents three form the team by meaning, and the guide coordinates although its offer was the lowest', async () => {
-  const result = await mesh.ask(intent, [], { deadlineMs: 15_000 });
+  // For a moment two may hold the lease: the job stays open until that has settled.
+  const result = await mesh.ask(intent, [], { deadlineMs: 20_000, quietMs: leaseMs + 1_000 });
   expect(result.end).toBe('complete');
   const offers = new Map(result.offers.map((offer) => [offer.name, offer.confidence]));
   expect([...offers.keys()].sort()).toEqual(['flights', 'guide', 'hotels']);

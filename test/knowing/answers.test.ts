@@ -159,6 +159,13 @@ test.concurrent('a worker that knows no spaces gets the known claims with its ta
   expect(composeAnswer(await ask(ann, 'How much honey did the bees give?')).text).toContain('40 jars');
 }, 90_000);
 
+test('the same words right after a quick job get an offer again', async () => {
+  for (let n = 0; n < 3; n++)
+    expect((await ask(bob, 'Which sailing boats race today?', { firstOfferMs: 10_000 })).end).toBe(
+      'complete',
+    );
+}, 60_000);
+
 const run = (...words: string[]) => runCommand(mesh.nodes[0]!, ...words);
 
 test.concurrent('at the command line: remembered with its source, rated bad, and then another agent is taken', async () => {
