@@ -24,10 +24,8 @@ export function createBuiltinVectors({
     dimensions: embedder.dimensions,
     embed(text) {
       const vector = known.get(text) ?? embedder.embed(text);
-      // The oldest half goes at once: simple, and rare.
-      if (known.size >= textsMax)
-        for (const old of [...known.keys()].slice(0, textsMax / 2)) known.delete(old);
       known.set(text, vector);
+      if (known.size > textsMax) known.delete(known.keys().next().value!);
       return vector;
     },
     quantize(vector) {

@@ -48,6 +48,16 @@ describe('the memory of records', () => {
     expect(openBeacon(text, { ...context, mesh: 'other' })).toMatchObject({ ok: false });
   });
 
+  it('keeps records for minutes, not for days', () => {
+    const memo = new RecordMemo();
+    memo.sweep(nowMs);
+    openBeacon(beaconText(1), { mesh: 'm', nowMs, keys, memo });
+    memo.sweep(nowMs + 60_000);
+    expect(memo.size).toBe(1);
+    memo.sweep(nowMs + 600_000);
+    expect(memo.size).toBe(0);
+  });
+
   it('forgets the oldest, and remembers no record that was refused', () => {
     const memo = new RecordMemo({ recordsMax: 2 });
     const context = { mesh: 'm', nowMs, keys, memo };

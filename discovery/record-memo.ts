@@ -11,6 +11,8 @@ import type { SealedBytes } from './sealed.ts';
 
 /** Records of one kind remembered, oldest first out: a few MiB. Judgement. */
 const recordsMaxDefault = 4_096;
+/** A record comes again within seconds, or is replaced by a newer one. Judgement. */
+const keptMs = 300_000;
 
 export interface RecordMemoInit {
   /** Of each kind. @default 4,096 */
@@ -25,6 +27,7 @@ export class RecordMemo {
   /** Bodies as remembered above, and who was proved to have signed them. */
   readonly #signers = new WeakMap<object, Did>();
   readonly #init: RecordMemoInit;
+  #emptiedAtMs = 0;
 
   constructor(init: RecordMemoInit = {}) {
     this.#init = init;
@@ -44,6 +47,13 @@ export class RecordMemo {
     const { recordsMax = recordsMaxDefault, recordsMaxOf } = this.#init;
     if (known.size > (recordsMaxOf?.[domain] ?? recordsMax)) known.delete(known.keys().next().value!);
     return kept;
+  }
+
+  /** Starts anew every few minutes; otherwise outdated records would pile up for days. */
+  sweep(nowMs: number): void {
+    if (Math.abs(nowMs - this.#emptiedAtMs) < keptMs) return;
+    this.#emptiedAtMs = nowMs;
+    this.#byText.clear();
   }
 
   isSignedBy(body: object, signer: Did): boolean {

@@ -54,7 +54,8 @@ export function createVocabulary(concepts: readonly LexiconConcept[]): Vocabular
       if (known !== undefined) return known;
       if (cache.size >= cachedWordsMax) cache.clear();
       const meaning = resolve(word, tables);
-      cache.set(word, meaning);
+      // Numbers and ids seldom come twice, and there is no end of them.
+      if (!/\d/.test(word)) cache.set(word, meaning);
       return meaning;
     },
   };

@@ -200,6 +200,7 @@ export class MeshPeer implements TimerOwner {
     tokens.sweep();
     whereabouts.attachments.sweep(() => spaces.desk.companions());
     core.replay.sweep();
+    core.decoding.records.sweep(core.clock.nowMs());
     const dueAtMs = core.clock.nowMs() + sweepMs;
     core.timers.apply('peer', { type: 'set-timer', timer: 'sweep', dueAtMs }, this);
   }

@@ -60,7 +60,7 @@ export class RecentDeliveries {
     const recent = this.#find(mail) ?? this.#add(mail);
     if (recent.level === undefined) this.#levelCount += 1;
     recent.level = level;
-    if (this.#levelCount > levelsMax * 1.1) this.#dropLevels();
+    if (this.#levelCount > levelsMax * 1.01) this.#dropLevels();
   }
 
   /** Delivered, perhaps not worked off yet. */
