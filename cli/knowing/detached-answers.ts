@@ -71,19 +71,19 @@ function orderAgain(earlier: RecalledResult, files: AskInit['files'] = []) {
 
 export async function fetchRemembering(agent: Agent, jobs: Jobs, id: string): Promise<RecalledResult> {
   const result = await jobs.result(id);
-  const notRemembered = await keepFetched(agent, result).catch(onProblem);
+  const notRemembered = await keepFetched(agent, jobs, result).catch(onProblem);
   return notRemembered === undefined ? result : { ...result, notRemembered };
 }
 
 /** Only the first time: an answer that was rated bad since does not come back by being fetched. */
-async function keepFetched(agent: Agent, result: RecalledResult): Promise<string | undefined> {
+async function keepFetched(agent: Agent, jobs: Jobs, result: RecalledResult): Promise<string | undefined> {
   const own = openOwnMemory();
   const text = own.answers.load(bucket, result.id);
   if (text === undefined) return undefined;
   const { asked, ...begun }: Begun = JSON.parse(text);
   own.answers.save(bucket, result.id, null);
-  // The key that asked stays with the carrier: a bad rating forgets the answer, and teaches the mesh nothing.
-  await noteAsked(agent, await createAgentKey(), { ...asked, onProblem }, result);
+  const key = (await jobs.askerKey(result.id)) ?? (await createAgentKey());
+  await noteAsked(agent, key, { ...asked, onProblem }, result);
   if (result.remembered !== undefined) return undefined;
   return keepAnswer(agent, { ...asked, ...own }, { ...begun, result });
 }

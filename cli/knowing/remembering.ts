@@ -53,7 +53,8 @@ export async function noteAsked(
     asked: { query: result.remembered?.question ?? init.query, files: init.files ?? [] },
   };
   try {
-    const text = answers.load(bucket, id) ?? JSON.stringify(asked);
+    // A remembered answer is rated as the job that worked it out.
+    const text = answers.load(bucket, result.remembered?.job ?? id) ?? JSON.stringify(asked);
     for (const name of [id, 'last']) answers.save(bucket, name, text);
   } catch (problem) {
     init.onProblem?.(`cannot keep the job for \`ampmesh rate\`: ${String(problem)}`);

@@ -56,7 +56,8 @@ export function carryJobs(carrier: Agent, init: CarryJobsInit): QueueWorker {
       if (task.value.answer !== undefined)
         return storeJobResult(conclude(task, restoreJobResult(task.value.answer), before));
       try {
-        return storeJobResult(conclude(task, await carry(task, init, teller), before));
+        const result = conclude(task, await carry(task, init, teller), before);
+        return { ...storeJobResult(result), askerKey: task.state?.key };
       } catch (error) {
         teller.say(carrier.name, errorTextOf(error));
         const isTeamAway = before !== undefined && error instanceof AmpError && error.code === 'AMP-1406';

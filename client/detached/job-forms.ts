@@ -37,6 +37,8 @@ export interface StoredJobResult extends Omit<JobResult, 'names' | 'view' | 'con
   /** Ids of the view's contributions. */
   readonly contributions: readonly string[];
   readonly deliverable: string | undefined;
+  /** The key that was made to ask this one team. Only its holder can rate their work. */
+  readonly askerKey?: string | undefined;
 }
 
 export function storeJobResult({
@@ -58,6 +60,7 @@ export function storeJobResult({
 
 export function restoreJobResult({
   format,
+  askerKey: _askerKey,
   names,
   view,
   contributions,

@@ -2,7 +2,7 @@
 import type { KeeperCounts } from '../../protocol/keepers/redundancy.ts';
 import { jobsQueue, taskStates } from '../../protocol/queue/requests.ts';
 import type { KeeperShown, TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
-import type { Agent } from '../connection/index.ts';
+import { type Agent, type AgentKey, readAgentKey } from '../connection/index.ts';
 import type { AskInit, JobResult } from '../job/index.ts';
 import { type AddTaskInit, openQueue, type Queue, type QueueInit, QueueLink } from '../queue/index.ts';
 import {
@@ -36,6 +36,8 @@ export interface Jobs extends Pick<Queue, 'show' | 'cancel' | 'retry' | 'rollbac
   follow(id: string, onLine: (line: JobLine) => void, init?: Stoppable): Promise<TaskShown>;
   /** Wait for it. @throws AmpError AMP-2003 when the job is dead or cancelled, AMP-2002 when there is none. */
   result(id: string, init?: Stoppable): Promise<JobResult>;
+  /** Connect with it to call `rateAnswer`. A job that called no team has none. Waits and throws as `result`. */
+  askerKey(id: string): Promise<AgentKey | undefined>;
 }
 
 const followMs = 500;
@@ -45,7 +47,7 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
   const queue = openQueue<JobOrder, StoredJobResult>(agent, jobsQueue, init);
   const { show, cancel, retry, rollback } = queue;
   return {
-    show,
+    show: async (id) => hideAskerKey(await show(id)),
     cancel,
     retry,
     rollback,
@@ -75,9 +77,20 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
           if (missed >= 0) onLine(line);
           told = Math.max(told, line.number);
         }
-        if (job.endedAt !== undefined) return job;
+        if (job.endedAt !== undefined) return hideAskerKey(job);
       }
     },
     result: async (id, waiting) => restoreJobResult(await queue.result(id, waiting)),
+    async askerKey(id) {
+      const { askerKey } = await queue.result(id);
+      return askerKey === undefined ? undefined : readAgentKey(askerKey);
+    },
   };
+}
+
+/** What is shown gets printed and passed on. */
+function hideAskerKey(job: TaskShown): TaskShown {
+  if (job.result?.value == null) return job;
+  const { askerKey: _askerKey, ...value } = job.result.value as StoredJobResult;
+  return { ...job, result: { ...job.result, value } };
 }

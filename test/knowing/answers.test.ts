@@ -1,7 +1,9 @@
 /** Remembered answers and learned choices, through a real node. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { memberWay } from '../../cli/doors/members/member-way.ts';
+import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import { judgeTrial } from '../../cli/knowing/trial.ts';
 import {
   type Agent,
@@ -190,4 +192,39 @@ test('a trial gives both agents the same job, and no verdict on few cases', asyn
   const judge = (first: number, second: number) =>
     judgeTrial([...Array(first).fill([1, 0]), ...Array(second).fill([0, 1])]).better;
   expect([judge(0, 5), judge(0, 6), judge(7, 13), judge(15, 5)]).toEqual([undefined, 1, undefined, 0]);
+}, 90_000);
+
+test('the rating of a detached job counts against its agent, and the key for that is not shown', async () => {
+  const potter = await startExpert('potter', 'Fires clay pots in a kiln');
+  onTestFinished(carryJobsAt(mesh.nodes[0]!));
+  const query = 'How hot is a kiln for clay pots?';
+  const id = /jobs result (\S+)/.exec((await run('ask', query, '--detach')).text)![1]!;
+  for (const words of [
+    ['result', id, '--out', join(mesh.folder, 'pots')],
+    ['show', id],
+  ]) {
+    const { text } = await run('jobs', ...words, '--json');
+    expect(text).toContain('potter knows');
+    expect(text).not.toContain('askerKey');
+  }
+  const expected = async () => {
+    const { items } = await ann.query('experience', query, { agents: [potter.did] });
+    return (items[0] as { expectation: { mean: number } }).expectation.mean;
+  };
+  await expect.poll(expected).toBeGreaterThan(0.5);
+  await run('rate', 'bad');
+  await expect.poll(expected).toBeLessThan(0.5);
+}, 90_000);
+
+test('a script that is edited while it serves is asked anew', async () => {
+  const script = join(mesh.folder, 'smith.sh');
+  writeFileSync(script, 'echo iron');
+  const kind = (await memberWay.open({ can: ['Forges horseshoes'] }, ['/bin/sh', script]))!;
+  const agent = await mesh.attach(0, 'smith', kind.capabilities);
+  stops.push(kind.serve({ agent, store: createMemoryStore(), folder: mesh.folder, note() {}, warn() {} }));
+  const own = { answers: createMemoryStore() };
+  const answer = async () => composeAnswer(await ask(ann, 'What are horseshoes forged of?', own)).text;
+  expect(await answer()).toContain('iron');
+  writeFileSync(script, 'echo steel');
+  await expect.poll(answer, { timeout: 20_000, interval: 300 }).toContain('steel');
 }, 90_000);

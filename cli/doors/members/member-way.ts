@@ -4,6 +4,7 @@ import { fitMin } from '../../../client/work/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { AgentWay } from '../../agent-file/agent-kind.ts';
 import { kindOfMember, type OutsideWorker } from './member-kind.ts';
+import { followScript } from './script-version.ts';
 
 interface MemberFlags {
   readonly can?: readonly string[];
@@ -53,7 +54,8 @@ Programs that you have, as members (docs/members.md):
     if (flags.can?.some((text) => text.trim() === '') ?? flags.a2a === undefined)
       throw new AmpError('AMP-1502', 'Say what it can do: --can "Counts the words of a text".');
     const worker = await openWorker(flags, command);
-    return kindOfMember(worker, flags.can ?? worker.can ?? [], threshold);
+    const kind = kindOfMember(worker, flags.can ?? worker.can ?? [], threshold);
+    return command.length === 0 ? kind : followScript(kind, command);
   },
 };
 
