@@ -158,6 +158,7 @@ export {
   type Remembered,
   rateAnswer,
   runBeliefRounds,
+  type SimilarAnswer,
 } from './knowing/index.ts';
 export {
   type Attestation,

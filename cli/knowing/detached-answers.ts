@@ -9,10 +9,8 @@ import {
   type RecalledResult,
   recallAnswer,
 } from '../../client/knowing/index.ts';
-import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 import { note } from '../screen.ts';
-import { openAnswerFiles } from './answer-files.ts';
-import { describeRemembered, noteAsked } from './remembering.ts';
+import { describeRemembered, noteAsked, openOwnAnswers } from './remembering.ts';
 
 /** What was so when a job began. */
 interface Begun {
@@ -30,8 +28,7 @@ function onProblem(problem: unknown): undefined {
 
 function openOwnMemory() {
   return {
-    answers: openAnswerFiles(),
-    synonyms: openSynonyms(),
+    ...openOwnAnswers(),
     onProblem,
     onNote: (line: string) => note(`The asker ${line}`),
   };

@@ -8,8 +8,12 @@ import {
   type RatedJob,
   type RecalledResult,
   type RecallInit,
+  type Remembered,
+  type SimilarAnswer,
 } from '../../client/index.ts';
 import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
+import { createTableSimilarity } from '../../node/adapters/embedders/open-words.ts';
+import { note } from '../screen.ts';
 import { openAnswerFiles } from './answer-files.ts';
 
 export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared'>;
@@ -24,14 +28,25 @@ export interface AskedJob {
 
 const bucket = 'asked-1';
 
+/** Of a similar question's answer; `--same-as` gives the whole. */
+const shown = { linesMax: 12, charsMax: 1_200 } as const;
+
+/** The person's answers, and how they are found. */
+export function openOwnAnswers() {
+  return {
+    answers: openAnswerFiles(),
+    synonyms: openSynonyms(),
+    similarity: createTableSimilarity(),
+    onSimilar: (similar: SimilarAnswer) => note(...describeSimilar(similar)),
+  };
+}
+
 export async function askRemembering(agent: Agent, key: AgentKey, init: RecallInit): Promise<JobResult> {
-  const answers = openAnswerFiles();
   const result = await askOrRecall(agent, {
     ...init,
-    answers,
-    synonyms: openSynonyms(),
+    ...openOwnAnswers(),
     sharerName: (process.env.USER ?? process.env.USERNAME)?.slice(0, 64),
-    onNote: (note) => init.onProblem?.(note),
+    onNote: (line) => init.onProblem?.(line),
   });
   await noteAsked(agent, key, init, result);
   return result;
@@ -69,7 +84,23 @@ export function findAsked(job = 'last'): AskedJob | undefined {
 /** Source, age and who verified it; or why the memory was of no use. */
 export function describeRemembered({ id, remembered, notRemembered }: RecalledResult): readonly string[] {
   if (remembered === undefined) return notRemembered === undefined ? [] : [`Memory: ${notRemembered}.`];
-  const { question, at, verifiedBy, restsOn, sharedBy, sharerName, madeBy = [] } = remembered;
+  const lines = describeSource('Remembered from', { job: id, ...remembered });
+  return [...lines.slice(0, -1), `${lines.at(-1)} --fresh works it out anew.`];
+}
+
+function describeSimilar(similar: SimilarAnswer): readonly string[] {
+  const answer = similar.answer.trim();
+  const lines = answer.slice(0, shown.charsMax).toWellFormed().split('\n', shown.linesMax);
+  return [
+    ...describeSource('A similar question was answered in', similar),
+    ...[...lines, ...(lines.join('\n') === answer ? [] : ['…'])].map((line) => `  > ${line}`),
+    `Yours differs in ${similar.difference}, so it is worked out anew. If it asks the same, add --same-as with the earlier words.`,
+    '',
+  ];
+}
+
+function describeSource(opening: string, source: Remembered): readonly string[] {
+  const { job, question, at, verifiedBy, restsOn, sharedBy, sharerName, madeBy = [] } = source;
   const seconds = Math.max(0, Math.round((Date.now() - at) / 1_000));
   const age =
     seconds < 120
@@ -78,13 +109,13 @@ export function describeRemembered({ id, remembered, notRemembered }: RecalledRe
         ? `${Math.round(seconds / 60)} min`
         : `${Math.round(seconds / 3_600)} h`;
   return [
-    `Remembered from ${sharedBy === undefined ? 'your' : 'the'} job ${remembered.job ?? id} of ${age} ago: "${question.slice(0, 200)}"`,
+    `${opening} ${sharedBy === undefined ? 'your' : 'the'} job ${job} of ${age} ago: "${question.slice(0, 200)}"`,
     ...(sharedBy === undefined
       ? []
       : [
           `Shared by ${sharerName ?? 'somebody'}${madeBy.length > 0 ? ` and made by ${madeBy.join(', ')}` : ''}, by the word of ${sharedBy}.`,
         ]),
     ...restsOn.map((one) => `Its team was given as known: "${one.text}"`),
-    `Verified by ${verifiedBy.join(', ') || 'nobody'}. --fresh works it out anew.`,
+    `Verified by ${verifiedBy.join(', ') || 'nobody'}.`,
   ];
 }

@@ -3,7 +3,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import { type AskInit, ask, type JobResult } from '../job/index.ts';
 import { openMemory } from '../memory/index.ts';
-import { findEarlier, listSameOwn, type RecallInit } from './find-earlier.ts';
+import { findEarlier, listSameOwn, type RecallInit, type SimilarAnswer } from './find-earlier.ts';
 import {
   forgetOwn,
   type KeptAnswer,
@@ -13,8 +13,8 @@ import {
   topicOfAsk,
 } from './kept-answers.ts';
 import { findKnown, type GivenClaim } from './known-claims.ts';
-import { describeFleeting, isAboutAsker } from './lasting.ts';
 import { listMakers, type Maker } from './makers.ts';
+import { describeFleeting, describeMomentOrDeed, isAboutAsker } from './question/index.ts';
 import { recordJob } from './record-job.ts';
 
 export interface RecalledResult extends JobResult {
@@ -22,6 +22,8 @@ export interface RecalledResult extends JobResult {
   readonly remembered?: Remembered;
   /** Why an earlier answer was not taken, or why this one is not kept. */
   readonly notRemembered?: string;
+  /** What `onSimilar` was told. */
+  readonly similar?: SimilarAnswer;
 }
 
 /** What the memory says before a job begins. */
@@ -29,6 +31,7 @@ export interface Recalled {
   /** The answer, when no job is needed. */
   readonly earlier?: RecalledResult;
   readonly doubt?: string | undefined;
+  readonly similar?: SimilarAnswer | undefined;
   readonly restsOn: readonly GivenClaim[];
   /** What the job gets beside the request. */
   readonly given: Pick<AskInit, 'context'>;
@@ -38,20 +41,27 @@ export interface Recalled {
 export async function askOrRecall(agent: Agent, init: RecallInit): Promise<RecalledResult> {
   if (init.isShared === true && init.isPrivate === true)
     throw new AmpError('AMP-2402', 'A private ask cannot be shared.');
-  const { earlier, doubt, restsOn, given } = await recallAnswer(agent, init);
+  const { earlier, doubt, similar, restsOn, given } = await recallAnswer(agent, init);
   if (earlier !== undefined) return earlier;
   const result = await workOut(agent, { ...init, ...given }, given.context === undefined ? [] : restsOn);
   const unkept = await keepAnswer(agent, init, { result, restsOn, at: Date.now() }).catch(tellTo(init));
   const notRemembered = unkept ?? doubt;
-  return notRemembered === undefined ? result : { ...result, notRemembered };
+  return { ...result, ...(notRemembered && { notRemembered }), ...(similar && { similar }) };
 }
 
 export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Recalled> {
   const startedAtMs = Date.now();
   const memory = openMemory(agent, init.memory ?? 'commons');
-  const mayRecall = init.isFresh !== true && init.only === undefined && fleetingOf(init) === undefined;
-  const found = mayRecall ? await findEarlier(agent, memory, init).catch(tellTo(init)) : undefined;
-  if (typeof found === 'object') {
+  const mayRecall =
+    init.isFresh !== true &&
+    init.only === undefined &&
+    describeMomentOrDeed(init.query, Boolean(init.files?.length)) === undefined;
+  const {
+    kept: found,
+    doubt,
+    similar,
+  } = (mayRecall ? await findEarlier(agent, memory, init).catch(tellTo(init)) : undefined) ?? {};
+  if (found !== undefined) {
     if (init.isShared === true && found.entity === undefined)
       await save(agent, init, found).catch(tellTo(init));
     const {
@@ -65,12 +75,18 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
       given: {},
     };
   }
-  if (found !== undefined) init.onNote?.(`asks anew; ${found}`);
+  if (similar !== undefined && init.onSimilar !== undefined) init.onSimilar(similar);
+  else if (doubt !== undefined) init.onNote?.(`asks anew; ${doubt}`);
   const restsOn = (await findKnown(memory, init.query).catch(tellTo(init))) ?? [];
   // The context goes to all who hear the question, so nothing of a closed space is put there.
   const known = (init.memory ?? 'commons') === 'commons' ? restsOn : [];
   for (const one of known) init.onNote?.(`gives the team as known (${one.status}): ${one.text}`);
-  return { doubt: found, restsOn, given: known.length === 0 ? {} : { context: { known, ...init.context } } };
+  return {
+    doubt,
+    similar,
+    restsOn,
+    given: known.length === 0 ? {} : { context: { known, ...init.context } },
+  };
 }
 
 async function workOut(agent: Agent, init: RecallInit, known: readonly GivenClaim[]): Promise<JobResult> {
@@ -108,7 +124,7 @@ export async function keepAnswer(
     if (at > done.at) return 'a later answer is kept';
     forgetOwn(init.answers!, topic, question);
   }
-  const flaw = fleetingOf(init) ?? describeFlaw(result);
+  const flaw = describeFleeting(init.query, Boolean(init.files?.length)) ?? describeFlaw(result);
   if (flaw !== undefined) {
     if (init.isShared === true)
       init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));
@@ -150,10 +166,6 @@ async function save(agent: Agent, init: RecallInit, kept: KeptAnswer): Promise<v
   const entity = await shareAnswer(memory, topic, { ...kept, sharerName: init.sharerName });
   if (init.answers !== undefined) saveOwn(init.answers, topic, { ...kept, entity });
   init.onNote?.(`shared the answer in ${memory.space}`);
-}
-
-function fleetingOf({ query, files = [] }: RecallInit): string | undefined {
-  return describeFleeting(query, files.length > 0);
 }
 
 function tellTo(init: RecallInit): (problem: unknown) => undefined {

@@ -1,4 +1,7 @@
 /** Find an earlier answer to the same question, and see whether it still holds. */
+
+import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/index.ts';
+import { composeAnswer } from '../answer/index.ts';
 import type { Agent } from '../connection/index.ts';
 import type { AskInit } from '../job/index.ts';
 import type { Memory } from '../memory/index.ts';
@@ -8,22 +11,46 @@ import {
   type KeptAnswer,
   listOwnQuestions,
   loadOwn,
+  type Remembered,
   topicOfAsk,
 } from './kept-answers.ts';
 import { describeChange, findKnown } from './known-claims.ts';
-import { isAboutAsker } from './lasting.ts';
 import { describeEdit } from './makers.ts';
-import { matchQuestions, readQuestion } from './same-question.ts';
-import { listBases, type Synonyms } from './same-word.ts';
-import { describeSimilar } from './similar-question.ts';
+import {
+  createMatcher,
+  isAboutAsker,
+  listBases,
+  listSimilar,
+  rewordedCharsMax,
+  type Synonyms,
+} from './question/index.ts';
+
+/** The answer to a question that may be the same. It still holds; the asker decides whether it fits. */
+export interface SimilarAnswer extends Remembered {
+  readonly job: string;
+  readonly answer: string;
+  /** What keeps the two questions apart: their words without a counterpart, or what else differs. */
+  readonly difference: string;
+}
+
+/** An answer to give, or why none is given. */
+interface Earlier {
+  readonly kept?: KeptAnswer;
+  readonly doubt?: string;
+  readonly similar?: SimilarAnswer;
+}
 
 export interface RecallInit extends AskInit {
   /** Where this asker's own answers are kept; give each person a store of their own. @default nowhere */
   readonly answers?: AnswerStore;
   /** The space whose claims and shared answers are looked at. @default 'commons' */
   readonly memory?: string;
-  /** Which words may stand for each other: `openSynonyms()` of `ampmesh/node`. @default a few listed ones */
+  /** Which words may stand for each other: `openSynonyms()` of `ampmesh/node`. @default the common ones */
   readonly synonyms?: Synonyms;
+  /** Finds a similar earlier question: `createWordSimilarity()` of `ampmesh/node`. @default by shared words */
+  readonly similarity?: TextSimilarity;
+  /** Called before the job begins. */
+  readonly onSimilar?: (similar: SimilarAnswer) => void;
   /** Work it out anew. */
   readonly isFresh?: boolean;
   /** Write question and answer into that memory, for all who read it. */
@@ -36,55 +63,67 @@ export interface RecallInit extends AskInit {
   readonly onNote?: (note: string) => void;
 }
 
+/** Earlier questions that are compared word by word, which takes a millisecond or more each: those with most words in common. */
+const comparedMax = 24;
 /** Attached files are searched for two synonyms up to this size in all. */
 const searchedBytesMax = 8 * 2 ** 20;
 
-/** The asker's own answer before anybody else's, and of those the latest. A text says why it is not taken. */
-export async function findEarlier(
-  agent: Agent,
-  memory: Memory,
-  init: RecallInit,
-): Promise<KeptAnswer | string | undefined> {
+/** The asker's own answer before anybody else's, and of those the latest. */
+export async function findEarlier(agent: Agent, memory: Memory, init: RecallInit): Promise<Earlier> {
   const topic = topicOfAsk(agent, init);
   const fromMs = Math.max(0, Math.ceil(Date.now() - (init.ageMsMax ?? 24 * 3_600_000)));
-  const asked = readQuestion(init.query, Boolean(init.files?.length));
-  const match = (question: string) => matchQuestions(readQuestion(question), asked, init.synonyms);
+  const match = matcherOf(init);
   const own = listSameOwn(topic, init);
   const shared = await findShared(memory, topic, init.query, fromMs);
   const others = isAboutAsker(init.query) ? [] : shared.filter(({ question }) => !isAboutAsker(question));
-  const kept = [own, others.filter(({ question }) => match(question))]
+  const doubtOf = async (kept: KeptAnswer) =>
+    kept.entity !== undefined && !shared.some((one) => one.entity === kept.entity)
+      ? 'it was retracted or disputed'
+      : findDoubt(agent, memory, init, kept);
+  const kept = [own, others.filter(({ question }) => match(question).difference === undefined)]
     .flatMap((some) => some.toSorted((a, b) => b.at - a.at))
     .find(({ at }) => at >= fromMs);
-  if (kept === undefined) {
-    if (own.length > 0) return 'the earlier answer is too old';
-    const { answers } = init;
-    const questions = others.map(({ question }) => question);
-    const isKept = (one: string) =>
-      questions.includes(one) || ((answers && loadOwn(answers, topic, one))?.at ?? -1) >= fromMs;
-    return describeSimilar(
-      init.query,
-      [...(answers ? listOwnQuestions(answers, topic) : []), ...questions],
-      isKept,
-    );
+  if (kept !== undefined) {
+    const doubt = (await findTwoThings(agent, init, match(kept.question).exchanged)) ?? (await doubtOf(kept));
+    return doubt === undefined ? { kept } : { doubt: `the earlier answer is not taken: ${doubt}` };
   }
-  const isWithdrawn = kept.entity !== undefined && !shared.some((one) => one.entity === kept.entity);
-  const doubt = isWithdrawn
-    ? 'it was retracted or disputed'
-    : ((await findTwoThings(agent, init, match(kept.question) ?? [])) ??
-      (await findDoubt(agent, memory, init, kept)));
-  return doubt === undefined ? kept : `the earlier answer is not taken: ${doubt}`;
+  if (own.length > 0) return { doubt: 'the earlier answer is too old' };
+  const { answers } = init;
+  const questions = [
+    ...(answers ? listOwnQuestions(answers, topic) : []),
+    ...others.map((one) => one.question),
+  ];
+  const near = listSimilar(init.query, questions, init.similarity)
+    .slice(0, comparedMax)
+    .map((text) => (answers && loadOwn(answers, topic, text)) ?? others.find((one) => one.question === text))
+    .find((one) => one !== undefined && one.at >= fromMs);
+  if (near === undefined || (await doubtOf(near)) !== undefined) return {};
+  return offerSimilar(near, match(near.question).difference!);
+}
+
+function offerSimilar({ result, makers: _makers, ...source }: KeptAnswer, difference: string): Earlier {
+  return {
+    similar: { ...source, job: result.id, answer: composeAnswer(result).text, difference },
+    doubt: `an earlier question differs in ${difference}. If it asks the same, add --same-as with its words: "${source.question}"`,
+  };
 }
 
 /** The asker's answers to this question in any wording. */
-export function listSameOwn(
-  topic: string,
-  { answers, query, synonyms, files = [] }: RecallInit,
-): readonly KeptAnswer[] {
+export function listSameOwn(topic: string, init: RecallInit): readonly KeptAnswer[] {
+  const { answers, query } = init;
   if (answers === undefined) return [];
-  const asked = readQuestion(query, files.length > 0);
-  return [...new Set([query, ...listOwnQuestions(answers, topic)])]
-    .filter((question) => matchQuestions(readQuestion(question), asked, synonyms))
+  const match = matcherOf(init);
+  const nearest = listOwnQuestions(answers, topic)
+    .map((text) => ({ text, nearness: wordSimilarity(query.slice(0, rewordedCharsMax), text) }))
+    .sort((a, b) => b.nearness - a.nearness)
+    .slice(0, comparedMax);
+  return [...new Set([query, ...nearest.map(({ text }) => text)])]
+    .filter((question) => match(question).difference === undefined)
     .flatMap((question) => loadOwn(answers, topic, question) ?? []);
+}
+
+function matcherOf({ query, synonyms, files = [] }: RecallInit) {
+  return createMatcher(query, { synonyms, hasFiles: files.length > 0 });
 }
 
 /** A table may have a column "client" and a column "customer": words that both stand in the files are no synonyms. */

@@ -6,7 +6,7 @@
  */
 export { askOrRecall, keepAnswer, type RecalledResult, recallAnswer } from './ask-or-recall.ts';
 export { type BeliefInit, type BeliefResult, type Opinion, runBeliefRounds } from './belief-rounds.ts';
-export type { RecallInit } from './find-earlier.ts';
+export type { RecallInit, SimilarAnswer } from './find-earlier.ts';
 export type { AnswerStore, Remembered } from './kept-answers.ts';
 export type { GivenClaim } from './known-claims.ts';
 export { listMakers, type Maker } from './makers.ts';

@@ -12,7 +12,7 @@ import type { AskInit, JobResult } from '../job/index.ts';
 import type { Known, Memory } from '../memory/index.ts';
 import type { GivenClaim } from './known-claims.ts';
 import type { Maker } from './makers.ts';
-import { rewordedCharsMax } from './same-question.ts';
+import { rewordedCharsMax } from './question/index.ts';
 
 export type AnswerStore = Pick<AgentStore, 'load' | 'save'>;
 

@@ -13,5 +13,5 @@ export { type BuiltinEmbedder, builtinDimensions, createBuiltinEmbedder } from '
 export { addSentence, sentenceDimensions, sentenceSpace, wordsSpace } from './layers.ts';
 export { compareQuantized, quantize, quantizeDense } from './quantize.ts';
 export { createSimilarity } from './similarity.ts';
-export { readWordTable } from './word-table.ts';
-export { countTellingWords, createWordsEmbedder, type TextEmbedder } from './words.ts';
+export { readWordTable, type WordTable } from './word-table.ts';
+export { countTellingWords, createWordsEmbedder, sumWords, type TextEmbedder } from './words.ts';

@@ -36,7 +36,7 @@ function weighLexicon(builtin: BuiltinEmbedder, text: string): number {
 }
 
 /** What the text rules out counts against it, as in the lexicon's layer; a word said four times counts twice. */
-function sumWords(text: string, table: WordTable): Float32Array {
+export function sumWords(text: string, table: WordTable): Float32Array {
   const tokens = tokenize(text);
   const factors = phraseScopes(tokens, builtinSettings.negated);
   discountSettings(tokens, factors, builtinSettings.ownSetting);

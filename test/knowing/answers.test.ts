@@ -15,6 +15,7 @@ import {
   rateAnswer,
   runExpert,
 } from '../../client/index.ts';
+import { recallAnswer } from '../../client/knowing/index.ts';
 import { offerForAsks, serveWork } from '../../client/work/index.ts';
 import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
@@ -86,7 +87,12 @@ test.concurrent('a reworded question is answered from memory until the claim tha
     remembered: { question: first.view.goal, restsOn: [{ id: fact }] },
   });
   expect(composeAnswer(second).text).toBe(composeAnswer(first).text);
+  const near = { ...own, query: 'What is the average price of rye bread?' };
+  const { earlier, similar } = await recallAnswer(ann, near);
+  expect(earlier).toBeUndefined();
+  expect(similar).toMatchObject({ job: first.id, answer: composeAnswer(first).text, difference: '… / rye' });
   await commons.retract(fact);
+  expect((await recallAnswer(ann, near)).similar).toBeUndefined();
   const third = await ask(ann, 'Please tell me the mean bread price', own);
   expect(third.remembered).toBeUndefined();
   expect(composeAnswer(third).text).not.toContain('3 euros');
@@ -221,7 +227,9 @@ test('a script that is edited while it serves is asked anew', async () => {
   writeFileSync(script, 'echo iron');
   const kind = (await memberWay.open({ can: ['Forges horseshoes'] }, ['/bin/sh', script]))!;
   const agent = await mesh.attach(0, 'smith', kind.capabilities);
-  stops.push(kind.serve({ agent, store: createMemoryStore(), folder: mesh.folder, note() {}, warn() {} }));
+  stops.push(
+    kind.serve({ agent, store: createMemoryStore(), folder: mesh.folder, note: vi.fn(), warn: vi.fn() }),
+  );
   const own = { answers: createMemoryStore() };
   const answer = async () => composeAnswer(await ask(ann, 'What are horseshoes forged of?', own)).text;
   expect(await answer()).toContain('iron');

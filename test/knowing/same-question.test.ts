@@ -1,13 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { describeFleeting, isAboutAsker } from '../../client/knowing/lasting.ts';
-import { matchQuestions, readQuestion } from '../../client/knowing/same-question.ts';
-import { describeSimilar } from '../../client/knowing/similar-question.ts';
+import {
+  createMatcher,
+  describeFleeting,
+  isAboutAsker,
+  listSimilar,
+} from '../../client/knowing/question/index.ts';
 import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
+import { createTableSimilarity } from '../../node/adapters/embedders/open-words.ts';
 
 const synonyms = openSynonyms();
 const isSameQuestion = (one: string, other: string) =>
-  matchQuestions(readQuestion(one), readQuestion(other), synonyms) !== undefined;
+  createMatcher(other, { synonyms })(one).difference === undefined;
 const isLasting = (question: string) => describeFleeting(question) === undefined;
 
 const pairs = (lines: string) =>
@@ -53,6 +57,11 @@ test.each(
   Why is the sky blue? | Explain why the sky is blue
   How does a heat pump work? | Explain how heat pumps work
   What is the capital of Peru? | Can you tell me what the capital of Peru is?
+  How do I reset my password? | password reset steps
+  Who approves travel expenses? | Who signs off on travel expenses?
+  How do I sort a list in Python? | In Python, what's the way to order a list?
+  How do you say "thank you" in Polish? | How do I say thank you in Polish?
+  How do I install Docker? | What are the steps for the installation of Docker?
   Summarise these notes | Could you give me a summary of this text?
 `),
 )('"%s" is "%s"', (one, other) => {
@@ -118,6 +127,8 @@ test.each(
   What is a cat? | Name a cat
   What does smoking cause? | What causes smoking?
   What is chocolate milk? | What is milk chocolate?
+  Which tickets are open? | Open tickets
+  What is the build? | build
   Wer hat bezahlt? | Wer hat nicht bezahlt?
   北京有多少人？ | 上海有多少人？
 `),
@@ -128,35 +139,33 @@ test('a deed and a question about the moment are never answered from memory', ()
     'Book travel to NYC',
     'Could you water the plants?',
     'Summarise this and send it to Bob',
+    'Write a summary and quickly email it',
+    'Write a report to out.txt',
     'What is the price today?',
   ];
   const lasting = [
     'Which book sold best?',
     'What stands out in this data? Write a report with charts.',
     'Wer hat bezahlt?',
+    'Write an email to my landlord',
+    'How do I undo the latest commit and keep the changes?',
   ];
   expect([...fleeting, ...lasting].filter(isLasting)).toEqual(lasting);
 });
 
-test('of questions that no rule was written for, no near miss is taken for the same', () => {
-  const rows = readFileSync(new URL('../data/questions.txt', import.meta.url), 'utf8')
-    .split('\n')
-    .map((line) => line.split(' | '))
-    .filter((row) => row.length === 3);
-  const hits = (column: number) =>
-    rows.filter((row, at) => {
-      const [first, second, hasFiles] = [row[0]!, row[column]!, at < rows.length / 2];
-      const isKept = [first, second].every((one) => describeFleeting(one, hasFiles) === undefined);
-      return isKept && matchQuestions(readQuestion(first), readQuestion(second, hasFiles), synonyms);
-    });
-  console.log(`Remembered: ${hits(1).length} of ${rows.length} rewordings, ${hits(2).length} near misses.`);
-  expect(hits(2)).toEqual([]);
+test('no near miss is taken for the same, in either order', () => {
+  const rows = readFileSync(new URL('../data/near-misses.txt', import.meta.url), 'utf8').split('\n');
+  const near = rows
+    .map((row) => row.split(' | '))
+    .flatMap(([first, ...others]) => others.map((other) => [first!, other] as const));
+  expect(near.length).toBeGreaterThan(150);
+  expect(near.filter(([one, other]) => isSameQuestion(one, other) || isSameQuestion(other, one))).toEqual([]);
 });
 
-test('a similar question is named, and one about the asker is told from a polite one', () => {
+test('a similar question is found, and one about the asker is told from a polite one', () => {
   const earlier = ['Who tunes pianos?', 'Why did revenue fall in May?'];
-  expect(describeSimilar('What hurt revenue in May?', earlier, () => true)).toContain(earlier[1]);
-  expect(describeSimilar('Why did the boat sink?', earlier, () => true)).toBeUndefined();
+  expect(listSimilar('What hurt our income in May?', earlier, createTableSimilarity())).toEqual([earlier[1]]);
+  expect(listSimilar('Why did the boat sink?', earlier, createTableSimilarity())).toEqual([]);
   expect(['Who reports to me?', 'Tell me how do I bake', 'Show me my pay'].map(isAboutAsker)).toEqual([
     true,
     false,

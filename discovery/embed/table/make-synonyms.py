@@ -15,6 +15,7 @@ import numpy as np
 HERE = pathlib.Path(__file__).parent
 KINDS = {"1": "noun", "2": "verb", "3": "adj", "4": "adv", "5": "adj"}
 COSINE_MIN = 0.5
+DERIVED_COSINE_MIN = 0.65
 # The shared senses make at least this part of each word's uses: "father" and "mother" share a rare verb.
 SHARE_MIN = 0.35
 
@@ -45,6 +46,17 @@ def count_uses(wordnet):
     return uses
 
 
+def list_derived(wordnet):
+    """A verb and the noun for its deed, as WordNet links them: "install" and "installation"."""
+    names = lambda row: [name for name in row[4 : 4 + 2 * int(row[3], 16) : 2] if re.fullmatch("[a-z]{4,}", name)]
+    nouns = {row[0]: names(row) for row in read_rows(wordnet / "data.noun")}
+    for row in read_rows(wordnet / "data.verb"):
+        linked = [noun for sign, to, kind in zip(row, row[1:], row[2:]) if (sign, kind) == ("+", "n") for noun in nouns.get(to, [])]
+        for verb, noun in itertools.product(names(row), linked):
+            if noun != verb and noun.startswith(verb[: max(4, len(verb) - 2)]) and re.search("(ion|ment|al|[ae]nce|ery|ure|age)$", noun):
+                yield sorted((verb, noun))
+
+
 def main(wordnet):
     vector_of, uses, synonyms = open_table(), count_uses(wordnet), collections.defaultdict(set)
     share = lambda word, other: sum(count for sense, count in uses[word].items() if sense in uses[other]) / sum(uses[word].values())
@@ -57,6 +69,9 @@ def main(wordnet):
             is_usual = all(share(a, b) >= SHARE_MIN and not re.fullmatch("(un|in|im|non|dis|de|re)", b.removesuffix(a)) for a, b in ((one, other), (other, one)))
             if is_usual and vector_of(one) @ vector_of(other) >= COSINE_MIN:
                 synonyms[one].add(other)
+    for one, other in list_derived(wordnet):
+        if vector_of(one) is not None and vector_of(other) is not None and vector_of(one) @ vector_of(other) >= DERIVED_COSINE_MIN:
+            synonyms[one].add(other)
     (HERE / "synonyms.txt").write_text("".join(f"{word} {' '.join(sorted(synonyms[word]))}\n" for word in sorted(synonyms)))
 
 

@@ -6,6 +6,8 @@ import {
   createSimilarity,
   createWordsEmbedder,
   readWordTable,
+  sumWords,
+  type WordTable,
 } from '../../../discovery/embed/index.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -28,6 +30,19 @@ export function openWordVectors(builtin = createBuiltinEmbedder(), textsMax = 25
 /** How near two texts are, 0 to 1, as a node judges it when it wakes agents. */
 export function createWordSimilarity(): (left: string, right: string) => number {
   return createSimilarity(openWordVectors());
+}
+
+/** The same by the table alone, which takes no time to open: for a command that compares a few questions and ends. */
+export function createTableSimilarity(): (left: string, right: string) => number {
+  let table: WordTable | undefined;
+  return (left, right) => {
+    table ??= readWordTable(readTable);
+    const [a, b] = [sumWords(left, table), sumWords(right, table)];
+    return Math.max(
+      0,
+      a.reduce((sum, value, at) => sum + value * b[at]!, 0) / (Math.hypot(...a) * Math.hypot(...b) || 1),
+    );
+  };
 }
 
 /** Open as long as the process lives, for all its nodes: an upgrade may replace the file meanwhile. */
