@@ -130,11 +130,12 @@ function hasOtherLink(term: Term, terms: readonly Term[], all: readonly Term[]):
     const isConversion = `${one} ${other}` === 'in to' && /\d|translat|¶/.test(term[0].question.said);
     return !isConversion && !nearLinks.includes(`${one} ${other}`);
   }
+  // "Ask a candidate" and "ask as a candidate".
   if (
     one === '' &&
     /^(as|about)$/.test(other) &&
     isLed.includes(true) &&
-    !terms.some((one) => isTurned(one, term))
+    !terms.some((head) => isTurned(head, term))
   )
     return true;
   // "Cook rice" and "cook with rice".

@@ -7,7 +7,7 @@ export const fillers = list(`
   the, a, an, some, any, is, are, am, was, were, be, been, being, do, does, did, has, have, had, having, have got, has got, there, exist,
   what, which, that, it, its, they, them, their, this, these, those, here, and, but, so, also, i, me, my, we, us, our, you, your,
   please, pls, plz, kindly, thanks, thx, thank you, cheers, hi, hey, hello, sorry, quick question, quick one, by the way, btw,
-  actually, really, basically, simply, exactly, roughly, usually, typically, normally, generally, in general, properly, correctly,
+  actually, really, basically, exactly, roughly, usually, typically, normally, generally, in general, properly, correctly,
   can you, could you, would you, will you, can u, can someone, can anyone, could someone, would you mind, for me, for us, to me,
   tell me, show me, give me, get me, find me, let me know, let me see, help me, remind me, walk me through, talk me through,
   i want to know, would like to know, i need to know, do you know, anyone know, happen to know, any idea, no idea,
@@ -24,7 +24,7 @@ export const openers = list(`
 
 /** One question may have such a word to spare; when each has another, they differ: "get a visa", "use a visa". */
 export const vagueWords = list(`
-  get, use, make, take, go, come, put, give, offer, provide, belong to, associated, count as, considered, sound, needed, required,
+  get, use, make, take, go, come, put, offer, provide, belong to, associated, count as, considered, sound, needed, required,
   all, both, contain, happen, occur, take place, appear, listed, recorded, involve, apply to, found in,
   people, person, someone, somebody, anyone, anybody, something, anything, thing, stuff, ones, kind of, sort of, type of,
   typical, usual, proper, correct, recommended, ideal, either, responsible for, based, overall, altogether, in total, ever,
@@ -45,8 +45,8 @@ export const tellingLinks = list(`
 
 /** Roles that may stand for each other: "sales in May", "sales for May". */
 export const nearLinks = list(`
-  in of, for of, at of, of on, at in, for in, in on, at on, for on, at for, about of, about on, from of, of with, in with,
-  for to, of to, as in, between of, on with, by with, by in, between from, at with`);
+  in of, for of, at of, of on, at in, for in, in on, at on, for on, at for, about of, about on, from of, in with,
+  for to, as in, on with, by with, by in, between from, at with`);
 
 const attachment =
   '(data|dataset|table|file|csv|sheet|spreadsheet|workbook|attachment|text|document|doc|notes|pdf)';
@@ -119,7 +119,7 @@ export const contrasts: readonly (readonly RegExp[])[] = [
   [/^(?!.*\b(how to|you))/, /^(?!.*\bhow to).*\b(your|(are|about|to|as|did|have) you)\b/],
   [/\bam i\b/, /\b(are you|do people)\b/],
   [/\bhow to\b/, /\bhow (?!to |is |are |,)\w/],
-  [/\bhow to (?!get|use|make|take)/, /\bhow to (get|use|make|take) (an?|my|the) \w+ed /],
+  [/\bhow to (?!get|use|make|take)/, /\bhow to (get|use|make|take) (an?|my|the) (\w+ed |.* me\b)/],
   [/\b(do|does|did) .* have\b(?! to)/, /\b(use[sd]?|take[sn]?|took|need(s|ed)?|g[ia]ve[sn]?|ma[kd]es?)\b/],
   [/^(who|which \w+) (is|are) (an?|the) /, /^(who|which \w+) (has|have) (an?|been the) /],
   [
@@ -139,5 +139,10 @@ export const contrasts: readonly (readonly RegExp[])[] = [
   [/\b(has|have) not (?!been)/, /\b(has|have) not been\b/],
   [/\b(stop|stopped|forget|forgot) \w+ing\b/, /\b(stop|stopped|forget|forgot) to\b/],
   [/\bthe \w+ of \w/, /\bthe \w+ of$/],
+  [/\b(explain|describe)\b/, /\b(show|list|find|display)\b(?!.* (how|why|what))/, /\bconvert\b/],
+  [/^meant \S+$/, /^what (is|are) (the|our|my) \S+$/, /\bthe name of the \S+$/],
+  [/\bnot to\b/, /\bnot \w+ .*\bto\b/],
+  [/\bthan \w/, /\bthan$/],
+  [/\b(sen[dt]|pa(y|id)|s(ell|old)|g[ia]ve)\b.* to /, /\b(sen[dt]|pa(y|id)|s(ell|old)|g[ia]ve)\b.* for /],
   [/\d (%|percent)/, /\bwhat (%|percent)/],
 ];

@@ -29,7 +29,7 @@ export const askings = `
 
 /** Small words and figures. Unlike `sayings`, two of a group are never two things in a file. */
 export const grammar = `
-  per, each, every, by, broken down by, grouped by, split by, breakdown by, by each; per, a, an; each, every, all; if, whether; if, when, in case; if, in the event that; if, where; while, when, during, whilst;
+  per, each, every, by, broken down by, grouped by, split by, breakdown by, by each; per, a, an;  if, whether; if, when, in case; if, in the event that; if, where; while, when, during, whilst;
   monthly, per month, by month, each month, every month, a month, month by month; weekly, per week, by week, each week, every week, a week;
   daily, per day, by day, each day, every day, a day; hourly, per hour, by hour, each hour, every hour, an hour; quarterly, per quarter, by quarter, each quarter, every quarter;
   yearly, annual, annually, per year, by year, each year, every year, a year, per annum; nightly, per night, a night;
@@ -39,7 +39,7 @@ export const grammar = `
   highest, maximum, max, top, peak, greatest; largest, biggest, greatest, maximum, max; highest, tallest; lowest, minimum, min, bottom; smallest, minimum, min;
   most, highest number of, largest number of, greatest number of, biggest number of, most number of; least, fewest, lowest number of, smallest number of, least number of;
   maximum, max, limit, cap, upper limit; best, top; best, ideal, optimal, optimum; first, 1st, earliest; second, 2nd; third, 3rd; fourth, 4th;
-  latest, newest, most recent, last; last, final; previous, prior, preceding; fastest, quickest; nearest, closest; easiest, simplest;
+  latest, newest, most recent; latest, most recent, last; last, final; previous, prior, preceding; fastest, quickest; nearest, closest; easiest, simplest;
   cheapest, least expensive, lowest price, cost the least, lowest cost; priciest, most expensive, costliest, dearest, highest price, cost the most;
   commonest, most common, most frequent, most often, most frequently, most commonly; best selling, top selling, bestseller, best seller, sell the most, sell most, sell best, highest sales, most sales;
   sorted by, ordered by, in order of, ranked by; ever, of all time, in history; descending, descending order, decreasing order, highest to lowest, largest to smallest, biggest to smallest, high to low, highest first, largest first, biggest first;
@@ -62,31 +62,31 @@ const unitsAndNames = `
   VAT, value added tax; ROI, return on investment; CEO, chief executive; CV, resume, résumé; TV, television; PC, computer; 2FA, two factor authentication; URL, web address`;
 
 const verbs = `
-  write, draft, compose, write up, draw up, put together, come up with, create, make, generate, produce, prepare, give me, i need, need a, i want, i would like;
-  suggest, recommend, propose, come up with, brainstorm, think of, give me, suggestion, recommendation, idea, i need, what are some; create, make, build, set up; design, create, make;
-  draw, sketch, mock up; draw, make, create, show me, give me; build, construct, erect; found, establish, start, set up; set, set up, configure; make, cook, prepare;
+  write, draft, compose, write up, draw up, put together, come up with, create, make, generate, produce, prepare, give me a, give me an, i need a, i need an, need a, i want a, i would like a;
+  suggest, recommend, propose, come up with, brainstorm, think of, give me, suggestion, recommendation, idea, i need, what are some; create, make, set up; make a, build a, create a; design a, create a;
+  draw, sketch, mock up; draw, make, create, show me, give me; build, construct, erect; found, establish, start; set, set up, configure; make, cook, prepare;
   chart, graph, plot, diagram, visualize, draw a chart, draw a graph, make a chart, make a graph, create a chart;
   summarize, summary, sum up, recap, write a summary, tldr, tl dr, gist, rundown, overview; analyze, analysis, examine; describe, description; rewrite, reword, rephrase, paraphrase;
-  calculate, compute, work out, figure out, determine, calculation; calculate the, find the, get the; find, locate, look up, search for, look for, track down; find, identify, spot, detect; find, get, select, return;
-  check, verify, test, confirm; check, see, find out, tell, know, determine; check, review, look over, go over; see, view, show, display, list;
-  fix, repair, mend, sort out; fix, solve, resolve, troubleshoot; fix, correct; handle, deal with, cope with, manage; remove, delete, get rid of, erase, take out; remove, strip, eliminate;
-  add, insert, put; change, modify, alter, edit, adjust, amend; edit, update; change, switch, swap; replace, change, swap out; substitute, replacement, alternative, use instead of, use in place of;
+  calculate, compute, work out, figure out, determine, calculation; calculate the, find the, get the; find, locate, look up, search for, look for, track down; find, identify, spot, detect;
+  check, verify, confirm; check if, check whether, test if, test whether, tell if, tell whether, know if, know whether, see if, find out if; check, see, find out, determine; check, review, look over, go over; see, view, show, display, list;
+  fix, repair, mend, sort out; fix, solve, resolve, troubleshoot; fix, correct; handle, deal with, cope with, manage; remove, delete, get rid of, erase; remove, strip, eliminate;
+  add, insert, put; change, modify, alter, edit, adjust, amend; change, switch, swap; replace, change, swap out; substitute, replacement, alternative, use instead of, use in place of;
   convert, turn, change, transform, conversion; combine, merge; join, concatenate, combine; split, divide, separate, break up, split up; sort, order, rank, arrange; copy, duplicate;
   start, begin, commence, kick off, get started; start, launch, start up; end, finish, come to an end, conclude; finish, complete; stop, halt; stop, quit, give up; exit, quit, get out of; kill, terminate;
   prevent, avoid, stop; enable, turn on, switch on, activate; disable, turn off, switch off, deactivate; restart, reboot; shut down, power off, turn off; close, shut; run, execute;
   log in, sign in, log on, login, log into, sign into; log out, sign out, log off; sign up, register, enrol, enroll; connect, hook up, link; access, get into, get access; read, load, import, read in;
-  extract, unpack, unzip, decompress; undo, roll back, take back; restore, recover, get back, retrieve; keep, retain, preserve; keep, store; keep, last, stay good, stay fresh; save, store; loop, iterate, loop through, iterate over, loop over;
-  buy, purchase; get, obtain, receive, acquire; get, entitled to; get, travel, go; visit, travel to, go to, trip to; take, bring, carry; pack, bring; leave, depart; book, reserve; booking, reservation; rent, hire;
-  choose, pick, select, decide on; ask, request, ask for; apply, request, put in for; submit, file, hand in, send in, turn in; fill in, fill out, complete; claim, claim back, reclaim;
-  approve, authorize, sign off, approval; reject, decline, turn down, refuse; cancel, call off; postpone, put off, push back, delay; move, reschedule, shift; move, transfer; schedule, arrange, set up, book; plan, organize;
+  extract, unpack, unzip, decompress; undo, roll back, take back; restore, recover, get back, retrieve; keep, retain, preserve; keep, last, stay good, stay fresh; loop, iterate, loop through, iterate over, loop over;
+  buy, purchase; get, obtain, receive, acquire; get, entitled to; get, travel, go; visit, travel to, go to, trip to; take, bring, carry; pack, bring; depart, set off; book, reserve; booking, reservation; 
+  choose, pick, select, decide on; ask, request, ask for; apply for, request, put in for; submit, file, hand in, send in, turn in; fill in, fill out, complete; claim, claim back, reclaim;
+  approve, authorize, sign off, approval; reject, decline, turn down, refuse; cancel, call off; postpone, put off, push back, delay; move, reschedule, shift; schedule, arrange, set up, book; plan, organize;
   contact, reach, get in touch, reach out, get hold of; talk, speak; contact, talk to, speak to; named, called; call, phone, ring; reply, respond, answer, response; tell, inform, notify; apologize, apology, say sorry; thank, thank you; invite, invitation;
-  rise, increase, go up, grow, climb, growth, hike; fall, drop, decrease, decline, go down, come down, dip; increase, raise, boost, grow; reduce, lower, cut, decrease, bring down, cut down; reduce, shrink;
+  rise, increase, go up, grow, climb, growth, hike; fall, drop, decrease, decline, go down, come down, dip; increase, raise, boost, grow; reduce, lower, cut, decrease, bring down, cut down on;
   improve, raise, increase; pass, send; pair, go; remove duplicate, dedupe, deduplicate; die, be killed, were killed; plot, make, draw, create;
   improve, enhance, boost, get better at; speed up, accelerate, faster, quicker; shorten, shorter, cut down, trim, condense; simplify, simpler; affect, impact, influence, effect; cause, lead to, result in;
   earn, make, get paid; earn, make, generate, bring in; spend, spending, expenditure; pay, cover; pay back, repay, pay off; hire, recruit, take on; fire, dismiss, sack; resign, quit;
   responsible for, in charge of, handle, look after; lead, head, manage, in charge of; care for, look after, take care of; work, function, operate; help, assist; allow, permit, let; ban, prohibit, forbid;
   forecast, predict, projection; learn, pick up; study, revise; practice, practise; live, reside; die, pass away, death; happen, occur, take place; include, contain, cover; made of, made from, consist of, composed of;
-  clean, wash; unblock, unclog; blocked, clogged; defrost, thaw; reheat, warm up, heat up; prune, cut back, trim; install, fit, put in; hang, put up, mount; throw away, dispose of, discard, throw out;
+  clean, wash; unblock, unclog; blocked, clogged; defrost, thaw; reheat, warm up, heat up; prune, cut back, trim; install, fit, put in; hang, put up; throw away, dispose of, discard, throw out;
   exercise, work out, workout; relieve, ease, soothe, alleviate; treat, treatment; ship, dispatch, send out; expire, run out, expiry, expiration; track, monitor, keep track of; turn, go, become, get; border, neighbor, share a border with;
   write, author, writer; invent, inventor; paint, painter; found, founder; compose, composer; direct, director; create, creator; own, owner; win, winner; use, utilize, make use of; used for, purpose, point of`;
 
@@ -96,7 +96,7 @@ const things = `
   how expensive, price, cost, pricing; salary, pay, wage; raise, pay rise, pay raise, salary increase, pay increase; job, role, position; job ad, job advert, job posting, job listing; duty, responsibility; ad, advert, advertisement; slogan, tagline, strapline;
   vacation, holiday, annual leave, paid leave, PTO, paid time off, time off; public holiday, bank holiday; work from home, work remotely, remote work, WFH, home office; sick, ill, unwell;
   policy, rule, guideline; contract, agreement; deadline, due date, due, cutoff; goal, objective, aim, target; schedule, timetable; opening hours, opening times, business hours; fee, charge; invoice, bill;
-  expense, expenditure, spending, outgoings; late, delayed; overdue, past due; unpaid, outstanding, not paid, not been paid; stock, inventory; stock, share; out of stock, sold out; shipping, delivery; parcel, package; refund, money back;
+  expense, expenditure, spending, outgoings; late, delayed; overdue, past due; unpaid, outstanding, not paid, not been paid; stock, inventory; stock, share; out of stock, sold out; parcel, package; refund, money back;
   benefit, advantage, upside, pros; drawback, disadvantage, downside, cons; risk, danger, hazard; problem, issue, trouble; error, mistake; typo, spelling mistake, spelling error; result, outcome; example, sample; type, kind, sort;
   row, record, entry; column, field; duplicate, dupe, repeated; distinct, unique, different; outlier, anomaly, unusual value, extreme value; stand out, stick out, jump out, notable, noteworthy, unusual, striking, odd, strange, weird;
   missing value, empty cell, blank cell, missing data, blanks; correlation, correlate, relationship, related; quantity, qty; keyword, key term; key, main, major, principal, primary; key point, main point, takeaway, key takeaway;
