@@ -72,16 +72,18 @@ function checkHead(object: JsonObject): Checked<string> {
 }
 
 function checkSizes<T>(message: Draft | Envelope, value: T): Checked<T> {
-  if (message.ext !== undefined && utf8(JSON.stringify(message.ext)).length > limits.extBytesMax) {
+  if (isLarger(message.ext, limits.extBytesMax)) {
     return refuse('AMP-1002', `\`ext\` is larger than ${limits.extBytesMax} bytes.`, 'ext');
   }
-  if (
-    message.context !== undefined &&
-    utf8(JSON.stringify(message.context)).length > limits.contextBytesMax
-  ) {
+  if (isLarger(message.context, limits.contextBytesMax)) {
     return refuse('AMP-1002', `\`context\` is larger than ${limits.contextBytesMax} bytes.`, 'context');
   }
   return accept(value);
+}
+
+function isLarger(part: object | undefined, bytesMax: number): boolean {
+  const text = part === undefined ? '' : JSON.stringify(part);
+  return text.length * 3 > bytesMax && utf8(text).length > bytesMax;
 }
 
 /** For each schema, how often it was used, or its compiled form. */

@@ -14,6 +14,7 @@ import { decodeDid, encodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Keys, Rng, Store } from '../../protocol/ports.ts';
 import { readPrivateKey } from './signing/private-key.ts';
+import { isSurelySigned } from './signing/quick-verify.ts';
 import { SigningThread } from './signing/signing-thread.ts';
 
 const keysBucket = 'keys';
@@ -40,7 +41,7 @@ export interface Ed25519Keys extends Keys {
 }
 
 export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed25519Keys {
-  const publicKeys = new BoundedCache<Did, KeyObject | undefined>(publicKeysMax);
+  const publicKeys = new BoundedCache<Did, ReturnType<typeof readPublicKey>>(publicKeysMax);
   const privateKeys = new BoundedCache<Did, { seed: Uint8Array; key: KeyObject }>(privateKeysMax);
   const thread = new SigningThread();
 
@@ -73,8 +74,9 @@ export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed2551
     },
     verify(did, bytes, signature) {
       if (signature.length !== signatureBytes) return false;
-      const key = publicKeys.get(did, () => readPublicKey(did));
-      return key !== undefined && nodeVerify(null, bytes, key, signature);
+      const signer = publicKeys.get(did, () => readPublicKey(did));
+      if (signer === undefined) return false;
+      return isSurelySigned(signature, bytes, signer.bytes) || nodeVerify(null, bytes, signer.key, signature);
     },
     hash: (bytes) => new Uint8Array(nodeHash('sha256', bytes, 'buffer')),
   };
@@ -86,10 +88,11 @@ function publicHalf(privateKey: KeyObject): Uint8Array {
 }
 
 /** `undefined` for a text that is no DID and for a key of small order, under which anybody can sign anything. */
-function readPublicKey(did: Did): KeyObject | undefined {
+function readPublicKey(did: Did): { bytes: Uint8Array; key: KeyObject } | undefined {
   const bytes = decodeDid(did);
   if (bytes === undefined || isSmallOrder(bytes)) return undefined;
-  return createPublicKey({ key: Buffer.concat([publicKeyHeader, bytes]), format: 'der', type: 'spki' });
+  const der = Buffer.concat([publicKeyHeader, bytes]);
+  return { bytes, key: createPublicKey({ key: der, format: 'der', type: 'spki' }) };
 }
 
 /**

@@ -1,5 +1,4 @@
 /** The libp2p node under the transport: which modules, with which limits. */
-import { noise } from '@chainsafe/libp2p-noise';
 import {
   type CircuitRelayService,
   circuitRelayServer,
@@ -22,7 +21,7 @@ import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { createBoundedDatastore } from './bounded-datastore.ts';
 import { gossipOptions } from './gossip-settings.ts';
 import { toNodeId } from './node-id.ts';
-import { noiseCrypto } from './small-packets.ts';
+import { leanNoise } from './small-packets.ts';
 import { loadWebRtc } from './webrtc.ts';
 
 /** A peer may not make us hold more than this for one stream that we do not read. */
@@ -84,7 +83,7 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
       circuitRelayTransport({ reservationConcurrency: 8, reservationCompletionTimeout: dialTimeoutMs }),
       ...optional.transports,
     ],
-    connectionEncrypters: [noise({ crypto: noiseCrypto })],
+    connectionEncrypters: [leanNoise],
     streamMuxers: [yamux({ streamOptions: { maxStreamWindowSize: streamWindowBytes } })],
     ...optional.settings,
     connectionGater: gateConnections(settings.mayConnect),

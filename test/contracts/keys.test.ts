@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
+import * as quick from '../../node/adapters/signing/quick-verify.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { encodeDid } from '../../protocol/did.ts';
@@ -50,6 +51,17 @@ describe('Ed25519Keys', () => {
     const neutral = hex(`01${'00'.repeat(31)}`);
     const forged = new Uint8Array([...neutral, ...new Uint8Array(32)]);
     expect(keys.verify(encodeDid(neutral), utf8('anything'), forged)).toBe(false);
+  });
+
+  it('asks libsodium first, and does without it', () => {
+    const keys = createEd25519Keys({ store: createSimDisk().open(), rng: createSimRng(1) });
+    const did = keys.create();
+    const verdicts = () => ['x', 'y'].map((text) => keys.verify(did, utf8(text), keys.sign(did, utf8('x'))));
+    using sodium = vi.spyOn(quick, 'isSurelySigned');
+    expect(verdicts()).toEqual([true, false]);
+    expect(sodium).toHaveReturnedWith(true);
+    sodium.mockReturnValue(false);
+    expect(verdicts()).toEqual([true, false]);
   });
 
   it('answers false for 32 bytes that are no point of the curve', () => {
