@@ -1,6 +1,8 @@
 /** What goes wrong between nodes on real networks, each on loopback. The nodes' clock runs fast, so that minutes pass in seconds. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createDirectLanes } from '../../node/adapters/direct-lanes.ts';
@@ -182,6 +184,22 @@ test('two nodes that nobody can dial meet through a relay, also after its restar
     [b, a],
   ] as const)
     expect(one.connectionList().find(({ node }) => node === other.self)?.isRelayed).toBe(true);
+});
+
+test('a relayed connection that carries nothing after its handshake is soon given up', async () => {
+  const relay = await run({ isRelay: true });
+  const a = await run({ bootstrap: relay.addresses(), listen: [] }, 4);
+  let deaf: Connection | undefined;
+  a.libp2p.addEventListener('connection:open', ({ detail }) => {
+    if (detail.direct || deaf !== undefined) return;
+    deaf = detail;
+    Reflect.get(detail, 'maConn').pause();
+  });
+  await run({ listen: [`${relay.addresses()[0]}/p2p-circuit`], connectionsWanted: 0 }, 1);
+  await until(() => deaf !== undefined);
+  // A node looks once a second of its clock, and on a busy machine as late as this loop.
+  for (let second = 0; second < 11 && deaf!.status === 'open'; second++) await sleep(250);
+  expect(deaf!.status).not.toBe('open');
 });
 
 test('a bootstrap address without a name leads to whoever listens there next', async () => {

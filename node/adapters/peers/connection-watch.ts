@@ -18,7 +18,10 @@ import { gossipPartnersOf, insideOf } from './libp2p-inside.ts';
 const silentLooksMax = 15;
 /** A connection is pinged when it has been quiet for so long, in either direction. */
 const quietLooksMax = 5;
-/** A node that connects a second time may have lost the first connection: that one must answer a ping this soon. */
+/**
+ * A node that connects a second time may have lost the first connection: that one must answer a ping this soon.
+ * So must a new relayed one bring its first byte: now and then one carries nothing after its handshake.
+ */
 const doubtedLooksMax = 6;
 /** What is under way on a relayed connection has this long once there is a direct one. */
 const replacedLooksMax = 5;
@@ -55,7 +58,8 @@ export function watchConnections(
       void ping(older);
     }
     if (watched.size >= connectionsMax) makeRoom();
-    const watch = { node, looksLeft: silentLooksMax, quietLooks: 0, replacedLooks: 0 };
+    const looksLeft = connection.direct ? silentLooksMax : doubtedLooksMax;
+    const watch = { node, looksLeft, quietLooks: 0, replacedLooks: 0 };
     watched.set(connection, watch);
     const { maConn } = insideOf(connection);
     maConn.addEventListener('message', () => {
