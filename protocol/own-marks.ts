@@ -35,3 +35,13 @@ export interface ResourceNeeds {
 export function needing(needs: ResourceNeeds | undefined): { ext?: Record<string, unknown> } {
   return needs === undefined ? {} : { ext: { [needsMark]: needs } };
 }
+
+/** The sender does not wait for `accepted`: busy nodes pass the letter on first and write it down a moment later. */
+export const expressMark = 'amp/express';
+
+/** What is said in a space is never express, since its order rests on the disk. */
+export function isExpress(letter: { to?: unknown; space?: unknown; ext?: unknown }): boolean {
+  return (
+    Object(letter.ext)[expressMark] === true && typeof letter.to === 'string' && letter.space === undefined
+  );
+}

@@ -10,8 +10,10 @@ import {
   unpackLong,
 } from '../../protocol/long-content/index.ts';
 import type { Draft, Envelope } from '../../protocol/messages.ts';
+import { isExpress } from '../../protocol/own-marks.ts';
 import type { Members } from '../../protocol/records.ts';
 import { openQueue } from '../queue/index.ts';
+import { createAcknowledger } from './acknowledger.ts';
 import type { Agent, AgentEvents, AgentInit, Delivered, Receipt, Saying } from './agent-types.ts';
 import { createAnnouncements } from './announcements.ts';
 import { createBlobClient } from './blobs.ts';
@@ -59,6 +61,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     },
   });
 
+  const acknowledger = createAcknowledger(connection.send);
   const blobs = createBlobClient(() => connection.node());
   const blobPort: BlobPort = {
     async keep(bytes) {
@@ -171,7 +174,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
   }
 
   function emitMessage(message: Delivered): void {
-    connection.send({ type: 'receipt', level: 'delivered', ids: [message.id] });
+    acknowledger.heard(message);
     sealer.heard(message.at);
     if (seen.has(message.id)) return;
     seen.add(message.id);
@@ -223,6 +226,8 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     });
     if (over !== undefined) throw over;
     const accepted = outbox.add(message, id);
+    // Once an ordinary answer is accepted, what it answers does not come again.
+    if (!isExpress(message)) acknowledger.flush();
     connection.send(message);
     emit('sent', { at: sealer.latestAt, ...whole, from: agent.did } as Envelope);
     return accepted;
@@ -322,12 +327,16 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
       };
     },
     queue: (name, queueInit) => openQueue(agent, name, queueInit),
-    confirmProcessed: (id) => void connection.send({ type: 'receipt', level: 'processed', ids: [id] }),
+    confirmProcessed(id) {
+      acknowledger.flush();
+      connection.send({ type: 'receipt', level: 'processed', ids: [id] });
+    },
     showRecords: (records) => void tellNode({ type: 'records', records }),
     sign: async (bytes) => init.key?.sign(bytes),
     tellNode,
     report: (error) => emit('error', error),
     close() {
+      acknowledger.flush();
       end(new AmpError('AMP-1211', 'The agent has closed its connection.'));
       connection.close();
     },

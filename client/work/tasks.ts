@@ -9,6 +9,7 @@ import { amountKinds } from '../../protocol/budget/amount.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
 import type { Budget, FileReference } from '../../protocol/messages.ts';
+import { expressMark, isExpress } from '../../protocol/own-marks.ts';
 import { toCeiling, workMark } from '../../protocol/work/index.ts';
 import type { Agent, AgentStore, Delivered, DeliveredOf } from '../connection/index.ts';
 import { reasonOf, sendOrReport } from '../connection/index.ts';
@@ -165,7 +166,10 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
     const end = await ended.promise;
     // What a store keeps is for the next start of this program.
     if (isStopped && store !== undefined) return;
-    const failure = 'content' in end ? await sendResult(agent, head, end, facts) : end.reason;
+    // The task holds its place and its row in the store until the result is accepted, which is later for an express one.
+    const isUnhurried = store === undefined && 2 * running.size <= concurrencyMax && agent.isUp;
+    const ext = isUnhurried && isExpress(award) ? { ext: { [expressMark]: true } } : {};
+    const failure = 'content' in end ? await sendResult(agent, { ...head, ...ext }, end, facts) : end.reason;
     // The last word: when not even that can be said, the asker's deadline speaks, and this agent hears of it.
     if (failure !== undefined) await sendOrReport(agent, { type: 'failure', ...head, reason: failure });
     if (running.get(key) === mine) {
@@ -217,6 +221,7 @@ interface ReportHead {
   readonly parent: string;
   readonly task: string;
   readonly fencing: number;
+  readonly ext?: Readonly<Record<string, unknown>>;
 }
 
 /** Why it could not be said, or `undefined`. What it cost, and whether it is all, stands beside the fields. */
@@ -228,12 +233,14 @@ async function sendResult(
 ): Promise<string | undefined> {
   const isFree = amountKinds.every((kind) => spent[kind] === 0);
   const rest = { spent, complete, ...(reason === undefined ? {} : { reason }) };
-  const more = complete && isFree ? {} : { ext: { [workMark]: rest } };
+  const more = complete && isFree ? {} : { ext: { ...head.ext, [workMark]: rest } };
   try {
     await agent.send({ type: 'result', ...head, content, ...facts, ...more });
     return undefined;
   } catch (error) {
-    return reasonOf(error);
+    // An agent that closes right after its work has sent the result, and only misses the receipt.
+    const isClosed = error instanceof AmpError && error.code === 'AMP-1211';
+    return isClosed && isExpress(head) ? undefined : reasonOf(error);
   }
 }
 
@@ -337,13 +344,11 @@ export async function requestTask(
     awardId = newTaskId();
     const files = init.attachments === undefined ? {} : { attachments: [...init.attachments] };
     const ext = {
+      [expressMark]: true,
       ...(init.isRepeatable && { [repeatableMark]: true }),
       ...(init.known && { known: init.known }),
     };
-    const terms = {
-      ...(init.budget && { budget: init.budget }),
-      ...(Object.keys(ext).length > 0 && { ext }),
-    };
+    const terms = { ...(init.budget && { budget: init.budget }), ext };
     const award = { type: 'award', id: awardId, to, task, fencing, content, ...files, ...terms } as const;
     // A quick agent may answer before its award is reported as taken in.
     agent.send({ ...award, deadlineAt: Date.now() + deadlineMs, ttlMs: deadlineMs }).catch(done.reject);

@@ -81,8 +81,11 @@ export class PacketRouter {
       return this.#core.countIgnored('packet', 'bad-attachment');
     for (const item of packet.items) {
       const message = this.#rooms.whereabouts.envelopes.open(item.envelope as JsonObject);
-      if (message.ok) this.#routeMessage(from, message.value, item.to as Did[]);
-      else this.#core.countIgnored('mail', message.refusal.code);
+      if (!message.ok) this.#core.countIgnored('mail', message.refusal.code);
+      else
+        this.#rooms.delivery.mail.admit(message.value.envelope, () =>
+          this.#routeMessage(from, message.value, item.to as Did[]),
+        );
     }
   }
 

@@ -3,6 +3,9 @@
 import { createMeshPeer, type MeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import type { LocalAgent } from '../../node/runtime/whereabouts/index.ts';
 import type { Did } from '../../protocol/brand.ts';
+import { envelopeDomain } from '../../protocol/decode.ts';
+import { createMessageId } from '../../protocol/message-id.ts';
+import { signObject } from '../../protocol/signing.ts';
 import { PeerWorld, type PeerWorldInit } from '../../sim/peers/index.ts';
 
 export type Heard = Record<string, unknown> & { readonly type: string };
@@ -25,13 +28,17 @@ export function createSimMesh(
   /** Settings of single peers, by index. */
   peerInits: Readonly<Record<number, Partial<MeshPeerInit>>> = {},
 ) {
+  const made: Parameters<typeof createMeshPeer>[] = [];
   const world = new PeerWorld({
     seed,
     peerCount,
     link: { latency: { kind: 'uniform', minMs: 1, maxMs: 20 }, lossShare },
     ...init,
-    createPeer: (components, peerInit) =>
-      createMeshPeer(components, { ...peerInit, ...peerInits[Number(peerInit.nodeName.slice(1))] }),
+    createPeer: (components, peerInit) => {
+      const at = Number(peerInit.nodeName.slice(1));
+      made[at] = [components, { ...peerInit, ...peerInits[at] }];
+      return createMeshPeer(...made[at]);
+    },
   });
   const { kernel } = world;
   const peers = world.places.map(({ index }) => world.boot(index));
@@ -85,6 +92,19 @@ export function createSimMesh(
     peers,
     disks: world.places.map(({ disk }) => disk),
     join,
+    /** The message as an agent of that peer would hand it in if it held its own key. */
+    sign(at: number, from: Did, draft: object) {
+      const [{ keys, rng, clock }, { mesh }] = made[at]!;
+      const head = {
+        amp: '1',
+        id: createMessageId(clock.nowMs(), rng),
+        mesh,
+        from,
+        at: clock.nowMs(),
+        ttlMs: 600_000,
+      };
+      return signObject(keys, from, envelopeDomain, { ...head, ...draft });
+    },
     run: (ms: number) => kernel.runFor(ms),
     /** The process dies: no goodbye, and what was not committed is gone. */
     crash: (at: number) => world.crash(at),

@@ -1,6 +1,7 @@
 /**
  * One loop turn: inputs are taken in, their writes are gathered into one commit, and only then do their sends
  * and receipts leave, in order. So whatever a message rests on is on disk before the message goes.
+ * Express letters are the one exception (`DeliveryDesk.admit`); their receipts are not.
  */
 import type { Clock, Store, Write } from '../../../protocol/ports.ts';
 
@@ -23,11 +24,17 @@ export class Turn {
   #gathers: (() => void)[] = [];
   #isScheduled = false;
   #isRidingAlong = false;
+  #isLettingGo = false;
 
   constructor({ clock, store }: TurnComponents, init: TurnInit) {
     this.#clock = clock;
     this.#store = store;
     this.#onStoreFailed = init.onStoreFailed;
+  }
+
+  /** Nothing waits for a commit, except what rides along. */
+  get isAtRest(): boolean {
+    return !this.#isScheduled && !this.#isRidingAlong && !this.#isLettingGo;
   }
 
   /** Have a commit at the end of this loop turn. */
@@ -38,10 +45,10 @@ export class Turn {
   }
 
   /** What `work` writes and sends goes with the next commit, and causes none: the caller sees to it that one comes. */
-  rideAlong(work: () => void): void {
+  rideAlong<Result>(work: () => Result): Result {
     this.#isRidingAlong = true;
     try {
-      work();
+      return work();
     } finally {
       this.#isRidingAlong = false;
     }
@@ -58,8 +65,10 @@ export class Turn {
     const toRun = this.#actions;
     this.#writes = [];
     this.#actions = [];
+    this.#isLettingGo = true;
     if (toCommit.length > 0 && !this.#commit(toCommit)) return;
     for (const action of toRun) action();
+    this.#isLettingGo = false;
   }
 
   #commit(toCommit: readonly Write[]): boolean {

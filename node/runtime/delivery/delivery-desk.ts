@@ -8,11 +8,14 @@ import { deadBucket, mailBucket } from '../../../protocol/delivery/saved-mail.ts
 import type { DeliveryEffect, DeliveryInput, Mail, NodeReceipt } from '../../../protocol/delivery/types.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { Persist } from '../../../protocol/machine.ts';
+import type { Envelope } from '../../../protocol/messages.ts';
+import { isExpress } from '../../../protocol/own-marks.ts';
 import { type Receipts, recordDomains } from '../../../protocol/records.ts';
 import { signObject } from '../../../protocol/signing.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodeMail, encodePacket, expiryOf, type SealedEnvelope } from '../core/index.ts';
 import type { WhereaboutsRoom } from '../whereabouts/index.ts';
+import { ExpressBound } from './express-bound.ts';
 import { MailLog } from './mail-log.ts';
 import { MailPace, receiptsGatherMs } from './mail-pace.ts';
 
@@ -36,6 +39,8 @@ export interface Arrival {
 interface Waiting {
   readonly mails: Map<string, { readonly to: Did[]; readonly text: string; readonly from: Did }>;
   readonly receipts: NodeReceipt[];
+  /** Senders of express letters whose attachments went to that node since its last receipts. */
+  readonly introduced: Set<Did>;
 }
 
 /** Edge receipts of one turn to one agent, joined by level, receiver and reason. */
@@ -54,6 +59,10 @@ export class DeliveryDesk implements TimerOwner {
   readonly #waiting = new CompactMap<NodeId, Waiting>();
   readonly #told = new CompactMap<Did, Map<string, ToldLevel>>();
   readonly #pace = new MailPace();
+  readonly #express: ExpressBound;
+  /** True while an express letter is taken in. */
+  #isExpress = false;
+  #isEarlyDue = false;
   #isFlushDue = false;
   /** While true, receipts for other nodes are held back; a timer ends it. */
   #isGathering = false;
@@ -63,12 +72,45 @@ export class DeliveryDesk implements TimerOwner {
     this.#core = parts.core;
     this.machine = new DeliveryMachine({ self: this.#core.self, deadLettersMax: parts.deadLettersMax });
     this.#mailLog = new MailLog(this.#core);
+    this.#express = new ExpressBound(this.#core);
+  }
+
+  /**
+   * Run `work`, which takes in a letter that is signed already. While receipts are gathered, an express letter causes no
+   * commit and waits for none. Nothing is lost: whoever handed it in keeps it until a receipt comes, and receipts wait.
+   */
+  admit<Result>(envelope: Envelope, work: () => Result): Result {
+    if (!this.#isGathering || !isExpress(envelope)) return work();
+    this.#express.cover(envelope);
+    // It must not overtake what waits for a commit.
+    if (!this.#core.turn.isAtRest) return work();
+    this.#isExpress = true;
+    try {
+      return this.#core.turn.rideAlong(work);
+    } finally {
+      this.#isExpress = false;
+    }
+  }
+
+  /** Letters of one loop turn share a packet. */
+  #sendEarly(): void {
+    if (this.#isEarlyDue) return;
+    this.#isEarlyDue = true;
+    this.#core.clock.defer(() => {
+      this.#isEarlyDue = false;
+      // Otherwise other letters have joined them, and all leave with the commit that is due.
+      if (this.#core.turn.isAtRest)
+        for (const [node, { mails, introduced }] of this.#waiting) this.#sendMails(node, mails, introduced);
+    });
   }
 
   step(input: DeliveryInput): void {
     const effects = this.machine.step(input);
+    // `stored` is left out where `delivered` is about to follow.
+    const isHandedOut = this.#isExpress && effects.some(({ type }) => type === 'deliver');
     const perform = () => {
-      for (const effect of effects) this.#perform(effect);
+      for (const effect of effects)
+        if (!(isHandedOut && effect.type === 'send-receipt')) this.#perform(effect);
     };
     const isReceipt = input.type === 'agent-acknowledged' || input.type === 'receipts-arrived';
     if (isReceipt && this.#isGathering && effects.every(({ type }) => type !== 'deliver'))
@@ -99,10 +141,12 @@ export class DeliveryDesk implements TimerOwner {
         this.#core.countIgnored('delivery', effect.reason);
         return;
       case 'deliver':
+        if (this.#isExpress) return this.#deliver(effect.agent, effect.mail, effect.isRedelivered);
         this.#core.turn.afterCommit(() => this.#deliver(effect.agent, effect.mail, effect.isRedelivered));
         return;
       case 'send-mail':
         this.#addMail(effect.node, effect.mail);
+        if (this.#isExpress) this.#sendEarly();
         return;
       case 'send-receipt':
         this.#addReceipt(effect.node, effect.receipt, effect.sender);
@@ -165,7 +209,7 @@ export class DeliveryDesk implements TimerOwner {
   #waitingFor(node: NodeId): Waiting {
     let entry = this.#waiting.get(node);
     if (entry === undefined) {
-      entry = { mails: new Map(), receipts: [] };
+      entry = { mails: new Map(), receipts: [], introduced: new Set() };
       this.#waiting.set(node, entry);
     }
     this.#scheduleFlush();
@@ -237,15 +281,14 @@ export class DeliveryDesk implements TimerOwner {
     }
   }
 
-  #sendMails(node: NodeId, mails: Waiting['mails']): void {
+  #sendMails(node: NodeId, mails: Waiting['mails'], introduced?: Set<Did>): void {
     for (const group of groupByBytes([...mails.values()])) {
       this.#pace.count('sent', this.#core.clock.nowMs());
+      const senders = new Set(group.map(({ from }) => from).filter((from) => !introduced?.has(from)));
+      for (const sender of senders) introduced?.add(sender);
       this.#core.transport.send(
         node,
-        encodeMail(
-          group,
-          this.#parts.whereabouts.attachments.textsOf(new Set(group.map((mail) => mail.from))),
-        ),
+        encodeMail(group, this.#parts.whereabouts.attachments.textsOf(senders)),
       );
     }
     mails.clear();
@@ -282,6 +325,7 @@ export class DeliveryDesk implements TimerOwner {
       receiver,
       text,
       expiresAt: expiryOf(envelope, this.#core.clock.nowMs()),
+      ...(this.#express.mayHavePassedBefore(envelope) && { facts: { redelivered: true } }),
     };
   }
 

@@ -4,8 +4,8 @@
  * neither do the receipts of a node that only sends or only receives.
  */
 
-/** How long receipts are gathered. Judgement: a fifth of the earliest retry. */
-export const receiptsGatherMs = 50;
+/** How long receipts are gathered. Judgement: under half of the earliest retry. */
+export const receiptsGatherMs = 100;
 const spanMs = 250;
 /** Moments with letters, each way, within one span. */
 const briskCount = 8;
@@ -15,11 +15,11 @@ export class MailPace {
   #briskUntilMs = 0;
   #sentCount = 0;
   #arrivedCount = 0;
-  #lastAtMs = 0;
+  readonly #lastAtMs = { sent: 0, arrived: 0 };
 
   count(way: 'sent' | 'arrived', atMs: number): void {
-    if (atMs === this.#lastAtMs) return;
-    this.#lastAtMs = atMs;
+    if (atMs === this.#lastAtMs[way]) return;
+    this.#lastAtMs[way] = atMs;
     if (atMs >= this.#spanEndMs) {
       this.#spanEndMs = atMs + spanMs;
       this.#sentCount = 0;

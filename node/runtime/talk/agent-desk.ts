@@ -183,7 +183,7 @@ export class AgentDesk {
       this.#ahead = [];
       this.#core.clock.defer(() => this.#catchUp());
     }
-    return this.#sendOn(agent, sealing.value());
+    return this.#sendOn(agent, sealing.value(), draft.sig !== undefined);
   }
 
   /** Nothing that an agent says or does overtakes its letters. */
@@ -193,8 +193,8 @@ export class AgentDesk {
     for (const sendOn of ahead) sendOn();
   }
 
-  #sendOn(agent: LocalAgent, message: SealedEnvelope): boolean {
-    const { envelope, text } = message;
+  #sendOn(agent: LocalAgent, message: SealedEnvelope, isSignedByAgent = false): boolean {
+    const { envelope } = message;
     if (isChannelType(envelope.type)) {
       this.#passToChannel(agent, message);
       return true;
@@ -205,6 +205,13 @@ export class AgentDesk {
       sendError(agent, admitted.refusal, envelope.id);
       return true;
     }
+    const route = () => this.#routeOnce(agent, message);
+    // A draft that comes again after a crash is signed anew, so its first form must not leave before it is on disk.
+    return isSignedByAgent ? this.#parts.delivery.mail.admit(envelope, route) : route();
+  }
+
+  #routeOnce(agent: LocalAgent, message: SealedEnvelope): boolean {
+    const { envelope, text } = message;
     const verdict = this.#core.replay.add(`${agent.did} ${envelope.id}`, text, envelope.at);
     if (envelope.type === 'accept' && envelope.space !== undefined)
       this.#parts.handover.accepted(agent, envelope.space as SpaceId);

@@ -1,0 +1,78 @@
+/** Express letters pass before they are on disk, and still none is lost, out of order, or repeated without a mark. */
+import { expect, test } from 'vitest';
+import { expressMark } from '../../protocol/own-marks.ts';
+import { createSimMesh, type TestAgent } from './sim-mesh.ts';
+
+const express = { ext: { [expressMark]: true } };
+const acceptedBy = (agent: TestAgent) => agent.of('receipt').flatMap(({ ids }) => ids as string[]);
+const idsHeardBy = (agent: TestAgent) => agent.messages().map(({ id }) => id);
+
+/** Ann at node 0 and Ben at node 1 write to each other every 2 ms. `sent` are Ann's letters. */
+function talk(count: number, more: (n: number) => object, seed = 1) {
+  const mesh = createSimMesh(2, seed);
+  const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(1, 'ben')];
+  mesh.run(3_000);
+  const sent = Array.from({ length: count }, (_, n) => {
+    const draft = { type: 'answer', content: `${n}`, ...more(n) };
+    const letter = mesh.sign(0, ann.did, { ...draft, to: ben.did });
+    ann.send(letter);
+    ben.send(mesh.sign(1, ben.did, { ...draft, to: ann.did }));
+    if (n % 2 === 1) mesh.run(4);
+    return letter;
+  });
+  return { mesh, ann, ben, sent };
+}
+
+test('many share a commit, and each is accepted and delivered', () => {
+  const [plain, marked] = [{}, express].map((more) => {
+    const { mesh, ann, ben, sent } = talk(400, () => more);
+    mesh.run(200);
+    expect(idsHeardBy(ben)).toEqual(sent.map(({ id }) => id));
+    expect(new Set(acceptedBy(ann)).size).toBe(sent.length);
+    return mesh.disks[0]!.commitCount;
+  });
+  expect(marked).toBeLessThan(plain! / 3);
+});
+
+test('none overtakes a letter that waits for the disk', () => {
+  const { mesh, ben, sent } = talk(300, (n) => (n % 7 === 0 ? {} : express));
+  mesh.run(200);
+  expect(idsHeardBy(ben)).toEqual(sent.map(({ id }) => id));
+});
+
+test("after a crash of the receiver's node all arrive, and what comes twice says so", () => {
+  let twiceCount = 0;
+  for (let seed = 1; seed <= 6; seed++) {
+    const { mesh, ann, ben, sent } = talk(100 + 4 * seed, () => express, seed);
+    mesh.crash(1);
+    mesh.restart(1);
+    const again = mesh.join(1, 'ben', undefined, { resume: ben.resume! });
+    mesh.run(10_000);
+    expect(new Set([...idsHeardBy(ben), ...idsHeardBy(again)]).size).toBe(sent.length);
+    const twice = again.messages().filter(({ id }) => idsHeardBy(ben).includes(id));
+    for (const { delivery } of twice) expect(delivery).toEqual({ redelivered: true });
+    twiceCount += twice.length;
+
+    ann.send(mesh.sign(0, ann.did, { type: 'answer', to: ben.did, content: 'later', ...express }));
+    mesh.run(200);
+    expect(again.messages().at(-1)).toMatchObject({ content: 'later' });
+    expect(again.messages().at(-1)).not.toHaveProperty('delivery');
+  }
+  expect(twiceCount).toBeGreaterThan(20);
+});
+
+test("after a crash of the sender's node, sending again what was not accepted delivers each once", () => {
+  let earlyCount = 0;
+  for (let seed = 1; seed <= 6; seed++) {
+    const { mesh, ann, ben, sent } = talk(100 + 4 * seed, () => express, seed);
+    mesh.crash(0);
+    const open = sent.filter(({ id }) => !acceptedBy(ann).includes(id));
+    earlyCount += open.filter(({ id }) => idsHeardBy(ben).includes(id)).length;
+    mesh.restart(0);
+    const again = mesh.join(0, 'ann', undefined, { resume: ann.resume! });
+    for (const letter of open) again.send(letter);
+    mesh.run(10_000);
+    expect(idsHeardBy(ben).sort()).toEqual(sent.map(({ id }) => id).sort());
+  }
+  expect(earlyCount).toBeGreaterThan(0);
+});
