@@ -1,6 +1,6 @@
+import { createRequire } from 'node:module';
 import { describe, expect, it, vi } from 'vitest';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
-import * as quick from '../../node/adapters/signing/quick-verify.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { encodeDid } from '../../protocol/did.ts';
@@ -57,7 +57,7 @@ describe('Ed25519Keys', () => {
     const keys = createEd25519Keys({ store: createSimDisk().open(), rng: createSimRng(1) });
     const did = keys.create();
     const verdicts = () => ['x', 'y'].map((text) => keys.verify(did, utf8(text), keys.sign(did, utf8('x'))));
-    using sodium = vi.spyOn(quick, 'isSurelySigned');
+    using sodium = vi.spyOn(createRequire(import.meta.url)('sodium-native'), 'crypto_sign_verify_detached');
     expect(verdicts()).toEqual([true, false]);
     expect(sodium).toHaveReturnedWith(true);
     sodium.mockReturnValue(false);

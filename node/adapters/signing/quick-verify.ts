@@ -16,7 +16,8 @@ export const isSurelySigned: Verify = (signature, bytes, publicKey) => {
 
 function loadVerify(): Verify {
   try {
-    return createRequire(import.meta.url)('sodium-native').crypto_sign_verify_detached;
+    const sodium = createRequire(import.meta.url)('sodium-native');
+    return (signature, bytes, publicKey) => sodium.crypto_sign_verify_detached(signature, bytes, publicKey);
   } catch {
     // Left out at the installation, or not built for this system.
     return () => false;
