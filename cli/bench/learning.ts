@@ -166,7 +166,7 @@ function runSelection(seed: number, policy: Policy): Run {
     tally.count += 1;
     tally.good += isGood ? 1 : 0;
     const members = [{ agent: field[chosen]!, skills: [] }];
-    play(
+    enterPlay(
       book,
       { asker, coalition: `${task}`, kind: kinds[kind]!, members, score: isGood ? 1 : 0, at: nowMs },
       nowMs,
@@ -235,7 +235,9 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
         const score = draw.unit() < quality[agent]![skill]! ? 1 : 0;
         const members = [{ agent: agents[agent]!, skills: [skills[skill]!] }];
         const coalition = `${job} ${skill}`;
-        shared.push(play(own, { asker, coalition, kind: skills[skill]!, members, score, at: nowMs }, nowMs));
+        shared.push(
+          enterPlay(own, { asker, coalition, kind: skills[skill]!, members, score, at: nowMs }, nowMs),
+        );
       }
     }
   }
@@ -284,7 +286,7 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
   }
 }
 
-function play(
+export function enterPlay(
   book: Playbook,
   facts: Pick<Play, 'asker' | 'coalition' | 'kind' | 'score' | 'at'> & {
     members: { agent: Did; skills: string[] }[];

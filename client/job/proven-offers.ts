@@ -37,9 +37,9 @@ export async function keepProven<Offer extends Rival>(
     const { mean = 0.5, deviation = 0 } = known.get(offer.agent)?.expectation ?? {};
     return mean + deviations * deviation;
   };
-  // An older node names no promise.
+  // An older node names no promise. One bad answer outweighs about 0.25 more of confidence.
   const promise = (offer: Rival): number =>
-    (known.get(offer.agent)?.promise ?? bound(offer, 1.5)) * (1 + offer.confidence);
+    (known.get(offer.agent)?.promise ?? bound(offer, 1.5)) * (3 + offer.confidence);
   return offers.filter((offer) =>
     rivalsOf(offer).every((other) =>
       offer.suffices === true ? promise(offer) >= promise(other) : bound(offer, 1) >= bound(other, -1),

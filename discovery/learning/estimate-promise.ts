@@ -1,8 +1,9 @@
 /**
  * Whom to try next among rivals. Whether a score of 0.6 is worth staying with depends on what can be had, so each
  * rival starts from what all of them usually score: a little above it while a kind of task is new, so that several get
- * a turn, and below it later, when looking further pays less. The numbers were chosen on simulated spreads of skill
- * other than those of `bench experience`.
+ * a turn, and below it later, when looking further pays less. Of two with the same score, the less known may be the
+ * better, and goes first. The numbers were chosen on simulated spreads of skill drawn by lot, for 4 to 8 rivals and 200
+ * or 600 jobs, not on those of `bench experience`.
  */
 
 interface Scores {
@@ -11,12 +12,13 @@ interface Scores {
 }
 
 /** What is taken for usual before anything is known, and how many plays that counts as. */
-const assumed = { score: 0.7, playCount: 20 } as const;
+const assumed = { score: 0.62, playCount: 12 } as const;
 /** Plays that the start counts as, against an agent's own. */
-const startStrength = 6;
-/** The start begins so far above the usual score, meets it after `evenCount` plays, and ends as far below. */
-const hope = 0.15;
-const evenCount = 20;
+const startStrength = 12;
+/** How far the start lies above the usual score, at first and in the end; half way after `halfCount` plays of the kind. */
+const hope = { first: 0.1, last: -0.18, halfCount: 18 } as const;
+/** Standard deviations of its score that a rival is given on top, in the same way. */
+const doubt = { first: 0.63, last: 0, halfCount: 36 } as const;
 /** Beside so many plays of others, who has none of the last week gets a turn: it may be new, or better than it was. */
 const overdueCount = 30;
 
@@ -30,15 +32,15 @@ export function estimatePromise(
     (sum((one) => one.anywhere.good) + assumed.score * assumed.playCount) /
     (sum((one) => countOf(one.anywhere)) + assumed.playCount);
   const playCount = sum((one) => countOf(one.here));
-  const start = Math.min(
-    0.95,
-    Math.max(0.05, usual + (hope * (evenCount - playCount)) / (evenCount + playCount)),
-  );
-  return rivals.map(({ here }) =>
-    playCount > overdueCount && countOf(here) < 0.5
-      ? 1
-      : (here.good + start * startStrength) / (countOf(here) + startStrength),
-  );
+  const byNow = ({ first, last, halfCount }: typeof hope | typeof doubt) =>
+    first + ((last - first) * playCount) / (halfCount + playCount);
+  const start = Math.min(0.95, Math.max(0.05, usual + byNow(hope)));
+  return rivals.map(({ here }) => {
+    if (playCount > overdueCount && countOf(here) < 0.5) return 1;
+    const strength = countOf(here) + startStrength;
+    const mean = (here.good + start * startStrength) / strength;
+    return mean + byNow(doubt) * Math.sqrt((mean * (1 - mean)) / (strength + 1));
+  });
 }
 
 function countOf({ good, bad }: Scores): number {
