@@ -80,9 +80,15 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   if (!(seconds > 0))
     throw new AmpError('AMP-1502', `--timeout must be a number of seconds, not "${flags.timeout}".`);
   const { intent: typed, attach } = await readIntent(said, flags.attach ?? []);
-  const intent = chooseWording(typed, flags);
+  const sameAs = chooseWording(typed, flags);
+  const intent = sameAs ?? typed;
   const budget = flags.budget === undefined ? {} : { budget: parseBudget(flags.budget) };
   const needs = parseNeeds(flags.needs);
+  const recall = {
+    isFresh: flags.fresh === true || needs !== undefined,
+    isShared: flags.share === true,
+    isQuestion: sameAs !== undefined,
+  };
   const isJson = flags.json === true;
   if (flags.detach === true) {
     if (flags.share === true)
@@ -94,7 +100,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       review: flags.review === true,
       ...budget,
     };
-    return (await import('../jobs/detach.ts')).detachJob(order, attach, flags);
+    return (await import('../jobs/detach.ts')).detachJob(order, attach, { ...flags, recall });
   }
   const stop = new AbortController();
   const interrupt = (): void => {
@@ -114,7 +120,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       isColoured: process.stderr.isTTY === true && process.env.NO_COLOR === undefined,
       columns: process.stderr.columns,
       signal: stop.signal,
-      recall: { isFresh: flags.fresh === true || needs !== undefined, isShared: flags.share === true },
+      recall,
       review: flags.review === true,
       ...budget,
     });

@@ -3,13 +3,14 @@ import { openJobs, type StartJobInit } from '../../client/detached/index.ts';
 import { describeKeeping } from '../../protocol/keepers/redundancy.ts';
 import { checkAttachments, upload } from '../ask/attachments.ts';
 import { startRemembering } from '../knowing/detached-answers.ts';
+import type { RecallChoice } from '../knowing/remembering.ts';
 import { command, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readWhole } from './as-person.ts';
 
 export async function detachJob(
   order: StartJobInit,
   attach: readonly string[],
-  flags: PersonFlags & { readonly priority?: string; readonly fresh?: boolean },
+  flags: PersonFlags & { readonly priority?: string; readonly recall: RecallChoice },
 ): Promise<void> {
   const attached = checkAttachments(attach);
   const priority = readWhole('--priority', flags.priority);
@@ -19,7 +20,7 @@ export async function detachJob(
       agent,
       openJobs(agent, init),
       { ...order, files, priority },
-      flags.fresh,
+      flags.recall,
     );
     if (flags.json === true) return print(json(started));
     print(started.id);

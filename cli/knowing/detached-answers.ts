@@ -10,7 +10,7 @@ import {
   recallAnswer,
 } from '../../client/knowing/index.ts';
 import { note } from '../screen.ts';
-import { describeRemembered, noteAsked, openOwnAnswers } from './remembering.ts';
+import { describeRemembered, noteAsked, openOwnAnswers, type RecallChoice } from './remembering.ts';
 
 /** What was so when a job began. */
 interface Begun {
@@ -39,7 +39,7 @@ export async function startRemembering(
   agent: Agent,
   jobs: Jobs,
   order: StartJobInit,
-  isFresh = false,
+  recall: RecallChoice,
 ): ReturnType<Jobs['start']> {
   const own = openOwnMemory();
   const { query, files = [], review = false } = order;
@@ -47,7 +47,7 @@ export async function startRemembering(
   const { earlier, restsOn, given } = await recallAnswer(agent, {
     ...asked,
     ...own,
-    isFresh: isFresh || order.needs !== undefined,
+    ...recall,
   });
   if (earlier !== undefined) note(...describeRemembered(earlier));
   const begun: Begun = { asked, at: Date.now(), restsOn, before: await listMakers(agent) };

@@ -6,11 +6,11 @@ import { openAnswerFiles } from './answer-files.ts';
 
 const bucket = 'wording-1';
 
-/** The words in which the question is asked. `fresh` forgets what was said of it. @throws AmpError AMP-1502 */
+/** The words that it stands for, if any. `fresh` forgets what was said of it. @throws AmpError AMP-1502 */
 export function chooseWording(
   question: string,
   { sameAs, fresh }: { readonly sameAs?: string; readonly fresh?: boolean },
-): string {
+): string | undefined {
   if (sameAs?.trim() === '')
     throw new AmpError('AMP-1502', '--same-as needs the earlier question, in quotes.');
   const store = openAnswerFiles();
@@ -20,7 +20,7 @@ export function chooseWording(
     sameAs?.trim() ?? (fresh === true || kept === undefined ? undefined : JSON.parse(kept));
   if (other === undefined) {
     if (kept !== undefined) store.save(bucket, key, null);
-    return question;
+    return undefined;
   }
   store.save(bucket, key, JSON.stringify(other));
   note(`Asked as "${other}", by your --same-as. --fresh undoes that.`);

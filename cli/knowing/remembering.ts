@@ -16,7 +16,7 @@ import { createTableSimilarity } from '../../node/adapters/embedders/open-words.
 import { note } from '../screen.ts';
 import { openAnswerFiles } from './answer-files.ts';
 
-export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared'>;
+export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared' | 'isQuestion'>;
 
 /** Only a job's asker may rate it, and each `ampmesh ask` has a key of its own: so the key is kept. */
 export interface AskedJob {

@@ -120,11 +120,13 @@ export async function keepAnswer(
 ): Promise<string | undefined> {
   const { result } = done;
   const topic = topicOfAsk(agent, init);
-  for (const { question, at } of listSameOwn(topic, init)) {
+  for (const { question, at } of listSameOwn(topic, { ...init, isQuestion: true })) {
     if (at > done.at) return 'a later answer is kept';
     forgetOwn(init.answers!, topic, question);
   }
-  const flaw = describeFleeting(init.query, Boolean(init.files?.length)) ?? describeFlaw(result);
+  // The answer to what may be an order is kept for its asker alone, to be shown beside a similar request.
+  const describeUnkept = init.isShared === true ? describeFleeting : describeMomentOrDeed;
+  const flaw = describeUnkept(init.query, Boolean(init.files?.length)) ?? describeFlaw(result);
   if (flaw !== undefined) {
     if (init.isShared === true)
       init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));

@@ -51,6 +51,8 @@ export interface RecallInit extends AskInit {
   readonly similarity?: TextSimilarity;
   /** Called before the job begins. */
   readonly onSimilar?: (similar: SimilarAnswer) => void;
+  /** It asks for knowledge, although it may read as an order: "petg nozzle temp". */
+  readonly isQuestion?: boolean;
   /** Work it out anew. */
   readonly isFresh?: boolean;
   /** Write question and answer into that memory, for all who read it. */
@@ -122,8 +124,8 @@ export function listSameOwn(topic: string, init: RecallInit): readonly KeptAnswe
     .flatMap((question) => loadOwn(answers, topic, question) ?? []);
 }
 
-function matcherOf({ query, synonyms, files = [] }: RecallInit) {
-  return createMatcher(query, { synonyms, hasFiles: files.length > 0 });
+function matcherOf({ query, synonyms, isQuestion, files = [] }: RecallInit) {
+  return createMatcher(query, { synonyms, isQuestion, hasFiles: files.length > 0 });
 }
 
 /** A table may have a column "client" and a column "customer": words that both stand in the files are no synonyms. */

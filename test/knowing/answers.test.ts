@@ -236,3 +236,14 @@ test('a script that is edited while it serves is asked anew', async () => {
   writeFileSync(script, 'echo steel');
   await expect.poll(answer, { timeout: 20_000, interval: 300 }).toContain('steel');
 }, 90_000);
+
+test('what may be an order is done again, with its last answer shown, until the asker says that it is a question', async () => {
+  const order = 'Rig the sailing boat';
+  const say = async (...flags: string[]) =>
+    (await run('ask', order, '--out', join(mesh.folder, 'rig'), ...flags)).text;
+  await say();
+  const second = await say();
+  expect(second).toMatch(/A similar question was answered[\s\S]*> sailor knows[\s\S]*may be an order/);
+  expect(second).not.toContain('Remembered from');
+  expect(await say('--same-as', order)).toContain('Remembered from');
+}, 90_000);

@@ -3,12 +3,7 @@
  * `{ question, same: [...], different: [...] }`. All of its questions count as asked before.
  */
 import { readFileSync } from 'node:fs';
-import {
-  createMatcher,
-  describeFleeting,
-  describeMomentOrDeed,
-  listSimilar,
-} from '../../client/knowing/question/index.ts';
+import { createMatcher, describeMomentOrDeed, listSimilar } from '../../client/knowing/question/index.ts';
 import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 import { createTableSimilarity } from '../../node/adapters/embedders/open-words.ts';
 
@@ -23,7 +18,7 @@ const [synonyms, similarity] = [openSynonyms(), createTableSimilarity()];
 /** What `ampmesh ask` does with the second question after the first. */
 function judge(first: string, second: string) {
   const hasFiles = /\b(attached|this|these)\b/i.test(first);
-  if (describeFleeting(first, hasFiles) !== undefined) return 'first not kept';
+  if (describeMomentOrDeed(first, hasFiles) !== undefined) return 'first not kept';
   if (describeMomentOrDeed(second, hasFiles) !== undefined) return 'anew';
   if (createMatcher(second, { synonyms, hasFiles })(first).difference === undefined) return 'remembered';
   return listSimilar(second, questions, similarity)[0] === first ? 'offered' : 'anew';

@@ -6,7 +6,7 @@ export const anyOf = (words: string): RegExp =>
 /** The answer changes by itself, or is meant to differ each time. */
 const fleeting =
   anyOf(`now today tonight tomorrow yesterday current currently recent recently at\\sthe\\smoment
-  you\\sremember earlier(?!\\sthan) did\\s(i|you) ago time\\sis\\sit(?!.*\\d) day\\sis\\sit random randomly another again(?<!^wh.{0,200}) (this|next|last)\\s(hour|morning|week|month|year)`);
+  you\\sremember earlier(?!\\sthan) did\\s(i|you) ago time\\sis\\sit(?!.*\\d) day\\sis\\sit random randomly another again(?<!^(wh|how\\sdoes).{0,200}) (this|next|last)\\s(hour|morning|week|month|year)`);
 /** The same, unless it is asked of a file: "the latest order", "orders per status". */
 const fleetingInTheWorld = anyOf('latest newest still yet weather news (?<!http\\s)status(?!\\scode)');
 
@@ -17,14 +17,14 @@ const deeds = new RegExp(
   `${
     anyOf(`send mail email post publish deploy restart delete remove cancel book reserve pay transfer notify
   remind(?!\\sme\\s(wh|how)) schedule run execute install update upload save commit push merge
-  write\\s(?!(me\\s)?an?\\s(\\w+\\s){0,2}(email|letter|message|note|reply|apology|function|query|formula|script|regex)\\s).{0,80}\\s(to|into)`)
+  write\\s(?!(me\\s)?an?\\s(\\S+\\s){0,2}(email|letter|message|note|reply|apology|function|query|formula|script|regex)\\s).{0,80}\\s(to|into)`)
       .source
   }(?<!\\b(an?|the|my|our|of|for|about|per|average|total) ((?!and|then|to )[\\w-]{1,30} )?(?!to|into)\\w+)`,
   'i',
 );
 const opening = `^${polite}((in|for|per|on|under|with|using) [^,]+, )?`;
 const oneQuestion = new RegExp(
-  `${opening}(tell me |explain )?((whats?|which|who|where|when|why|how|is it)\\b((?! and | then )[^.?!;,])*|how (do i|can i|to) [^.?!;,]*)[?.]?$`,
+  `${opening}(tell me |explain )?((whats?|which|who|where|when|why|how|is it)\\b((?! and | then )[^.?!;,]|\\.\\w)*|how (do i|can i|to) ([^.?!;,]|\\.\\w)*)[?.]?$`,
   'i',
 );
 /** How a request for knowledge begins. */
@@ -34,11 +34,15 @@ const inquiry = new RegExp(
     tell\\sme show give\\sme let\\sme\\sknow i.{1,15}\\sknow list name find identify determine count calculate compute work\\sout add\\sup
     sum total average mean median highest lowest largest smallest convert define maximum minimum overall monthly break\\s?down
     summari[sz]e explain describe compare analy[sz]e examine profile translate draw plot chart visuali[sz]e write draft compose
-    suggest recommend design plan outline sketch rewrite rephrase proofread brainstorm (can|should|do)\\si (sort|order|rank)\\s(this|these)\\s.{0,40}by
-    make\\sthis\\s(paragraph|text|sentence) (make|create)\\s(me\\s)?an?\\s(\\S+\\s){0,3}(chart|graph|checklist|summary|outline|itinerary|plan|logo|icon|banner|poster)`)
+    gimme teach\\sme remind\\sme\\s(what|how) solve clarify state suggest recommend design plan outline sketch rewrite rephrase proofread brainstorm (can|should|do)\\si (sort|order|rank)\\s(this|these)\\s.{0,40}by
+    make\\sthis\\s(paragraph|text|sentence) (make|create)\\s(me\\s)?an?\\s(\\S+\\s){0,3}(agenda|chart|graph|checklist|summary|outline|itinerary|plan|logo|icon|banner|poster)`)
       .source,
   'i',
 );
+
+/** Questions as people type them in a hurry: "hens stopped laying, why", "rust vs go", "capital of peru". */
+const casual =
+  /\b(how (do|can|should) i|what (do|should) i|difference between|i wonder)\b|(,| -|^(hiya|hello|ok|so|yo|sorry)) (why|what|who|how|when (can|do|is))\b|^\S+( \S+)? vs\.? |^(?!dispose)\w+ of |^\d\S*( \S+)? in /i;
 
 /** Why it has to be worked out each time, in words; `undefined` when it asks for knowledge that lasts. */
 export function describeFleeting(question: string, hasFiles = false): string | undefined {
@@ -64,7 +68,8 @@ export function describeMomentOrDeed(question: string, hasFiles = false): string
 export function isPutAsQuestion(question: string): boolean {
   return (
     (/[?？]\s*$/.test(question) && !/\b((can|could|would|will) you|please)\b/i.test(question)) ||
-    inquiry.test(question)
+    inquiry.test(question) ||
+    casual.test(question)
   );
 }
 

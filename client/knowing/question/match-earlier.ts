@@ -8,28 +8,37 @@ import { compareQuestions, type QuestionMatch } from './same-question.ts';
 /** Chosen on model-written rewordings: a lower one finds few more of them, and many more questions on other matters. */
 const similarMin = 0.5;
 
+export interface MatcherInit {
+  readonly synonyms?: Synonyms | undefined;
+  readonly hasFiles?: boolean;
+  /** The asker says that it asks for knowledge, however it is put. */
+  readonly isQuestion?: boolean | undefined;
+}
+
+/** What may be an order is not the same even as itself: it is to be done again. */
 export function createMatcher(
   question: string,
-  {
-    synonyms,
-    hasFiles = false,
-  }: { readonly synonyms?: Synonyms | undefined; readonly hasFiles?: boolean } = {},
+  { synonyms, hasFiles = false, isQuestion = false }: MatcherInit = {},
 ): (earlier: string) => QuestionMatch {
   const asked = readQuestion(question, hasFiles);
-  const isQuestion = isPutAsQuestion(question);
   return (text) => {
     const earlier = readQuestion(text, hasFiles);
     const match = compareQuestions(earlier, asked, synonyms);
-    const mayBeDeed = !isQuestion && !isShortFor(earlier, asked);
-    return mayBeDeed ? { ...match, difference: match.difference ?? 'the kind of question' } : match;
+    if (
+      match.difference !== undefined ||
+      isQuestion ||
+      (isInquiry(asked, earlier) && isInquiry(earlier, asked))
+    )
+      return match;
+    return { ...match, difference: 'nothing, but may be an order to do something' };
   };
 }
 
-/** "Capital of Peru" is short for a question. "Open tickets" may be an order, although "Which tickets are open?" is none. */
-function isShortFor(earlier: ReadQuestion, asked: ReadQuestion): boolean {
-  if (/^(\d|\S+ (of|vs) )/.test(asked.said)) return true;
-  if (/^\S+($| (the|all|my|our|this|these) )/.test(asked.said)) return false;
-  return /^(what (is|was) (the|our)(?! \w+ed )|how|why|when|where|write|draft|suggest) /.test(earlier.said);
+/** "Hotel limit" is short for "What is the hotel limit?". "Open tickets" may be an order, although "Which tickets are open?" is none. */
+function isInquiry(one: ReadQuestion, sameAs: ReadQuestion): boolean {
+  if (isPutAsQuestion(one.text)) return true;
+  if (/^\S+($| (the|all|my|our|this|these) )/.test(one.said)) return false;
+  return /^(what (is|was) (the|our)(?! \w+ed )|how|why|when|where|write|draft|suggest) /.test(sameAs.said);
 }
 
 /** The earlier questions that are near enough to be shown to the asker, the nearest first. */

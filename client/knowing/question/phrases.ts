@@ -25,7 +25,7 @@ export function findPhrases(
   words: readonly { readonly text: string; readonly isName: boolean }[],
 ): readonly Phrase[] {
   index ??= Map.groupBy(listAll(), (listed) => listed.words[0]!);
-  const bases = words.map(({ text }) => listBases(text));
+  const bases = words.map(({ text }) => listBases(text.includes('.') ? text.toLowerCase() : text));
   const isAt = ({ words: wanted, kind, isName }: Listed, from: number) =>
     wanted.every((text, step) => {
       const word = words[from + step];

@@ -34,6 +34,8 @@ export interface ReadQuestion {
 export const rewordedCharsMax = 400;
 
 const quoted = /"[^"]*"|[“„«][^”“»]*[”“»]|`[^`]*`|(?<=^|\s)['‘].*['’](?!\p{L})|(?::\s|\n).*/gsu;
+/** Before a colon stands a remark, and behind it the question: no text to work on. */
+const label = /^((?:\w+ )?question|quick one|bottom line|hi|hello|help): /i;
 /** The request is about its own words: unless quotes say which, none may be exchanged or left out. */
 const aboutWords =
   anyOf(`(translate|rewrite|rephrase|proofread)(?!\\s(this|these|my|our|the\\sattached)) spell spelled grammatical(ly)? rhymes? anagram pronounced?
@@ -45,7 +47,7 @@ const figure =
 
 /** Phrases whose parts stand apart, or whose sense hangs on their place, and how they are read. */
 const idioms: readonly (readonly [RegExp, string])[] = [
-  [/\bwhat (?:does|do) (?:the term )?([^,]+) mean\b/, 'define $1'],
+  [/\bwhat (?:does|do|is(?! the )) (?:the term )?([^,]+) mean\b/, 'define $1'],
   [/\bwhat (?:the term )?([^,]+) means\b/, 'define $1'],
   [
     /^what (?:exactly )?(?:is|are) (?!the |my |our |some |\d)((?:an? )?(?:(?!(?:in|of|for|per|by|total|average|\S+est) )\S+ ){0,2}[^\s\d]+)(?<! for)(?=$| in [A-Z]\S*$)/,
@@ -72,6 +74,9 @@ const idioms: readonly (readonly [RegExp, string])[] = [
   [/\bis it (?:ok|OK|okay|possible) for ((?:\S+ ){1,3})to /, 'can $1'],
   [/\bwhere (?:do we keep|(?:is|are) (.+) kept$)/, 'where is $1'],
   [/\bhow much (?=(?:revenue|profit)\b)(?:(?=.*average)|(?<=average.*))/, 'what '],
+  [/^what means /, 'define '],
+  [/\bteach me to\b/, 'how to'],
+  [/\bhow (?:far|long|heavy|hot) is (?=\S+ \S+ in \S+$)(?=\d)/, 'what is '],
   [/^any (?!idea)/, 'are there any '],
   [/\bhow long (?:does|do) (?:an? |the )?(\w+) take(?= on average)/, 'what is the $1 time'],
   [/\b(?:changed?|differs?) between (.+) and /, 'change from $1 to '],
@@ -87,7 +92,7 @@ const idioms: readonly (readonly [RegExp, string])[] = [
     /\b(turn|switch|set|back|shut|speed|add|sum|break|write) ((?:[^ ,]+ ){1,3}?)(up|off|down|on(?=$| in| on| for))\b/,
     '$1 $3 $2',
   ],
-  [/\bbreak down (?=.* by )|\bbreakdown (?:of )?(?=.*by )|(?<=^wh.*) again$/, ''],
+  [/\bbreak down (?=.* by )|\bbreakdown (?:of )?(?=.*by )|(?<=^(?:wh|how does).*) again$/, ''],
   [new RegExp(`\\b(?:most|largest|biggest|greatest) ${figure}`), 'highest '],
   [new RegExp(`\\b(?:least|smallest) ${figure}`), 'lowest '],
   [/\btop ([a-z]+) by /, '$1 with the highest '],
@@ -96,7 +101,7 @@ const idioms: readonly (readonly [RegExp, string])[] = [
 
 /** A file does not change: what "was" in it "is" in it. */
 export function readQuestion(question: string, hasFiles = false): ReadQuestion {
-  const text = question.normalize('NFC').trim();
+  const text = question.normalize('NFC').trim().replace(label, '$1, ');
   const isLong = text.length > rewordedCharsMax;
   const quotes = isLong ? [text] : (text.match(quoted) ?? []);
   const plain = isLong ? '' : splitWords(text.replace(quoted, ' ¶ ')).join(' ');
@@ -206,6 +211,7 @@ function readTense(plain: string): ReadQuestion['tense'] {
   )?.[1];
   if (asked === undefined) return undefined;
   const verb = /\b(?:(was|were|did|had)|is|are|do|does|has|have|can|should)\b/.exec(asked);
+  if (/\bgot \w+ed\b/.test(asked)) return 'past';
   if (verb !== null) return verb[1] === undefined ? 'present' : 'past';
   if (/^how (?!many \w+ (work|live))/.test(asked)) return undefined;
   return asked.split(' ').slice(1, 4).some(isPastForm) ? 'past' : 'present';

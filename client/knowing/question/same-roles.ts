@@ -15,7 +15,7 @@ type Term = Both<Place>;
 const sides = [0, 1] as const;
 /** They mean the same before and behind what they are said of. */
 const floating =
-  /^((?!family|italy|assembly)\w{3,}[^p]ly|(19|20)\d\d|q\d|best|most|least|maximum|minimum|default|summar\w+|\w{3,}est|still|too)$/;
+  /^((?!family|italy|assembly)\w{3,}[^p]ly|(19|20)\d\d|q\d|best|most|least|maximum|minimum|default|summar\w+|\w{3,}est|still|too|overdue|past)$/;
 /** The total of averages is not the average of totals. */
 const summing =
   /^(average|mean|median|total|sum|highest|lowest|maximum|minimum|max|min|difference|percentage)$/;
@@ -235,6 +235,18 @@ function isSwapped(a: Term, b: Term): boolean {
     const isKept = (term: Term) => term[0].link === term[1].link;
     return !isKept(a) && !isKept(b) && (a[0].link === b[1].link || a[1].link === b[0].link);
   }
+  // "What depends on the survey?" and "What does the survey depend on?".
+  if (
+    sides.some((side) =>
+      [a, b].some(
+        (term) =>
+          term[side].link !== '' &&
+          term[1 - side]!.link === '' &&
+          a[1 - side]!.question.said.endsWith(` ${term[side].link}`),
+      ),
+    )
+  )
+    return true;
   // "The price of bread" is "the bread price"; "a region with products" is not "a product has regions".
   if (!isLevel[0] || !isLevel[1])
     return /\b(has|have|had)\b/.test(gaps[isLevel[0] ? 0 : 1]!) && /\bwith\b/.test(gaps[isLevel[0] ? 1 : 0]!);

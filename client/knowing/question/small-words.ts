@@ -13,14 +13,18 @@ export const fillers = list(`
   i want to know, would like to know, i need to know, do you know, anyone know, happen to know, any idea, no idea,
   i wonder, i was wondering, i am wondering, just wondering, i am curious, out of curiosity, just curious, not sure,
   i would like, would like to see, i want to see, i need to see, i am looking for, go about, the name of, the names of,
-  the attached, this attached, according to, going by, looking at, would, one of, all the, all of, all our, corresponding, respective, a bit, the person who, was it that, is it that, guys, folks, quickly tell me, for reference, in your opinion, if possible, located, situated`);
+  the attached, this attached, according to, going by, looking at, would, one of, all the, all of, all our, corresponding, respective, a bit, the person who, was it that, is it that, guys, folks, quickly tell me, for reference, in your opinion, if possible,
+  hiya, yo, ugh, um, hmm, lol, mate, dude, hi team, hi all, hi everyone, good morning, good afternoon, excuse me, thanks in advance, many thanks, asap,
+  possibly, maybe, perhaps, honestly, seriously, anyway, approximately, what even, on earth is, the heck, the hell, if you please, if you can, so kind as to, be a dear,
+  silly question, dumb question, stupid question, random question, simple question, newbie question, bottom line, i forget, i should like to know,
+  located, situated`);
 
 /** They add nothing at the start of a clause. */
 export const openers = list(`
   show, show all, list, list all, list out, a list of, list of, name, name all, find, find all, find out, give, display, identify,
   determine, calculate, compute, work out, figure out, look up, pull up, return the, return their, return its, get the, state the, provide, convert, explain, describe,
   tell me about, i need, we need, need, i want, we want, i am trying, trying, looking for, can i see, can i get a, could i get, could i have,
-  ok, okay, well, just, only just, help, all`);
+  ok, okay, well, just, help, all, advise, clarify, teach me, tell, state, request you to, question, one question, you know, want to, i have forgotten`);
 
 /** One question may have such a word to spare; when each has another, they differ: "get a visa", "use a visa". */
 export const vagueWords = list(`
@@ -56,6 +60,11 @@ const attachment =
  * in brackets, and with a `?` in front when that wants a yes or no.
  */
 export const weightsByPlace: readonly (readonly [RegExp, 'telling' | 'vague' | 'none'])[] = [
+  // Mere manner of speaking: "how often does it need oiling".
+  [
+    /\bhow long .*\[for\]$|\bhow (often|long|much) .*\[needs?\] \w+ing\b|\bhttp \[(status|error|code)\]/,
+    'none',
+  ],
   // A small word that names a thing: "vitamin a", "in the us", "9 am", "a for loop".
   [/\[a\]( [^\w¶#.]| (in|of|and|or|is|per|to)\b|$)|\d \[am\]/, 'telling'],
   [
@@ -88,7 +97,7 @@ export const weightsByPlace: readonly (readonly [RegExp, 'telling' | 'vague' | '
   // The rest of the question says it already.
   [/\[(degrees?|°)\] (f|c|fahrenheit|celsius)\b|\[year\] \d{4}|\[version\] \d|^\[meant\]|.\[whose\]/, 'none'],
   [
-    /\[when\] (is|was) .*\b(deadline|date)\b|\[who\] (is|are|was|were) (the|our) (top|\d)|\[city\] is the (\w+ )?capital/,
+    /\[when\] (is|was) .*\b(deadline|date|best time)\b|\[who\] (is|are|was|were) (the|our) (top|\d)|\[city\] is the (\w+ )?capital/,
     'none',
   ],
   [

@@ -11,6 +11,13 @@ const plainer: readonly (readonly [RegExp, string])[] = [
   [/\b(is|are|was|were|do|does|did|has|have|had|should|could|would|must)n'?t\b/gi, '$1 not'],
   [/\b(what|who|where|how|when|why|that|there)'?s\b|\b(it)'s\b/gi, '$1$2 is'],
   [/\b(i)'?m\b/gi, '$1 am'],
+  [/\bhow'd\b/gi, 'how do'],
+  [/\bgimme\b/gi, 'give me'],
+  [/\bwanna\b/gi, 'want to'],
+  [/\by'all\b|(?<=\b(?:can|do|could) )u\b/gi, 'you'],
+  [/(?<= )w\/o(?= )/g, 'without'],
+  [/(?<=[a-z] )w\/?(?= [a-z]{2})/g, 'with'],
+  [/(?<=[a-z] )#(?=\d)/g, ''],
   [/'re\b/g, ' are'],
   [/'ve\b/g, ' have'],
   [/'d\b/g, ' would'],
@@ -28,12 +35,14 @@ const plainer: readonly (readonly [RegExp, string])[] = [
   [/(\?|\.|(?<=\p{L}{2})!)+(?= |$)|;|(?<=\p{L}{2}) [-–—](?= \p{L}{2})/gu, ','],
 ];
 
-/** A comma stands for every end of a clause. A capital stays, unless a sentence begins with it. */
+/** A comma stands for every end of a clause. A capital stays, unless a sentence begins with it or all is in capitals. */
 export function splitWords(text: string): readonly string[] {
   const plain = plainer
     .reduce(
       (said, [form, written]) => said.replace(form, written),
-      text.replace(idleCapital, (letter) => letter.toLowerCase()),
+      (/^[^\p{Ll}]{20,}$/u.test(text) ? text.toLowerCase() : text).replace(idleCapital, (letter) =>
+        letter.toLowerCase(),
+      ),
     )
     .replace(/[, ]+$/, '');
   return (

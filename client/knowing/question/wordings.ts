@@ -10,7 +10,7 @@ export const askings = `
   how, way to, way of, ways for, steps, steps to, process for, process to, process of, procedure, method for, method to, instructions, guide to, command to, command for, tips for, tips on;
   why, how come, reason, reason why, reason behind, cause, what makes, what made, what is making, what led to, what is behind, what explains, what is causing, what is wrong;
   when, what time, what date, which date, what day, which day, the date, date of, at what point; when, what year, which year;
-  where, whereabouts, location, what place, which place; who, whom, which person, what person, which people, which team;
+  where, whereabouts, location, what place, which place; who, whom, which person, what person, which people, which party, which team;
   how often, how frequently, frequency, how regularly; how long, how much time, duration, how soon, time needed, time it take;
   how long, length, total length; how tall, how high, height; how high, elevation, altitude; how deep, depth; how wide, width;
   how big, how large, size; size, dimensions; how old, age; how heavy, weight, weigh; how fast, how quickly, speed; how thick, thickness;
@@ -19,7 +19,7 @@ export const askings = `
   headcount, how many employee, how many staff, how many people work, how many employee work, number of employee, number of staff, staff count, employee count;
   define, definition, meaning, meant, meant by, explain, explanation; stand for, short for, full form, abbreviation for, acronym for;
   difference, differ, different, vs, versus, compare, comparison, distinguish, distinction, contrast;
-  total, sum, sum up, add up, in total, altogether, combined, grand total, sum total, total up, overall, in all;
+  total, sum, sum up, add up, in total, altogether, combined, grand total, sum total, total up, tot up, overall, in all;
   average, mean, avg, on average; percent, percentage, per cent, %, pct; percentage, proportion, share of, fraction of;
   how to calculate, how to find the, formula, equation; translate, translation, how to say;
   can, could, may, possible, able to, allowed, permitted, a way to, any way to, ok to, okay to;
@@ -45,7 +45,7 @@ export const grammar = `
   sorted by, ordered by, in order of, ranked by; ever, of all time, in history; descending, descending order, decreasing order, highest to lowest, largest to smallest, biggest to smallest, high to low, highest first, largest first, biggest first;
   ascending, ascending order, increasing order, lowest to highest, smallest to largest, low to high, lowest first, smallest first; alphabetical, alphabetically, alphabetical order;
   1, one, a, an, a single; 2, two; 3, three; 4, four; 5, five; 6, six; 7, seven; 8, eight; 9, nine; 10, ten; 11, eleven; 12, twelve, dozen; 15, fifteen; 20, twenty;
-  30, thirty; 50, fifty; 100, a hundred, one hundred; 1000, a thousand, one thousand; a few, some, several; a lot of, lots of, many, much;
+  30, thirty; 50, fifty; 100, a hundred, one hundred; 1000, a thousand, one thousand; a few, some, several; several, multiple; at once, at the same time, simultaneously; twice, two times, 2 times; half an hour, 30 minute; well, nicely; a lot of, lots of, many, much;
   +, plus; *, ×, x, times, multiplied by; x, by; /, ÷, divided by; -, minus; &, and; square root, sqrt; still, remain; keep, constantly, repeatedly, all the time, not stop`;
 
 const unitsAndNames = `
@@ -62,7 +62,7 @@ const unitsAndNames = `
   VAT, value added tax; ROI, return on investment; CEO, chief executive; CV, resume, résumé; TV, television; PC, computer; 2FA, two factor authentication; URL, web address`;
 
 const verbs = `
-  write, draft, compose, write up, draw up, put together, come up with, create, make, generate, produce, prepare, give me a, give me an, i need a, i need an, need a, i want a, i would like a;
+  write, draft, compose, write up, draw up, put together, knock up, whip up, come up with, create, make, generate, produce, prepare, give me a, give me an, i need a, i need an, need a, i want a, i would like a;
   suggest, recommend, propose, come up with, brainstorm, think of, give me, suggestion, recommendation, idea, i need, what are some; create, make, set up; make a, build a, create a; design a, create a;
   draw, sketch, mock up; draw, make, create, show me, give me; build, construct, erect; found, establish, start; set, set up, configure; make, cook, prepare;
   chart, graph, plot, diagram, visualize, draw a chart, draw a graph, make a chart, make a graph, create a chart;
@@ -81,6 +81,9 @@ const verbs = `
   approve, authorize, sign off, approval; reject, decline, turn down, refuse; cancel, call off; postpone, put off, push back, delay; move, reschedule, shift; schedule, arrange, set up, book; plan, organize;
   contact, reach, get in touch, reach out, get hold of; talk, speak; contact, talk to, speak to; named, called; call, phone, ring; reply, respond, answer, response; tell, inform, notify; apologize, apology, say sorry; thank, thank you; invite, invitation;
   rise, increase, go up, grow, climb, growth, hike; fall, drop, decrease, decline, go down, come down, dip; increase, raise, boost, grow; reduce, lower, cut, decrease, bring down, cut down on;
+  drop row, remove row, delete row; clear, empty; patch, repair; extract, pull out; move, transfer; mute, silence; break, snap; come off, fall off; come out, turn out; use, consume;
+  depend, dependent, rely; succeed, successor; precede, predecessor; cut down, trim down; fall asleep, get to sleep; carry over, carry forward, roll over;
+  reply, write a reply, draft a reply, write a response, draft a response; cite, reference; renew, renewal; arrive, show up, turn up; tidy, tidy up, clean up; leak, drip;
   improve, raise, increase; pass, send; pair, go; remove duplicate, dedupe, deduplicate; die, be killed, were killed; plot, make, draw, create;
   improve, enhance, boost, get better at; speed up, accelerate, faster, quicker; shorten, shorter, cut down, trim, condense; simplify, simpler; affect, impact, influence, effect; cause, lead to, result in;
   earn, make, get paid; earn, make, generate, bring in; spend, spending, expenditure; pay, cover; pay back, repay, pay off; hire, recruit, take on; fire, dismiss, sack; resign, quit;
@@ -103,7 +106,9 @@ const things = `
   spreadsheet, sheet, worksheet; document, doc; documentation, docs; folder, directory, dir; database, db; repository, repo; app, application; configuration, config, settings; dictionary, dict; integer, int; variable, var;
   environment, env; regex, regular expression, regexp; parameter, param; administrator, admin; developer, dev, programmer; production, prod; information, info, details; statistics, stats; math, maths, mathematics;
   email, mail, e mail; email, email address; message, note, msg; website, site; page, web page; picture, image, photo, pic, photograph; movie, film; presentation, slide deck, deck, slides; paragraph, para; introduction, intro;
-  title, headline; bullet, bullet point; first name, forename; LA, Los Angeles; font, typeface; color palette, color scheme, palette; screen, display; shortcut, keyboard shortcut, hotkey; phone, mobile, mobile phone, cell phone, smartphone; phone, telephone; microphone, mic; sound, audio;
+  title, headline; tip, trick, advice; decimal, decimal place; prime, prime number; dropdown, drop down, dropdown list, dropdown menu; double sided, two sided;
+  negative review, bad review; age group, age bracket, age range; jumper, sweater; trousers, pants; nappy, diaper; carat, karat; aluminum, aluminium; people, folk;
+  bullet, bullet point; first name, forename; LA, Los Angeles; font, typeface; color palette, color scheme, palette; screen, display; shortcut, keyboard shortcut, hotkey; phone, mobile, mobile phone, cell phone, smartphone; phone, telephone; microphone, mic; sound, audio;
   child, children, kid; teenager, teen; people, anybody, anyone; someone, somebody, a person; gender, sex; top row, first row; amp, ampere; out of office, out of office reply, out of office message, auto reply, automatic reply;
   baby, infant; man, men; woman, women; mother, mom, mum; father, dad; beginner, novice, newbie; student, pupil; university, uni; exam, test; doctor, physician, GP; vet, veterinarian; lawyer, attorney, solicitor;
   symptom, sign; medicine, medication, drug, meds; dose, dosage; flu, influenza; vaccine, vaccination, jab; hurt, ache, pain, sore; stomach, belly, tummy; tooth, teeth; mouse, mice; leaf, leaves; knife, knives; shelf, shelves; carb, carbohydrate;
