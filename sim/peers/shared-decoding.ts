@@ -103,8 +103,9 @@ class SharedAttachments extends AttachmentMemo {
 
 /** What a thousand peers hash of one another's records is one hash for each record, and its key is one text. */
 class SharedMemo extends RecordMemo {
-  /** Peers hold on to what they were given: after a sweep they would hold copies. */
-  override sweep(): void {}
+  override sweep(): void {
+    // Peers hold on to what they were given: after a sweep they would hold copies.
+  }
 
   readonly #hashes = new Map<string, string>();
   readonly #keys = new WeakMap<object, string>();
