@@ -208,9 +208,14 @@ export function nodesOfProject(running: readonly LocalNode[], here: string): rea
 function waitForStartingNode(named: string | undefined): void {
   const names = named?.split(',').map((one) => one.trim());
   const isMeant = (node: LocalNode) => names?.includes(node.name) ?? node.folder === process.cwd();
-  const mustWait = () => listStarting().some(isAlive) && !listLocalNodes().some(isMeant);
+  const isStarting = () => listStarting().some(isAlive);
+  const mustWait = () => isStarting() && !listLocalNodes().some(isMeant);
+  const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  // A node that the line before this command started may not have said so yet. Counted from this command's start.
+  const graceMs = existsSync('ampmesh.yaml') ? 4_000 : 1_500;
+  while (process.uptime() * 1_000 < graceMs && listLocalNodes().length === 0 && !isStarting()) pause();
   if (mustWait()) note('A node is starting; waiting for it.');
-  while (mustWait()) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  while (mustWait()) pause();
 }
 
 function describe({ name, mesh, httpUrl }: LocalNode): string {

@@ -15,6 +15,7 @@ export interface AttachedFile {
 
 /** A message holds so many. */
 const filesMax = 64;
+const namedMax = 10;
 
 /**
  * Look at all files at once.
@@ -23,8 +24,8 @@ const filesMax = 64;
 export function checkAttachments(paths: readonly string[]): readonly AttachedFile[] {
   const unique = [...new Map(paths.map((path) => [resolve(path), path])).values()];
   const looked = unique.map((path) => ({ path, ...lookAt(path) }));
-  const problems = looked.flatMap(({ path, problem }) =>
-    problem === undefined ? [] : [`${path} ${problem}`],
+  const problems = looked.flatMap(({ path, info, problem = 'is empty' }) =>
+    info !== undefined && info.size > 0 ? [] : [`${path} ${problem}`],
   );
   if (unique.length > filesMax)
     problems.push(`${unique.length} files are more than ${filesMax}: pack them into one`);
@@ -40,6 +41,23 @@ export function checkAttachments(paths: readonly string[]): readonly AttachedFil
   });
 }
 
+/**
+ * Files that become a task each; they may be empty.
+ * @throws AmpError AMP-1502 that names those which cannot be sent, and why.
+ */
+export function checkTaskFiles(paths: readonly string[]): readonly AttachedFile[] {
+  const looked = paths.map((path) => ({ path, ...lookAt(path) }));
+  const problems = looked
+    .filter(({ info }) => info === undefined)
+    .map(({ path, problem }) => `${path} ${problem}`);
+  if (problems.length === 0)
+    return looked.map(({ path, info }) => ({ path, bytes: info!.size, name: basename(path) }));
+  const more = problems.length > namedMax ? `; and ${problems.length - namedMax} more` : '';
+  throw new AmpError('AMP-1502', `Nothing was added: ${problems.slice(0, namedMax).join('; ')}${more}.`, {
+    files: problems,
+  });
+}
+
 function lookAt(path: string): { readonly info?: Stats; readonly problem?: string } {
   let info: Stats;
   try {
@@ -51,7 +69,7 @@ function lookAt(path: string): { readonly info?: Stats; readonly problem?: strin
   }
   if (info.isDirectory()) return { problem: 'is a folder: attach its files' };
   if (!info.isFile()) return { problem: 'is no file' };
-  return info.size === 0 ? { problem: 'is empty' } : { info };
+  return { info };
 }
 
 const mediaTypes: Readonly<Record<string, string>> = {

@@ -3,7 +3,7 @@ import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { bulkhead } from 'cockatiel';
 import { AmpError } from '../../protocol/errors.ts';
-import { checkAttachments, upload } from '../ask/attachments.ts';
+import { checkAttachments, checkTaskFiles, upload } from '../ask/attachments.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
@@ -43,8 +43,9 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
   if (cron !== undefined && id === undefined) throw new AmpError('AMP-1502', 'Name the schedule with --id.');
   if (flags.files === true && (flags.parse ?? cron) !== undefined)
     throw new AmpError('AMP-1502', '--files goes with neither --parse nor --cron.');
-  const tasks = texts.map((text) => ({
-    own: flags.files === true ? checkAttachments([text])[0] : undefined,
+  const ownFiles = flags.files === true ? checkTaskFiles(texts) : [];
+  const tasks = texts.map((text, at) => ({
+    own: ownFiles[at],
     value: flags.parse === true ? parse(text) : text,
     label: text.slice(0, 80).toWellFormed(),
   }));

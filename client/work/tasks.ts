@@ -78,6 +78,8 @@ const awardBucket = 'task-award';
 
 /** Work off every `award` that reaches this agent. */
 export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksInit = {}): TaskService {
+  if (typeof handler !== 'function')
+    throw new TypeError('Give serveTasks a function: serveTasks(agent, (task) => answer).');
   const { concurrencyMax = 16, waitingMax = 256, store } = init;
   const running = new Map<string, RunningWork>();
   const waiting: Task[] = [];

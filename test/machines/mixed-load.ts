@@ -44,7 +44,7 @@ export async function startMixedLoad(nodes: readonly Door[], { hasFiles = true }
   const claimed = new Map<string, string>();
   for (const agent of agents) {
     serveTasks(agent, ({ content }) => ({ echo: content }));
-    // AMP-1403 refuses nothing: a node that restarted warns that it does not know what a result answers.
+    // AMP-1403 refuses nothing: a restarted node of the first release warns that it does not know what a result answers.
     agent.on('error', (error) => error.code !== 'AMP-1403' && refusals.push(error.message));
     agent.on('receipt', ({ level, reason, receiver }) => {
       // Broadcasts wait for the visitor too, who is mostly away.

@@ -76,3 +76,12 @@ test("after a crash of the sender's node, sending again what was not accepted de
   }
   expect(earlyCount).toBeGreaterThan(0);
 });
+
+test('a node that does not know an award passes its result on without a warning', () => {
+  const { mesh, ann, ben } = talk(0, () => express);
+  const { id } = mesh.sign(0, ann.did, {});
+  ben.send({ type: 'result', to: ann.did, parent: id, task: id, fencing: 1, content: 'done' });
+  mesh.run(200);
+  expect(ann.of('result')).toHaveLength(1);
+  expect(ben.of('error')).toEqual([]);
+});

@@ -109,8 +109,12 @@ test('an urgent task added last is the next to begin, and equal askers take turn
 test('the command line sends files along, says which results are missing, and knows a mistyped queue', async () => {
   vi.stubEnv('AMPMESH_HOME', mesh.folder);
   const run = (...words: string[]) => runCommand(mesh.nodes[0]!, 'queue', ...words);
-  const paths = ['one', 'two', 'three'].map((name) => join(mesh.folder, name));
-  for (const path of paths) writeFileSync(path, basename(path));
+  const paths = ['one', 'two', 'three', 'void'].map((name) => join(mesh.folder, name));
+  for (const path of paths) writeFileSync(path, basename(path).replace('void', ''));
+  expect(await run('add', 'sums', '--files', mesh.folder, ...paths, 'none')).toMatchObject({
+    code: 2,
+    text: expect.stringMatching(/folder.*none does/s),
+  });
   const out = join(mesh.folder, 'out');
   await run('add', 'sums', '--files', ...paths);
   const words = ['sh', '-c', 'tr a-z A-Z < "$TASK_FILE" | tee "$TASK_OUT/upper.txt"'];
@@ -121,7 +125,7 @@ test('the command line sends files along, says which results are missing, and kn
     );
   expect(await run('result', 'sums', '--wait', '--out', out)).toMatchObject({
     code: 1,
-    text: expect.stringContaining('2 done, 1 dead'),
+    text: expect.stringContaining('3 done, 1 dead'),
   });
   await run('retry', 'sums', '--dead');
   expect(await run('result', 'sums', '--wait', '--out', out)).toMatchObject({
@@ -135,6 +139,7 @@ test('the command line sends files along, says which results are missing, and kn
     'sums/one/upper.txt ONE',
     'sums/three/upper.txt THREE',
     'sums/two/upper.txt TWO',
+    'sums/void/upper.txt ',
   ]);
   expect(await run('result', 'summs')).toMatchObject({
     code: 2,

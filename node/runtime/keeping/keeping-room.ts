@@ -68,7 +68,7 @@ export class KeepingRoom {
     const near = [this.#core.self, ...this.#core.transport.peers()];
     const isCutOff = group.keepers.includes(this.#core.self) && !near.includes(group.leader);
     const isHeard = (node: NodeId) =>
-      isCutOff ? near.includes(node) : group.silent?.includes(node) !== true;
+      isCutOff ? near.includes(node) : node === this.#core.self || group.silent?.includes(node) !== true;
     return group.keepers.map((node) => ({ node, name: nameOfKeeper(group, node), isHeard: isHeard(node) }));
   }
 

@@ -72,9 +72,12 @@ export class MessageRouter {
   }
 
   #warnOfUnknownReferences(agent: LocalAgent, envelope: Envelope): void {
-    const named = [envelope.parent, ...('references' in envelope ? (envelope.references ?? []) : [])].filter(
-      (id) => id !== undefined,
-    );
+    // A report belongs to its task, also at a node that restarted or that the worker moved to.
+    const isReport = 'fencing' in envelope && envelope.type !== 'award' && typeof envelope.to === 'string';
+    const named = [
+      isReport ? undefined : envelope.parent,
+      ...('references' in envelope ? (envelope.references ?? []) : []),
+    ].filter((id) => id !== undefined);
     const viewer = this.#beside.permissions.viewer(agent.did);
     const unknown = named.filter((id) => this.#beside.threads.find(id, envelope.space, viewer) === undefined);
     if (unknown.length === 0) return;
