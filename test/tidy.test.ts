@@ -85,6 +85,8 @@ describe('imports point left', () => {
 
 /** The live mode runs real nodes on purpose. */
 function isException(from: string, target: string): boolean {
+  // The table of words is a file, and `discovery` reads none.
+  if (from === 'examples/agents/start-agent.ts') return target === 'node/adapters/embedders/open-words.ts';
   return from.startsWith('sim/live/') && target.startsWith('node/');
 }
 

@@ -46,7 +46,7 @@ export interface ModelAgentInit {
   readonly memory?: LastingMemoryInit | undefined;
   /** Where memory and unfinished answers are kept. @default as long as the program */
   readonly store?: AgentStore;
-  /** @default by shared words; `createSimilarity()` of `ampmesh/node` compares meanings */
+  /** @default by shared words; `createWordSimilarity()` of `ampmesh/node` compares meanings */
   readonly similarity?: TextSimilarity;
   readonly audit?: Audit;
   /** While it says so, the agent offers nothing and its answers rest between two calls. */

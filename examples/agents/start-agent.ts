@@ -18,7 +18,8 @@ import {
   readAgentKey,
   runExpert,
 } from '../../client/index.ts';
-import { createSimilarity } from '../../discovery/embed/index.ts';
+import { createBuiltinEmbedder, createSimilarity } from '../../discovery/embed/index.ts';
+import { openWordVectors } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableJson } from '../../protocol/printable.ts';
 import { expertOf } from './expert-of.ts';
@@ -63,7 +64,7 @@ export async function startAgent(
     // It hears every intent and judges for itself.
     threshold: 0,
   });
-  const similarity = init.similarity ?? createSimilarity();
+  const similarity = init.similarity ?? createTradeSimilarity();
   const look = createLook(agent);
   const experts = modules.map((one) =>
     expertOf(one, {
@@ -88,6 +89,13 @@ export async function startAgent(
   };
 }
 
+/** The table knows more words; the lexicon alone is less led astray by the story around a request. The nearer counts. */
+export function createTradeSimilarity(): Similarity {
+  const lexicon = createBuiltinEmbedder();
+  const [byLexicon, byTable] = [createSimilarity(lexicon), createSimilarity(openWordVectors(lexicon))];
+  return (left, right) => Math.max(byLexicon(left, right), byTable(left, right));
+}
+
 /** The whole program of an example agent: start, say so in one line of JSON, end on a signal or when no node is left. */
 export async function runAgents(...modules: readonly WorkModule[]): Promise<void> {
   const { values } = parseArgs({
@@ -104,7 +112,7 @@ export async function runAgents(...modules: readonly WorkModule[]): Promise<void
   const nodes = await readNodes(values.node ?? [], values['token-file'] ?? []);
   const pace = Number(values.pace ?? process.env.AMPMESH_PACE ?? 1);
   const slow = values['work-ms'] ?? process.env.AMPMESH_WORK_MS;
-  const similarity = createSimilarity();
+  const similarity = createTradeSimilarity();
   const onNote = (agent: string, note: string): void => {
     if (values.quiet !== true) console.error(printableJson({ agent, note }));
   };

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { createSimilarity } from '../../discovery/embed/index.ts';
 import { catalog, teams } from '../../examples/agents/catalog.ts';
+import { createTradeSimilarity } from '../../examples/agents/start-agent.ts';
 import type { AttachmentFact } from '../../examples/agents/work/index.ts';
 
-const similarity = createSimilarity();
+const similarity = createTradeSimilarity();
 const table: AttachmentFact = { name: 'any.csv', mediaType: 'text/csv', size: 1000 };
 const prose: AttachmentFact = { name: 'notes.md', mediaType: 'text/markdown', size: 1000 };
 

@@ -8,9 +8,8 @@ import {
   type JobResult,
   type NodeAddress,
 } from '../../client/index.ts';
-import { createSimilarity } from '../../discovery/embed/index.ts';
 import { catalog } from '../../examples/agents/catalog.ts';
-import { type StartedAgent, startAgent } from '../../examples/agents/start-agent.ts';
+import { createTradeSimilarity, type StartedAgent, startAgent } from '../../examples/agents/start-agent.ts';
 import type { GivenFile } from '../../examples/agents/work/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import type { Did } from '../../protocol/brand.ts';
@@ -55,7 +54,7 @@ export async function startMesh(told: {
 }): Promise<TestMesh> {
   const mesh = nodesInProcess({ blobBytesMax: 1024 ** 3, messagesPerSecondMax: 1000, wakeThreshold: 0 });
   const { nodes, folder } = mesh;
-  const similarity = createSimilarity();
+  const similarity = createTradeSimilarity();
   const notes: string[] = [];
   const agents = new Map<string, StartedAgent>();
   const bare: Agent[] = [];

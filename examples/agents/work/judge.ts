@@ -28,7 +28,7 @@ interface WordTrade extends TradeWords {
 
 export type Trade = FileTrade | WordTrade;
 
-/** Cosine below which an intent is taken to be about something else (judgement, held by a test on the built-in embedder). */
+/** Cosine below which an intent is taken to be about something else (judgement, held by a test). */
 export const meaningMin = 0.22;
 /** Cosine from which more closeness no longer raises the confidence (judgement). */
 const meaningFull = 0.7;
