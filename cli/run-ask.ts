@@ -12,6 +12,7 @@ import { type AttachedFile, checkAttachments, upload } from './ask/attachments.t
 import { type Delivery, deliver } from './ask/deliver.ts';
 import { followJob } from './ask/job-timeline.ts';
 import { followEvents } from './follow-events.ts';
+import { findNamed } from './knowing/as-agent.ts';
 import { askRemembering, type RecallChoice } from './knowing/remembering.ts';
 import type { NodeAccess } from './local-nodes.ts';
 import type { Line } from './screen.ts';
@@ -21,6 +22,8 @@ export interface AskCommandInit {
   readonly intent: string;
   readonly attach: readonly string[];
   readonly needs?: ResourceNeeds | undefined;
+  /** Names of the only agents to ask. */
+  readonly agents?: readonly string[] | undefined;
   readonly out: string;
   readonly deadlineMs: number;
   readonly nodes: readonly NodeAccess[];
@@ -86,6 +89,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
     const asked = run(agent, {
       query: init.intent,
       needs: init.needs,
+      ...(init.agents && { only: (await findNamed(agent, init.agents)).flat(), isWatched: true }),
       files,
       deadlineMs: init.deadlineMs,
       ...(init.signal === undefined ? {} : { signal: init.signal }),

@@ -13,7 +13,7 @@ export function summariseJob(result: RecalledResult, intent: string, answer: Job
     durationMs: result.durationMs,
     answer: answer.text,
     remembered: result.remembered ?? null,
-    similar: result.similar ?? null,
+    similar: result.similar ?? [],
     notRemembered: result.notRemembered ?? null,
     open: answer.open,
     unmet: result.unmet,

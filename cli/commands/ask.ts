@@ -9,6 +9,8 @@ import { summariseJob } from '../ask/job-summary.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { exitCodes, reportError } from '../exit.ts';
+import { readSpanMs } from '../jobs/as-person.ts';
+import { answersKeptMs } from '../knowing/answer-files.ts';
 import { chooseWording } from '../knowing/own-wordings.ts';
 import { describeRemembered } from '../knowing/remembering.ts';
 import { findNodes } from '../local-nodes.ts';
@@ -27,6 +29,8 @@ interface AskFlags {
   readonly priority?: string;
   readonly review?: boolean;
   readonly budget?: string;
+  readonly agent?: string;
+  readonly maxAge?: string;
   readonly sameAs?: string;
   readonly fresh?: boolean;
   readonly share?: boolean;
@@ -62,10 +66,12 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     )
     .option('--detach', 'leave the job to the mesh and print its id; see ampmesh jobs')
     .option('--priority <number>', 'of a detached job: higher ones begin first')
+    .option('--agent <name>', 'ask only this agent; several with commas (see ampmesh agents)')
     .option(...needsFlag)
     .option('--review', 'each part must be judged by another agent of the trade')
     .option('--budget <limits>', 'what models may use: tokens=200000,cost=0.50,calls=40, or some of them')
-    .option('--fresh', 'work it out anew, although the same was answered within a day')
+    .option('--fresh', 'work it out anew, although the same was answered before')
+    .option('--max-age <time>', 'how old a remembered answer may be: 2h, 7d, at most 30d (default: 1d)')
     .option(
       '--same-as <question>',
       'it asks the same as this earlier question: take its answer, now and later',
@@ -84,8 +90,13 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const intent = sameAs ?? typed;
   const budget = flags.budget === undefined ? {} : { budget: parseBudget(flags.budget) };
   const needs = parseNeeds(flags.needs);
+  const ageMsMax = readSpanMs('--max-age', flags.maxAge);
+  if (ageMsMax !== undefined && ageMsMax > answersKeptMs)
+    throw new AmpError('AMP-1502', '--max-age is at most 30d: no answer is kept longer.');
+  const agents = flags.agent?.split(',').map((name) => name.trim());
   const recall = {
-    isFresh: flags.fresh === true || needs !== undefined,
+    ageMsMax,
+    isFresh: flags.fresh === true || (needs ?? agents) !== undefined,
     isShared: flags.share === true,
     isQuestion: sameAs !== undefined,
   };
@@ -100,7 +111,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       review: flags.review === true,
       ...budget,
     };
-    return (await import('../jobs/detach.ts')).detachJob(order, attach, { ...flags, recall });
+    return (await import('../jobs/detach.ts')).detachJob(order, attach, { ...flags, recall, agents });
   }
   const stop = new AbortController();
   const interrupt = (): void => {
@@ -121,6 +132,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       columns: process.stderr.columns,
       signal: stop.signal,
       recall,
+      agents,
       review: flags.review === true,
       ...budget,
     });
@@ -151,7 +163,7 @@ function adviseFile(error: unknown): unknown {
   if (!(error instanceof AmpError) || error.code !== 'AMP-1406') return error;
   // Agents that failed say why: no file is missing.
   if (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) return error;
-  const what = `${error.what} If you ask about a file, attach your file with --attach FILE.`;
+  const what = `${error.what} --agent NAME asks one by name. If you ask about a file, attach your file with --attach FILE.`;
   return new AmpError(error.code, what, error.facts, error);
 }
 

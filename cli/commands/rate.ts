@@ -58,6 +58,7 @@ async function rate(said: string, flags: AgentFlags & { readonly job?: string })
     else
       print(
         `Rated ${score}${score < 0.5 ? ', and forgotten' : ''}: the answer to "${asked.query.slice(0, 200)}"`,
+        ...(score < 0.5 ? ['If the wrong agent answered, ask again with --agent NAME.'] : []),
       );
   });
 }

@@ -2,6 +2,7 @@
 import { openJobs, type StartJobInit } from '../../client/detached/index.ts';
 import { describeKeeping } from '../../protocol/keepers/redundancy.ts';
 import { checkAttachments, upload } from '../ask/attachments.ts';
+import { findNamed } from '../knowing/as-agent.ts';
 import { startRemembering } from '../knowing/detached-answers.ts';
 import type { RecallChoice } from '../knowing/remembering.ts';
 import { command, json, note, print } from '../screen.ts';
@@ -10,7 +11,11 @@ import { asPerson, type PersonFlags, readWhole } from './as-person.ts';
 export async function detachJob(
   order: StartJobInit,
   attach: readonly string[],
-  flags: PersonFlags & { readonly priority?: string; readonly recall: RecallChoice },
+  flags: PersonFlags & {
+    readonly priority?: string;
+    readonly agents: readonly string[] | undefined;
+    readonly recall: RecallChoice;
+  },
 ): Promise<void> {
   const attached = checkAttachments(attach);
   const priority = readWhole('--priority', flags.priority);
@@ -19,7 +24,12 @@ export async function detachJob(
     const started = await startRemembering(
       agent,
       openJobs(agent, init),
-      { ...order, files, priority },
+      {
+        ...order,
+        files,
+        priority,
+        ...(flags.agents && { only: (await findNamed(agent, flags.agents)).flat() }),
+      },
       flags.recall,
     );
     if (flags.json === true) return print(json(started));

@@ -1,4 +1,4 @@
-/** A person's answers, in files that only they read: `$AMPMESH_HOME/answers`. Each goes after a week. */
+/** A person's answers, in files that only they read: `$AMPMESH_HOME/answers`. Each goes after 30 days. */
 import {
   existsSync,
   mkdirSync,
@@ -13,7 +13,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { AnswerStore } from '../../client/index.ts';
 
-const keptMs = 7 * 24 * 3_600_000;
+export const answersKeptMs = 30 * 24 * 3_600_000;
 
 export function openAnswerFiles(): AnswerStore {
   const folder = join(process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), 'answers');
@@ -30,7 +30,8 @@ export function openAnswerFiles(): AnswerStore {
       renameSync(draft, fileOf(bucket, key));
       for (const file of readdirSync(folder).map((name) => join(folder, name))) {
         const found = statSync(file, { throwIfNoEntry: false });
-        if (found?.isFile() === true && found.mtimeMs < Date.now() - keptMs) rmSync(file, { force: true });
+        if (found?.isFile() === true && found.mtimeMs < Date.now() - answersKeptMs)
+          rmSync(file, { force: true });
       }
     },
   };

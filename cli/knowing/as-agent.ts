@@ -30,6 +30,9 @@ export async function findNamed(agent: Agent, names: readonly string[]): Promise
   return names.map((name) => {
     const found = online.filter((one) => one.name === name || one.did === name).map((one) => one.did);
     if (found.length > 0) return found;
+    // "books" for "books-0".
+    const ofKind = online.find((one) => one.name.replace(/-\d+$/, '') === name);
+    if (ofKind !== undefined) return [ofKind.did];
     throw new AmpError(
       'AMP-1502',
       `Nobody was found online as "${name}"; see \`ampmesh agents\`.${suggest(

@@ -1,4 +1,4 @@
-/** Wordings of which the person said with `--same-as` that they ask the same as another. Each goes after a week without use. */
+/** Wordings of which the person said with `--same-as` that they ask the same as another. Each goes after 30 days without use. */
 import { hash } from 'node:crypto';
 import { AmpError } from '../../protocol/errors.ts';
 import { note } from '../screen.ts';

@@ -16,7 +16,7 @@ import { createTableSimilarity } from '../../node/adapters/embedders/open-words.
 import { note } from '../screen.ts';
 import { openAnswerFiles } from './answer-files.ts';
 
-export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared' | 'isQuestion'>;
+export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared' | 'isQuestion' | 'ageMsMax'>;
 
 /** Only a job's asker may rate it, and each `ampmesh ask` has a key of its own: so the key is kept. */
 export interface AskedJob {
@@ -37,7 +37,12 @@ export function openOwnAnswers() {
     answers: openAnswerFiles(),
     synonyms: openSynonyms(),
     similarity: createTableSimilarity(),
-    onSimilar: (similar: SimilarAnswer) => note(...describeSimilar(similar)),
+    onSimilar: (similar: readonly SimilarAnswer[]) =>
+      note(
+        ...similar.flatMap(describeSimilar),
+        'Asking the mesh anew. If one of these asks the same, add --same-as with its words.',
+        '',
+      ),
   };
 }
 
@@ -93,8 +98,8 @@ function describeSimilar(similar: SimilarAnswer): readonly string[] {
   const lines = answer.slice(0, shown.charsMax).toWellFormed().split('\n', shown.linesMax);
   return [
     ...describeSource('A similar question was answered in', similar),
+    `It may not answer yours, which differs in ${similar.difference}.`,
     ...[...lines, ...(lines.join('\n') === answer ? [] : ['…'])].map((line) => `  > ${line}`),
-    `Yours differs in ${similar.difference}, so it is worked out anew. If it asks the same, add --same-as with the earlier words.`,
     '',
   ];
 }
@@ -116,6 +121,7 @@ function describeSource(opening: string, source: Remembered): readonly string[] 
           `Shared by ${sharerName ?? 'somebody'}${madeBy.length > 0 ? ` and made by ${madeBy.join(', ')}` : ''}, by the word of ${sharedBy}.`,
         ]),
     ...restsOn.map((one) => `Its team was given as known: "${one.text}"`),
+    ...(source.claimedSince ?? []).map((one) => `It may be out of date. Claimed since: "${one.text}"`),
     `Verified by ${verifiedBy.join(', ') || 'nobody'}.`,
   ];
 }

@@ -32,6 +32,8 @@ export interface AskInit {
   readonly quietMs?: number;
   /** Only these agents are asked. @default all whose trade it is */
   readonly only?: readonly Did[];
+  /** Why those: a command takes a request by name however it is worded. @default 'by-name' */
+  readonly chosen?: 'by-name' | 'by-guess';
   /** Offers below this are not taken. @default 0.2 */
   readonly confidenceMin?: number;
   /**

@@ -12,7 +12,7 @@ import { connectSpace, inviteTo, type Space, teamContext } from '../space/index.
 import { newTaskId } from '../work/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 import { chooseOffers, gatherOffers, type JobOffer, type Offers } from './gather-offers.ts';
-import { hire, isPlain } from './hire.ts';
+import { hire, isPlain, withoutDeclined } from './hire.ts';
 import { inviteWatcher } from './invite-watcher.ts';
 import { createJobBudget, type JobSpending } from './job-budget.ts';
 import { keepProven } from './proven-offers.ts';
@@ -89,8 +89,9 @@ export async function runJob(
     if (resumed === undefined) {
       if (init.only === undefined)
         await agent.broadcast(init.query, { ...broadcastRest(init), id, ttlMs: askTtlMs(init) });
+      const ext = { ...needing(init.needs).ext, chosen: init.chosen ?? 'by-name' };
       for (const to of init.only ?? [])
-        await agent.broadcast(init.query, { ...broadcastRest(init), to, thread: id });
+        await agent.broadcast(init.query, { ...broadcastRest(init), to, thread: id, ext });
       await gathered.untilReady();
     }
     if ((await hooks.givesWay?.(id)) === true) return undefined;
@@ -161,7 +162,7 @@ export async function runJob(
     const stopWatcher = (init.isWatched ?? !init.isPrivate) ? inviteWatcher(agent, space, init) : undefined;
     try {
       const result = await watchJob(agent, space, init, { id, startedAtMs, deadlineAtMs, gathered, hiring });
-      return { ...result, spent: budget.spent() };
+      return { ...withoutDeclined(result), spent: budget.spent() };
     } finally {
       stopServing();
       over.abort(new Error('the job is over'));

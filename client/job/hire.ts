@@ -8,7 +8,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Agent } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';
-import { newTaskId, requestTask, type TaskResult, watchPresence } from '../work/index.ts';
+import { newTaskId, notItsTrade, requestTask, type TaskResult, watchPresence } from '../work/index.ts';
+import type { JobResult } from './ask-types.ts';
 import type { JobOffer } from './gather-offers.ts';
 import { createSigns } from './signs.ts';
 import { errorTextOf } from './tries.ts';
@@ -75,11 +76,25 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
   } catch (error) {
     // The agent's own words, without the advice that is meant for programs.
     const said = error instanceof AmpError && error.code === 'AMP-1407' ? error.facts.reason : undefined;
-    if (!init.signal.aborted) await giveUp(typeof said === 'string' ? `failed: ${said}` : errorTextOf(error));
+    if (said === notItsTrade) await giveUp(notItsTrade);
+    else if (!init.signal.aborted)
+      await giveUp(typeof said === 'string' ? `failed: ${said}` : errorTextOf(error));
   } finally {
     end();
     signs.stop();
   }
+}
+
+export function isDeclined({ reason }: JobResult['unmet'][number]): boolean {
+  return reason?.endsWith(notItsTrade) === true;
+}
+
+/** Where others have answered, nothing is missing for an agent that was not meant. */
+export function withoutDeclined(result: JobResult): JobResult {
+  if (result.contributions.length === 0 || !result.unmet.some(isDeclined)) return result;
+  const unmet = result.unmet.filter((part) => !isDeclined(part));
+  const isWhole = result.end === 'incomplete' && unmet.length + result.openConcerns.length === 0;
+  return { ...result, unmet, end: isWhole ? 'complete' : result.end };
 }
 
 /** It knows nothing of reviews: who wants a change is not kept waiting for one. */

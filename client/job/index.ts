@@ -1,6 +1,6 @@
 /** Open teams on an intention: the asker's side, and an expert's. */
 
-export { type RunningJob, runJob } from './ask.ts';
+export { askDeadlineMs, type RunningJob, runJob } from './ask.ts';
 export type { AskInit, JobResult, JoinedJob } from './ask-types.ts';
 export type { OpenWork, VolunteerInit } from './attention.ts';
 export { createCalls } from './calls.ts';
@@ -16,6 +16,7 @@ export type {
   Verdict,
 } from './expert-types.ts';
 export type { JobOffer } from './gather-offers.ts';
+export { isDeclined } from './hire.ts';
 export type { JobSpending } from './job-budget.ts';
 export { keepProven } from './proven-offers.ts';
 export { BudgetUsedUp } from './purse.ts';

@@ -3,6 +3,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import { type AskInit, ask, type JobResult } from '../job/index.ts';
 import { openMemory } from '../memory/index.ts';
+import { askFurther } from './ask-further.ts';
 import { findEarlier, listSameOwn, type RecallInit, type SimilarAnswer } from './find-earlier.ts';
 import {
   forgetOwn,
@@ -23,7 +24,7 @@ export interface RecalledResult extends JobResult {
   /** Why an earlier answer was not taken, or why this one is not kept. */
   readonly notRemembered?: string;
   /** What `onSimilar` was told. */
-  readonly similar?: SimilarAnswer;
+  readonly similar?: readonly SimilarAnswer[];
 }
 
 /** What the memory says before a job begins. */
@@ -31,7 +32,8 @@ export interface Recalled {
   /** The answer, when no job is needed. */
   readonly earlier?: RecalledResult;
   readonly doubt?: string | undefined;
-  readonly similar?: SimilarAnswer | undefined;
+  readonly similar?: readonly SimilarAnswer[];
+  readonly makers?: readonly string[];
   readonly restsOn: readonly GivenClaim[];
   /** What the job gets beside the request. */
   readonly given: Pick<AskInit, 'context'>;
@@ -41,12 +43,16 @@ export interface Recalled {
 export async function askOrRecall(agent: Agent, init: RecallInit): Promise<RecalledResult> {
   if (init.isShared === true && init.isPrivate === true)
     throw new AmpError('AMP-2402', 'A private ask cannot be shared.');
-  const { earlier, doubt, similar, restsOn, given } = await recallAnswer(agent, init);
+  const { earlier, doubt, similar = [], makers = [], restsOn, given } = await recallAnswer(agent, init);
   if (earlier !== undefined) return earlier;
-  const result = await workOut(agent, { ...init, ...given }, given.context === undefined ? [] : restsOn);
+  const run = (asked: RecallInit) => workOut(agent, asked, given.context === undefined ? [] : restsOn);
+  const result = await askFurther(agent, { ...init, ...given }, { makers, run }).catch((error: unknown) => {
+    if (!(error instanceof AmpError) || similar.length === 0) throw error;
+    throw new AmpError(error.code, error.what, { ...error.facts, similar }, error);
+  });
   const unkept = await keepAnswer(agent, init, { result, restsOn, at: Date.now() }).catch(tellTo(init));
   const notRemembered = unkept ?? doubt;
-  return { ...result, ...(notRemembered && { notRemembered }), ...(similar && { similar }) };
+  return { ...result, ...(notRemembered && { notRemembered }), similar };
 }
 
 export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Recalled> {
@@ -59,7 +65,8 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
   const {
     kept: found,
     doubt,
-    similar,
+    similar = [],
+    makers = [],
   } = (mayRecall ? await findEarlier(agent, memory, init).catch(tellTo(init)) : undefined) ?? {};
   if (found !== undefined) {
     if (init.isShared === true && found.entity === undefined)
@@ -75,7 +82,7 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
       given: {},
     };
   }
-  if (similar !== undefined && init.onSimilar !== undefined) init.onSimilar(similar);
+  if (similar.length > 0 && init.onSimilar !== undefined) init.onSimilar(similar);
   else if (doubt !== undefined) init.onNote?.(`asks anew; ${doubt}`);
   const restsOn = (await findKnown(memory, init.query).catch(tellTo(init))) ?? [];
   // The context goes to all who hear the question, so nothing of a closed space is put there.
@@ -84,6 +91,7 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
   return {
     doubt,
     similar,
+    makers,
     restsOn,
     given: known.length === 0 ? {} : { context: { known, ...init.context } },
   };

@@ -14,7 +14,7 @@ import {
   type Remembered,
   topicOfAsk,
 } from './kept-answers.ts';
-import { describeChange, findKnown } from './known-claims.ts';
+import { describeChange, findClaimedSince, findKnown } from './known-claims.ts';
 import { describeEdit } from './makers.ts';
 import {
   createMatcher,
@@ -36,8 +36,10 @@ export interface SimilarAnswer extends Remembered {
 /** An answer to give, or why none is given. */
 interface Earlier {
   readonly kept?: KeptAnswer;
-  readonly doubt?: string;
-  readonly similar?: SimilarAnswer;
+  readonly doubt?: string | undefined;
+  readonly similar?: readonly SimilarAnswer[];
+  /** Who answered this or a similar question. */
+  readonly makers?: readonly string[];
 }
 
 export interface RecallInit extends AskInit {
@@ -49,8 +51,8 @@ export interface RecallInit extends AskInit {
   readonly synonyms?: Synonyms;
   /** Finds a similar earlier question: `createWordSimilarity()` of `ampmesh/node`. @default by shared words */
   readonly similarity?: TextSimilarity;
-  /** Called before the job begins. */
-  readonly onSimilar?: (similar: SimilarAnswer) => void;
+  /** Called before the job begins, with the nearest first. */
+  readonly onSimilar?: (similar: readonly SimilarAnswer[]) => void;
   /** It asks for knowledge, although it may read as an order: "petg nozzle temp". */
   readonly isQuestion?: boolean;
   /** Work it out anew. */
@@ -60,13 +62,15 @@ export interface RecallInit extends AskInit {
   /** The name under which it is shared. */
   readonly sharerName?: string | undefined;
   /** An older answer is not given again. @default a day */
-  readonly ageMsMax?: number;
+  readonly ageMsMax?: number | undefined;
   /** What is given to the team, and why an earlier answer was not taken, in words. */
   readonly onNote?: (note: string) => void;
 }
 
 /** Earlier questions that are compared word by word, which takes a millisecond or more each: those with most words in common. */
 const comparedMax = 24;
+/** The nearest may be the very opposite of what is asked, and the next the one that was meant. */
+const similarMax = 3;
 /** Attached files are searched for two synonyms up to this size in all. */
 const searchedBytesMax = 8 * 2 ** 20;
 
@@ -87,27 +91,46 @@ export async function findEarlier(agent: Agent, memory: Memory, init: RecallInit
     .find(({ at }) => at >= fromMs);
   if (kept !== undefined) {
     const doubt = (await findTwoThings(agent, init, match(kept.question).exchanged)) ?? (await doubtOf(kept));
-    return doubt === undefined ? { kept } : { doubt: `the earlier answer is not taken: ${doubt}` };
+    if (doubt !== undefined)
+      return {
+        doubt: `the earlier answer is not taken: ${doubt}`,
+        makers: kept.makers.map(({ did }) => did),
+      };
+    const claimedSince = await findClaimedSince(
+      memory,
+      [kept.question, composeAnswer(kept.result).text],
+      kept.at,
+    );
+    return { kept: { ...kept, claimedSince } };
   }
-  if (own.length > 0) return { doubt: 'the earlier answer is too old' };
   const { answers } = init;
   const questions = [
     ...(answers ? listOwnQuestions(answers, topic) : []),
     ...others.map((one) => one.question),
   ];
-  const near = listSimilar(init.query, questions, init.similarity)
+  const near = listSimilar(init.query, [...new Set(questions)], init.similarity)
     .slice(0, comparedMax)
-    .map((text) => (answers && loadOwn(answers, topic, text)) ?? others.find((one) => one.question === text))
-    .find((one) => one !== undefined && one.at >= fromMs);
-  if (near === undefined || (await doubtOf(near)) !== undefined) return {};
-  return offerSimilar(near, match(near.question).difference!);
-}
-
-function offerSimilar({ result, makers: _makers, ...source }: KeptAnswer, difference: string): Earlier {
-  return {
-    similar: { ...source, job: result.id, answer: composeAnswer(result).text, difference },
-    doubt: `an earlier question differs in ${difference}. If it asks the same, add --same-as with its words: "${source.question}"`,
-  };
+    .flatMap(
+      (text) =>
+        (answers && loadOwn(answers, topic, text)) ?? others.find((one) => one.question === text) ?? [],
+    );
+  const shown = (own.length > 0 ? own : near).slice(0, similarMax);
+  const doubts = await Promise.all(shown.map(doubtOf));
+  const similar = shown
+    .filter((_, at) => doubts[at] === undefined)
+    .map(({ result, makers: _makers, ...source }) => ({
+      ...source,
+      job: result.id,
+      answer: composeAnswer(result).text,
+      difference: match(source.question).difference ?? 'its time: that answer is older than --max-age allows',
+    }));
+  const makers = shown.flatMap((one) => one.makers.map(({ did }) => did));
+  if (own.length > 0) return { similar, makers, doubt: 'the earlier answer is too old' };
+  const [first] = similar;
+  const doubt =
+    first &&
+    `an earlier question differs in ${first.difference}. If it asks the same, add --same-as with its words: "${first.question}"`;
+  return { similar, makers, doubt };
 }
 
 /** The asker's answers to this question in any wording. */

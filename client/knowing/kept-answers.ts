@@ -25,6 +25,8 @@ export interface Remembered {
   /** Who judged a part of it in the job; of a shared one, who supports its claim. */
   readonly verifiedBy: readonly string[];
   readonly restsOn: readonly GivenClaim[];
+  /** Newer claims that may touch it, although they are too far from the question to have it worked out anew. */
+  readonly claimedSince?: readonly GivenClaim[];
   /** The job that worked it out, when a detached job with an id of its own gives it again. */
   readonly job?: string;
   /** Its claim, when it is shared. */

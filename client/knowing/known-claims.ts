@@ -14,14 +14,36 @@ export interface GivenClaim {
 
 const claimsMax = 5;
 const claimCharsMax = 500;
-/** Twice the threshold of broadcasts: the claim speaks of the same things. Judgement. */
-const similarityMin = 0.4;
+/** From here on a claim speaks of the same things as a text, and from the threshold of broadcasts on it may. Of unrelated texts 1.5 and 3 % are as near. */
+const similarityMin = { known: 0.25, touching: 0.2 } as const;
 
 /** Claims near the question that are neither retracted nor disputed. */
-export async function findKnown(memory: Memory, question: string): Promise<readonly GivenClaim[]> {
+export function findKnown(memory: Memory, question: string): Promise<readonly GivenClaim[]> {
+  return findClaims(memory, question, { min: similarityMin.known });
+}
+
+/** A correction is often in other words than the question, and nearer to the answer: give both. */
+export async function findClaimedSince(
+  memory: Memory,
+  texts: readonly string[],
+  fromMs: number,
+): Promise<readonly GivenClaim[]> {
+  const found = await Promise.all(
+    texts
+      .filter((text) => text.trim() !== '')
+      .map((text) => findClaims(memory, text, { min: similarityMin.touching, fromMs })),
+  );
+  return [...new Map(found.flat().map((one) => [one.id, one])).values()].slice(0, claimsMax);
+}
+
+async function findClaims(
+  memory: Memory,
+  text: string,
+  filter: { readonly min: number; readonly fromMs?: number },
+): Promise<readonly GivenClaim[]> {
   const found = await memory.query({
-    text: question.slice(0, 2_000),
-    min: similarityMin,
+    text: text.slice(0, 2_000).toWellFormed(),
+    ...filter,
     types: ['fact', 'hypothesis'],
     statuses: ['fact', 'hypothesis'],
   });

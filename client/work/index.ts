@@ -75,9 +75,11 @@ export {
   findOwnSkills,
   fitMin,
   isFittingAsk,
+  notItsTrade,
   offerForAsks,
   offerPlainly,
   plainConfidence,
+  wakeShare,
 } from './own-fit.ts';
 export type { WorkCall } from './own-offer.ts';
 export { watchPresence } from './presence.ts';

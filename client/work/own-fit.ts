@@ -8,13 +8,22 @@ export const fitMin = 0.25;
 export const plainConfidence = 0.6;
 /** An agent that is nearer to a request by this factor is plainly the one that is meant. Judgement. */
 const nearerFactor = 1.5;
+/**
+ * A question that fits nobody well still goes to the nearest agent, from this share of its threshold on. An order does
+ * not: a wrong answer does less harm than a wrong deed.
+ */
+const nearestShare = 0.6;
+/** Nodes wake agents without their sentence model, which may find the request far nearer. */
+export const wakeShare = 0.2;
+/** A worker that fails with these words has not failed: the question is for somebody else. */
+export const notItsTrade = 'it is not its trade';
 /** Texts in one search. */
 const searchedMax = 8;
 
 /** Let a worker of `serveWork` answer `ask` too: it offers where it fits, and gets the question as a task. The answer ends it. */
 export function offerForAsks(agent: Agent, similarityMin = fitMin): () => void {
   return agent.on('message', (message) => {
-    if (isFittingAsk(message, similarityMin)) void offerPlainly(agent, message, similarityMin);
+    if (isFittingAsk(message, similarityMin * wakeShare)) void offerPlainly(agent, message, similarityMin);
   });
 }
 
@@ -29,20 +38,31 @@ export function isFittingAsk(message: Delivered, min = fitMin): message is Deliv
 async function isMeant(agent: Agent, { query, from, delivery }: DeliveredOf<'broadcast'>, min: number) {
   const whole = query.slice(0, 1_000).toWellFormed();
   const wishes = [...new Set([whole, ...listWishes(whole)])].slice(0, searchedMax);
-  const found = await agent.discover(wishes, { similarityMin: min, limit: 100 });
+  const isQuestion = /^(wh(at|o|en|ere|ich|y)|how)|^(?!.*\b(you|please)\b).*\?\s*$/i.test(whole);
+  const found = await agent.discover(wishes, { similarityMin: min * nearestShare, limit: 100 });
   return found.some(({ skill, hits }) => {
     const nearest = (some: typeof hits) => Math.max(0, ...some.map((hit) => hit.factors.similarity));
     const woken = skill === whole ? (delivery?.similarity ?? 0) : 0;
-    const own = Math.max(woken, nearest(hits.filter((hit) => hit.agent === agent.did)));
-    return own >= min && own * nearerFactor >= nearest(hits.filter((hit) => hit.agent !== from));
+    const searched = nearest(hits.filter((hit) => hit.agent === agent.did));
+    const best = nearest(hits.filter((hit) => hit.agent !== from));
+    if (isQuestion && skill === whole && searched > 0 && searched === best) return true;
+    const own = Math.max(woken, searched);
+    return own >= min && own * nearerFactor >= best;
   });
 }
 
 /** Offer without naming parts, unless another agent is meant: the asker then sends the question as a task. */
 export async function offerPlainly(agent: Agent, asked: DeliveredOf<'broadcast'>, min = fitMin) {
   const { from, id, thread = id, delivery } = asked;
+  // An asker's guess does not overrule a threshold that was raised.
+  const chosen = asked.to === agent.did ? asked.ext?.chosen : undefined;
+  const isChosen = chosen === 'by-name' || (chosen === 'by-guess' && min <= fitMin);
   // Where the node cannot compare, its waking the agent decides.
-  if (min > 0 && !(await isMeant(agent, asked, min).catch(() => delivery?.similarity !== undefined)))
+  if (
+    min > 0 &&
+    !isChosen &&
+    !(await isMeant(agent, asked, min).catch(() => (delivery?.similarity ?? 0) >= min))
+  )
     return false;
   const offer = agent.capabilities.map(({ text }) => text).join('; ');
   return sendOrReport(agent, {

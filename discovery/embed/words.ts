@@ -37,7 +37,8 @@ function weighLexicon(builtin: BuiltinEmbedder, text: string): number {
 
 /** What the text rules out counts against it, as in the lexicon's layer; a word said four times counts twice. */
 export function sumWords(text: string, table: WordTable): Float32Array {
-  const tokens = tokenize(text);
+  // "Wi-fi" and "e-mail" are one word each.
+  const tokens = tokenize(text.replace(/\b(wi|hi|e|co|re)[-‑](?=[a-z])/gi, '$1'));
   const factors = phraseScopes(tokens, builtinSettings.negated);
   discountSettings(tokens, factors, builtinSettings.ownSetting);
   const counts = new Map<string, number>();

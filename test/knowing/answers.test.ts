@@ -90,9 +90,11 @@ test.concurrent('a reworded question is answered from memory until the claim tha
   const near = { ...own, query: 'What is the average price of rye bread?' };
   const { earlier, similar } = await recallAnswer(ann, near);
   expect(earlier).toBeUndefined();
-  expect(similar).toMatchObject({ job: first.id, answer: composeAnswer(first).text, difference: '… / rye' });
+  expect(similar).toMatchObject([
+    { job: first.id, answer: composeAnswer(first).text, difference: '"rye" (only now)' },
+  ]);
   await commons.retract(fact);
-  expect((await recallAnswer(ann, near)).similar).toBeUndefined();
+  expect((await recallAnswer(ann, near)).similar).toEqual([]);
   const third = await ask(ann, 'Please tell me the mean bread price', own);
   expect(third.remembered).toBeUndefined();
   expect(composeAnswer(third).text).not.toContain('3 euros');

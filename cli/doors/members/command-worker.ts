@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { delimiter, join, parse } from 'node:path';
 import type { TeamContent } from '../../../client/connection/index.ts';
+import { notItsTrade } from '../../../client/work/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { OutsideTask, OutsideWorker } from './member-kind.ts';
 import { runToEnd } from './member-process.ts';
@@ -45,9 +46,15 @@ async function runFor(
   const { id, from, content, deadlineAt, isResumed, revise, known, signal } = work;
   const line = JSON.stringify({ id, from, text, content, files, out, deadlineAt, isResumed, revise, known });
   const advice = 'write that into the folder `out`';
-  return readPrinted(
-    (await runToEnd(command, { line, signal, bytesMax: printedBytesMax, advice })).trimEnd(),
+  const printed = await runToEnd(command, { line, signal, bytesMax: printedBytesMax, advice }).catch(
+    (error: unknown) => {
+      // The code by which test suites say "skipped".
+      throw error instanceof Error && /^it ended with exit code 77\b/.test(error.message)
+        ? new Error(notItsTrade)
+        : error;
+    },
   );
+  return readPrinted(printed.trimEnd());
 }
 
 /** A JSON object is data; all else is text. */

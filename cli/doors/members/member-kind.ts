@@ -10,6 +10,7 @@ import {
   serveWork,
   type Work,
   type WorkHandler,
+  wakeShare,
 } from '../../../client/work/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { limits } from '../../../protocol/limits.ts';
@@ -42,7 +43,7 @@ export function kindOfMember(worker: OutsideWorker, can: readonly string[], thre
   return {
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
     capabilities: can.map((text, at) => ({ capability: `can-${at}`, text })),
-    threshold,
+    threshold: threshold * wakeShare,
     reconnectMs: 300_000,
     serve(seat) {
       const { agent, store, warn } = seat;

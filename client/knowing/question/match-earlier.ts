@@ -7,6 +7,8 @@ import { compareQuestions, type QuestionMatch } from './same-question.ts';
 
 /** Chosen on model-written rewordings: a lower one finds few more of them, and many more questions on other matters. */
 const similarMin = 0.5;
+/** How far one may lie behind the nearest. Judgement. */
+const behindMax = 0.15;
 
 export interface MatcherInit {
   readonly synonyms?: Synonyms | undefined;
@@ -53,5 +55,6 @@ export function listSimilar(
     .map((text) => ({ text, nearness: similarity(question, text) }))
     .filter(({ nearness }) => nearness >= similarMin)
     .sort((a, b) => b.nearness - a.nearness)
+    .filter(({ nearness }, _, [nearest]) => nearness >= nearest!.nearness - behindMax)
     .map(({ text }) => text);
 }

@@ -36,10 +36,10 @@ export function compareQuestions(
   return {
     difference:
       findSpareWords(questions, new Set(paired.flat(2))) ??
+      findChangedRole(questions, pairs) ??
       findOtherKind(questions) ??
       findOtherNumber(questions, paired) ??
-      findContrast(questions, exchanged) ??
-      findChangedRole(questions, pairs),
+      findContrast(questions, exchanged),
     exchanged: exchanged.map(([left, right]) => [left.text, right.text]),
   };
 }
@@ -67,9 +67,13 @@ function findSpareWords(
       .flat()
       .every(({ weight, text }) => weight === 'vague' && (!isShort || /^(all|anything)$/.test(text))) &&
     spare.some(({ length }) => length === 0);
-  return isSame
-    ? undefined
-    : spare.map((words) => words.map(({ text }) => text).join(' ') || '…').join(' / ');
+  return isSame ? undefined : describeWords(spare);
+}
+
+function describeWords([then = [], now = []]: readonly (readonly QuestionWord[])[]): string {
+  const quote = (words: readonly QuestionWord[]) => `"${words.map(({ text }) => text).join(', ')}"`;
+  if (then.length === 0) return `${quote(now)} (only now)`;
+  return now.length === 0 ? `${quote(then)} (only then)` : `${quote(then)} (then) and ${quote(now)} (now)`;
 }
 
 function findOtherKind(questions: Both<ReadQuestion>): string | undefined {
@@ -84,7 +88,7 @@ function findOtherKind(questions: Both<ReadQuestion>): string | undefined {
         row.some((form) => isOnlyIn(form, one, other)) && row.some((form) => isOnlyIn(form, other, one)),
     )
   )
-    return 'a small word';
+    return 'who or what is meant';
   // Advice is the same for "my tap" and "a tap"; a fact is not the same for "my orders" and "the orders".
   const isAdvice = questions.some(({ said }) =>
     /\b(how to|why|should|can i|do i(?! have| owe)|write|draft|make|suggest)\b/.test(said),
@@ -131,5 +135,5 @@ function findContrast(
       isAboutWord ||
       questions.some(({ words }) => both.every((one) => words.some((word) => isSameWord(word, one)))),
   );
-  return pair?.map(({ text }) => text).join(' / ');
+  return pair && describeWords(pair.map((word) => [word]));
 }

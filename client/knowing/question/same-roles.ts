@@ -55,7 +55,7 @@ export function findChangedRole(
     hasOtherFocus(terms) ||
     somePair(sums, (a, b) => isTurned(a, b) && a[0].clause === b[0].clause) ||
     somePair(terms, (a, b) => isTurned(a, b) && isSwapped(a, b));
-  return isReordered ? 'the order of its words' : undefined;
+  return isReordered ? 'the roles of its words, which may turn it round' : undefined;
 }
 
 function somePair(terms: readonly Term[], holds: (a: Term, b: Term) => boolean): boolean {
