@@ -71,7 +71,10 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--review', 'each part must be judged by another agent of the trade')
     .option('--budget <limits>', 'what models may use: tokens=200000,cost=0.50,calls=40, or some of them')
     .option('--fresh', 'work it out anew, although the same was answered before')
-    .option('--max-age <time>', 'how old a remembered answer may be: 2h, 7d, at most 30d (default: 1d)')
+    .option(
+      '--max-age <time>',
+      'how old a remembered answer may be: 2h, 7d, at most 30d (default: 1d; AMPMESH_MAX_AGE)',
+    )
     .option(
       '--same-as <question>',
       'it asks the same as this earlier question: take its answer, now and later',
@@ -90,9 +93,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const intent = sameAs ?? typed;
   const budget = flags.budget === undefined ? {} : { budget: parseBudget(flags.budget) };
   const needs = parseNeeds(flags.needs);
-  const ageMsMax = readSpanMs('--max-age', flags.maxAge);
-  if (ageMsMax !== undefined && ageMsMax > answersKeptMs)
-    throw new AmpError('AMP-1502', '--max-age is at most 30d: no answer is kept longer.');
+  const ageMsMax = readMaxAge(flags.maxAge ?? (process.env.AMPMESH_MAX_AGE || undefined));
   const agents = flags.agent?.split(',').map((name) => name.trim());
   const recall = {
     ageMsMax,
@@ -146,6 +147,18 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   } finally {
     process.off('SIGINT', interrupt);
   }
+}
+
+function readMaxAge(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const name = '--max-age (AMPMESH_MAX_AGE)';
+  if (/^[\d.]+$/.test(text)) throw new AmpError('AMP-1502', `${name} needs a unit: ${text}h or ${text}d.`);
+  const ms = readSpanMs(
+    name,
+    text.replace(/^(\d+)w$/, (_, weeks) => `${7 * weeks}d`),
+  )!;
+  if (ms > answersKeptMs) throw new AmpError('AMP-1502', `${name} is at most 30d: no answer is kept longer.`);
+  return ms;
 }
 
 export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolean): void {

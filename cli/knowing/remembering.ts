@@ -24,6 +24,8 @@ export interface AskedJob {
   readonly key: string;
   readonly job: RatedJob;
   readonly asked: Pick<AskInit, 'query' | 'files'>;
+  /** Of the last job: how it was put this time. */
+  readonly wording?: string;
 }
 
 const bucket = 'asked-1';
@@ -75,7 +77,8 @@ export async function noteAsked(
   try {
     // A remembered answer is rated as the job that worked it out.
     const text = answers.load(bucket, result.remembered?.job ?? id) ?? JSON.stringify(asked);
-    for (const name of [id, 'last']) answers.save(bucket, name, text);
+    answers.save(bucket, id, text);
+    answers.save(bucket, 'last', JSON.stringify({ ...JSON.parse(text), wording: init.query }));
   } catch (problem) {
     init.onProblem?.(`cannot keep the job for \`ampmesh rate\`: ${String(problem)}`);
   }

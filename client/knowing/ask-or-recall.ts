@@ -1,5 +1,6 @@
 /** `ask` with a memory: look for the answer first, give the team what is known, write the job down, keep its answer. */
 import { AmpError } from '../../protocol/errors.ts';
+import { composeAnswer } from '../answer/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { type AskInit, ask, type JobResult } from '../job/index.ts';
 import { openMemory } from '../memory/index.ts';
@@ -8,6 +9,7 @@ import { findEarlier, listSameOwn, type RecallInit, type SimilarAnswer } from '.
 import {
   forgetOwn,
   type KeptAnswer,
+  listOwnQuestions,
   type Remembered,
   saveOwn,
   shareAnswer,
@@ -15,7 +17,7 @@ import {
 } from './kept-answers.ts';
 import { findKnown, type GivenClaim } from './known-claims.ts';
 import { listMakers, type Maker } from './makers.ts';
-import { describeFleeting, describeMomentOrDeed, isAboutAsker } from './question/index.ts';
+import { describeFleeting, describeMomentOrDeed, isAboutAsker, listSimilar } from './question/index.ts';
 import { recordJob } from './record-job.ts';
 
 export interface RecalledResult extends JobResult {
@@ -128,9 +130,11 @@ export async function keepAnswer(
 ): Promise<string | undefined> {
   const { result } = done;
   const topic = topicOfAsk(agent, init);
-  for (const { question, at } of listSameOwn(topic, { ...init, isQuestion: true })) {
+  for (const { question, at, result: replaced } of listSameOwn(topic, { ...init, isQuestion: true })) {
     if (at > done.at) return 'a later answer is kept';
     forgetOwn(init.answers!, topic, question);
+    if (init.isFresh === true && composeAnswer(replaced).text !== composeAnswer(result).text)
+      forgetSimilar(topic, init);
   }
   // The answer to what may be an order is kept for its asker alone, to be shown beside a similar request.
   const describeUnkept = init.isShared === true ? describeFleeting : describeMomentOrDeed;
@@ -147,6 +151,12 @@ export async function keepAnswer(
   const makers = [...new Set(authors)].flatMap((author) => known.find(({ did }) => did === author) ?? []);
   await save(agent, init, { ...done, question: init.query, verifiedBy, makers });
   return undefined;
+}
+
+/** An answer that came out differently shows that something has changed: those to similar questions may be stale too. */
+function forgetSimilar(topic: string, { answers, query, similarity }: RecallInit): void {
+  for (const question of listOwnQuestions(answers!, topic))
+    if (listSimilar(query, [question], similarity).length > 0) forgetOwn(answers!, topic, question);
 }
 
 function describeFlaw({

@@ -8,6 +8,7 @@ import type { Memory } from '../memory/index.ts';
 import {
   type AnswerStore,
   findShared,
+  isKeptApart,
   type KeptAnswer,
   listOwnQuestions,
   loadOwn,
@@ -147,8 +148,12 @@ export function listSameOwn(topic: string, init: RecallInit): readonly KeptAnswe
     .flatMap((question) => loadOwn(answers, topic, question) ?? []);
 }
 
-function matcherOf({ query, synonyms, isQuestion, files = [] }: RecallInit) {
-  return createMatcher(query, { synonyms, isQuestion, hasFiles: files.length > 0 });
+function matcherOf({ answers, query, synonyms, isQuestion, files = [] }: RecallInit) {
+  const match = createMatcher(query, { synonyms, isQuestion, hasFiles: files.length > 0 });
+  return (earlier: string): ReturnType<typeof match> =>
+    answers !== undefined && isKeptApart(answers, earlier, query)
+      ? { difference: 'what it asks, by your rating', exchanged: [] }
+      : match(earlier);
 }
 
 /** A table may have a column "client" and a column "customer": words that both stand in the files are no synonyms. */

@@ -46,6 +46,7 @@ export interface KeptAnswer extends Remembered {
 /** The version is part of the names: a release reads only what it knows. */
 const bucket = 'answer-2';
 const listBucket = 'questions-2';
+const apartBucket = 'apart-1';
 const predicatePrefix = 'answer-2/';
 /** Of a shared answer as JSON: every node of the mesh keeps it. */
 const sharedBytesMax = 24 * 1024;
@@ -65,6 +66,19 @@ function keyOf(topic: string, question: string): string {
 
 export function listOwnQuestions(store: AnswerStore, topic: string): readonly string[] {
   return JSON.parse(store.load(listBucket, topic) ?? '[]');
+}
+
+/** The asker says that these two wordings ask different things. */
+export function keepApart(store: AnswerStore, one: string, other: string): void {
+  for (const pair of [
+    [one, other],
+    [other, one],
+  ])
+    store.save(apartBucket, keyOf('', JSON.stringify(pair)), 'true');
+}
+
+export function isKeptApart(store: AnswerStore, one: string, other: string): boolean {
+  return store.load(apartBucket, keyOf('', JSON.stringify([one, other]))) !== undefined;
 }
 
 export function forgetOwn(store: AnswerStore, topic: string, question: string): void {

@@ -249,3 +249,15 @@ test('what may be an order is done again, with its last answer shown, until the 
   expect(second).not.toContain('Remembered from');
   expect(await say('--same-as', order)).toContain('Remembered from');
 }, 90_000);
+
+test('a bad rating parts two wordings and spares the first; an age needs its unit', async () => {
+  const say = async (...words: string[]) =>
+    (await run('ask', ...words, '--out', join(mesh.folder, 'apart'))).text;
+  const [first, second] = ['How do I fix a sailing boat?', 'How can I repair a sailing boat?'];
+  await say(first);
+  expect(await say(second, '--max-age', '1w')).toContain('Remembered from');
+  expect((await run('rate', 'bad')).text).toContain('no longer taken for');
+  expect(await say(second)).not.toContain('Remembered from');
+  expect(await say(first)).toMatch(/Remembered from .*"How do I fix/);
+  expect(await say(first, '--max-age', '7')).toContain('needs a unit');
+}, 90_000);

@@ -75,3 +75,12 @@ test.concurrent('below its threshold the nearest agent takes a question, and no 
   await asker.broadcast('Who can mend a barrel?', { id: ids[1] });
   await expect.poll(() => offeredFor, { timeout: 20_000 }).toEqual([ids[1]]);
 }, 60_000);
+
+test('a fresh answer that differs ends the answers to similar questions', async () => {
+  const only = [(await startScript('cook', 'Serves breakfast', 'echo $$')).did];
+  const own = { answers: createMemoryStore(), similarity: createTableSimilarity() };
+  const [first, query] = ['When is breakfast served on Sunday?', 'Sunday breakfast hours?'];
+  await Promise.all([first, query].map((one) => ask(one, { ...own, only })));
+  await ask(first, { ...own, only, isFresh: true });
+  expect(await recallAnswer(asker, { query, ...own })).toMatchObject({ similar: [{ question: first }] });
+}, 60_000);

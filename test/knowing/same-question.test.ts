@@ -147,6 +147,7 @@ test('a deed and a question about the moment are never answered from memory', ()
     'Which book sold best?',
     'What stands out in this data? Write a report with charts.',
     'Wer hat bezahlt?',
+    'Do we refund the deposit if we cancel?',
     'Write an email to my landlord',
     'How do I undo the latest commit and keep the changes?',
   ];

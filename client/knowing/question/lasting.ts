@@ -24,7 +24,7 @@ const deeds = new RegExp(
 );
 const opening = `^${polite}((in|for|per|on|under|with|using) [^,]+, )?`;
 const oneQuestion = new RegExp(
-  `${opening}(tell me |explain )?((whats?|which|who|where|when|why|how|is it)\\b((?! and | then )[^.?!;,]|\\.\\w)*|how (do i|can i|to) ([^.?!;,]|\\.\\w)*)[?.]?$`,
+  `${opening}(tell me |explain )?((whats?|which|who|where|when|why|how|is|are|does|do (we|i|they)|(should|must) (we|i))\\b((?! and | then )[^.?!;,]|\\.\\w)*|how (do i|can i|to) ([^.?!;,]|\\.\\w)*)[?.]?$`,
   'i',
 );
 /** How a request for knowledge begins. */

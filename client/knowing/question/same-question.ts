@@ -63,9 +63,7 @@ function findSpareWords(
     [...paired].filter(({ weight }) => weight === 'telling').length < 4 ||
     questions.some(({ said }) => said.startsWith('meant'));
   const isSame =
-    spare
-      .flat()
-      .every(({ weight, text }) => weight === 'vague' && (!isShort || /^(all|anything)$/.test(text))) &&
+    spare.flat().every(({ weight, text }) => weight === 'vague' && (!isShort || text === 'all')) &&
     spare.some(({ length }) => length === 0);
   return isSame ? undefined : describeWords(spare);
 }

@@ -30,14 +30,14 @@ export const openers = list(`
 export const vagueWords = list(`
   get, use, make, take, go, come, put, offer, provide, belong to, associated, count as, considered, sound, needed, required,
   all, both, contain, happen, occur, take place, appear, listed, recorded, involve, apply to, found in,
-  people, person, someone, somebody, anyone, anybody, something, anything, thing, stuff, ones, kind of, sort of, type of,
+  thing, ones, kind of, sort of, type of,
   typical, usual, proper, correct, recommended, ideal, either, responsible for, based, overall, altogether, in total, ever,
   amount, figure, level, worth, idea, option, tips, advice, info, information, best way, good way, easy way, easiest way`);
 
 /** From a preposition to the role that it gives the words behind it. It need not have a counterpart; the role must fit. */
 export const links: ReadonlyMap<string, string> = new Map(
   list(
-    `of, in inside during across among, on, at, for, to into onto, from, by, with using via, about regarding, as, than, between`,
+    `of, in during across among, on, at, for, to into onto, from, by, with using via, about regarding, as, than, between`,
   )
     .map((line) => line.split(' '))
     .flatMap((words) => words.map((word) => [word, words[0]!] as const)),
@@ -73,6 +73,16 @@ export const weightsByPlace: readonly (readonly [RegExp, 'telling' | 'vague' | '
   ],
   [/\[this\] (day|week|month|quarter|year)|\[do\](?<=\b(does|do|did) .*)( in |$)/, 'telling'],
   [/\[(on|for|about|from|of)\]$|^(?!wh(at|ich)).*\[in\]$|\b(log|sign|check) \[in\]/, 'telling'],
+  // A phrase of small words alone adds a circumstance: "with me in it", "for them".
+  [
+    /\[(with|from|by|on|in|at|about)\] (me|us|you|it|them|that)( ,| in\b| on\b|$)|\[(with|from|by)\] (me|us|them)\b|\[(for|to)\] them\b|\b(i am|we are|they are) \[(there|here|in)\]/,
+    'telling',
+  ],
+  [
+    /\b(with|for|from|by|in|on|at) (the |an? |some )?\[(things?|ones|tips|advice|info|information|options?|offers?|sound|use|figures?|level|both)\]/,
+    'telling',
+  ],
+  [/\[anything\] (unusual|odd|strange|notable|that st|stand)/, 'none'],
   // A vague word that narrows the question: "a used car", "how many types", "delete all branches".
   [
     /\b(the|an?|of|for|many|which) \[(used|listed|recorded|required|offers?|sound)\]|\bmany \[(kind|sort|type|level|option|idea|tip)s\]/,
