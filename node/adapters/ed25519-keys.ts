@@ -14,8 +14,8 @@ import { decodeDid, encodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Keys, Rng, Store } from '../../protocol/ports.ts';
 import { readPrivateKey } from './signing/private-key.ts';
-import { isSurelySigned } from './signing/quick-verify.ts';
 import { SigningThread } from './signing/signing-thread.ts';
+import { findSodium } from './sodium.ts';
 
 const keysBucket = 'keys';
 const signatureBytes = 64;
@@ -76,7 +76,9 @@ export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed2551
       if (signature.length !== signatureBytes) return false;
       const signer = publicKeys.get(did, () => readPublicKey(did));
       if (signer === undefined) return false;
-      return isSurelySigned(signature, bytes, signer.bytes) || nodeVerify(null, bytes, signer.key, signature);
+      // libsodium may be stricter, so only its yes counts: nodes with and without it agree on what is a signature.
+      if (findSodium()?.crypto_sign_verify_detached(signature, bytes, signer.bytes)) return true;
+      return nodeVerify(null, bytes, signer.key, signature);
     },
     hash: (bytes) => new Uint8Array(nodeHash('sha256', bytes, 'buffer')),
   };

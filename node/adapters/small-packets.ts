@@ -1,19 +1,29 @@
 /** What makes a small packet dear in libp2p as it comes, and what is done about it. */
 import { type ICryptoInterface, noise } from '@chainsafe/libp2p-noise';
-import { asCrypto, defaultCrypto } from '@chainsafe/libp2p-noise/crypto';
+import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto';
 import type { MessageStream, Stream } from '@libp2p/interface';
+import { findSodium } from './sodium.ts';
 
-/** Noise turns from WebAssembly to OpenSSL at 1,200 bytes, below one letter; making OpenSSL's cipher takes over 30 µs. */
-const wasmBytesMax = 8 * 1024;
-const cipherFor = (bytes: number) => (bytes < wasmBytesMax ? asCrypto : defaultCrypto);
+const tagBytes = 16;
 
-const noiseCrypto: ICryptoInterface = {
-  ...defaultCrypto,
-  chaCha20Poly1305Encrypt: (text, ...rest) =>
-    cipherFor(text.byteLength).chaCha20Poly1305Encrypt(text, ...rest),
-  chaCha20Poly1305Decrypt: (text, ...rest) =>
-    cipherFor(text.byteLength).chaCha20Poly1305Decrypt(text, ...rest),
-};
+/** Noise's own cipher is slow WebAssembly up to 1,200 bytes, and beyond takes over 30 µs to set up OpenSSL for each packet. */
+export function createNoiseCrypto(): ICryptoInterface {
+  const sodium = findSodium();
+  if (sodium === undefined) return defaultCrypto;
+  return {
+    ...defaultCrypto,
+    chaCha20Poly1305Encrypt(text, nonce, associated, key) {
+      const sealed = Buffer.allocUnsafe(text.byteLength + tagBytes);
+      sodium.crypto_aead_chacha20poly1305_ietf_encrypt(sealed, text.subarray(), associated, null, nonce, key);
+      return sealed;
+    },
+    chaCha20Poly1305Decrypt(sealed, nonce, associated, key, into) {
+      const text = into ?? new Uint8Array(sealed.byteLength - tagBytes);
+      sodium.crypto_aead_chacha20poly1305_ietf_decrypt(text, null, sealed.subarray(), associated, nonce, key);
+      return text;
+    },
+  };
+}
 
 /** Insides of a stream that noise encrypts. */
 interface Decoded {
@@ -22,7 +32,7 @@ interface Decoded {
 
 /** Noise, without the error that it makes, throws and catches at the end of each packet. */
 export const leanNoise: ReturnType<typeof noise> = (components) => {
-  const encrypter = noise({ crypto: noiseCrypto })(components);
+  const encrypter = noise({ crypto: createNoiseCrypto() })(components);
   for (const way of ['secureInbound', 'secureOutbound'] as const) {
     const secure = encrypter[way].bind(encrypter);
     encrypter[way] = async (stream, options) => {
