@@ -9,6 +9,7 @@ import { writeJoinLink } from '../join-link.ts';
 import { publishLocalNode } from '../local-nodes.ts';
 import { createNodeLog } from '../log.ts';
 import { readJoinArgument, settleNode } from '../running/joined-mesh.ts';
+import { tuneCompiler } from '../running/tune-compiler.ts';
 import { command as commandLine, note } from '../screen.ts';
 import { type NodeSettings, settingNames, settings, toFlag } from '../settings.ts';
 
@@ -80,6 +81,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     },
   });
   remember();
+  tuneCompiler();
   if (
     values.bootstrap.length === 0 &&
     !values.mdns &&
