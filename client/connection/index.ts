@@ -21,7 +21,8 @@ export type {
 } from './agent-types.ts';
 export type { BlobClient } from './blobs.ts';
 export type { NodeAddress } from './connection.ts';
-export { createMachineTimers, hashing, makeId, reasonOf, type TeamContent } from './machine-shell.ts';
+export { createMachineTimers, hashing, reasonOf, type TeamContent } from './machine-shell.ts';
+export { makeId } from './make-id.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill, Queries } from './queries.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';

@@ -1,6 +1,4 @@
-/** What the shells of the team machines share: timers, ids, hashing. */
-import type { MessageId } from '../../protocol/brand.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
+/** What the shells of the team machines share: timers, hashing. */
 import { sha256 } from './sha256.ts';
 
 export type TeamContent = string | Record<string, unknown>;
@@ -38,10 +36,6 @@ export function createMachineTimers(fire: (timer: string) => void): MachineTimer
 }
 
 const delayMsMax = 2 ** 31 - 1;
-
-export function makeId(): MessageId {
-  return createMessageId(Date.now(), { bytes: (count) => crypto.getRandomValues(new Uint8Array(count)) });
-}
 
 /** An error's own words, short enough for a message's line. */
 export function reasonOf(error: unknown): string {

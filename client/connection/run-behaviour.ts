@@ -10,10 +10,10 @@
 import type { Behaviour, BehaviourContext, Heard, Said } from '../../protocol/behaviour.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
 import { isEdgeType } from '../../protocol/messages.ts';
 import { connectAgent } from './agent.ts';
 import type { AgentInit } from './agent-types.ts';
+import { makeId } from './make-id.ts';
 
 export interface RunBehaviourInit extends Omit<AgentInit, 'key' | 'capabilities' | 'hear'> {
   readonly behaviour: Behaviour;
@@ -91,7 +91,7 @@ export async function runBehaviour(init: RunBehaviourInit): Promise<RunningBehav
 
   function send(message: Said): string {
     const isEdge = isEdgeType(message.type);
-    const id = (message.id as string | undefined) ?? createMessageId(context.nowMs(), platformRng);
+    const id = (message.id as string | undefined) ?? makeId(context.nowMs());
     const whole = isEdge ? message : { ...message, id };
     if (hasEnded || !agent.tellNode(whole)) return id;
     init.said?.({ ...whole, id });
@@ -159,8 +159,6 @@ function pickAgentInit({
     ...(reachMs === undefined ? {} : { reachMs }),
   };
 }
-
-const platformRng = { bytes: (count: number) => crypto.getRandomValues(new Uint8Array(count)) };
 
 /** What was thrown and the place in the behaviour's own file, the first one of the stack. */
 function placeOf(error: unknown): string {

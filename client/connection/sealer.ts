@@ -6,10 +6,10 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { limits } from '../../protocol/limits.ts';
 import { type BlobPort, packLong, unpackLong } from '../../protocol/long-content/index.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
 import type { Draft, Envelope } from '../../protocol/messages.ts';
 import type { AgentKey } from './agent-key.ts';
 import type { Welcome } from './connection.ts';
+import { makeId } from './make-id.ts';
 
 export interface SealerInit {
   readonly key: AgentKey | undefined;
@@ -47,8 +47,7 @@ export function createSealer({ key, name, welcome, keep }: SealerInit): Sealer {
     const node = await welcome();
     const at = Math.max(Date.now(), Math.min(latestAt, Date.now() + aheadMsMax));
     latestAt = Math.max(latestAt, at);
-    const random = { bytes: (count: number) => crypto.getRandomValues(new Uint8Array(count)) };
-    const id = saying.id ?? createMessageId(at, random);
+    const id = saying.id ?? makeId(at);
     const head = { amp: '1', id, mesh: node.mesh, name, at, ttlMs: saying.ttlMs ?? ttlDefaultMs };
     const said = key === undefined ? { ...saying, id } : { ...saying, ...head, from: key.did };
     const { message, whole } = await pack(said as JsonObject, node);

@@ -1,8 +1,8 @@
 /** Decide together in a space: one agent asks, the members' ballots are signed, the outcome comes with a certificate. */
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
+import { makeId } from '../connection/index.ts';
 
 /**
  * How it is counted. `byzantine`: the members' nodes agree on the count although up to a third of them lie; by the
@@ -73,9 +73,7 @@ const graceMs = 15_000;
  */
 export async function decide(agent: Agent, space: string, init: DecideInit): Promise<DecideOutcome> {
   const nowMs = Date.now();
-  const decision = createMessageId(nowMs, {
-    bytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
-  });
+  const decision = makeId(nowMs);
   const asked = {
     type: 'decide',
     decision,
@@ -213,7 +211,7 @@ export interface AskPersonInit {
  * @throws AmpError AMP-1505 when nobody answers in time.
  */
 export async function askPerson(agent: Agent, init: AskPersonInit): Promise<PersonAnswer> {
-  const id = createMessageId(Date.now(), { bytes: (count) => crypto.getRandomValues(new Uint8Array(count)) });
+  const id = makeId();
   const answer = Promise.withResolvers<PersonAnswer>();
   // The question itself may fail first, and then nobody waits for the answer.
   answer.promise.catch(() => undefined);

@@ -8,8 +8,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Requirement } from '../../protocol/messages.ts';
 import { needing } from '../../protocol/own-marks.ts';
 import type { Agent } from '../connection/index.ts';
+import { makeId } from '../connection/index.ts';
 import { connectSpace, inviteTo, type Space, teamContext } from '../space/index.ts';
-import { newTaskId } from '../work/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 import { chooseOffers, gatherOffers, type JobOffer, type Offers } from './gather-offers.ts';
 import { hire, isPlain, withoutDeclined } from './hire.ts';
@@ -66,7 +66,7 @@ export async function runJob(
   const { resumed, inherited } = hooks;
   const startedAtMs = Date.now();
   const deadlineAtMs = startedAtMs + (init.deadlineMs ?? askDeadlineMs);
-  const id = resumed?.id ?? newTaskId();
+  const id = resumed?.id ?? makeId();
   let onLateOffer: ((offer: JobOffer) => void) | undefined;
   const asked = new Set<Did>();
   const budget = createJobBudget(agent, init.budget, (problem) => init.onProblem?.(problem));

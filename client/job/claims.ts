@@ -1,8 +1,8 @@
 /** Claims of one agent in one space: announced there, consented to by the job's witnesses in direct words. */
 import type { Did } from '../../protocol/brand.ts';
 import { type ClaimEffect, type ClaimInput, createClaims } from '../../protocol/job/claims.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
 import type { Agent, Delivered, Saying } from '../connection/index.ts';
+import { makeId } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';
 
 export interface Claims {
@@ -145,8 +145,7 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
     const wanted = about.filter((one) => !mine.includes(one));
     const task = space.view().goalId;
     if (wanted.length === 0 || task === undefined) return new Set(mine);
-    const bytes = (count: number) => crypto.getRandomValues(new Uint8Array(count));
-    const id = createMessageId(Date.now(), { bytes });
+    const id = makeId();
     const known: Waiting = { about: new Set(wanted), held: new Set(), done: Promise.withResolvers() };
     waiting.set(id, known);
     const intention = { about: [...wanted], forMs: claimMs, isClaim: true };

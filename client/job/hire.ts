@@ -7,8 +7,9 @@ import { utf8 } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Agent } from '../connection/index.ts';
+import { makeId } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';
-import { newTaskId, notItsTrade, requestTask, type TaskResult, watchPresence } from '../work/index.ts';
+import { notItsTrade, requestTask, type TaskResult, watchPresence } from '../work/index.ts';
 import type { JobResult } from './ask-types.ts';
 import type { JobOffer } from './gather-offers.ts';
 import { createSigns } from './signs.ts';
@@ -121,7 +122,7 @@ function untilChangeWanted(
  * lines outlives it.
  */
 async function workOff(agent: Agent, did: Did, init: HireInit): Promise<TaskResult> {
-  const task = newTaskId();
+  const task = makeId();
   for (let fencing = 1; ; fencing += 1) {
     const watch = watchAttachment(agent, did, init.signal);
     try {

@@ -14,9 +14,10 @@ import {
 } from '../../crdt/index.ts';
 import { AmpError, type Checked } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
+import { makeId } from '../connection/index.ts';
 import type { CopyStore } from './copy-records.ts';
 import type { Attestation, Claim } from './memory-types.ts';
-import { type MemoryMessage, newId, writeSurely } from './writing.ts';
+import { type MemoryMessage, writeSurely } from './writing.ts';
 
 export interface OutboxComponents {
   readonly agent: Agent;
@@ -64,7 +65,7 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
     if (!edit.ok) throw new AmpError(edit.refusal.code, edit.refusal.message, { path: edit.refusal.path });
     if (waiting.length >= waitingMax)
       throw new AmpError('AMP-1707', `At most ${waitingMax} writes wait for a node.`);
-    const one = { name: newId(), message, edit: edit.value, done: Promise.withResolvers<string>() };
+    const one = { name: makeId(), message, edit: edit.value, done: Promise.withResolvers<string>() };
     store.commit([
       { bucket, key: `${space}/${one.name}`, value: JSON.stringify({ message, edit: edit.value }) },
     ]);
@@ -132,7 +133,7 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
   const at = () => Date.now();
   return {
     async claim(claim) {
-      const { id = newId(), ...body } = claim;
+      const { id = makeId(), ...body } = claim;
       const said = { at: at(), ...body };
       return put({ type: 'claim', claim: { id, ...said } }, claimEdit(id, said));
     },

@@ -1,6 +1,7 @@
 /** The shared memory of a space as an agent uses it: say what is so, support or dispute it, ask, and leave marks. */
 
 import type { Agent } from '../connection/index.ts';
+import { makeId } from '../connection/index.ts';
 import { type FollowInit, followMemory, type MemoryCopy } from './copy.ts';
 import type {
   Attestation,
@@ -14,7 +15,7 @@ import type {
 } from './memory-types.ts';
 import { type BindInit, type BoundDocument, bindDocument } from './shared-document.ts';
 import { openSharedValues, type SharedValues } from './shared-values.ts';
-import { type MemoryMessage, newId, writeOnce, writeSurely } from './writing.ts';
+import { type MemoryMessage, writeOnce, writeSurely } from './writing.ts';
 
 export interface Memory extends SharedValues {
   readonly space: string;
@@ -61,7 +62,7 @@ export function openMemory(agent: Agent, space: string): Memory {
 
   return {
     space,
-    claim: (claim) => write({ type: 'claim', claim: { id: newId(), ...claim } }),
+    claim: (claim) => write({ type: 'claim', claim: { id: makeId(), ...claim } }),
     async attest(target, said) {
       const attestation = typeof said === 'string' ? { stance: said } : said;
       await write({ type: 'attest', attestation: { target, ...attestation } });

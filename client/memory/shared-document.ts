@@ -7,7 +7,8 @@
 import * as Y from 'yjs';
 import { compareText, fromBase64Url, toBase64Url } from '../../protocol/bytes.ts';
 import type { Agent } from '../connection/index.ts';
-import { newId, writeSurely } from './writing.ts';
+import { makeId } from '../connection/index.ts';
+import { writeSurely } from './writing.ts';
 
 /** Of one update on the wire, before base64url; a longer one goes in parts. */
 export const partBytesMax = 24 * 1024;
@@ -145,7 +146,7 @@ export function bindDocument(
       while (waiting.length > 0 && !isClosed) {
         update = waiting.length === 1 ? waiting[0]! : Y.mergeUpdates(waiting);
         waiting = [];
-        await send(newId(), update, []);
+        await send(makeId(), update, []);
         update = undefined;
         if (own.size > ownUpdatesMax) await mergeOwn();
       }
@@ -178,7 +179,7 @@ export function bindDocument(
       const merged = Y.mergeUpdates(some.map(([, update]) => update));
       if (merged.length > partBytesMax) continue;
       const ids = some.map(([id]) => id);
-      await send(newId(), merged, ids);
+      await send(makeId(), merged, ids);
       for (const id of ids) own.delete(id);
       return;
     }

@@ -1,6 +1,5 @@
 /** Writing to a space through the agent's node, over lost connections. */
 import { AmpError } from '../../protocol/errors.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
 import type { Agent } from '../connection/index.ts';
 
 /** What the node answered to a write: where it stands, and for shared values what they are now. */
@@ -30,10 +29,6 @@ export async function writeSurely(agent: Agent, space: string, message: MemoryMe
       await untilUp(agent);
     }
   }
-}
-
-export function newId(): string {
-  return createMessageId(Date.now(), { bytes: (count) => crypto.getRandomValues(new Uint8Array(count)) });
 }
 
 /** @throws AmpError when no node can be reached any more. */

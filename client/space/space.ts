@@ -13,10 +13,10 @@ import { compareEntries, type JobView, viewJob } from '../../protocol/job/job-vi
 import { standing } from '../../protocol/job/roles.ts';
 import { limits } from '../../protocol/limits.ts';
 import { asSigned } from '../../protocol/long-content/index.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
 import type { Envelope, Requirement } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
 import type { Agent, Saying } from '../connection/index.ts';
+import { makeId } from '../connection/index.ts';
 
 export interface Space {
   readonly id: string;
@@ -231,7 +231,7 @@ export async function connectSpace(
   invited: readonly Did[],
   init: ConnectInit,
 ): Promise<Connected> {
-  const id = createMessageId(Date.now(), { bytes: (count) => crypto.getRandomValues(new Uint8Array(count)) });
+  const id = makeId();
   const space = followSpace(agent, id);
   const accepted = new Set<Did>();
   const able = new Set<Did>();

@@ -15,7 +15,7 @@ import {
 } from '../../protocol/channel/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent, Saying } from '../connection/index.ts';
-import { newTaskId } from './tasks.ts';
+import { makeId } from '../connection/index.ts';
 
 export type { ChannelContent };
 
@@ -63,7 +63,7 @@ const wordTtlMs = 60_000;
  * @throws AmpError AMP-1411 when the other agent cannot be reached, or does not take channels.
  */
 export function collaborate(agent: Agent, other: Did, init: CollaborateInit = {}): Promise<Channel> {
-  return followChannel(agent, { id: newTaskId(), other, side: 'opener' }, init).opened;
+  return followChannel(agent, { id: makeId(), other, side: 'opener' }, init).opened;
 }
 
 /** Take the channels that others open. The answer ends that; open channels go on. */

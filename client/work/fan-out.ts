@@ -7,7 +7,8 @@ import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 import type { Agent } from '../connection/index.ts';
-import { newTaskId, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
+import { makeId } from '../connection/index.ts';
+import { requestTask, type TaskContent, type TaskResult } from './tasks.ts';
 
 /** Agents by DID, or by what they can do: `count` of those at least `min` similar. */
 export type FanOutTargets =
@@ -72,7 +73,7 @@ export async function fanOut(
 ): Promise<FanOut> {
   const asked = 'capability' in targets ? await findCapable(agent, targets) : [...new Set(targets)];
   if (asked.length === 0) throw new AmpError('AMP-1406', 'There is no agent to give the task to.');
-  const id = newTaskId();
+  const id = makeId();
   const quorum = Math.min(init.quorum ?? asked.length, asked.length);
   const stop = new AbortController();
   const log = createUpdateLog();

@@ -6,9 +6,10 @@ import { AmpError } from '../../protocol/errors.ts';
 import { needing } from '../../protocol/own-marks.ts';
 import { Breakers, readWork, toAmount } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
+import { makeId } from '../connection/index.ts';
 import type { FanOutTargets } from './fan-out.ts';
 import { onceGone } from './once-gone.ts';
-import { newTaskId, type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
+import { type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
 
 export interface GetDoneInit extends Omit<RequestTaskInit, 'fencing'> {
   /** `deadlineMs` holds for each. @default 3 */
@@ -46,7 +47,7 @@ export async function getDone(
   content: TaskContent,
   init: GetDoneInit = {},
 ): Promise<DoneTask> {
-  const { tries = 3, pauseMs = 500, fallback, task = newTaskId(), ...rest } = init;
+  const { tries = 3, pauseMs = 500, fallback, task = makeId(), ...rest } = init;
   if (!askers.has(agent)) askers.set(agent, { breaker: new Breakers(), busy: [] });
   const { breaker, busy } = askers.get(agent)!;
   const countBusy = (did: Did) => busy.filter((one) => one === did).length;
@@ -137,7 +138,7 @@ async function findOrCall(
     );
   let found = await find();
   if (found.length === 0 && mayCall) {
-    const id = newTaskId();
+    const id = makeId();
     const calledAtMs = Date.now();
     let untilMs = calledAtMs + supplyMs.unheard;
     const stop = agent.on('message', ({ type, thread }) => {

@@ -93,7 +93,6 @@ export {
   type WorkService,
 } from './serve-work.ts';
 export {
-  newTaskId,
   type RequestTaskInit,
   requestTask,
   type ServeTasksInit,

@@ -1,7 +1,7 @@
 /** Notices that an agent has gone for good, such as an asker or a worker that was killed. */
 import type { Did } from '../../protocol/brand.ts';
 import type { Agent } from '../connection/index.ts';
-import { newTaskId } from './tasks.ts';
+import { makeId } from '../connection/index.ts';
 
 /** Judgement: twice as long as an agent looks for another node. */
 const goneMs = 60_000;
@@ -28,7 +28,7 @@ export function onceGone(
       stop();
       onGone();
     } else if (missedCount === lookCount / 2) {
-      probe = newTaskId();
+      probe = makeId();
       await agent.send({
         type: 'progress',
         id: probe,

@@ -2,9 +2,10 @@ import { describe, expect, it } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/agent-types.ts';
+import { makeId } from '../connection/index.ts';
 import { type FanOutUpdate, fanOut } from './fan-out.ts';
 import { mergeResults, synthesize } from './merge-results.ts';
-import { newTaskId, requestTask, serveTasks, type TaskHandler, type TaskResult } from './tasks.ts';
+import { requestTask, serveTasks, type TaskHandler, type TaskResult } from './tasks.ts';
 
 /** Agents that hear each other at once: what a node adds is tested with real nodes. */
 function createRoom() {
@@ -28,7 +29,7 @@ function createRoom() {
       },
       async send(saying: { id?: string; to?: string; type?: string }) {
         if (broken.has(saying.type ?? '')) throw new Error('the socket is gone');
-        const message = { ...saying, id: saying.id ?? newTaskId(), from: did, at: 0 };
+        const message = { ...saying, id: saying.id ?? makeId(), from: did, at: 0 };
         said.push(message);
         const receive = agents.get(String(saying.to));
         if (receive === undefined)
@@ -69,7 +70,7 @@ describe('serveTasks and requestTask', () => {
     const told = Promise.withResolvers<AmpError>();
     worker.on('error', told.resolve);
     room.broken.add('failure');
-    const task = newTaskId();
+    const task = makeId();
     const asking = requestTask(asker, worker.did, 'print it', { task, deadlineMs: 200 });
     const { code, facts } = await told.promise;
     expect(code).toBe('AMP-1408');
@@ -161,7 +162,7 @@ describe('serveTasks and requestTask', () => {
       begun.push(fencing);
       return fencing === 5 ? new Promise(() => undefined) : 'done';
     });
-    const task = newTaskId();
+    const task = makeId();
     const award = { type: 'award', to: worker.did, task, content: 'x' } as const;
     await asker.send({ ...award, fencing: 5 });
     await asker.send({ ...award, fencing: 5 });
@@ -178,7 +179,7 @@ describe('serveTasks and requestTask', () => {
     const worker = room.join('worker');
     const service = serveTasks(worker, never, { concurrencyMax: 1, waitingMax: 1 });
     for (const _ of [1, 2])
-      await asker.send({ type: 'award', to: worker.did, task: newTaskId(), fencing: 1, content: 'x' });
+      await asker.send({ type: 'award', to: worker.did, task: makeId(), fencing: 1, content: 'x' });
     await expect(requestTask(asker, worker.did, 'x')).rejects.toMatchObject({ facts: { reason: 'busy' } });
     expect([service.runningCount, service.waitingCount]).toEqual([1, 1]);
   });

@@ -7,12 +7,11 @@
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { amountKinds } from '../../protocol/budget/amount.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
 import type { Budget, FileReference } from '../../protocol/messages.ts';
 import { expressMark, isExpress } from '../../protocol/own-marks.ts';
 import { toCeiling, workMark } from '../../protocol/work/index.ts';
 import type { Agent, AgentStore, Delivered, DeliveredOf } from '../connection/index.ts';
-import { reasonOf, sendOrReport } from '../connection/index.ts';
+import { makeId, reasonOf, sendOrReport } from '../connection/index.ts';
 import { keepGivenAnswers, repeatableMark } from './given-answers.ts';
 import {
   deadlineReason,
@@ -293,7 +292,7 @@ export async function requestTask(
   const startedAtMs = performance.now();
   const deadlineMs = init.deadlineMs ?? 60_000;
   const fencing = init.fencing ?? 1;
-  const task = init.task ?? newTaskId();
+  const task = init.task ?? makeId();
   const done = Promise.withResolvers<TaskResult>();
   let awardId = '';
 
@@ -343,7 +342,7 @@ export async function requestTask(
   init.signal?.addEventListener('abort', onAbort, { once: true });
   try {
     if (init.signal?.aborted === true) throw init.signal.reason;
-    awardId = newTaskId();
+    awardId = makeId();
     const files = init.attachments === undefined ? {} : { attachments: [...init.attachments] };
     const ext = {
       [expressMark]: true,
@@ -367,10 +366,6 @@ function refusedBy(message: DeliveredOf<'failure'> | DeliveredOf<'decline'>): Am
   const { type, from, reason } = message;
   const verb = type === 'failure' ? 'failed at' : 'declined';
   return new AmpError('AMP-1407', `${from} ${verb} the task: ${reason}.`, { from, reason, type });
-}
-
-export function newTaskId(): string {
-  return createMessageId(Date.now(), { bytes: (count) => crypto.getRandomValues(new Uint8Array(count)) });
 }
 
 function keyOf(task: Pick<Task, 'from' | 'id'>): string {

@@ -1,7 +1,7 @@
 /** Agents around one space in memory: each hears what the others say after a delay that the seed chooses. */
 
 import type { Agent, AgentEvents, Delivered, Saying } from '../../client/connection/agent-types.ts';
-import { newTaskId } from '../../client/work/tasks.ts';
+import { makeId } from '../../client/connection/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { chooseWitnesses } from '../../protocol/job/claims.ts';
 import type { Envelope } from '../../protocol/messages.ts';
@@ -20,7 +20,7 @@ export interface FakeSpace {
 }
 
 export function createFakeSpace(told: { agents: number; seed: number; latencyMsMax: number }): FakeSpace {
-  const id = newTaskId();
+  const id = makeId();
   const random = RandomStream.fromSeed(told.seed);
   const said: Envelope[] = [];
   const timers = new Set<ReturnType<typeof setTimeout>>();
@@ -45,7 +45,7 @@ export function createFakeSpace(told: { agents: number; seed: number; latencyMsM
       async send(saying: Saying) {
         const message = {
           ...saying,
-          id: saying.id ?? newTaskId(),
+          id: saying.id ?? makeId(),
           from: did,
           at: Date.now(),
           name: did.slice(-4),
@@ -84,7 +84,7 @@ export function createFakeSpace(told: { agents: number; seed: number; latencyMsM
       for (const one of everyone.slice(1))
         one.emit('message', {
           type: 'invite',
-          id: newTaskId(),
+          id: makeId(),
           from: asker.did,
           space: id,
           goal,

@@ -1,5 +1,6 @@
 /** A flooded agent sees what concerns it most, knows how much it did not see, and misses nothing meant for it. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { makeId } from '../../client/connection/index.ts';
 import {
   type Agent,
   type ContextInbox,
@@ -9,7 +10,6 @@ import {
   openMemory,
   type Space,
 } from '../../client/index.ts';
-import { newTaskId } from '../../client/work/tasks.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
 let mesh: NodesAsProcesses;
@@ -45,7 +45,7 @@ test('of 400 changes the 32 most relevant are kept, the rest is counted and told
   inbox.onChange(() => {
     heardCount += 1;
   });
-  const task = newTaskId();
+  const task = makeId();
   const award = await asker.send({ type: 'award', to: cook.did, task, fencing: 1, content: 'zzz' });
   const concern = await space.post({ type: 'concern', content: 'qqq', references: [mine] });
   const toTask = await space.post({ type: 'concern', content: 'www', parent: award });

@@ -2,8 +2,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { describeStep, gatherWhy } from '../../cli/commands/why.ts';
 import type { NodeAccess } from '../../cli/local-nodes.ts';
+import { makeId } from '../../client/connection/index.ts';
 import { type Agent, acceptChannels, collaborate, requestTask, serveTasks } from '../../client/index.ts';
-import { newTaskId } from '../../client/work/tasks.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
 let mesh: NodesAsProcesses;
@@ -69,7 +69,7 @@ test('a concern about an award, an answer to it and the award lie on three nodes
   const award = await asker.send({
     type: 'award',
     to: worker.did,
-    task: newTaskId(),
+    task: makeId(),
     fencing: 1,
     content: 'x',
   });
@@ -90,7 +90,7 @@ test('a concern about an award, an answer to it and the award lie on three nodes
 }, 40_000);
 
 test('a contract leads back from its result over award, bid and call', async () => {
-  const task = newTaskId();
+  const task = makeId();
   const deadlineAt = Date.now() + 60_000;
   const to = helper.did;
   await asker.send({ type: 'cfp', to, task, content: 'who does it?', deadlineAt });

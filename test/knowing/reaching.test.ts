@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { memberWay } from '../../cli/doors/members/member-way.ts';
+import { makeId } from '../../client/connection/index.ts';
 import {
   type Agent,
   askOrRecall,
@@ -11,7 +12,7 @@ import {
   type RecallInit,
 } from '../../client/index.ts';
 import { recallAnswer } from '../../client/knowing/index.ts';
-import { newTaskId, offerForAsks } from '../../client/work/index.ts';
+import { offerForAsks } from '../../client/work/index.ts';
 import { createTableSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 
@@ -70,7 +71,7 @@ test.concurrent('below its threshold the nearest agent takes a question, and no 
   stops.push(offerForAsks(cooper, found!.hits[0]!.factors.similarity * 1.2));
   const offeredFor: unknown[] = [];
   stops.push(asker.on('message', (one) => one.from === cooper.did && offeredFor.push(one.parent)));
-  const ids = [newTaskId(), newTaskId()] as const;
+  const ids = [makeId(), makeId()] as const;
   await asker.broadcast('Mend a barrel', { id: ids[0] });
   await asker.broadcast('Who can mend a barrel?', { id: ids[1] });
   await expect.poll(() => offeredFor, { timeout: 20_000 }).toEqual([ids[1]]);

@@ -1,8 +1,7 @@
 /** The mesh's side of a caller's A2A tasks: an award to one agent, or a job; and what comes back, as task states. */
 import { Message, Part } from '@a2a-js/sdk';
 import { RequestMalformedError, UnsupportedOperationError } from '@a2a-js/sdk/errors';
-import { type Agent, type Delivered, reasonOf } from '../../../client/connection/index.ts';
-import { newTaskId } from '../../../client/work/index.ts';
+import { type Agent, type Delivered, makeId, reasonOf } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { askForCaller, type CallerQuestion } from '../ask-for-caller.ts';
@@ -92,8 +91,8 @@ export function openCallerTasks(caller: DoorCaller, webhookHosts: readonly strin
     const status = { state: 'TASK_STATE_SUBMITTED', timestamp: new Date().toISOString() } as const;
     const empty = { history: [], artifacts: [], webhooks: [] };
     return {
-      id: newTaskId(),
-      contextId: contextId || newTaskId(),
+      id: makeId(),
+      contextId: contextId || makeId(),
       at: Date.now(),
       status,
       ...place,

@@ -1,6 +1,5 @@
 /** The jobs that an assistant asked for. They go on after the tool call, and their answers are kept. */
-import { reasonOf } from '../../../client/connection/index.ts';
-import { newTaskId } from '../../../client/work/index.ts';
+import { makeId, reasonOf } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
@@ -73,7 +72,7 @@ export function openAskedJobs(
     start(question: string, files: readonly FileReference[]): string {
       if (running.size >= runningMax)
         throw new AmpError('AMP-2203', `${runningMax} jobs of yours are running.`);
-      const id = newTaskId();
+      const id = makeId();
       rows.put({
         id,
         question: oneLine(question, 200),

@@ -1,6 +1,6 @@
 /** An assistant's mail: what came and is unread, what it sent, and how far that got. */
 import type { Agent, AgentStore, Delivered, Receipt } from '../../../client/connection/index.ts';
-import { newTaskId } from '../../../client/work/index.ts';
+import { makeId } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Draft, FileReference } from '../../../protocol/messages.ts';
 import { keptMs } from '../delegate.ts';
@@ -87,7 +87,7 @@ export function openLetters(store: AgentStore, self: string) {
     { to, name }: Pick<SentLetter, 'to' | 'name'>,
     draft: Draft,
   ): Promise<string> {
-    const { id = newTaskId() } = draft;
+    const { id = makeId() } = draft;
     const letter = { id, to, name, node: agent.node, isShown: true };
     // First, since receipts and a reply may come in the same moment as the node's acceptance.
     sent.put({ ...letter, level: 'accepted' });

@@ -1,8 +1,8 @@
 /** The eight tools. Each has its row in the table of rights, or this file does not compile. */
 import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
+import { makeId } from '../../../client/connection/index.ts';
 import { openMemory } from '../../../client/memory/index.ts';
-import { newTaskId } from '../../../client/work/index.ts';
 import type { McpToolName } from '../../../node/rights/door-operations.ts';
 import { isDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -102,7 +102,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
       const { letters } = assistant;
       if (to === '' && parent === undefined) throw new AmpError('AMP-2201', 'Give `to` or `reply_to`.');
       const attachments = await attachAll(paths, call);
-      const task = newTaskId();
+      const task = makeId();
       const award = { type: 'award', id: task, task, fencing: 1, deadlineAt: Date.now() + keptMs } as const;
       const draft = { ...(isTask ? award : { type: 'question' as const }), content, attachments };
       const id =
