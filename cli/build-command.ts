@@ -2,7 +2,7 @@
  * The programs as they are published: JavaScript with all that it needs in few files, so that a node starts in half
  * the time and holds 20 to 40 MB less memory than one that strips types and reads a thousand modules.
  */
-import { copyFileSync, cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundlePage } from './bundle-page.ts';
@@ -104,7 +104,17 @@ export async function buildCommand(folder: string): Promise<string> {
     mkdirSync(dirname(to), { recursive: true });
     if (from !== to) copyFileSync(from, to);
   }
+  linkSodium(folder);
   return command;
+}
+
+/** A build outside the clone gets the optional libsodium, as an installation does. */
+function linkSodium(folder: string): void {
+  const link = join(folder, 'dist/node_modules/sodium-native');
+  if (!relative(root, folder).startsWith('..')) return;
+  // A second build into one folder finds the link there.
+  if (mkdirSync(dirname(link), { recursive: true }) !== undefined)
+    symlinkSync(join(root, 'node_modules/sodium-native'), link, 'junction');
 }
 
 /** Put into `dist` in `folder` what commands read beside themselves. The schemas are found from outside too, and lie at the root. */

@@ -2,10 +2,9 @@
  * `bench tasks`: ten sovereign agents on three nodes (three processes) give each other 100 tasks each, one after
  * the other, always to an agent of another node. A task is a direct `award` that a `result` answers.
  */
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { type Agent, connectAgent, createAgentKey, requestTask, serveTasks } from '../../client/index.ts';
 import { buildCommand } from '../build-command.ts';
 import { atLeast, atMost, type BenchReport, describeMachine, median } from './report.ts';
@@ -35,7 +34,6 @@ export async function runTasksBench(options: TasksBenchOptions = {}): Promise<Be
   try {
     // The nodes run as the published package does.
     const command = await buildCommand(join(folder, 'package'));
-    linkSodium(folder);
     const start = (at: number) => startOne(at, folder, nodes, command, options);
     // A first start leaves compiled code behind for all later ones.
     await (await start(0)).stop();
@@ -55,13 +53,6 @@ export async function runTasksBench(options: TasksBenchOptions = {}): Promise<Be
     await Promise.all(nodes.map((node) => node.stop()));
     rmSync(folder, { recursive: true, force: true });
   }
-}
-
-/** An installation has it beside the package, unless it was left out. */
-function linkSodium(folder: string): void {
-  const place = 'node_modules/sodium-native';
-  mkdirSync(join(folder, 'node_modules'));
-  symlinkSync(fileURLToPath(new URL(`../../${place}`, import.meta.url)), join(folder, place), 'junction');
 }
 
 async function startOne(
