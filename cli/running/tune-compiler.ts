@@ -9,7 +9,7 @@ const compilerFlags = [
   '--invocation-count-for-maglev=100',
   '--minimum-invocations-after-ic-update=100',
   '--no-maglev-inlining',
-  '--invocation-count-for-turbofan=30000',
+  '--invocation-count-for-turbofan=8000',
 ];
 
 /**
