@@ -92,7 +92,7 @@ const compiled = new WeakMap<z.ZodType, z.ZodType | number>();
 const usesBeforeCompiling = 16;
 
 /** A schema that is used often is compiled; what the compiled form refuses, the schema itself explains. */
-function hastened<T>(schema: z.ZodType<T>): z.ZodType<T> {
+export function hastened<T>(schema: z.ZodType<T>): z.ZodType<T> {
   const known = compiled.get(schema) ?? 0;
   if (typeof known !== 'number') return known as z.ZodType<T>;
   compiled.set(schema, known < usesBeforeCompiling ? known + 1 : z.compile(schema));

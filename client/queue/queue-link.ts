@@ -45,7 +45,8 @@ export function isPassing(error: unknown): error is AmpError {
 }
 
 export function newTicket(): string {
-  return toBase64Url(crypto.getRandomValues(new Uint8Array(12)));
+  // `randomUUID` is quicker, but a page that came by plain HTTP lacks it.
+  return crypto.randomUUID?.() ?? toBase64Url(crypto.getRandomValues(new Uint8Array(12)));
 }
 
 export class QueueLink {

@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import type { NodeId } from '../brand.ts';
 import { readUtf8, utf8 } from '../bytes.ts';
+import { hastened } from '../decode.ts';
 import { didPattern } from '../did.ts';
 import type { Persist } from '../machine.ts';
 import * as f from '../message-fields.ts';
@@ -130,7 +131,7 @@ export function readKeeperPacket(bytes: Uint8Array): KeeperPacket | undefined {
 /** `undefined` for a line that is no JSON of this form. */
 export function readLine<Value>(schema: z.ZodType<Value>, line: string): Value | undefined {
   try {
-    return schema.safeParse(JSON.parse(line)).data;
+    return hastened(schema).safeParse(JSON.parse(line)).data;
   } catch {
     return undefined;
   }

@@ -1,6 +1,7 @@
 /** At the leader: is a request really from the agent that it names, and does the owner allow it? */
 import * as z from 'zod';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { hastened } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { readJsonObject } from '../../../protocol/json.ts';
 import { readLine } from '../../../protocol/keepers/index.ts';
@@ -61,7 +62,7 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
       return refuse('AMP-1101', 'The agent is not attached to the node that speaks for it.');
     const json = readJsonObject(text);
     if (!json.ok) return json;
-    const message = messageSchema.safeParse(json.value).data;
+    const message = hastened(messageSchema).safeParse(json.value).data;
     if (message === undefined) return refuse('AMP-1005', 'The message is no `queue`.');
     const request = readQueueRequest(message);
     if (!request.ok) return request;
@@ -84,6 +85,8 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
 
   return (from, line) => {
     const [id = '', caller, text] = line.split('\t', 3);
-    return f.ticket.safeParse(id).success ? { id, call: readCall(from, id, caller, text) } : undefined;
+    return hastened(f.ticket).safeParse(id).success
+      ? { id, call: readCall(from, id, caller, text) }
+      : undefined;
   };
 }
