@@ -15,6 +15,7 @@ import { signObject } from '../../../protocol/signing.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodeMail, encodePacket, expiryOf, type SealedEnvelope } from '../core/index.ts';
 import type { WhereaboutsRoom } from '../whereabouts/index.ts';
+import { AgentReceipts, type LetterFact } from './agent-receipts.ts';
 import { ExpressBound } from './express-bound.ts';
 import { MailLog } from './mail-log.ts';
 import { MailPace, receiptsGatherMs } from './mail-pace.ts';
@@ -43,21 +44,13 @@ interface Waiting {
   readonly introduced: Set<Did>;
 }
 
-/** Edge receipts of one turn to one agent, joined by level, receiver and reason. */
-interface ToldLevel {
-  readonly level: string;
-  readonly receiver: Did | undefined;
-  readonly reason: string | undefined;
-  readonly ids: MessageId[];
-}
-
 export class DeliveryDesk implements TimerOwner {
   readonly #parts: DeliveryDeskComponents;
   readonly #core: PeerCore;
   readonly machine: DeliveryMachine;
   readonly #mailLog: MailLog;
   readonly #waiting = new CompactMap<NodeId, Waiting>();
-  readonly #told = new CompactMap<Did, Map<string, ToldLevel>>();
+  readonly #told = new AgentReceipts();
   readonly #pace = new MailPace();
   readonly #express: ExpressBound;
   /** True while an express letter is taken in. */
@@ -222,10 +215,7 @@ export class DeliveryDesk implements TimerOwner {
     this.#core.turn.afterCommit(() => this.#flush());
   }
 
-  #tell(
-    sender: Did,
-    fact: { id: MessageId; receiver: Did; level: string; reason?: string | undefined },
-  ): void {
+  #tell(sender: Did, fact: LetterFact): void {
     if (fact.level === 'dead')
       this.#core.note({
         kind: 'dead-letter',
@@ -239,18 +229,8 @@ export class DeliveryDesk implements TimerOwner {
     this.#queueTold(sender, fact);
   }
 
-  #queueTold(
-    sender: Did,
-    fact: { id: MessageId; receiver: Did; level: string; reason?: string | undefined },
-  ): void {
-    const receiver = fact.level === 'accepted' ? undefined : fact.receiver;
-    const key = `${fact.level} ${receiver ?? ''} ${fact.reason ?? ''}`;
-    const levels = this.#told.get(sender) ?? new Map<string, ToldLevel>();
-    this.#told.set(sender, levels);
-    const entry = levels.get(key) ?? { level: fact.level, receiver, reason: fact.reason, ids: [] };
-    levels.set(key, entry);
-    // A message to several receivers is accepted once.
-    if (fact.level !== 'accepted' || entry.ids.at(-1) !== fact.id) entry.ids.push(fact.id);
+  #queueTold(sender: Did, fact: LetterFact): void {
+    this.#told.add(sender, fact);
     this.#scheduleFlush();
   }
 
@@ -261,24 +241,12 @@ export class DeliveryDesk implements TimerOwner {
       if (!this.#isGathering) this.#sendReceipts(node, receipts);
     }
     if (!this.#isGathering) this.#waiting.clear();
-    for (const [sender, levels] of this.#told) this.#tellAgent(sender, [...levels.values()]);
-    this.#told.clear();
+    this.#told.send(this.#parts.whereabouts.local);
     const nowMs = this.#core.clock.nowMs();
     if (this.#isGathering || !this.#pace.isBrisk(nowMs)) return;
     this.#isGathering = true;
     const timer = { type: 'set-timer', timer: 'gather', dueAtMs: nowMs + receiptsGatherMs } as const;
     this.#core.timers.apply('receipts', timer, () => this.endGathering());
-  }
-
-  #tellAgent(sender: Did, levels: readonly ToldLevel[]): void {
-    const link = this.#parts.whereabouts.local.get(sender)?.link;
-    for (const { level, receiver, reason, ids } of levels) {
-      for (let i = 0; i < ids.length; i += 1_024) {
-        link?.send(
-          JSON.stringify({ type: 'receipt', level, ids: ids.slice(i, i + 1_024), receiver, reason }),
-        );
-      }
-    }
   }
 
   #sendMails(node: NodeId, mails: Waiting['mails'], introduced?: Set<Did>): void {
