@@ -1,4 +1,4 @@
-/** libsodium, which is optional: it checks a signature and encrypts a small packet in under half of OpenSSL's time. */
+/** libsodium, which is optional: it checks a signature in under half of OpenSSL's time, and needs no set-up for a packet. */
 import { createRequire } from 'node:module';
 
 type Bytes = Uint8Array;
