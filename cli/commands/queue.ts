@@ -100,9 +100,9 @@ export function addQueueCommand(program: Command): void {
   add('result <queue> [id]', 'wait for one result; without an id, all that there are', printResults)
     .option('--wait', 'without an id: first wait until no task is open')
     .option('--out <folder>', 'where files go: a folder for each task, named after its value', 'ampmesh-out');
-  add('cancel <queue> <id>', 'end a task', async ({ queue, id, flags }) =>
-    printTasks([await queue.cancel(id)], flags),
-  );
+  add('cancel <queue> [id]', 'end a task, or dismiss a dead one', (asked) =>
+    changeTasks(asked, asked.queue.cancel),
+  ).option('--dead', 'all dead letters');
   add('retry <queue> [id]', 'send a task again', retry).option('--dead', 'all dead letters');
   add('rollback <queue> <id>', 'go back to a checkpoint', async ({ queue, id, flags }) =>
     printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
@@ -209,7 +209,7 @@ async function listDone(asked: Asked): Promise<{ ids: string[]; lack?: string }>
   }
   const done = await list('done');
   if (done.length + missing.length === 0) await checkQueueExists(asked);
-  const lack = `Not all results: ${done.length} done, ${missing.join(', ')}. --wait waits for open ones; "queue retry ${queue.name} --dead" resends dead ones.`;
+  const lack = `Not all results: ${done.length} done, ${missing.join(', ')}. --wait waits for open ones; "queue retry ${queue.name} --dead" resends dead ones, "queue cancel ${queue.name} --dead" dismisses them.`;
   const ids = done.sort((a, b) => a.order - b.order).map(({ id }) => id);
   return missing.length === 0 ? { ids } : { ids, lack };
 }
@@ -241,12 +241,25 @@ async function checkQueueExists({ agent, queue }: Pick<Asked, 'agent' | 'queue'>
     );
 }
 
-async function retry({ agent, queue, id, flags }: Asked): Promise<void> {
+async function retry(asked: Asked): Promise<void> {
+  let hasFiles = false;
+  await changeTasks(asked, async (id) => {
+    const task = await asked.queue.retry(id);
+    hasFiles ||= task.input.files !== undefined;
+    return task;
+  });
+  if (hasFiles)
+    note(
+      'Files go as they were added. Add a mended file anew, and dismiss its old task with "queue cancel".',
+    );
+}
+
+async function changeTasks({ agent, queue, id, flags }: Asked, change: Queue['retry']): Promise<void> {
   if ((id === '') !== (flags.dead === true))
     throw new AmpError('AMP-1502', 'Name one task, or say --dead for all dead letters.');
   const ids = id === '' ? await Array.fromAsync(queue.list('dead'), (task) => task.id) : [id];
   if (ids.length === 0) await checkQueueExists({ agent, queue });
-  do printTasks(await Promise.all(ids.splice(0, shownMax).map(queue.retry)), flags);
+  do printTasks(await Promise.all(ids.splice(0, shownMax).map(change)), flags);
   while (ids.length > 0);
 }
 

@@ -47,7 +47,7 @@ function change(
 ): string | undefined {
   const isOpen = task.endedAt === undefined;
   if (request.do === 'cancel' && task.state !== 'cancelled') {
-    if (!isOpen) return `is ${task.state} already`;
+    if (task.state === 'done') return 'is done already';
     book.stop(task, 'cancelled', atMs);
   }
   if (request.do === 'tell') {

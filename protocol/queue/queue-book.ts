@@ -226,7 +226,12 @@ export class QueueBook {
 
   // Owners.
 
+  /** End an open task, or dismiss a dead one: that keeps its reason and its attempts. */
   stop(task: TaskRecord, state: 'cancelled' | 'dead', atMs: number): void {
+    if (task.endedAt !== undefined) {
+      this.rows.removeEnded(task);
+      return this.rows.saveEnded({ ...task, state, endedAt: atMs });
+    }
     this.#endAttempt(task, { end: 'stopped' }, atMs);
     this.#end(task, state, atMs);
   }

@@ -121,13 +121,15 @@ test('the command line sends files along, says which results are missing, and kn
   const serving = worker
     .queue('sums')
     .serve<string>((task) =>
-      task.value === paths[0] && task.attempt === 1 ? task.giveUp('no') : runInFolder(worker, task, words),
+      task.value === 'hopeless' || (task.value === paths[0] && task.attempt === 1)
+        ? task.giveUp('no')
+        : runInFolder(worker, task, words),
     );
   expect(await run('result', 'sums', '--wait', '--out', out)).toMatchObject({
     code: 1,
     text: expect.stringContaining('3 done, 1 dead'),
   });
-  await run('retry', 'sums', '--dead');
+  expect((await run('retry', 'sums', '--dead')).text).toContain('Files go as they were added');
   expect(await run('result', 'sums', '--wait', '--out', out)).toMatchObject({
     code: 0,
     text: expect.stringMatching(/ONE.*TWO.*THREE/s),
@@ -141,6 +143,11 @@ test('the command line sends files along, says which results are missing, and kn
     'sums/two/upper.txt TWO',
     'sums/void/upper.txt ',
   ]);
+  await run('add', 'sums', 'hopeless');
+  expect((await run('result', 'sums', '--wait', '--out', out)).code).toBe(1);
+  await run('cancel', 'sums', '--dead');
+  expect((await run('result', 'sums', '--out', out)).code).toBe(0);
+  expect(await worker.queue('sums').stats()).toMatchObject({ done: 4, dead: 0, cancelled: 1, waiting: 0 });
   expect(await run('result', 'summs')).toMatchObject({
     code: 2,
     text: expect.stringMatching(/no queue.*sums/),

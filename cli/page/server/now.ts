@@ -77,7 +77,12 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
   }
 
   function* findWorkFaults(viewer: PageViewer): Generator<Attention> {
-    for (const { queue, waiting, delayed, oldestMs, workers, isGrowing, settings } of queues) {
+    for (const { queue, waiting, delayed, oldestMs, workers, isGrowing, settings, dead } of queues) {
+      if (dead > 0)
+        yield warn(
+          `Queue ${queue} has dead tasks: ${dead}`,
+          `“ampmesh queue tasks ${queue} --state dead” says why. Retry or cancel them.`,
+        );
       if (settings.isPaused || oldestMs < (isGrowing ? everyMs.queues : stalledMs)) continue;
       const facts = `Tasks waiting: ${waiting - delayed}, the oldest for ${Math.round(oldestMs / 1_000)} s. Workers: ${workers}.`;
       yield warn(
