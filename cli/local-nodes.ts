@@ -213,7 +213,9 @@ function waitForStartingNode(named: string | undefined): void {
   const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
   // A node that the line before this command started may not have said so yet. Counted from this command's start.
   const graceMs = existsSync('ampmesh.yaml') ? 4_000 : 1_500;
-  while (process.uptime() * 1_000 < graceMs && listLocalNodes().length === 0 && !isStarting()) pause();
+  const isByName = names?.every((name) => originOf(name) === undefined) === true;
+  const isMissing = () => (isByName ? !listLocalNodes().some(isMeant) : listLocalNodes().length === 0);
+  while (process.uptime() * 1_000 < graceMs && isMissing() && !isStarting()) pause();
   if (mustWait()) note('A node is starting; waiting for it.');
   while (mustWait()) pause();
 }
