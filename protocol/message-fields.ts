@@ -32,7 +32,10 @@ export const json: z.ZodType<unknown> = z.unknown();
 export const jsonObject = z.record(z.string(), z.unknown());
 
 /** What was said: prose, or structured data that the parties understand. */
-export const content = z.union([text, jsonObject]);
+export const content = z.union(
+  [text, jsonObject],
+  'Content is a text or an object: put a number or a list into one',
+);
 
 /** A file that travels beside the message: fetched from a node by its hash. */
 export const fileReference = z.strictObject({
