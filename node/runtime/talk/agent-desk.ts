@@ -8,6 +8,7 @@ import type { JsonObject } from '../../../protocol/json.ts';
 import type { Draft, EdgeMessage, EdgeMessageOf, Envelope } from '../../../protocol/messages.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { Verified } from '../../../protocol/signing.ts';
+import { hashObject } from '../../../protocol/signing.ts';
 import { type Moderated, whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
@@ -175,7 +176,7 @@ export class AgentDesk {
     const sealing = this.#beside.drafts.seal(agent, draft, ahead !== undefined);
     if (!sealing.ok) return this.#refuseMessage(agent, sealing.refusal, draft.id);
     if (ahead !== undefined) {
-      if (ahead.push(() => this.#sendOn(agent, sealing.value())) > aheadMax) ahead.shift()!();
+      if (ahead.push(() => this.#sendOn(agent, sealing.value(), draft)) > aheadMax) ahead.shift()!();
       return true;
     }
     // The first letter of a loop turn goes at once; those behind it are signed ahead.
@@ -183,7 +184,7 @@ export class AgentDesk {
       this.#ahead = [];
       this.#core.clock.defer(() => this.#catchUp());
     }
-    return this.#sendOn(agent, sealing.value(), draft.sig !== undefined);
+    return this.#sendOn(agent, sealing.value(), draft);
   }
 
   /** Nothing that an agent says or does overtakes its letters. */
@@ -193,7 +194,7 @@ export class AgentDesk {
     for (const sendOn of ahead) sendOn();
   }
 
-  #sendOn(agent: LocalAgent, message: SealedEnvelope, isSignedByAgent = false): boolean {
+  #sendOn(agent: LocalAgent, message: SealedEnvelope, draft: Draft): boolean {
     const { envelope } = message;
     if (isChannelType(envelope.type)) {
       this.#passToChannel(agent, message);
@@ -205,14 +206,17 @@ export class AgentDesk {
       sendError(agent, admitted.refusal, envelope.id);
       return true;
     }
-    const route = () => this.#routeOnce(agent, message);
+    const route = () => this.#routeOnce(agent, message, draft);
     // A draft that comes again after a crash is signed anew, so its first form must not leave before it is on disk.
-    return isSignedByAgent ? this.#parts.delivery.mail.admit(envelope, route) : route();
+    return draft.sig !== undefined ? this.#parts.delivery.mail.admit(envelope, route) : route();
   }
 
-  #routeOnce(agent: LocalAgent, message: SealedEnvelope): boolean {
+  #routeOnce(agent: LocalAgent, message: SealedEnvelope, draft: Draft): boolean {
     const { envelope, text } = message;
-    const verdict = this.#core.replay.add(`${agent.did} ${envelope.id}`, text, envelope.at);
+    // An undated draft gets another time and signature whenever it is said, so it is known by the agent's own words.
+    const content =
+      draft.id !== undefined && draft.at === undefined ? hashObject(this.#core.keys, draft) : text;
+    const verdict = this.#core.replay.add(`${agent.did} ${envelope.id}`, content, envelope.at);
     if (envelope.type === 'accept' && envelope.space !== undefined)
       this.#parts.handover.accepted(agent, envelope.space as SpaceId);
     if (verdict === 'new' && !this.#parts.deciding.holdForPerson(agent, message))
