@@ -1,6 +1,8 @@
 /** What a message can say under `ext`, where nodes of every release carry it: its topic, and what its receivers must have. */
 export const topicMark = 'amp/topic';
 export const needsMark = 'amp/needs';
+/** On an ask: the id of the detached job that it calls a team for. */
+export const detachedMark = 'amp/detached';
 
 /** The node's own. */
 export const nodeTopics: readonly unknown[] = ['messages', 'events', 'graph', 'document'];

@@ -82,7 +82,8 @@ export interface AgentDetail {
   readonly jobs: readonly ShownJob[];
 }
 
-export interface ShownJob extends Pick<JobHead, 'id' | 'query' | 'askerName' | 'at' | 'isAskedHere'> {
+export interface ShownJob
+  extends Pick<JobHead, 'id' | 'query' | 'askerName' | 'detached' | 'at' | 'isAskedHere'> {
   readonly end: JobHead['end'];
   readonly spent: Spent;
   /** Names of those whom a running job waits for. */

@@ -94,7 +94,12 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
     save = async () => {
       teller.noteSpent(job.spent());
       const work = readWorkOf(job.space);
-      const mark = JSON.stringify([members?.members.length, work.parts.map(({ id }) => id), work.saved]);
+      const mark = JSON.stringify([
+        members?.members.length,
+        work.goals?.length,
+        work.parts.map(({ id }) => id),
+        work.saved,
+      ]);
       if (members === undefined || mark === savedMark) return;
       savedMark = mark;
       const made = [...new Set(work.parts.flatMap(({ meets }) => meets))];
@@ -153,6 +158,7 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
         onProblem: (problem) => say('asker', errorTextOf(problem)),
       },
       {
+        detached: task.id,
         spent: teller.spentBefore,
         resumed: space &&
           from && { id: from.ask, space, offers: from.offers, spentOutside: from.spentOutside ?? [] },

@@ -1,6 +1,8 @@
 /** What a carrier saves of a job, and the two ways on from there: back into the team's space, or into a new one. */
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import { standing } from '../../protocol/job/roles.ts';
+import type { JsonObject } from '../../protocol/json.ts';
+import { asSigned, longReferenceOf } from '../../protocol/long-content/index.ts';
 import type { Envelope, Requirement } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
 import type { Agent } from '../connection/index.ts';
@@ -16,18 +18,26 @@ export interface JobCheckpoint {
   readonly offers: readonly JobOffer[];
   readonly spentOutside?: JobSpending['by'];
   readonly requirements: readonly Requirement[];
+  /** The goal as the asker stated and restated it, signed. */
+  readonly goals?: readonly JsonObject[];
   readonly parts: readonly Contribution[];
   readonly saved: readonly SavedPart[];
 }
 
 /** How long the members' nodes have to bring the space to the asker's new node. Judgement. */
 const rejoinMs = 10_000;
+/** A space that has not come by then may have lain on the lost node alone. Judgement. */
+const restateMs = 3_000;
 const lookMs = 250;
 
-export function readWorkOf(space: Space): Pick<JobCheckpoint, 'requirements' | 'parts' | 'saved'> {
+export function readWorkOf(space: Space): Pick<JobCheckpoint, 'requirements' | 'goals' | 'parts' | 'saved'> {
   const view = space.view();
   const requirements = view.requirements.map(({ id, text }) => ({ id, text }));
-  return { requirements, parts: standing(view), saved: listSavedParts(space) };
+  const goals = space
+    .entries()
+    .filter(({ type, from }) => type === 'broadcast' && from === view.asker)
+    .map(asSigned);
+  return { requirements, goals, parts: standing(view), saved: listSavedParts(space) };
 }
 
 /** The team's space, if it is still open and whole: its members then notice nothing of the move. */
@@ -36,6 +46,7 @@ export async function rejoinSpace(asker: Agent, from: JobCheckpoint): Promise<Sp
   // Hears what comes while the node's answer is on its way.
   const meanwhile = followSpace(asker, id);
   asker.showRecords([from.members]);
+  const restating = setTimeout(() => restateGoals(asker, from), restateMs);
   try {
     for (const untilMs = Date.now() + rejoinMs; Date.now() < untilMs; ) {
       await new Promise((resolve) => setTimeout(resolve, lookMs));
@@ -43,14 +54,32 @@ export async function rejoinSpace(asker: Agent, from: JobCheckpoint): Promise<Sp
       const entries = [...(items as Envelope[]), ...meanwhile.entries()];
       const members = explain?.members as Members | undefined;
       if (members?.closed === true || entries.some(({ type }) => type === 'dissolve')) return undefined;
-      const hasParts = from.parts.every((part) => entries.some((entry) => entry.id === part.id));
-      if (hasParts && entries.some(({ type }) => type === 'broadcast'))
-        return followSpace(asker, id, { entries, members });
+      const hasParts = [...from.parts, ...(from.goals ?? [])].every((part) =>
+        entries.some((entry) => entry.id === part.id),
+      );
+      if (!hasParts || !entries.some(({ type }) => type === 'broadcast')) continue;
+      const space = followSpace(asker, id, { entries, members });
+      const held = new Set(listSavedParts(space).map(({ part }) => part));
+      await postSaved(
+        space,
+        from.saved.filter(({ part }) => !held.has(part)),
+      );
+      return space;
     }
     return undefined;
   } finally {
+    clearTimeout(restating);
     meanwhile.forget();
   }
+}
+
+/**
+ * Members that moved from a lost node say their latest entries again, but nobody else says the goal. That is enough until a
+ * part is made: reviews of it may be lost for good, and so is the blob of a long goal.
+ */
+function restateGoals(asker: Agent, { goals = [], parts }: JobCheckpoint): void {
+  if (parts.length > 0 || goals.some((goal) => longReferenceOf(goal) !== undefined)) return;
+  for (const goal of goals) asker.tellNode(goal);
 }
 
 /** Put what was made into a new space, each part in its author's name. */
@@ -62,7 +91,11 @@ export async function bringAlong(space: Space, from: JobCheckpoint): Promise<voi
     const known = references.flatMap((one) => newIds.get(one) ?? []);
     newIds.set(id, await space.post({ type: 'proposal', ...said, references: known, ext }));
   }
-  for (const saved of from.saved)
+  await postSaved(space, from.saved);
+}
+
+async function postSaved(space: Space, states: readonly SavedPart[]): Promise<void> {
+  for (const saved of states)
     await space.post({ type: 'progress', task: space.id, fencing: 0, content: { saved } });
 }
 

@@ -6,7 +6,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Requirement } from '../../protocol/messages.ts';
-import { needing } from '../../protocol/own-marks.ts';
+import { detachedMark, needing } from '../../protocol/own-marks.ts';
 import type { Agent } from '../connection/index.ts';
 import { makeId } from '../connection/index.ts';
 import { connectSpace, inviteTo, type Space, teamContext } from '../space/index.ts';
@@ -39,6 +39,8 @@ export interface JobHooks {
   /** Asked before the team is brought together: true when this ask gives way to an earlier equal one. */
   givesWay?(id: string): Promise<boolean>;
   onRunning?(job: RunningJob): void;
+  /** The id of the detached job that this is an attempt at. */
+  readonly detached?: string;
   /** By earlier attempts. */
   readonly spent?: JobSpending | undefined;
   /** The team is at work already. */
@@ -87,11 +89,11 @@ export async function runJob(
   try {
     hooks.onAsked?.(id);
     if (resumed === undefined) {
-      if (init.only === undefined)
-        await agent.broadcast(init.query, { ...broadcastRest(init), id, ttlMs: askTtlMs(init) });
-      const ext = { ...needing(init.needs).ext, chosen: init.chosen ?? 'by-name' };
-      for (const to of init.only ?? [])
-        await agent.broadcast(init.query, { ...broadcastRest(init), to, thread: id, ext });
+      const marks = { ...needing(init.needs).ext, ...(hooks.detached && { [detachedMark]: hooks.detached }) };
+      const rest = { ...broadcastRest(init), ...(hooks.detached && { ext: marks }) };
+      if (init.only === undefined) await agent.broadcast(init.query, { ...rest, id, ttlMs: askTtlMs(init) });
+      const ext = { ...marks, chosen: init.chosen ?? 'by-name' };
+      for (const to of init.only ?? []) await agent.broadcast(init.query, { ...rest, to, thread: id, ext });
       await gathered.untilReady();
     }
     if ((await hooks.givesWay?.(id)) === true) return undefined;

@@ -1,5 +1,8 @@
 /** The latest jobs that this node's agents asked or heard of, with their notes. Written once a second, not with each message. */
+
+import { messageIdPattern } from '../../protocol/message-id.ts';
 import type { Envelope, EnvelopeOf } from '../../protocol/messages.ts';
+import { detachedMark } from '../../protocol/own-marks.ts';
 import type { Store, Write } from '../../protocol/ports.ts';
 import type { MeshEvent } from '../runtime/core/index.ts';
 import { type JobNote, readJobNote, type Spent, sumSpent } from './job-note.ts';
@@ -11,6 +14,8 @@ export interface JobHead {
   readonly files: Envelope['attachments'];
   readonly asker: string;
   readonly askerName: string | undefined;
+  /** The detached job that the asker says this team works for. */
+  readonly detached?: string | undefined;
   /** Only the asker's node sees all offers and costs. */
   readonly isAskedHere: boolean;
   readonly at: number;
@@ -53,6 +58,8 @@ export class JobJournal {
     this.#onEnd = onEnd;
     for (const { value } of store.scan(buckets.heads, '', '', Number.MAX_SAFE_INTEGER)) {
       const head = JSON.parse(value as string) as JobHead;
+      // Its carrier ended with this node's last run.
+      if (head.detached !== undefined && head.isAskedHere) head.end ??= { at: head.lastAt, how: 'moved' };
       this.#heads.set(head.id, head);
       if (head.space !== undefined) this.#bySpace.set(head.space, head);
     }
@@ -154,8 +161,10 @@ export class JobJournal {
     if (known !== undefined) return known;
     const { from: asker, name: askerName, at, trace, attachments: files } = ask;
     const query = ask.query.slice(0, 1_000).toWellFormed();
+    const detached = ask.ext?.[detachedMark];
     const head = {
       id,
+      detached: typeof detached === 'string' && messageIdPattern.test(detached) ? detached : undefined,
       query,
       files,
       asker,

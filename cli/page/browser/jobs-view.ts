@@ -31,6 +31,7 @@ const ends = new Map<string | undefined, readonly [Tone, string]>([
   ['deadline', ['warning', 'Time was up']],
   ['budget', ['warning', 'Budget spent']],
   ['asker', ['plain', 'Stopped']],
+  ['moved', ['plain', 'Handed on']],
   ['no-team', ['fault', 'No team']],
   ['abandoned', ['fault', 'Asker gone']],
 ]);
@@ -64,13 +65,16 @@ export function listJobs(jobs: readonly ShownJob[]) {
 export function JobsView({ now }: { readonly now: ShownNow }) {
   const { value: jobs, error } = usePolled<readonly ShownJob[]>('page/jobs', 2_000);
   const [sought, setSought] = useState('');
-  const fits = ({ id, query, askerName, end }: ShownJob) =>
-    `${id} ${query} ${askerName} ${ends.get(end?.how)?.[1]}`.toLowerCase().includes(sought);
+  const fits = ({ id, query, askerName, detached = '', end }: ShownJob) =>
+    `${id} ${detached} ${query} ${askerName} ${ends.get(end?.how)?.[1]}`.toLowerCase().includes(sought);
   const [shown, more] = useFirst(jobs?.filter(fits) ?? [], 25);
   const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
     setSought(currentTarget.value.trim().toLowerCase());
   const rows = shown.map((job) => [
-    pageLink(`jobs/${job.id}`, job.query),
+    [
+      pageLink(`jobs/${job.id}`, job.query),
+      small(job.detached && `One team of a detached job: ampmesh jobs show ${job.detached}`),
+    ],
     [endBadge(job.end), small(waitsText(job))],
     [momentText(job.at), small(job.askerName && `by ${job.askerName}`)],
     durationText((job.end?.at ?? now.nowMs) - job.at),

@@ -180,10 +180,10 @@ export function openJobViews(insight: Insight) {
               membersOf(head).some(({ agent }) => peer.nodeOf(agent as Did) === peer.self)),
         ),
     summarise(viewer: PageViewer, head: JobHead): ShownJob {
-      const { id, query, askerName, at, end, isAskedHere } = head;
+      const { id, query, askerName, detached, at, end, isAskedHere } = head;
       const spent = sumSpent(maySeeLetters(viewer, head) ? Object.values(head.spent) : []);
       const waitsFor = end === undefined && maySeeSpace(viewer, head) ? standOf(head).waitsFor : [];
-      return { id, query: query.slice(0, 200), askerName, at, end, isAskedHere, spent, waitsFor };
+      return { id, query: query.slice(0, 200), askerName, detached, at, end, isAskedHere, spent, waitsFor };
     },
   };
 }
