@@ -1,4 +1,8 @@
 /** Calls to a model server, good and broken. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type Manner,
@@ -39,6 +43,22 @@ test('300,000 characters arrive whole', async () => {
 
 test('what a model thinks aloud is left out', async () => {
   expect((await ask('thinking')).text.trim()).toBe('The request: Say tea.');
+});
+
+test('a model that slowly writes a long key of its JSON is not silent', async () => {
+  const text = `{"${'k'.repeat(40)}":1}`;
+  await using slow = createServer(async (_, response) => {
+    const chunk = (choice: object) => `data: ${JSON.stringify({ choices: [choice] })}\n\n`;
+    for (const content of text) response.write(await sleep(50, chunk({ delta: { content } })));
+    response.end(chunk({ delta: {}, finish_reason: 'stop' }));
+  });
+  await once(slow.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(slow.address() as AddressInfo).port}`;
+  const model = await openModel({ url, name: 'q', window: 8_192, silence: 1.5 }, undefined);
+  const { signal } = new AbortController();
+  expect(await model({ system: '', prompt: 'x', schema: { type: 'object' }, signal })).toMatchObject({
+    text,
+  });
 });
 
 describe('a failure says what to do', () => {

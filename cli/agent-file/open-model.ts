@@ -67,6 +67,8 @@ export async function openModel(
         // Whoever calls knows how much time is left, and tries again or not.
         maxRetries: 0,
         abortSignal: ended,
+        // Signs of life: under a schema the library holds text back until it adds to the JSON.
+        include: { rawChunks: true },
         onError: () => undefined,
         ...(schema === undefined ? {} : { output: ai.Output.object({ schema: ai.jsonSchema(schema) }) }),
       });
