@@ -9,8 +9,6 @@ export interface AgentKind {
   readonly capabilities: readonly CapabilityAnnouncement[];
   /** Least similarity at which a broadcast wakes the agent. @default the node's */
   readonly threshold?: number;
-  /** How long it waits for a node that is down, ms. @default 30,000 */
-  readonly reconnectMs?: number;
   /** The nodes that fit, the best first: all its agents join that one. @default all nodes, in turn */
   place?(nodes: readonly NodeAccess[]): Promise<readonly NodeAccess[]>;
   /** Put one joined agent to work; the answer stops it. Listen at once: messages that waited for it come next. */

@@ -28,6 +28,8 @@ export interface RanAgent {
 
 /** Time in which a node must answer at first, ms; judgement: a person waits for it. */
 const reachMs = 3_000;
+/** How long an agent outlives its nodes. Judgement: a machine is updated and restarted. */
+const reconnectMs = 3_600_000;
 
 /**
  * Run until `signal`, or until an agent finds no node any more; the answer names those that ran.
@@ -53,7 +55,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
         nodes: nodes.map((_, turn) =>
           followAddress(nodes[((kind.place === undefined ? at : 0) + turn) % nodes.length]!),
         ),
-        ...(kind.reconnectMs === undefined ? {} : { reconnectMs: kind.reconnectMs }),
+        reconnectMs,
         name,
         key: await keepKey(home),
         capabilities: kind.capabilities,
@@ -66,6 +68,9 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       const note = (line: string) => init.note?.(name, line);
       const warn = (line: string) => init.warn(name, line);
       note(`joined as ${agent.did}`);
+      const names = nodes.map((node) => node.name).join(', ');
+      agent.on('down', () => warn(`lost its node, and tries for an hour: ${names}`));
+      agent.on('up', () => warn('has a node again'));
       endings.push(kind.serve({ agent, store: fromStore(home.store), folder, note, warn }));
     }
     if (!init.signal.aborted) await ended.promise;

@@ -57,7 +57,8 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     onDown: (reason) => emit('down', reason),
     onLost(error) {
       end(error);
-      emit('lost', error);
+      // A program that only watches errors must hear of this one.
+      emit(listeners.has('lost') ? 'lost' : 'error', error);
     },
   });
 

@@ -44,7 +44,6 @@ export function kindOfMember(worker: OutsideWorker, can: readonly string[], thre
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
     capabilities: can.map((text, at) => ({ capability: `can-${at}`, text })),
     threshold: threshold * wakeShare,
-    reconnectMs: 300_000,
     serve(seat) {
       const { agent, store, warn } = seat;
       rmSync(join(seat.folder, 'tasks'), { recursive: true, force: true });
