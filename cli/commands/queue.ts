@@ -9,7 +9,7 @@ import { describeKeeping } from '../../protocol/keepers/redundancy.ts';
 import { taskStates } from '../../protocol/queue/requests.ts';
 import type { KeeperShown, QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
 import { exitCodes } from '../exit.ts';
-import { addTasks, printResult } from '../jobs/add-tasks.ts';
+import { addTasks, fetchEnded, printEnded } from '../jobs/add-tasks.ts';
 import {
   addPersonCommand,
   asPerson,
@@ -20,7 +20,6 @@ import {
 } from '../jobs/as-person.ts';
 import { serveCommand } from '../jobs/serve-command.ts';
 import { printTask, printTasks, showMoment } from '../jobs/show-task.ts';
-import { saveResultFiles } from '../jobs/task-files.ts';
 import { json, note, print, table } from '../screen.ts';
 
 interface QueueFlags
@@ -83,6 +82,7 @@ export function addQueueCommand(program: Command): void {
     .option('--cron <pattern>', 'add it at these times: "0 6 * * MON"')
     .option('--timezone <zone>', 'of the pattern', Intl.DateTimeFormat().resolvedOptions().timeZone)
     .option('--wait', 'print the results instead of the ids')
+    .option('--out <folder>', 'with --wait: where files of results go', 'ampmesh-out')
     .action(addTasks);
   addPersonCommand(parent, 'serve <queue> <program...>', 'run a program for each task')
     .description(
@@ -169,15 +169,8 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
 async function printResults({ agent, queue, id, flags }: Asked): Promise<void> {
   const { ids, lack } = id === '' ? await listDone({ agent, queue, id, flags }) : { ids: [id] };
   while (ids.length > 0) {
-    const some = ids
-      .splice(0, shownMax)
-      .map(async (one) => ({ result: await queue.result(one), task: await queue.show(one) }));
-    for (const { result, task } of await Promise.all(some)) {
-      const files = await saveResultFiles(agent, task, flags.out);
-      printResult({ id: task.id, value: task.input.value, result, files }, flags);
-      if (files.length > 0 && flags.json !== true) note(...files);
-      if (task.isDegraded === true) note(`${task.id} is degraded: a part of its result is missing.`);
-    }
+    const some = ids.splice(0, shownMax).map((one) => fetchEnded(queue, one));
+    for (const ended of await Promise.all(some)) await printEnded(agent, ended, flags);
   }
   if (lack === undefined) return;
   note(lack);

@@ -2,12 +2,15 @@
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { bulkhead } from 'cockatiel';
+import type { Agent } from '../../client/connection/index.ts';
+import type { Queue } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { checkAttachments, checkTaskFiles, upload } from '../ask/attachments.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
 import { showMoment } from './show-task.ts';
+import { saveResultFiles } from './task-files.ts';
 
 type Worded =
   | 'from'
@@ -25,11 +28,13 @@ export interface AddFlags extends PersonFlags, Readonly<Partial<Record<Worded, s
   readonly files?: boolean;
   readonly parse?: boolean;
   readonly wait?: boolean;
+  readonly out: string;
 }
 
 /** Their ids are printed before the next are sent: after a failure it is known which are in the queue. */
 const addedAtOnce = 2_000;
 const withFilesAtOnce = 50;
+const fetchedAtOnce = 200;
 const uploadedAtOnce = 4;
 const progressMs = 3_000;
 
@@ -66,7 +71,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
       const set = await queue.schedule(id!, { cron, timezone }, value, { ...terms, files, label });
       return print(flags.json === true ? json(set) : `${set.name}: next at ${showMoment(set.nextAt)}`);
     }
-    const batches: string[][] = [];
+    const awaited: string[] = [];
     const uploads = bulkhead(uploadedAtOnce, withFilesAtOnce);
     const beganAtMs = Date.now();
     let toldAtMs = beganAtMs;
@@ -86,16 +91,21 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
           queue.add(value, { ...terms, id, delayMs, files: carried[at], label }),
         ),
       );
-      if (flags.wait === true) batches.push(ids);
+      if (flags.wait === true) awaited.push(...ids);
       else print(...ids.map((one) => (flags.json === true ? json({ id: one }) : one)));
     }
     if (flags.wait === true)
       note(`Added ${texts.length}; waiting for workers. They stay in the queue if you stop here.`);
     else if (toldAtMs !== beganAtMs) note(`Added ${texts.length} of ${texts.length}.`);
-    for (const ids of batches)
-      for (const [at, ended] of (await Promise.allSettled(ids.map((one) => queue.result(one)))).entries()) {
-        if (ended.status === 'fulfilled') printResult({ id: ids[at]!, result: ended.value }, flags);
+    const labels = texts.values();
+    while (awaited.length > 0)
+      for (const ended of await Promise.allSettled(
+        awaited.splice(0, fetchedAtOnce).map((one) => fetchEnded(queue, one)),
+      )) {
+        const label = labels.next().value!.slice(0, 200);
+        if (ended.status === 'fulfilled') await printEnded(agent, ended.value, flags);
         else {
+          if (flags.json !== true) note(`No result for ${label}:`);
           reportError(ended.reason, flags.json === true);
           process.exitCode = exitCodes.failure;
         }
@@ -103,12 +113,22 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
   });
 }
 
-export function printResult(
-  ended: { id: string; value?: unknown; result: unknown; files?: readonly string[] },
-  flags: PersonFlags,
-): void {
-  if (flags.json === true) print(json(ended));
-  else print(typeof ended.result === 'string' ? block(ended.result) : json(ended.result ?? null));
+/** Waits for the task's end. @throws AmpError when it has no result. */
+export async function fetchEnded(queue: Queue, id: string) {
+  return { result: await queue.result(id), task: await queue.show(id) };
+}
+
+/** Print a result, and save its files. */
+export async function printEnded(
+  agent: Agent,
+  { result, task }: Awaited<ReturnType<typeof fetchEnded>>,
+  flags: PersonFlags & { readonly out: string },
+): Promise<void> {
+  const files = await saveResultFiles(agent, task, flags.out);
+  if (flags.json === true) print(json({ id: task.id, value: task.input.value, result, files }));
+  else print(typeof result === 'string' ? block(result) : json(result ?? null));
+  if (files.length > 0 && flags.json !== true) note(...files);
+  if (task.isDegraded === true) note(`${task.id} is degraded: a part of its result is missing.`);
 }
 
 async function readLines(file: string): Promise<readonly string[]> {

@@ -143,11 +143,16 @@ test('the command line sends files along, says which results are missing, and kn
     'sums/two/upper.txt TWO',
     'sums/void/upper.txt ',
   ]);
-  await run('add', 'sums', 'hopeless');
+  expect(await run('add', 'sums', 'hopeless', '--wait')).toMatchObject({
+    code: 1,
+    text: expect.stringContaining('No result for hopeless'),
+  });
+  expect((await run('add', 'sums', '--files', paths[1]!, '--wait', '--out', `${out}2`)).code).toBe(0);
+  expect(globSync(`${out}2/**/*.txt`).map((path) => readFileSync(path, 'utf8'))).toEqual(['TWO']);
   expect((await run('result', 'sums', '--wait', '--out', out)).code).toBe(1);
   await run('cancel', 'sums', '--dead');
   expect((await run('result', 'sums', '--out', out)).code).toBe(0);
-  expect(await worker.queue('sums').stats()).toMatchObject({ done: 4, dead: 0, cancelled: 1, waiting: 0 });
+  expect(await worker.queue('sums').stats()).toMatchObject({ done: 5, dead: 0, cancelled: 1, waiting: 0 });
   expect(await run('result', 'summs')).toMatchObject({
     code: 2,
     text: expect.stringMatching(/no queue.*sums/),
