@@ -1,9 +1,10 @@
 /** `ampmesh doctor`: is this node well, and if not, what to do. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { Checkup } from '../../node/upkeep/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
-import { findNodes } from '../local-nodes.ts';
+import { findNodes, type NodeAccess } from '../local-nodes.ts';
 import { readView } from '../node-client.ts';
 import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
@@ -28,6 +29,7 @@ interface Finding {
 
 /** A node waits 15 s for its neighbours. */
 const answerMs = 30_000;
+const peersMs = 60_000;
 
 export function addDoctorCommand(program: Command): void {
   withOperatorFlags(program.command('doctor'))
@@ -36,7 +38,11 @@ export function addDoctorCommand(program: Command): void {
       'before',
       'Examples:\n  ampmesh doctor           ends with 1 when there is a fault\n  ampmesh doctor --json\n',
     )
-    .action(async (flags: OperatorFlags) => {
+    .option('--peers <count>', 'wait up to a minute for so many other nodes; fewer are a fault')
+    .action(async (flags: OperatorFlags & { readonly peers?: string }) => {
+      const peerCount = Number(flags.peers ?? 0);
+      if (!Number.isInteger(peerCount) || peerCount < 0)
+        throw new AmpError('AMP-1502', `--peers must be a whole number, not "${flags.peers}".`);
       const node = findNodes(flags, 'operator')[0]!;
       const limited = { signal: AbortSignal.timeout(answerMs) };
       const status = await readView<Status>(node, '/status', limited);
@@ -45,8 +51,16 @@ export function addDoctorCommand(program: Command): void {
           'AMP-1502',
           `The node ${status.name} still runs the first release, which has no doctor: restart it.`,
         );
-      const checkup = await readView<Checkup>(node, '/doctor', limited);
+      const checkup = await checkUp(node, peerCount);
+      const count = checkup.neighbours.length;
       const problems = [...checkup.problems, ...findMore(status, checkup)];
+      if (count < peerCount)
+        problems.push({
+          kind: 'peers',
+          level: 'fault',
+          what: `Only ${count} of ${peerCount} other nodes are connected.`,
+          todo: 'Start the missing ones, and run "ampmesh doctor" there.',
+        });
       const ok = problems.every(({ level }) => level !== 'fault');
       if (!ok) process.exitCode = exitCodes.failure;
       const { name, did, mesh, release, addresses } = status;
@@ -55,9 +69,15 @@ export function addDoctorCommand(program: Command): void {
       printCheckup(status, checkup, node.agentUrl);
       for (const { level, what, todo } of problems)
         print(`${level === 'fault' ? 'FAULT' : 'note '}  ${what}`, `       ${todo}`);
-      const count = checkup.neighbours.length;
       if (ok) print(`No fault; connected to ${count} other node${count === 1 ? '' : 's'}.`);
     });
+}
+
+async function checkUp(node: NodeAccess, peerCount: number): Promise<Checkup> {
+  for (const untilMs = Date.now() + peersMs; ; await sleep(1_000)) {
+    const checkup = await readView<Checkup>(node, '/doctor', { signal: AbortSignal.timeout(answerMs) });
+    if (checkup.neighbours.length >= peerCount || Date.now() >= untilMs) return checkup;
+  }
 }
 
 /** What is worth a word when somebody asks, and no line in the log. */
