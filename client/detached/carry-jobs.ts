@@ -3,6 +3,7 @@
  * made; when it dies, the next carrier goes on from there with the same key.
  */
 import { AmpError } from '../../protocol/errors.ts';
+import { detachedMark } from '../../protocol/own-marks.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { jobsQueue, queueLimits } from '../../protocol/queue/requests.ts';
 import type { Members } from '../../protocol/records.ts';
@@ -137,6 +138,8 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
 
   try {
     signal.throwIfAborted();
+    if (space !== undefined && from !== undefined)
+      showToNode(asker, task, from).catch((error: unknown) => say('asker', errorTextOf(error)));
     const result = await runJob(
       asker,
       {
@@ -193,6 +196,19 @@ async function becomeAsker({ state: from, after }: JobTask, { connect }: CarryJo
   if (from !== undefined) say('asker', `calls a new team; parts made so far: ${from.parts.length}`);
   const key = await createAgentKey();
   return { asker: await connect(key), key: await key.export(), space: undefined };
+}
+
+/** A node's page learns of a job by its ask and its first invitation: an asker that moved says both again, to itself. */
+async function showToNode(asker: Agent, { id, value, files }: JobTask, from: JobCheckpoint): Promise<void> {
+  const toSelf = { to: asker.did, thread: from.ask };
+  await asker.broadcast(value.query, {
+    ...toSelf,
+    job: true,
+    private: true,
+    attachments: [...files],
+    ext: { [detachedMark]: id },
+  });
+  await asker.send({ type: 'invite', ...toSelf, space: from.members.space, goal: value.query });
 }
 
 /** A part whose maker vanished is worth a new team. That costs a try unless this one got further; the last delivers what there is. */

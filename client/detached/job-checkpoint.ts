@@ -6,7 +6,13 @@ import { asSigned, longReferenceOf } from '../../protocol/long-content/index.ts'
 import type { Envelope, Requirement } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
 import type { Agent } from '../connection/index.ts';
-import { type JobOffer, type JobSpending, listSavedParts, type SavedPart } from '../job/index.ts';
+import {
+  findSavedParts,
+  type JobOffer,
+  type JobSpending,
+  listSavedParts,
+  type SavedPart,
+} from '../job/index.ts';
 import { followSpace, type Space } from '../space/index.ts';
 
 export interface JobCheckpoint {
@@ -22,6 +28,8 @@ export interface JobCheckpoint {
   readonly goals?: readonly JsonObject[];
   readonly parts: readonly Contribution[];
   readonly saved: readonly SavedPart[];
+  /** When each of `saved` was said, in their order. */
+  readonly savedAt?: readonly number[];
 }
 
 /** How long the members' nodes have to bring the space to the asker's new node. Judgement. */
@@ -30,14 +38,17 @@ const rejoinMs = 10_000;
 const restateMs = 3_000;
 const lookMs = 250;
 
-export function readWorkOf(space: Space): Pick<JobCheckpoint, 'requirements' | 'goals' | 'parts' | 'saved'> {
+export function readWorkOf(
+  space: Space,
+): Pick<JobCheckpoint, 'requirements' | 'goals' | 'parts' | 'saved' | 'savedAt'> {
   const view = space.view();
   const requirements = view.requirements.map(({ id, text }) => ({ id, text }));
   const goals = space
     .entries()
     .filter(({ type, from }) => type === 'broadcast' && from === view.asker)
     .map(asSigned);
-  return { requirements, goals, parts: standing(view), saved: listSavedParts(space) };
+  const savedAt = [...findSavedParts(space).values()].map(({ at }) => at);
+  return { requirements, goals, parts: standing(view), saved: listSavedParts(space), savedAt };
 }
 
 /** The team's space, if it is still open and whole: its members then notice nothing of the move. */
@@ -46,7 +57,7 @@ export async function rejoinSpace(asker: Agent, from: JobCheckpoint): Promise<Sp
   // Hears what comes while the node's answer is on its way.
   const meanwhile = followSpace(asker, id);
   asker.showRecords([from.members]);
-  const restating = setTimeout(() => restateGoals(asker, from), restateMs);
+  let restateAtMs = Date.now() + restateMs;
   try {
     for (const untilMs = Date.now() + rejoinMs; Date.now() < untilMs; ) {
       await new Promise((resolve) => setTimeout(resolve, lookMs));
@@ -54,23 +65,29 @@ export async function rejoinSpace(asker: Agent, from: JobCheckpoint): Promise<Sp
       const entries = [...(items as Envelope[]), ...meanwhile.entries()];
       const members = explain?.members as Members | undefined;
       if (members?.closed === true || entries.some(({ type }) => type === 'dissolve')) return undefined;
+      // Without any entry no member has outlived that node.
+      if (entries.length > 0 && Date.now() >= restateAtMs) {
+        restateAtMs = untilMs;
+        restateGoals(asker, from);
+      }
       const hasParts = [...from.parts, ...(from.goals ?? [])].every((part) =>
         entries.some((entry) => entry.id === part.id),
       );
       if (!hasParts || !entries.some(({ type }) => type === 'broadcast')) continue;
       const space = followSpace(asker, id, { entries, members });
-      const held = new Set(listSavedParts(space).map(({ part }) => part));
-      await postSaved(
-        space,
-        from.saved.filter(({ part }) => !held.has(part)),
-      );
+      await postSaved(space, listMissed(space, from));
       return space;
     }
     return undefined;
   } finally {
-    clearTimeout(restating);
     meanwhile.forget();
   }
+}
+
+/** This node's copy of the space may be an old one, and must not set the job back behind its checkpoint. */
+function listMissed(space: Space, { saved, savedAt = [] }: JobCheckpoint): readonly SavedPart[] {
+  const held = findSavedParts(space);
+  return saved.filter(({ part }, index) => (held.get(part)?.at ?? -1) < (savedAt[index] ?? 0));
 }
 
 /**

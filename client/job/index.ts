@@ -20,6 +20,6 @@ export { isDeclined } from './hire.ts';
 export type { JobSpending } from './job-budget.ts';
 export { keepProven } from './proven-offers.ts';
 export { BudgetUsedUp } from './purse.ts';
-export { listSavedParts, type SavedPart, withCheckpoints } from './saved-parts.ts';
+export { findSavedParts, listSavedParts, type SavedPart, withCheckpoints } from './saved-parts.ts';
 export { addSpending, type Spending } from './spending.ts';
 export { createTries, errorTextOf } from './tries.ts';

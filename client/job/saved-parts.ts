@@ -13,13 +13,18 @@ export interface SavedPart {
 
 /** The latest of each part. */
 export function listSavedParts(space: Space): readonly SavedPart[] {
-  const latest = new Map<string, SavedPart>();
+  return [...findSavedParts(space)].map(([part, { state }]) => ({ part, state }));
+}
+
+/** The same by part, each with the time of its entry. */
+export function findSavedParts(space: Space) {
+  const latest = new Map<string, { readonly state: unknown; readonly at: number }>();
   for (const entry of space.entries()) {
     const content = entry.type === 'progress' && typeof entry.content === 'object' ? entry.content : {};
     const { part, state } = (content.saved ?? {}) as Partial<SavedPart>;
-    if (typeof part === 'string') latest.set(part, { part, state });
+    if (typeof part === 'string') latest.set(part, { state, at: entry.at });
   }
-  return [...latest.values()];
+  return latest;
 }
 
 /** Work on a part with a state that is kept. All members of the job can read it, and write it. */

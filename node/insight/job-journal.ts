@@ -17,7 +17,7 @@ export interface JobHead {
   /** The detached job that the asker says this team works for. */
   readonly detached?: string | undefined;
   /** Only the asker's node sees all offers and costs. */
-  readonly isAskedHere: boolean;
+  isAskedHere: boolean;
   readonly at: number;
   /** The `trace` that the ask came with. */
   readonly trace: string | undefined;
@@ -158,6 +158,11 @@ export class JobJournal {
   #open(ask: EnvelopeOf<'broadcast'>, isAskedHere: boolean): JobHead {
     const id = ask.thread ?? ask.id;
     const known = this.find(id);
+    if (isAskedHere && known?.detached !== undefined && known.asker === ask.from && ask.to === ask.from) {
+      // This node carries it on.
+      known.isAskedHere = true;
+      delete known.end;
+    }
     if (known !== undefined) return known;
     const { from: asker, name: askerName, at, trace, attachments: files } = ask;
     const query = ask.query.slice(0, 1_000).toWellFormed();
@@ -191,7 +196,7 @@ export class JobJournal {
       delete head.end;
       this.#bySpace.set(space, head);
     }
-    this.#keep(head, { id, kind: 'invited', at, agent: to });
+    if (to !== head.asker) this.#keep(head, { id, kind: 'invited', at, agent: to });
   }
 
   #keep(head: JobHead, note: JobNote): void {

@@ -2,10 +2,14 @@
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
+import { readWorkOf, rejoinSpace } from '../../client/detached/job-checkpoint.ts';
 import { connectAgent, createAgentKey, openJobs, requestTask, runExpert } from '../../client/index.ts';
+import { connectSpace } from '../../client/space/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { JobJournal } from '../../node/insight/job-journal.ts';
+import type { Members } from '../../protocol/records.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
+import { runCommand } from '../rights/scene.ts';
 import { stepCapability, stepExpert } from './step-expert.ts';
 
 function openMesh() {
@@ -37,7 +41,7 @@ test('a call under way goes on when one node had the carrier and the whole team'
   await until(async () => (await jobs.show(id)).checkpoints.at(-1)?.label === 'some of white');
   await stopFirst();
   await mesh.nodes[0]!.stop();
-  onTestFinished(carryJobsAt(mesh.nodes[2]!, 'second'));
+  const stopSecond = carryJobsAt(mesh.nodes[2]!, 'second');
   await until(async () => (await jobs.show(id)).checkpoints.at(-1)?.fencing === 2);
   thought.resolve('two');
   expect(await jobs.result(id)).toMatchObject({
@@ -46,13 +50,38 @@ test('a call under way goes on when one node had the carrier and the whole team'
   });
   expect(callCount).toBe(2);
 
-  // What the lost node's page shows when it is back.
-  const store = openSqliteStore({ file: join(dirname(mesh.nodes[0]!.tokenFile!), 'node.sqlite') });
-  onTestFinished(() => store.close());
-  expect(new JobJournal(store, Date.now, () => undefined).list()).toMatchObject([
-    { detached: id, end: { how: 'moved' } },
-  ]);
+  // What the pages of the two carriers show at their next start.
+  await stopSecond();
+  await mesh.nodes[2]!.stop();
+  for (const [at, how] of [
+    [0, 'moved'],
+    [2, 'complete'],
+  ] as const) {
+    const store = openSqliteStore({ file: join(dirname(mesh.nodes[at]!.tokenFile!), 'node.sqlite') });
+    onTestFinished(() => store.close());
+    const shown = new JobJournal(store, Date.now, () => undefined).list();
+    expect(shown).toMatchObject([{ detached: id, isAskedHere: true, end: { how } }]);
+  }
 }, 90_000);
+
+test("an old copy of the team's space does not set a job back, and a newer one stands", async () => {
+  const mesh = openMesh();
+  await mesh.start();
+  const [asker, member] = [await mesh.attach(0, 'asker'), await mesh.attach(0, 'member')];
+  const told = new Promise<Members>((resolve) => asker.on('members', resolve));
+  const { space } = await connectSpace(asker, [member.did], { goal: 'Count sheep', awaited: [] });
+  const inState = (state: string) => ['white', 'black'].map((part) => ({ part, state }));
+  for (const saved of inState('of the space'))
+    await space.post({ type: 'progress', task: space.id, fencing: 0, content: { saved } });
+  const work = readWorkOf(space);
+  const savedAt = [work.savedAt![0]! + 1, work.savedAt![1]! - 1];
+  const head = { format: 1, key: '', ask: '', members: await told, offers: [] };
+  const again = await rejoinSpace(asker, { ...head, ...work, saved: inState('of the checkpoint'), savedAt });
+  expect(readWorkOf(again!).saved).toEqual([
+    { part: 'white', state: 'of the checkpoint' },
+    { part: 'black', state: 'of the space' },
+  ]);
+});
 
 test('an agent without a key says its letters again after a restart, and that is no error', async () => {
   const mesh = openMesh();
@@ -70,4 +99,23 @@ test('an agent without a key says its letters again after a restart, and that is
   expect(await writer.send({ ...letter, id })).toBe(id);
   await expect(writer.send({ ...letter, id, content: 'other' })).rejects.toMatchObject({ code: 'AMP-1013' });
   await expect(requestTask(writer, away.did, JSON.parse('7'))).rejects.toThrow('a text or an object');
+});
+
+test('a program that only watches errors hears that its agent has given up', async () => {
+  const node = await openMesh().start();
+  const nodes = [{ url: node.agentUrl, token: node.token }];
+  const agent = await connectAgent({ nodes, name: 'brief', key: await createAgentKey(), reconnectMs: 100 });
+  const heard = new Promise((resolve) => agent.on('error', resolve));
+  await node.stop();
+  expect(await heard).toMatchObject({ code: 'AMP-1503' });
+});
+
+test('the doctor waits for as many peers as a script expects', async () => {
+  const mesh = openMesh();
+  const checked = runCommand(await mesh.start(), 'doctor', '--peers', '2');
+  await mesh.startSome(2);
+  expect(await checked).toMatchObject({
+    code: 0,
+    text: expect.stringContaining('connected to 2 other nodes'),
+  });
 });

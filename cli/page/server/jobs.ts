@@ -128,6 +128,8 @@ export function openJobViews(insight: Insight) {
     for (const { agent, name } of peer.attachments())
       if (near.some((one) => one.agent === agent)) introduce(agent, name);
     const gaps = [
+      head.detached !== undefined &&
+        `This is what this node saw of a detached job. “ampmesh jobs show ${head.detached}” has its state and costs.`,
       !seesAll && 'Offers and costs of others are for the asker: you see your own.',
       seesAll &&
         !head.isAskedHere &&

@@ -26,7 +26,7 @@ export function drawStand({ story, holdUps, view, end, offers }: JobMoment, atMs
     return card(
       'Progress',
       div('big', parts),
-      small(end?.why ?? (end ? 'The job has ended; nobody holds it up.' : 'Nobody holds it up.')),
+      small(end?.why ?? (end ? describeEnd(end.how) : 'Nobody holds it up.')),
     );
   const rows = holdUps.slice(0, holdUpsMax).map(({ agent, why, doing, sinceMs, blocks }) => [
     div('big', nameIn(story, agent)),
@@ -141,4 +141,10 @@ export function drawDecisions({ story }: JobMoment, atMs: number) {
     );
   });
   return rows.length > 0 && card('Approvals', ul('list', rows));
+}
+
+function describeEnd(how: string): string {
+  return how === 'moved'
+    ? 'So far it came here; then the job was handed on.'
+    : 'The job has ended; nobody holds it up.';
 }

@@ -114,7 +114,9 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
         moment.files.length > 0 && jumpTo('Files', '#files'),
         jumpTo('Who was chosen', '[aria-label^="Who was chosen"]'),
         jumpTo('Steps', '[aria-label^="Who builds"]'),
-        head.end !== undefined && button('Ask again', () => draftAgain(question, files)),
+        head.end !== undefined &&
+          head.end.how !== 'moved' &&
+          button('Ask again', () => draftAgain(question, files)),
         isOpen && story.mayStop && jobButton('stop', 'Stop the job'),
         isOpen &&
           !story.isMember &&
