@@ -1,8 +1,8 @@
 /** Follow the event logs of nodes, as server-sent events, until told to stop. */
 import { once } from 'node:events';
+import type { NodeAccess } from '../node/local/local-nodes.ts';
+import { request } from '../node/local/node-client.ts';
 import type { MeshEvent } from '../node/runtime/core/index.ts';
-import type { NodeAccess } from './local-nodes.ts';
-import { request } from './node-client.ts';
 
 export interface FollowEventsInit {
   /** Start after this event of each node; -1 for all that is kept. */

@@ -1,9 +1,9 @@
 /** What messages said in full: event logs keep the beginning only, the nodes' threads and spaces all of it. */
 import { readableText } from '../client/index.ts';
+import type { NodeAccess } from '../node/local/local-nodes.ts';
+import { readView } from '../node/local/node-client.ts';
 import { AmpError } from '../protocol/errors.ts';
 import type { Envelope } from '../protocol/messages.ts';
-import type { NodeAccess } from './local-nodes.ts';
-import { readView } from './node-client.ts';
 
 /** Ids in one question; the node takes 64. */
 const askedMax = 64;

@@ -1,11 +1,11 @@
 /** The command line: `ampmesh <command>`. Data goes to stdout, messages to stderr. */
 import { Command, CommanderError } from 'commander';
-import { readProjectVersion } from '../sim/scenario/code-version.ts';
+import { markStarting } from '../node/local/starting-nodes.ts';
+import { readProjectVersion } from '../node/package-info.ts';
+import { suggest } from '../protocol/suggest.ts';
 import { commandModules } from './commands/index.ts';
 import { exitCodeOf, exitCodes, reportError } from './exit.ts';
-import { markStarting } from './running/starting-nodes.ts';
 import { note } from './screen.ts';
-import { suggest } from './suggest.ts';
 
 export async function main(args: readonly string[]): Promise<void> {
   process.stdout.on('error', endWithReader);

@@ -1,9 +1,9 @@
 /** What the commands `token`, `mesh`, `space` and `quotas` share. */
 import type { Command } from 'commander';
+import { readView } from '../node/local/node-client.ts';
 import type { UnheardNode } from '../node/operator/index.ts';
-import type { NodeChoice } from './local-nodes.ts';
-import { findNodes } from './local-nodes.ts';
-import { readView } from './node-client.ts';
+import type { NodeChoice } from './find-nodes.ts';
+import { findNodes } from './find-nodes.ts';
 import { addNodeFlags } from './node-flags.ts';
 import { print } from './screen.ts';
 

@@ -1,4 +1,6 @@
 /** Ask the mesh from the command line: files in, a short timeline, an answer and its files in a folder. */
+
+import { type AttachedFile, checkAttachments, upload } from '../agents/files/attachments.ts';
 import {
   type Agent,
   ask,
@@ -8,13 +10,12 @@ import {
   type ResourceNeeds,
   type Spending,
 } from '../client/index.ts';
-import { type AttachedFile, checkAttachments, upload } from './ask/attachments.ts';
+import type { NodeAccess } from '../node/local/local-nodes.ts';
+import { followJob } from '../server/job-timeline.ts';
+import { askRemembering, type RecallChoice } from './answer-cache/cached-ask.ts';
+import { findNamed } from './as-agent.ts';
 import { type Delivery, deliver } from './ask/deliver.ts';
-import { followJob } from './ask/job-timeline.ts';
 import { followEvents } from './follow-events.ts';
-import { findNamed } from './knowing/as-agent.ts';
-import { askRemembering, type RecallChoice } from './knowing/remembering.ts';
-import type { NodeAccess } from './local-nodes.ts';
 import type { Line } from './screen.ts';
 import { createTimeline, type Timeline } from './timeline.ts';
 

@@ -42,6 +42,21 @@ export {
   readableText,
   readableTitle,
 } from './answer/index.ts';
+export {
+  type AnswerStore,
+  askOrRecall,
+  type BeliefInit,
+  type BeliefResult,
+  type GivenClaim,
+  type Opinion,
+  type RatedJob,
+  type RecalledResult,
+  type RecallInit,
+  type Remembered,
+  rateAnswer,
+  runBeliefRounds,
+  type SimilarAnswer,
+} from './answer-cache/index.ts';
 export type { BlobClient, NodeAddress } from './connection/index.ts';
 export {
   type Agent,
@@ -95,7 +110,7 @@ export {
   type Question,
   type TierOutcome,
   type TierReport,
-} from './deciding/index.ts';
+} from './decisions/index.ts';
 export {
   type CarryJobsInit,
   carryJobs,
@@ -104,62 +119,6 @@ export {
   openJobs,
   type StartJobInit,
 } from './detached/index.ts';
-export {
-  carryFlows,
-  checkFlow,
-  type FlowReport,
-  type FlowShown,
-  type Flows,
-  openFlows,
-  readMeshRules,
-  runConcurrent,
-  runFlow,
-  runGroupChat,
-  runHandoff,
-  runSequence,
-  runSupervisor,
-  type StepReport,
-  setMeshRules,
-  type WrittenFlow,
-  type WrittenStep,
-} from './flow/index.ts';
-export type {
-  AskInit,
-  JobOffer,
-  JobResult,
-  JobSpending,
-  JoinedJob,
-  OpenWork,
-  Spending,
-  VolunteerInit,
-} from './job/index.ts';
-export {
-  type Action,
-  ask,
-  type Expert,
-  type ExpertInit,
-  type Intent,
-  type Offer,
-  runExpert,
-  type Situation,
-  type Verdict,
-  withCheckpoints,
-} from './job/index.ts';
-export {
-  type AnswerStore,
-  askOrRecall,
-  type BeliefInit,
-  type BeliefResult,
-  type GivenClaim,
-  type Opinion,
-  type RatedJob,
-  type RecalledResult,
-  type RecallInit,
-  type Remembered,
-  rateAnswer,
-  runBeliefRounds,
-  type SimilarAnswer,
-} from './knowing/index.ts';
 export {
   type Attestation,
   type Awareness,
@@ -193,7 +152,29 @@ export {
   type SensedMark,
   type SharedSet,
   type Shown,
-} from './memory/index.ts';
+} from './graph/index.ts';
+export type {
+  AskInit,
+  JobOffer,
+  JobResult,
+  JobSpending,
+  JoinedJob,
+  OpenWork,
+  Spending,
+  VolunteerInit,
+} from './job/index.ts';
+export {
+  type Action,
+  ask,
+  type Expert,
+  type ExpertInit,
+  type Intent,
+  type Offer,
+  runExpert,
+  type Situation,
+  type Verdict,
+  withCheckpoints,
+} from './job/index.ts';
 export {
   type AgentTool,
   borrowTools,
@@ -203,7 +184,7 @@ export {
   type ModelExpertInit,
   type ModelOption,
   serveModel,
-} from './model/index.ts';
+} from './llm/index.ts';
 export type {
   AddTaskInit,
   KeptState,
@@ -322,3 +303,22 @@ export {
   type WorkHandler,
   type WorkService,
 } from './work/index.ts';
+export {
+  carryFlows,
+  checkFlow,
+  type FlowReport,
+  type FlowShown,
+  type Flows,
+  openFlows,
+  readMeshRules,
+  runConcurrent,
+  runFlow,
+  runGroupChat,
+  runHandoff,
+  runSequence,
+  runSupervisor,
+  type StepReport,
+  setMeshRules,
+  type WrittenFlow,
+  type WrittenStep,
+} from './workflow/index.ts';

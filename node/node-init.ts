@@ -3,13 +3,13 @@ import { isDid } from '../protocol/did.ts';
 import { AmpError } from '../protocol/errors.ts';
 import type { EmbedderChoice } from './adapters/embedders/index.ts';
 import type { TimeSource } from './adapters/system-clock.ts';
-import type { OpenDoors } from './http/doors.ts';
-import type { InsightSettings } from './insight/index.ts';
-import type { ModelSettings } from './models/index.ts';
+import type { OpenDoors } from './http/integrations.ts';
+import type { ModelSettings } from './llm-scheduler/index.ts';
+import type { UpkeepSettings } from './maintenance/index.ts';
+import type { InsightSettings } from './observability/index.ts';
 import type { MeshEvent } from './runtime/core/index.ts';
-import type { VoteFault } from './runtime/deciding/index.ts';
-import type { IndexChoice } from './runtime/finding/index.ts';
-import type { UpkeepSettings } from './upkeep/index.ts';
+import type { VoteFault } from './runtime/decisions/index.ts';
+import type { IndexChoice } from './runtime/discovery/index.ts';
 
 export interface NodeInit extends ModelSettings, UpkeepSettings, InsightSettings {
   readonly name: string;

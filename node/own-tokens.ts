@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hashToken } from './gateway/guards.ts';
-import { type Access, agentAccess, operatorAccess } from './rights/index.ts';
+import { type Access, agentAccess, operatorAccess } from './permissions/index.ts';
 
 export interface OwnTokens {
   /** The operator's key: opens everything. */

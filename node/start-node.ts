@@ -20,22 +20,22 @@ import { type BlobStore, createBlobStore } from './blobs/blob-store.ts';
 import { type ChannelDesk, createChannelDesk, createLibp2pCarrier } from './channels/index.ts';
 import { agentPath, createGateway, type Gateway } from './gateway/gateway.ts';
 import { createGuard } from './gateway/guards.ts';
-import { holdDoors } from './http/doors.ts';
+import { holdDoors } from './http/integrations.ts';
 import { createNodeMetrics } from './http/metrics.ts';
 import { createPageSessions } from './http/page-sessions.ts';
 import { createHttpApp, listen } from './http/server.ts';
-import { checkInsightSettings, openInsight } from './insight/index.ts';
-import { createModelDesk, readModelSettings } from './models/index.ts';
+import { createModelDesk, readModelSettings } from './llm-scheduler/index.ts';
+import { cardOf, createUpkeep, prepareMemory, sortFramesByMesh } from './maintenance/index.ts';
 import { ownDid } from './node-identity.ts';
 import { embedderChoice, type NodeInit, readNodes, readSwarmKey } from './node-init.ts';
+import { checkInsightSettings, openInsight } from './observability/index.ts';
 import { createSpaceOffice, createTokenOffice, MeshOffice } from './operator/index.ts';
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
 import { createBlobShares, QuotaWatch } from './quotas/index.ts';
 import { meshIdOf, topicsOf } from './runtime/core/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { createNodeViews } from './runtime/node-views.ts';
-import { createAttachmentValidator } from './runtime/whereabouts/index.ts';
-import { cardOf, createUpkeep, prepareMemory, sortFramesByMesh } from './upkeep/index.ts';
+import { createAttachmentValidator } from './runtime/presence/index.ts';
 
 /** Messages that `why` can go back over. Judgement: as many as events; about 400 bytes each on disk. */
 const trailMessagesMax = 20_000;

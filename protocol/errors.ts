@@ -376,7 +376,7 @@ export const errorTable = {
   'AMP-2008': { name: 'lease-ended', todo: 'Stop working on it: nothing more of this attempt is accepted.' },
   'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name a fallback.' },
   'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the tree; nothing of it was begun.' },
-  'AMP-2601': { name: 'bad-flow', todo: 'Nothing was run; docs/flows.md lists all fields.' },
+  'AMP-2601': { name: 'bad-flow', todo: 'Nothing was run; docs/workflows.md lists all fields.' },
   'AMP-2602': { name: 'step-failed', todo: 'See each step with its reason: `ampmesh flow show`.' },
   'AMP-2603': { name: 'against-the-rules', todo: 'See the rules of the mesh: `ampmesh flow rules`.' },
   'AMP-2604': {

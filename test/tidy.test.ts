@@ -5,7 +5,22 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const folders = ['protocol', 'crdt', 'discovery', 'node', 'sim', 'client', 'cli', 'examples', 'test'];
+const folders = [
+  'protocol',
+  'crdt',
+  'discovery',
+  'node',
+  'sim',
+  'client',
+  'agents',
+  'server',
+  'web',
+  'cli',
+  'bench',
+  'scripts',
+  'examples',
+  'test',
+];
 
 function listSources(folder: string): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
@@ -35,6 +50,8 @@ const mayImport: Record<string, readonly string[]> = {
   client: ['protocol', 'crdt'],
   node: ['protocol', 'crdt', 'discovery'],
   sim: ['protocol', 'crdt', 'discovery', 'node/runtime'],
+  agents: ['protocol', 'discovery', 'client', 'node'],
+  server: ['protocol', 'crdt', 'client', 'node', 'agents', 'web'],
   examples: ['protocol', 'client', 'discovery'],
 };
 
@@ -85,8 +102,7 @@ describe('imports point left', () => {
 
 /** The live mode runs real nodes on purpose. */
 function isException(from: string, target: string): boolean {
-  // The table of words is a file, and `discovery` reads none.
-  if (from === 'examples/agents/start-agent.ts') return target === 'node/adapters/embedders/open-words.ts';
+  if (from.startsWith('sim/') && target === 'node/package-info.ts') return true;
   return from.startsWith('sim/live/') && target.startsWith('node/');
 }
 
@@ -95,29 +111,29 @@ const rooms: Record<string, readonly string[]> = {
   'node/runtime': [
     'core',
     'tokens',
-    'whereabouts',
+    'presence',
     'delivery',
     'spaces',
-    'finding',
-    'experience',
-    'deciding',
-    'memory',
-    'keeping',
-    'talk',
+    'discovery',
+    'reputation',
+    'decisions',
+    'graph',
+    'replication',
+    'messaging',
   ],
   client: [
     'queue',
     'connection',
-    'memory',
+    'graph',
     'space',
-    'deciding',
+    'decisions',
     'work',
     'answer',
     'job',
-    'knowing',
+    'answer-cache',
     'detached',
-    'flow',
-    'model',
+    'workflow',
+    'llm',
   ],
 };
 
@@ -163,15 +179,17 @@ describe('machines are deterministic', () => {
 describe('what others wrote stays text', () => {
   /** They speak to the process that started them. */
   const ownProcesses = [
-    'cli/bench/ws-driver.ts',
-    'cli/bench/ws-relay.ts',
-    'cli/demo/lying-node.ts',
+    'bench/ws-driver.ts',
+    'bench/ws-relay.ts',
+    'cli/demo/byzantine-node.ts',
     'node/adapters/measure-transport.ts',
   ];
 
   test('since commands print through cli/screen.ts alone', () => {
     const wrong = sources
-      .filter(({ path }) => /^(cli|node|client|sim|protocol|crdt|discovery)\//.test(path) && !isTest(path))
+      .filter(
+        ({ path }) => !path.startsWith('examples/') && !path.startsWith('agents/builtin/') && !isTest(path),
+      )
       .filter(({ path }) => path !== 'cli/screen.ts' && !ownProcesses.includes(path))
       .filter(({ text }) =>
         text

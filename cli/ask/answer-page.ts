@@ -7,7 +7,7 @@ import {
   printableLine,
   type RecalledResult,
 } from '../../client/index.ts';
-import { describeRemembered } from '../knowing/remembering.ts';
+import { describeRemembered } from '../answer-cache/cached-ask.ts';
 import { linkTo } from './relink.ts';
 
 export interface AnswerPageInit {

@@ -4,12 +4,12 @@
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, posix, sep } from 'node:path';
+import { createFileNames, type FileNames } from '../../agents/files/file-names.ts';
 import { type Agent, composeAnswer, type JobAnswer, type JobResult } from '../../client/index.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { writeAnswerPage } from './answer-page.ts';
 import { keepEarlier } from './earlier-result.ts';
-import { createFileNames, type FileNames } from './file-names.ts';
 import { summariseJob } from './job-summary.ts';
 import { relink } from './relink.ts';
 

@@ -1,5 +1,5 @@
 /** `--needs`: what an agent must have announced. */
-import { readGpuMemory } from '../../node/models/model-settings.ts';
+import { readGpuMemory } from '../../node/llm-scheduler/model-settings.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 

@@ -2,6 +2,7 @@
 import { lexer, type Token, type Tokens } from 'marked';
 import stringWidth from 'string-width';
 import wrapAnsi from 'wrap-ansi';
+import { inlineText } from '../../client/answer/index.ts';
 import { printable } from '../../client/index.ts';
 import { fitTable } from '../table.ts';
 
@@ -24,15 +25,6 @@ export function renderMarkdown(text: string, columns = columnsDefault): string {
   return renderBlocks(lexer(text), Math.min(columnsMax, columns));
 }
 
-/** The first paragraph of it in one line, without marks: for where there is room for one sentence. */
-export function firstWords(text: string): string {
-  const first = lexer(printable(text)).find((one) => 'tokens' in one || 'items' in one);
-  return (first === undefined ? text : renderBlock(first, Number.POSITIVE_INFINITY))
-    .replace(/\n[─═]+$/, '')
-    .replaceAll(/\s+/g, ' ')
-    .trim();
-}
-
 function renderBlocks(tokens: readonly Token[], columns: number, between = '\n\n'): string {
   return tokens
     .filter((token) => token.type !== 'space' && token.type !== 'def')
@@ -43,7 +35,7 @@ function renderBlocks(tokens: readonly Token[], columns: number, between = '\n\n
 function renderBlock(token: Token, columns: number): string {
   switch (token.type) {
     case 'heading': {
-      const title = wordsOf(token);
+      const title = inlineText(token);
       return token.depth > 2 ? title : `${title}\n${'─'.repeat(Math.min(columns, stringWidth(title)))}`;
     }
     case 'list':
@@ -58,7 +50,7 @@ function renderBlock(token: Token, columns: number): string {
       // Every character that it has.
       return indent(token.text as string, '  ');
     default:
-      return wrap(wordsOf(token), columns);
+      return wrap(inlineText(token), columns);
   }
 }
 
@@ -78,35 +70,13 @@ function renderList(list: Tokens.List, columns: number): string {
 }
 
 function renderTable({ header, align, rows }: Tokens.Table, columns: number): string {
-  const [head = [], ...body] = [header, ...rows].map((row) => row.map(wordsOf));
+  const [head = [], ...body] = [header, ...rows].map((row) => row.map(inlineText));
   return fitTable(
     head,
     body,
     columns,
     align.map((one) => one ?? 'left'),
   );
-}
-
-/** What stands inside a line, without its marks. */
-function wordsOf(token: Token | Tokens.TableCell): string {
-  if ('type' in token) {
-    if (token.type === 'image') return `(picture: ${[token.text, token.href].filter(Boolean).join(', ')})`;
-    if (token.type === 'link' && token.text !== token.href) return `${wordsIn(token)} (${token.href})`;
-    if (token.type === 'br') return '\n';
-  }
-  return wordsIn(token);
-}
-
-function wordsIn(token: Token | Tokens.TableCell): string {
-  if ('tokens' in token && token.tokens !== undefined) return token.tokens.map(wordsOf).join('');
-  const text = 'text' in token ? String(token.text) : token.raw;
-  return 'type' in token && token.type === 'codespan' ? text : readEntities(text);
-}
-
-const entities: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&', quot: '"', '#39': "'" };
-
-function readEntities(text: string): string {
-  return text.replaceAll(/&(lt|gt|amp|quot|#39);/g, (_, name: string) => entities[name]!);
 }
 
 function wrap(text: string, columns: number): string {

@@ -2,20 +2,21 @@
 
 import { basename } from 'node:path';
 import type { Command } from 'commander';
+import { memberWay } from '../../agents/adapters/member-flags.ts';
+import type { AgentKind, AgentWay } from '../../agents/host/agent-kind.ts';
+import { type AgentsReport, runBehaviourAgents } from '../../agents/host/run-agents.ts';
+import { runKind } from '../../agents/host/run-kind.ts';
+import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import type { Heard, Said } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
-import { addCareCommands } from '../agent-care/index.ts';
-import { startOwnNode } from '../agent-care/start-local-node.ts';
-import type { AgentKind, AgentWay } from '../agent-file/agent-kind.ts';
-import { runKind } from '../agent-file/run-kind.ts';
-import { memberWay } from '../doors/members/member-way.ts';
+import { addCareCommands } from '../agent/index.ts';
+import { addServeFolderCommand } from '../agent/serve-folder-command.ts';
+import { startOwnNode } from '../agent/start-local-node.ts';
 import { exitCodes } from '../exit.ts';
-import { findNodes, listLocalNodes } from '../local-nodes.ts';
-import { type AgentsReport, runBehaviourAgents } from '../run-agents.ts';
+import { findNodes } from '../find-nodes.ts';
 import { json, note, print } from '../screen.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
-import { addServeFolderCommand } from '../supply/serve-folder-command.ts';
 
 interface RunFlags {
   readonly node?: string;
@@ -135,7 +136,7 @@ async function openKinds(paths: readonly string[], flags: RunFlags): Promise<rea
       `${behaviour ?? '--name'} cannot go with several files: start them one by one.`,
     );
   if (behaviour !== undefined) return [];
-  const { openModelKind } = await import('../agent-file/model-kind.ts');
+  const { openModelKind } = await import('../../agents/yaml/llm-agent-kind.ts');
   const kinds: AgentKind[] = [];
   try {
     for (const path of paths) {

@@ -1,13 +1,14 @@
 /** `ampmesh approvals`: what agents put to a person, and the person's answers. */
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
-import type { PendingApproval } from '../../node/runtime/deciding/index.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView, request } from '../../node/local/node-client.ts';
+import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import { printableLine } from '../../protocol/printable.ts';
-import type { NodeChoice } from '../local-nodes.ts';
-import { findNodes, type NodeAccess } from '../local-nodes.ts';
-import { readView, request } from '../node-client.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { findNodes } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { block, json, print } from '../screen.ts';
 

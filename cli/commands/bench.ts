@@ -1,12 +1,12 @@
 /** `ampmesh bench <name>`: measure, compare, and say whether the goals are met. */
 import Table from 'cli-table3';
 import type { Command } from 'commander';
+import { type BenchFlags, benches } from '../../bench/index.ts';
+import type { BenchGoal, BenchReport } from '../../bench/report.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { type BenchFlags, benches } from '../bench/index.ts';
-import type { BenchGoal, BenchReport } from '../bench/report.ts';
+import { suggest } from '../../protocol/suggest.ts';
 import { exitCodes } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
-import { suggest } from '../suggest.ts';
 
 interface Flags {
   readonly json?: boolean;

@@ -5,7 +5,7 @@ import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store } from '../../protocol/ports.ts';
-import { inLines, type VerifiedCertificate, verifyCertificateFile } from '../certificate-verify.ts';
+import { inLines, type VerifiedCertificate, verifyCertificateFile } from '../../server/verify-certificate.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print } from '../screen.ts';
 

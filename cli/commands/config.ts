@@ -1,9 +1,9 @@
 /** `ampmesh config show|reload`: every setting, its value and where it came from; a node reads them again. */
 import type { Command } from 'commander';
+import { settleNode } from '../../server/joined-mesh.ts';
+import { settingNames, settings, toFlag, toVariable } from '../../server/settings.ts';
 import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
-import { settleNode } from '../running/joined-mesh.ts';
 import { json, print, table } from '../screen.ts';
-import { settingNames, settings, toFlag, toVariable } from '../settings.ts';
 
 export function addConfigCommand(program: Command): void {
   const config = program.command('config').summary('look at the settings, or have a node read them again');

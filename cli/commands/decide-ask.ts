@@ -13,8 +13,8 @@ import type { Did } from '../../protocol/brand.ts';
 import { tiers } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
-import type { NodeChoice } from '../local-nodes.ts';
-import { findNodes } from '../local-nodes.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { findNodes } from '../find-nodes.ts';
 import { json, note, print } from '../screen.ts';
 
 interface AskFlags extends NodeChoice {

@@ -1,12 +1,12 @@
 /** `ampmesh decisions`: what was asked and decided on a node, and the certificates to keep. */
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
-import type { DecisionOutcome } from '../../node/runtime/deciding/index.ts';
+import { readView } from '../../node/local/node-client.ts';
+import type { DecisionOutcome } from '../../node/runtime/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
-import type { NodeChoice } from '../local-nodes.ts';
-import { findNodes } from '../local-nodes.ts';
-import { readView } from '../node-client.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { findNodes } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { json, print, table } from '../screen.ts';
 import { addDecideAskCommand } from './decide-ask.ts';

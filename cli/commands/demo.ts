@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
-import { teams } from '../../examples/agents/catalog.ts';
+import { teams } from '../../agents/builtin/catalog.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { summariseJob } from '../ask/job-summary.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
@@ -149,8 +149,8 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
 
 /** The same experts without a mesh: each once, in the order of a plan, hearing only those before it. */
 async function runBaseline(pace: number, say: (line: Line) => void): Promise<unknown> {
-  const { runSequentially } = await import('../../examples/agents/sequential.ts');
-  const { experts } = await import('../../examples/agents/saas/index.ts');
+  const { runSequentially } = await import('../../agents/builtin/sequential.ts');
+  const { experts } = await import('../../agents/builtin/saas/index.ts');
   const { durationMs, contributions } = await runSequentially(experts, { intent: jobs.saas!.intent, pace });
   say(
     `\nOne after another, the same ${contributions.length} experts take ${(durationMs / 1_000).toFixed(1)} s.`,

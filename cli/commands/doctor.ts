@@ -1,11 +1,12 @@
 /** `ampmesh doctor`: is this node well, and if not, what to do. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { Checkup } from '../../node/upkeep/index.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
+import type { Checkup } from '../../node/maintenance/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
-import { findNodes, type NodeAccess } from '../local-nodes.ts';
-import { readView } from '../node-client.ts';
+import { findNodes } from '../find-nodes.ts';
 import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
 

@@ -1,9 +1,12 @@
 /** `ampmesh flow`: fixed ways of working, from a file. */
 import type { Command } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
-import { type FlowShown, type Flows, openFlows } from '../../client/flow/index.ts';
+import { type FlowShown, type Flows, openFlows } from '../../client/workflow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
+import { addPersonCommand, asPerson } from '../jobs/as-person.ts';
+import { showMoment } from '../jobs/show-task.ts';
+import { command, json, note, print, table } from '../screen.ts';
 import {
   checkFlowFile,
   type FlowFlags,
@@ -12,19 +15,16 @@ import {
   printSuggestion,
   runFlowFile,
   showOrSetRules,
-} from '../flows/file-commands.ts';
-import { deliverFlow, followFlow } from '../flows/follow-flow.ts';
-import { readSetFlags } from '../flows/read-flow-file.ts';
+} from '../workflows/file-commands.ts';
+import { deliverFlow, followFlow } from '../workflows/follow-flow.ts';
+import { readSetFlags } from '../workflows/read-flow-file.ts';
 import {
   describeFlowQuestion,
   describeFlowRun,
   describeFlowState,
   printFlow,
   printFlowStep,
-} from '../flows/show-flow.ts';
-import { addPersonCommand, asPerson } from '../jobs/as-person.ts';
-import { showMoment } from '../jobs/show-task.ts';
-import { command, json, note, print, table } from '../screen.ts';
+} from '../workflows/show-flow.ts';
 
 interface AboutRun {
   readonly agent: Agent;

@@ -4,8 +4,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { exitCodes } from '../exit.ts';
 import { type ExportedEntity, type ExportedGraph, toGraphml, toTurtle } from '../graph-export.ts';
-import { addGraphWriting } from '../knowing/graph-writing.ts';
 import { file, json, print, table } from '../screen.ts';
+import { addGraphWriting } from './graph-write.ts';
 import {
   addMemoryFlags,
   askSpace,

@@ -18,7 +18,7 @@ export const commandModules: readonly CommandModule[] = [
   { names: ['doctor'], load: async () => (await import('./doctor.ts')).addDoctorCommand },
   {
     names: ['link', 'backup', 'restore', 'compact', 'forget'],
-    load: async () => (await import('./upkeep.ts')).addUpkeepCommands,
+    load: async () => (await import('./maintenance.ts')).addUpkeepCommands,
   },
   { names: ['open'], load: async () => (await import('./open.ts')).addOpenCommand },
   { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
@@ -29,7 +29,7 @@ export const commandModules: readonly CommandModule[] = [
   { names: ['demo'], load: async () => (await import('./demo.ts')).addDemoCommand },
   {
     names: ['status', 'peers', 'agents', 'mail', 'events', 'discover'],
-    load: async () => (await import('./look.ts')).addLookCommands,
+    load: async () => (await import('./inspect.ts')).addLookCommands,
   },
   { names: ['why'], load: async () => (await import('./why.ts')).addWhyCommand },
   { names: ['agent'], load: async () => (await import('./agent.ts')).addAgentCommand },

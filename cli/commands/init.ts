@@ -12,7 +12,7 @@ import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { ownDid } from '../../node/node-identity.ts';
 import type { NodeId } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { writeJoinLink } from '../join-link.ts';
+import { writeJoinLink } from '../../server/join-link.ts';
 import { command, json, print } from '../screen.ts';
 
 interface InitFlags {

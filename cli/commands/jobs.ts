@@ -9,12 +9,12 @@ import {
   openJobs,
 } from '../../client/detached/index.ts';
 import type { TaskShown } from '../../protocol/queue/task-record.ts';
+import { fetchRemembering } from '../answer-cache/detached-answers.ts';
 import { describeAmounts } from '../ask/budget.ts';
 import { deliver } from '../ask/deliver.ts';
 import { exitCodes } from '../exit.ts';
 import { addPersonCommand, asPerson, type PersonFlags, readWhole } from '../jobs/as-person.ts';
 import { describeTaskState, printTask, printTasks, showMoment } from '../jobs/show-task.ts';
-import { fetchRemembering } from '../knowing/detached-answers.ts';
 import { command, json, note, print } from '../screen.ts';
 import { exitCodeOfJob, printOutcome } from './ask.ts';
 

@@ -15,7 +15,7 @@ import {
 } from '../../crdt/index.ts';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { openSqliteStore, type SqliteStore } from '../../node/adapters/sqlite-store.ts';
-import { type DecisionOutcome, decisionBucket } from '../../node/runtime/deciding/index.ts';
+import { type DecisionOutcome, decisionBucket } from '../../node/runtime/decisions/index.ts';
 import {
   byTime,
   listStoredSpaces,
@@ -24,8 +24,8 @@ import {
   readVouchers,
   replayChanges,
   voucherBucket,
-} from '../../node/runtime/memory/index.ts';
-import { agentsBucket } from '../../node/runtime/whereabouts/index.ts';
+} from '../../node/runtime/graph/index.ts';
+import { agentsBucket } from '../../node/runtime/presence/index.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Keys } from '../../protocol/ports.ts';

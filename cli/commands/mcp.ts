@@ -1,6 +1,6 @@
 /** `ampmesh mcp`: the mesh as tools of an assistant. */
 import type { Command } from 'commander';
-import type { McpFlags } from '../doors/mcp/stdio.ts';
+import type { McpFlags } from '../mcp/stdio.ts';
 
 export function addMcpCommand(program: Command): void {
   const mcp = program
@@ -23,7 +23,7 @@ Where no node runs, one is started and stays. More: docs/assistants.md
     .option('--token <token>', 'its token (AMPMESH_TOKEN)')
     .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
     .option('--files <folder>', 'the only folder whose files may be attached (default: the current one)')
-    .action(async (flags: McpFlags) => (await import('../doors/mcp/stdio.ts')).serveAssistant(flags));
+    .action(async (flags: McpFlags) => (await import('../mcp/stdio.ts')).serveAssistant(flags));
   mcp
     .command('install')
     .summary("write the entry into the assistants' settings")
@@ -33,7 +33,7 @@ Where no node runs, one is started and stays. More: docs/assistants.md
     .option('--home <folder>', 'where to look (default: your home folder)')
     .configureHelp({ showGlobalOptions: true })
     .action(async (named: string[], _flags, install: Command) => {
-      const { installInAssistants } = await import('../doors/install/install.ts');
+      const { installInAssistants } = await import('../mcp/install.ts');
       await installInAssistants(named, install.optsWithGlobals());
     });
 }

@@ -1,8 +1,9 @@
 /** What `graph`, `traces` and `why` share: asking a node about a space. */
 import type { Command } from 'commander';
-import type { NodeChoice } from '../local-nodes.ts';
-import { findNodes, type NodeAccess } from '../local-nodes.ts';
-import { readView } from '../node-client.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { findNodes } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
 
 export interface MemoryFlags extends NodeChoice {

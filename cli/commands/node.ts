@@ -2,16 +2,16 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
+import { publishLocalNode } from '../../node/local/local-nodes.ts';
 import type { RunningNode } from '../../node/start-node.ts';
-import { openDoors } from '../doors/index.ts';
-import { carryJobsAt } from '../jobs/carry-at-node.ts';
-import { writeJoinLink } from '../join-link.ts';
-import { publishLocalNode } from '../local-nodes.ts';
+import { openDoors } from '../../server/integrations.ts';
+import { carryJobsAt } from '../../server/job-runner.ts';
+import { writeJoinLink } from '../../server/join-link.ts';
+import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
+import { type NodeSettings, settingNames, settings, toFlag } from '../../server/settings.ts';
 import { createNodeLog } from '../log.ts';
-import { readJoinArgument, settleNode } from '../running/joined-mesh.ts';
-import { tuneCompiler } from '../running/tune-compiler.ts';
 import { command as commandLine, note } from '../screen.ts';
-import { type NodeSettings, settingNames, settings, toFlag } from '../settings.ts';
+import { tuneCompiler } from '../tune-compiler.ts';
 
 export function addNodeCommand(program: Command): void {
   const command = program

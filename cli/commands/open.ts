@@ -1,6 +1,6 @@
 /** `ampmesh open`: a link to the node's page. */
 import type { Command } from 'commander';
-import { findNodes } from '../local-nodes.ts';
+import { findNodes } from '../find-nodes.ts';
 import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { json, note, print } from '../screen.ts';
 

@@ -5,9 +5,9 @@ import { type Command, Option } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
 import { type Queue, QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { describeKeeping } from '../../protocol/keepers/redundancy.ts';
 import { taskStates } from '../../protocol/queue/requests.ts';
 import type { KeeperShown, QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
+import { describeKeeping } from '../../protocol/raft/redundancy.ts';
 import { exitCodes } from '../exit.ts';
 import { addTasks, fetchEnded, printEnded } from '../jobs/add-tasks.ts';
 import {

@@ -2,10 +2,10 @@
 import type { Command } from 'commander';
 import { rateAnswer, readAgentKey } from '../../client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { openAnswerFiles } from '../knowing/answer-files.ts';
-import { type AgentFlags, asAgent, findNamed } from '../knowing/as-agent.ts';
-import { findAsked } from '../knowing/remembering.ts';
-import { judgeTrial, readCases, scoreCase } from '../knowing/trial.ts';
+import { openAnswerFiles } from '../answer-cache/answer-files.ts';
+import { findAsked } from '../answer-cache/cached-ask.ts';
+import { type AgentFlags, asAgent, findNamed } from '../as-agent.ts';
+import { judgeTrial, readCases, scoreCase } from '../eval/trial.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { json, note, print } from '../screen.ts';
 

@@ -2,15 +2,16 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { describeMachine } from '../../bench/report.ts';
+import { readProjectVersion } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { listScenarios, openScenario } from '../../sim/scenario/built-in.ts';
-import { fingerprintCode, readProjectVersion } from '../../sim/scenario/code-version.ts';
+import { fingerprintCode } from '../../sim/scenario/code-version.ts';
 import { runExperiment } from '../../sim/scenario/experiment.ts';
 import { readRecord } from '../../sim/scenario/results-folder.ts';
 import type { FinishedRun } from '../../sim/scenario/run-task.ts';
 import { resolveScenario, type ScenarioFile } from '../../sim/scenario/scenario-file.ts';
 import { describePoint } from '../../sim/scenario/summary.ts';
-import { describeMachine } from '../bench/report.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print, progress } from '../screen.ts';
 import { addAuthoring } from '../sim/authoring.ts';

@@ -30,7 +30,7 @@ export function addTokenCommand(program: Command): void {
   ampmesh token list
   ampmesh token revoke ci                                     its connections end within seconds
 
-Rights: ask, join, watch, approve, operate; docs/rights.md says what each opens.
+Rights: ask, join, watch, approve, operate; docs/permissions.md says what each opens.
 `,
     );
   withOperatorFlags(token.command('create').summary('make one, and print it'))

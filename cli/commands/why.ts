@@ -1,11 +1,12 @@
 /** `ampmesh why <message>`: the chain of messages that led to a message or a result, from the nodes' event logs. */
 import type { Command } from 'commander';
 import { printableLine } from '../../client/index.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { findNodes } from '../find-nodes.ts';
 import { readFullTexts } from '../full-texts.ts';
-import { findNodes, type NodeAccess } from '../local-nodes.ts';
-import { readView } from '../node-client.ts';
 import { block, json, note, print } from '../screen.ts';
 
 /** One message of the chain. */

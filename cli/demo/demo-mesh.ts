@@ -4,9 +4,9 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { NodeAccess } from '../local-nodes.ts';
-import { readView } from '../node-client.ts';
 
 export interface DemoNode extends NodeAccess {
   readonly did: string;
@@ -52,7 +52,7 @@ interface LoadedAgents {
 
 const bin = fileURLToPath(new URL('../ampmesh.js', import.meta.url));
 const manyAgents = fileURLToPath(
-  new URL(`../../examples/agents/many${extname(import.meta.url)}`, import.meta.url),
+  new URL(`../../agents/builtin/many${extname(import.meta.url)}`, import.meta.url),
 );
 /** As the first line of `ampmesh.js` has it: V8 takes these only when a process starts. */
 const nodeFlags = ['--max-semi-space-size=4', '--v8-pool-size=1'];

@@ -6,9 +6,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { extname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { IncidentRole } from '../../examples/teams/incident.ts';
+import type { IncidentRole } from '../../agents/builtin/incident/incident.ts';
+import { request } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { request } from '../node-client.ts';
 import { type DemoMesh, type DemoNode, startDemoMesh } from './demo-mesh.ts';
 
 /** One thing that happened, as an agent printed it. */
@@ -37,10 +37,12 @@ export interface LatencyJobInit {
 
 /** `.js` in the published package. */
 const extension = extname(import.meta.url);
-const program = fileURLToPath(new URL(`../../examples/teams/incident-agent${extension}`, import.meta.url));
+const program = fileURLToPath(
+  new URL(`../../agents/builtin/incident/incident-agent${extension}`, import.meta.url),
+);
 const dataFile = (name: string) =>
-  fileURLToPath(new URL(`../../examples/teams/data/${name}`, import.meta.url));
-const lyingNode = fileURLToPath(new URL(`./lying-node${extension}`, import.meta.url));
+  fileURLToPath(new URL(`../../agents/builtin/incident/data/${name}`, import.meta.url));
+const lyingNode = fileURLToPath(new URL(`./byzantine-node${extension}`, import.meta.url));
 /** Which node each agent is attached to; the fifth node lies, and so does its agent. */
 const homeOf: Readonly<Record<IncidentRole, number>> = {
   monitoring: 1,

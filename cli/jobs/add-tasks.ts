@@ -2,15 +2,15 @@
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { bulkhead } from 'cockatiel';
+import { checkAttachments, checkTaskFiles, upload } from '../../agents/files/attachments.ts';
+import { saveResultFiles } from '../../agents/files/task-files.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import type { Queue } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { checkAttachments, checkTaskFiles, upload } from '../ask/attachments.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
 import { showMoment } from './show-task.ts';
-import { saveResultFiles } from './task-files.ts';
 
 type Worded =
   | 'from'

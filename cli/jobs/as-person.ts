@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { type Agent, connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { findNodes, type NodeChoice } from '../local-nodes.ts';
+import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { openPersonKey } from '../person-key.ts';
 
 export interface PersonFlags extends NodeChoice {

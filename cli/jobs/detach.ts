@@ -1,10 +1,11 @@
 /** `ampmesh ask --detach`: leave a job to the mesh. */
+
+import { checkAttachments, upload } from '../../agents/files/attachments.ts';
 import { openJobs, type StartJobInit } from '../../client/detached/index.ts';
-import { describeKeeping } from '../../protocol/keepers/redundancy.ts';
-import { checkAttachments, upload } from '../ask/attachments.ts';
-import { findNamed } from '../knowing/as-agent.ts';
-import { startRemembering } from '../knowing/detached-answers.ts';
-import type { RecallChoice } from '../knowing/remembering.ts';
+import { describeKeeping } from '../../protocol/raft/redundancy.ts';
+import type { RecallChoice } from '../answer-cache/cached-ask.ts';
+import { startRemembering } from '../answer-cache/detached-answers.ts';
+import { findNamed } from '../as-agent.ts';
 import { command, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readWhole } from './as-person.ts';
 

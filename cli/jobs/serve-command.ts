@@ -4,16 +4,17 @@ import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { checkStartable } from '../../agents/adapters/command-worker.ts';
+import { runToEnd } from '../../agents/adapters/member-process.ts';
+import { saveFiles } from '../../agents/files/task-files.ts';
 import { type Agent, connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import type { QueuedTask } from '../../client/queue/index.ts';
+import { followAddress } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
-import { checkStartable } from '../doors/members/command-worker.ts';
-import { runToEnd } from '../doors/members/member-process.ts';
-import { findNodes, followAddress } from '../local-nodes.ts';
+import { findNodes } from '../find-nodes.ts';
 import { note } from '../screen.ts';
 import { type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
-import { saveFiles } from './task-files.ts';
 
 export interface ServeFlags extends PersonFlags {
   readonly concurrency?: string;

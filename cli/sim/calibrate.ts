@@ -1,13 +1,13 @@
 /** `ampmesh sim calibrate`: real nodes beside the model, on the same links. */
 
 import type { Command } from 'commander';
+import { describeMachine } from '../../bench/report.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { LivePlan } from '../../sim/live/live-plan.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { type GossipScenario, gossipModel, planGossip } from '../../sim/scenario/gossip-model.ts';
 import { resolveScenario } from '../../sim/scenario/scenario-file.ts';
 import type { Point } from '../../sim/scenario/sweep.ts';
-import { describeMachine } from '../bench/report.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print, progress } from '../screen.ts';
 

@@ -1,8 +1,9 @@
 /** Calls the language models that a scenario names, as agents with a file of their own call theirs. */
-import type { Model } from '../../client/model/index.ts';
-import type { CallModel } from '../../sim/thinking/index.ts';
-import { openModel } from '../agent-file/open-model.ts';
-import { readModelKey } from '../agent-file/read-agent-file.ts';
+
+import { openModel } from '../../agents/providers/open-model.ts';
+import { readModelKey } from '../../agents/yaml/read-agent-file.ts';
+import type { Model } from '../../client/llm/index.ts';
+import type { CallModel } from '../../sim/llm/index.ts';
 
 /** As in an agent's file, where nothing else is said. */
 const silence = 120;

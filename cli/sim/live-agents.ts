@@ -1,15 +1,16 @@
 /** A scenario with agents of one's own on real nodes of this machine: the same file, real time, real sockets. */
+
+import { runBehaviourAgents } from '../../agents/host/run-agents.ts';
 import type { Behaviour, BehaviourContext, ThinkingContext } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { startLinkedMesh } from '../../sim/live/index.ts';
+import { prepareQuestion, type SimModelDesk } from '../../sim/llm/index.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import { randomOfAgent } from '../../sim/peers/peer-world.ts';
 import { answersOf, type PeersScenario, settingsOfAgents } from '../../sim/peers/peers-scenario.ts';
 import { connectAgents } from '../../sim/peers/topology.ts';
 import { lastJoinMs } from '../../sim/peers/workload.ts';
-import { prepareQuestion, type SimModelDesk } from '../../sim/thinking/index.ts';
-import { runBehaviourAgents } from '../run-agents.ts';
 
 /** Whole nodes that one process bears beside their agents. Judgement, on two cores. */
 const nodesMax = 40;

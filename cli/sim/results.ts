@@ -2,13 +2,13 @@
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { describeMachine } from '../../bench/report.ts';
+import { readProjectVersion } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { readProjectVersion } from '../../sim/scenario/code-version.ts';
 import { compareExperiments } from '../../sim/scenario/compare.ts';
 import { compareLevels } from '../../sim/scenario/contrasts.ts';
 import { writeResults } from '../../sim/scenario/experiment.ts';
 import { openResults, readRecord } from '../../sim/scenario/results-folder.ts';
-import { describeMachine } from '../bench/report.ts';
 import { json, print } from '../screen.ts';
 import { conclude } from './conclude.ts';
 

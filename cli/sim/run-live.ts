@@ -1,6 +1,7 @@
 /** `ampmesh sim run --live`: a scenario on real nodes, seed after seed; agents of one's own beside their simulation. */
 
 import { AmpError } from '../../protocol/errors.ts';
+import { SimModelDesk } from '../../sim/llm/index.ts';
 import { type PeersScenario, peersModel } from '../../sim/peers/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';
@@ -9,7 +10,6 @@ import { resolveScenario, type ScenarioFile, type Threshold } from '../../sim/sc
 import { comparePairs, describe, type SampleComparison } from '../../sim/scenario/statistics.ts';
 import { describeThreshold, findMeasured } from '../../sim/scenario/summary.ts';
 import { type Point, parseSeeds } from '../../sim/scenario/sweep.ts';
-import { SimModelDesk } from '../../sim/thinking/index.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print } from '../screen.ts';
 import { noteProgress, planLive, untilInterrupted } from './calibrate.ts';

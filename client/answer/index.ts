@@ -7,5 +7,6 @@ export {
   type JobAnswer,
   type JobFacts,
 } from './compose-answer.ts';
+export { firstParagraph, inlineText } from './markdown-text.ts';
 export { readableText, readableTitle } from './readable.ts';
 export { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';

@@ -1,7 +1,8 @@
 /** The owner's side of jobs that live on the mesh: start one here, and fetch its result anywhere, days later. */
-import type { KeeperCounts } from '../../protocol/keepers/redundancy.ts';
+
 import { jobsQueue, taskStates } from '../../protocol/queue/requests.ts';
 import type { KeeperShown, TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
+import type { KeeperCounts } from '../../protocol/raft/redundancy.ts';
 import { type Agent, type AgentKey, readAgentKey } from '../connection/index.ts';
 import type { AskInit, JobResult } from '../job/index.ts';
 import { type AddTaskInit, openQueue, type Queue, type QueueInit, QueueLink } from '../queue/index.ts';
@@ -13,7 +14,7 @@ import {
   jobFormat,
   restoreJobResult,
   type StoredJobResult,
-} from './job-forms.ts';
+} from './job-schemas.ts';
 
 export interface StartJobInit
   extends Omit<JobOrder, 'format'>,

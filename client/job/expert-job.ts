@@ -15,9 +15,9 @@ import { followClaims } from './claims.ts';
 import { createCoordinator } from './coordinator.ts';
 import { type CallExpertInit, createExpertLoop, type ExpertLoop, type StopReason } from './expert-loop.ts';
 import type { Action, Expert, ExpertInit, Situation, Verdict } from './expert-types.ts';
-import { createPurse, type Grant } from './purse.ts';
-import { createSigns } from './signs.ts';
-import { errorTextOf } from './tries.ts';
+import { createSigns } from './heartbeat.ts';
+import { createPurse, type Grant } from './member-budget.ts';
+import { errorTextOf } from './retry.ts';
 
 /** Without a majority for so long, one's own work begins anyhow, ms. Judgement: several round trips of a wide network. */
 const ownWorkPatienceMs = 400;

@@ -8,9 +8,9 @@ import { type Contribution, isDoubtedBy, type JobConcern } from '../../protocol/
 import { countRounds, listObjections, roundsMax } from '../../protocol/job/objections.ts';
 import type { Space } from '../space/index.ts';
 import type { Action, Expert, Situation, Verdict } from './expert-types.ts';
-import { BudgetUsedUp } from './purse.ts';
-import type { Signs } from './signs.ts';
-import { createTries } from './tries.ts';
+import type { Signs } from './heartbeat.ts';
+import { BudgetUsedUp } from './member-budget.ts';
+import { createTries } from './retry.ts';
 
 export interface ExpertLoopComponents {
   readonly expert: Expert;

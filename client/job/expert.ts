@@ -13,8 +13,8 @@ import { workOnJob } from './expert-job.ts';
 import type { Expert, ExpertInit, Offer } from './expert-types.ts';
 import { judgeIntent } from './judging.ts';
 import { keepOpenJobs } from './open-jobs.ts';
-import { tellOnce } from './tell-once.ts';
-import { errorTextOf } from './tries.ts';
+import { tellOnce } from './report-once.ts';
+import { errorTextOf } from './retry.ts';
 import { sayReads } from './unread-files.ts';
 import { watchAsker } from './watch-asker.ts';
 

@@ -12,8 +12,8 @@ import type { Space } from '../space/index.ts';
 import { notItsTrade, requestTask, type TaskResult, watchPresence } from '../work/index.ts';
 import type { JobResult } from './ask-types.ts';
 import type { JobOffer } from './gather-offers.ts';
-import { createSigns } from './signs.ts';
-import { errorTextOf } from './tries.ts';
+import { createSigns } from './heartbeat.ts';
+import { errorTextOf } from './retry.ts';
 
 export interface HireInit {
   readonly query: string;

@@ -18,8 +18,8 @@ export type {
 export type { JobOffer } from './gather-offers.ts';
 export { isDeclined } from './hire.ts';
 export type { JobSpending } from './job-budget.ts';
+export { BudgetUsedUp } from './member-budget.ts';
 export { keepProven } from './proven-offers.ts';
-export { BudgetUsedUp } from './purse.ts';
+export { createTries, errorTextOf } from './retry.ts';
 export { findSavedParts, listSavedParts, type SavedPart, withCheckpoints } from './saved-parts.ts';
 export { addSpending, type Spending } from './spending.ts';
-export { createTries, errorTextOf } from './tries.ts';

@@ -5,8 +5,8 @@
 import type { Agent } from '../connection/index.ts';
 import type { Calls } from './calls.ts';
 import type { Expert, Intent, Offer } from './expert-types.ts';
+import { createTries, errorTextOf } from './retry.ts';
 import { addSpending, type Spending } from './spending.ts';
-import { createTries, errorTextOf } from './tries.ts';
 
 export interface JudgingComponents {
   readonly agent: Agent;

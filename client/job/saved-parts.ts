@@ -3,7 +3,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { type KeptState, whileKeepingState } from '../queue/index.ts';
 import type { Space } from '../space/index.ts';
 import type { Action, Situation } from './expert-types.ts';
-import { errorTextOf } from './tries.ts';
+import { errorTextOf } from './retry.ts';
 
 export interface SavedPart {
   /** The id of a requirement. */

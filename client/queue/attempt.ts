@@ -4,7 +4,7 @@ import { readJsonObject } from '../../protocol/json.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { type QueueWith, queueLimits, readQueueRequest } from '../../protocol/queue/requests.ts';
 import type { ReportAnswer, TaskClaimed } from '../../protocol/queue/task-record.ts';
-import { type CheckpointInit, whileKeepingState } from './kept-state.ts';
+import { type CheckpointInit, whileKeepingState } from './durable-state.ts';
 import type { QueueLink } from './queue-link.ts';
 import type { QueuedTask, ServeQueueInit } from './queue-types.ts';
 

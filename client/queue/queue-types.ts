@@ -10,7 +10,7 @@ import type {
   TaskSchedule,
   TaskShown,
 } from '../../protocol/queue/task-record.ts';
-import type { KeptState } from './kept-state.ts';
+import type { KeptState } from './durable-state.ts';
 
 export interface AddTaskInit {
   /** A task of this id is added once, however often it is said. @default a new one */

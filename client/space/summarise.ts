@@ -7,7 +7,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
-import { openMemory } from '../memory/index.ts';
+import { openMemory } from '../graph/index.ts';
 
 export interface SummariseInit {
   readonly space: string;

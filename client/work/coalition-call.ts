@@ -4,7 +4,7 @@ import type { Ceiling } from '../../protocol/budget/index.ts';
 import type { AskerCandidate } from '../../protocol/coalition/index.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
 import type { Agent, TeamContent } from '../connection/index.ts';
-import { createVoice } from './voice.ts';
+import { createVoice } from './work-messenger.ts';
 
 export interface TeamCall {
   readonly coalition: MessageId;

@@ -12,7 +12,7 @@ import { formCoalition } from './coalition.ts';
 import { considerCall, type OfferAnswer } from './contract-worker.ts';
 import { openSeatBudget } from './seat-budget.ts';
 import { type Seat, type SeatHandler, serveSeat } from './team-seat.ts';
-import { createVoice } from './voice.ts';
+import { createVoice } from './work-messenger.ts';
 
 export interface CoalitionHandler extends SeatHandler {
   /** Bid for a place, or say why not; nothing at all keeps silent. */

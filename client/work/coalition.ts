@@ -47,7 +47,7 @@ import {
 } from './saved-coalition.ts';
 import { openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
-import { createVoice, toInput } from './voice.ts';
+import { createVoice, toInput } from './work-messenger.ts';
 
 /** Judgement: several turns of a busy node. */
 const closingMsMax = 2_000;

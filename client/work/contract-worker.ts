@@ -25,7 +25,7 @@ import {
   type TeamContent,
 } from '../connection/index.ts';
 import { openGrant, type RunningWork, runWork, type WorkEnd, type WorkHand } from './run-work.ts';
-import { createVoice, type HeardInput, toInput, type Voice } from './voice.ts';
+import { createVoice, type HeardInput, toInput, type Voice } from './work-messenger.ts';
 
 /** Work under an award. */
 export interface ContractTask extends WorkHand {

@@ -28,7 +28,7 @@ import {
   type TeamContent,
 } from '../connection/index.ts';
 import { createPlainWorkers } from './plain-workers.ts';
-import { createVoice, toInput } from './voice.ts';
+import { createVoice, toInput } from './work-messenger.ts';
 
 export interface CallInit {
   /** Whom to call. */

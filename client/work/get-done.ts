@@ -8,8 +8,8 @@ import { Breakers, readWork, toAmount } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { makeId } from '../connection/index.ts';
 import type { FanOutTargets } from './fan-out.ts';
-import { onceGone } from './once-gone.ts';
 import { type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
+import { onceGone } from './watch-departure.ts';
 
 export interface GetDoneInit extends Omit<RequestTaskInit, 'fencing'> {
   /** `deadlineMs` holds for each. @default 3 */

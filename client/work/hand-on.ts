@@ -9,7 +9,7 @@ import { type Agent, type AgentStore, createMemoryStore, type TeamContent } from
 import { type HandedTask, type HandoffInit, serveHandoffs } from './handoff.ts';
 import { watchPresence } from './presence.ts';
 import { openGrant, type RunningWork, runWork, type WorkEnd, type WorkHand } from './run-work.ts';
-import { createVoice } from './voice.ts';
+import { createVoice } from './work-messenger.ts';
 
 /** What goes along with the work, and how long the other has to say whether it takes it. */
 export type HandOnInit = Pick<HandoffInit, 'entries' | 'filter' | 'answerMs'> & {

@@ -23,7 +23,7 @@ import {
   makeId,
   type TeamContent,
 } from '../connection/index.ts';
-import { createVoice, type Voice } from './voice.ts';
+import { createVoice, type Voice } from './work-messenger.ts';
 
 export interface HandoffInit {
   readonly task: MessageId;

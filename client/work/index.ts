@@ -70,7 +70,6 @@ export {
   settleOrAsk,
   stewardResource,
 } from './negotiate.ts';
-export { onceGone } from './once-gone.ts';
 export {
   findOwnSkills,
   fitMin,
@@ -105,3 +104,4 @@ export {
   type TaskService,
 } from './tasks.ts';
 export type { InnerCoalitionInit, ItemWork } from './team-seat.ts';
+export { onceGone } from './watch-departure.ts';

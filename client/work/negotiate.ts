@@ -22,8 +22,8 @@ import {
 } from '../../protocol/negotiation/index.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
 import { createMachineTimers, makeId } from '../connection/index.ts';
-import { askPerson } from '../deciding/index.ts';
-import type { Memory } from '../memory/index.ts';
+import { askPerson } from '../decisions/index.ts';
+import type { Memory } from '../graph/index.ts';
 
 /** What is said about resources and offers: the content of questions, answers and proposals, by `kind`. */
 type Word = Readonly<Record<string, unknown>>;

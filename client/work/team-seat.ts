@@ -21,7 +21,7 @@ import { followSpace, type Space } from '../space/index.ts';
 import type { Coalition, CoalitionEnd, CoalitionInit } from './coalition-types.ts';
 import { type RunningWork, runWork, type WorkEnd, type WorkHand } from './run-work.ts';
 import type { SeatBudget } from './seat-budget.ts';
-import { createVoice, toInput } from './voice.ts';
+import { createVoice, toInput } from './work-messenger.ts';
 
 export interface SeatHandler {
   /** Take the place, or say why not. @default takes it */

@@ -15,7 +15,7 @@ export const wordsSpace = 'words-2';
 export const sentenceSpace = 'minilm-1';
 export const sentenceDimensions = 384;
 
-/** What the model weighs against the layers before it. Chosen on the sets for tuning; see docs/meaning.md. */
+/** What the model weighs against the layers before it. Chosen on the sets for tuning; see docs/semantic-search.md. */
 const sentenceShare = 0.6;
 
 /** A unit vector in which `added` has `share` of the energy; a part without a direction leaves all to the other. */

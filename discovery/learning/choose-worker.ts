@@ -5,7 +5,7 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
-import type { Expectation } from './playbook.ts';
+import type { Expectation } from './team-history.ts';
 
 /** Standard deviations of optimism. Measured over 200 tasks: 0.2 locks in too early, above 1 gains no more. */
 export const curiosity = 1;

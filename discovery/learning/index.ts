@@ -10,14 +10,6 @@
 export { rankWorkers } from './choose-worker.ts';
 export { detectRoles, type ObservedConduct, type RoleFinding } from './detect-roles.ts';
 export {
-  decodePlay,
-  type Play,
-  type PlayContext,
-  type PlayDraft,
-  type SealedPlay,
-  sealPlay,
-} from './play-record.ts';
-export {
   askerWeightMax,
   createPlaybook,
   type Expectation,
@@ -25,7 +17,15 @@ export {
   type PlaybookInput,
   playbookBucket,
   playHalfLifeMs,
-} from './playbook.ts';
+} from './team-history.ts';
+export {
+  decodePlay,
+  type Play,
+  type PlayContext,
+  type PlayDraft,
+  type SealedPlay,
+  sealPlay,
+} from './team-record.ts';
 export { baselineCount, createDriftWatch, type DriftEffect } from './watch-drift.ts';
 export {
   type ConcernKind,

@@ -17,7 +17,7 @@ export const trustDefaults = {
   /**
    * The share of trust that returns to the trusted set at each step (`a` of EigenTrust). A small share does where
    * everybody rates everybody; here a ring of liars that one lucky success let in would keep what flows into it, so
-   * half goes back. Measured (`cli/bench/reputation.ts`, false praise): 0.5 picks 0.93 capable agents, 0.15 picks 0.69.
+   * half goes back. Measured (`bench/reputation.ts`, false praise): 0.5 picks 0.93 capable agents, 0.15 picks 0.69.
    */
   returnShare: 0.5,
   /** Steps until the change is below `changeMin`; 0.5⁵⁰ is 10⁻¹⁵. */

@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import type { BlobPort } from '../../protocol/long-content/index.ts';
+import type { Access } from '../permissions/index.ts';
 import type { BlobShares } from '../quotas/index.ts';
-import type { Access } from '../rights/index.ts';
 import type { BlobExchange } from './blob-exchange.ts';
 import type { BlobStore } from './blob-store.ts';
 

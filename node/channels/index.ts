@@ -5,5 +5,5 @@
  * const channels = createChannelDesk({ carrier: createLibp2pCarrier(transport, { meshId }), ...peer });
  * await channels.start();
  */
-export { type ChannelDesk, createChannelDesk } from './channel-desk.ts';
-export { createLibp2pCarrier, describePath } from './libp2p-carrier.ts';
+export { type ChannelDesk, createChannelDesk } from './channel-service.ts';
+export { createLibp2pCarrier, describePath } from './libp2p-channel-transport.ts';

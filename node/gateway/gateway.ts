@@ -2,15 +2,15 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
-import { FairRoom } from '../../protocol/fair-room.ts';
+import { FairRoom } from '../../protocol/fair-share.ts';
 import type { BlobPorts } from '../blobs/blob-port.ts';
+import type { Access } from '../permissions/index.ts';
 import type { QuotaWatch } from '../quotas/index.ts';
-import type { Access } from '../rights/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
-import { renderError } from '../runtime/whereabouts/index.ts';
+import { renderError } from '../runtime/presence/index.ts';
 import { addressOf, type Guard, tooManyWrong } from './guards.ts';
 import { watchHeartbeat } from './heartbeat.ts';
-import { socketBytesMax, tooLong } from './long-talk.ts';
+import { socketBytesMax, tooLong } from './long-content.ts';
 import { runSession } from './session.ts';
 
 export const agentPath = '/amp/mesh';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { agentAccess } from '../rights/index.ts';
+import { agentAccess } from '../permissions/index.ts';
 import { createGuard, hashToken } from './guards.ts';
 
 const strong = 'x'.repeat(43);

@@ -1,7 +1,7 @@
 /** Who may open a connection: Host, Origin, token and the number of attempts, the same on every path. */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import type { Access } from '../rights/index.ts';
+import type { Access } from '../permissions/index.ts';
 
 export interface GuardInit {
   /** Host names that this node answers to, beside loopback ones. */

@@ -1,7 +1,7 @@
 /** Reads an agent's socket, and stops reading for a while when the agent is too fast or keeps running into a quota. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
-import { renderError } from '../runtime/whereabouts/index.ts';
+import { renderError } from '../runtime/presence/index.ts';
 import { createReadBudget, type ReadBudgetInit } from './read-budget.ts';
 
 export interface PacedReaderInit extends ReadBudgetInit {

@@ -7,7 +7,7 @@ import { createCipheriv, createDecipheriv, hash, randomBytes } from 'node:crypto
 import type { Request, RequestHandler, Response } from 'express';
 import * as z from 'zod';
 import type { Store } from '../../protocol/ports.ts';
-import { type Access, operatorName } from '../rights/index.ts';
+import { type Access, operatorName } from '../permissions/index.ts';
 
 interface Visitor {
   readonly token: string;

@@ -17,13 +17,13 @@ import type { BlobExchange } from '../blobs/blob-exchange.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
 import { countPassed } from '../blobs/collect-buffers.ts';
 import { addressOf, type Guard, tooManyWrong } from '../gateway/guards.ts';
+import { choreSchema, streamEvents, type Upkeep } from '../maintenance/index.ts';
 import { type Offices, serveOffices } from '../operator/index.ts';
+import { type Access, judge, maySeeEvent, noAccess, type Route } from '../permissions/index.ts';
+import { doorRoutes } from '../permissions/integration-operations.ts';
 import type { BlobShares } from '../quotas/index.ts';
-import { doorRoutes } from '../rights/door-operations.ts';
-import { type Access, judge, maySeeEvent, noAccess, type Route } from '../rights/index.ts';
 import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
-import { choreSchema, streamEvents, type Upkeep } from '../upkeep/index.ts';
-import type { Door, DoorName } from './doors.ts';
+import type { Door, DoorName } from './integrations.ts';
 import { allowPageFiles } from './page-files.ts';
 import type { createPageSessions } from './page-sessions.ts';
 

@@ -5,7 +5,7 @@ export {
   type MeshMembers,
   MeshOffice,
   type UnheardNode,
-} from './mesh-office.ts';
+} from './membership-admin.ts';
 export { type Offices, serveOffices } from './routes.ts';
-export { createSpaceOffice, type ShownSpace, type SpaceChanged } from './space-office.ts';
-export { createTokenOffice, type RevokedToken, type ShownToken } from './token-office.ts';
+export { createSpaceOffice, type ShownSpace, type SpaceChanged } from './space-admin.ts';
+export { createTokenOffice, type RevokedToken, type ShownToken } from './token-admin.ts';

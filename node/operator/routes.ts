@@ -2,10 +2,10 @@
 import express, { type RequestHandler, type Response } from 'express';
 import { matchSchema } from '../../protocol/decode.ts';
 import type { Checked } from '../../protocol/errors.ts';
+import type { Route } from '../permissions/index.ts';
 import type { QuotaWatch } from '../quotas/index.ts';
-import type { Route } from '../rights/index.ts';
-import { type MeshOffice, meshChangeSchema } from './mesh-office.ts';
-import { type SpaceOffice, spaceChangeSchema } from './space-office.ts';
+import { type MeshOffice, meshChangeSchema } from './membership-admin.ts';
+import { type SpaceOffice, spaceChangeSchema } from './space-admin.ts';
 
 export interface Offices {
   readonly mesh: MeshOffice;

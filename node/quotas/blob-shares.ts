@@ -2,7 +2,7 @@
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
-import { type Access, hasRight } from '../rights/index.ts';
+import { type Access, hasRight } from '../permissions/index.ts';
 import type { QuotaWatch } from './quota-watch.ts';
 
 /** The store as the holder of a token writes to it. */

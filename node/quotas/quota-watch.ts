@@ -1,7 +1,7 @@
 /** Counts who was refused by which quota, tells the operator, and says when somebody keeps trying. */
 
 import { TokenBucket } from '../adapters/token-bucket.ts';
-import type { Access } from '../rights/index.ts';
+import type { Access } from '../permissions/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { SlowLanes } from './slow-lane.ts';
 

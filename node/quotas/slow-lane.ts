@@ -5,7 +5,7 @@
  */
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { TokenBucket } from '../adapters/token-bucket.ts';
-import { type Access, hasRight } from '../rights/index.ts';
+import { type Access, hasRight } from '../permissions/index.ts';
 
 /** Judgement: a program that reads its errors stops long before. */
 const patience = { burst: 30, perSecond: 3 / 60 };

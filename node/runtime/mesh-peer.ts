@@ -22,20 +22,20 @@ import type {
   TimerOwner,
 } from './core/index.ts';
 import { PeerCore } from './core/index.ts';
-import type { ApprovalDesk, ConsensusDesk, DecisionDesk, VoteFault } from './deciding/index.ts';
-import { DecidingRoom } from './deciding/index.ts';
+import type { ApprovalDesk, ConsensusDesk, DecisionDesk, VoteFault } from './decisions/index.ts';
+import { DecidingRoom } from './decisions/index.ts';
 import { type DeliveryDesk, DeliveryRoom } from './delivery/index.ts';
-import { ExperienceRoom, type LearningDesk, type OutcomeDesk } from './experience/index.ts';
-import { CapabilityDesk, type DenseEmbedder, type IndexChoice } from './finding/index.ts';
-import { type KeepingInit, KeepingRoom } from './keeping/index.ts';
-import { type MemoryDesk, MemoryRoom } from './memory/index.ts';
+import { CapabilityDesk, type DenseEmbedder, type IndexChoice } from './discovery/index.ts';
+import { type MemoryDesk, MemoryRoom } from './graph/index.ts';
+import { type AgentDesk, TalkRoom } from './messaging/index.ts';
+import type { Rooms } from './modules.ts';
 import { PacketRouter } from './packet-router.ts';
-import type { Rooms } from './rooms.ts';
+import { type LocalAgents, WhereaboutsRoom } from './presence/index.ts';
+import { type KeepingInit, KeepingRoom } from './replication/index.ts';
+import { ExperienceRoom, type LearningDesk, type OutcomeDesk } from './reputation/index.ts';
 import { type SpaceDesk, SpacesRoom } from './spaces/index.ts';
-import { type AgentDesk, TalkRoom } from './talk/index.ts';
 import { TokenDesk } from './tokens/index.ts';
 import { UpwardCalls } from './upward-calls.ts';
-import { type LocalAgents, WhereaboutsRoom } from './whereabouts/index.ts';
 
 export interface MeshPeerComponents extends PeerCoreComponents {
   readonly vectors: VectorSource;

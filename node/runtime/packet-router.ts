@@ -2,13 +2,13 @@
 
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
-import { isKeeperPacket } from '../../protocol/keepers/index.ts';
 import type { GossipVerdict } from '../../protocol/ports.ts';
+import { isKeeperPacket } from '../../protocol/raft/index.ts';
 import { receiptsSignature } from '../../protocol/records.ts';
 import { checkSignature } from '../../protocol/signing.ts';
 import type { Packet, PacketOf, PeerCore, SealedEnvelope } from './core/index.ts';
 import { judgeBundle } from './core/index.ts';
-import type { Rooms } from './rooms.ts';
+import type { Rooms } from './modules.ts';
 import { mayHandOver } from './spaces/index.ts';
 
 export class PacketRouter {

@@ -8,12 +8,12 @@ import type { JsonObject } from '../../protocol/json.ts';
 import type { Draft } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
 import type { EventListener, MeshEvent, SealedEnvelope } from './core/index.ts';
-import type { ApprovalAnswer, HeldListener } from './deciding/index.ts';
+import type { ApprovalAnswer, HeldListener } from './decisions/index.ts';
 import type { DeliveryComponents } from './delivery/index.ts';
-import type { CapabilityDeskComponents } from './finding/index.ts';
-import type { Rooms } from './rooms.ts';
+import type { CapabilityDeskComponents } from './discovery/index.ts';
+import type { Rooms } from './modules.ts';
+import type { LocalAgent, LocationListener, Speaker } from './presence/index.ts';
 import type { SpaceDeskComponents } from './spaces/index.ts';
-import type { LocalAgent, LocationListener, Speaker } from './whereabouts/index.ts';
 
 type DeliveryListener = DeliveryComponents['listener'];
 type SpaceListener = SpaceDeskComponents['listener'];

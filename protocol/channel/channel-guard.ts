@@ -3,7 +3,7 @@
  * the other end granted. Nodes run it on what they pass on, so that an agent that ignores its window cannot fill
  * the connection of another.
  */
-import { type ChannelWord, channelLimits, contentCost } from './channel-words.ts';
+import { type ChannelWord, channelLimits, contentCost } from './channel-messages.ts';
 
 /** Why a word is not passed on; a stable word. */
 export type ChannelFault =

@@ -5,7 +5,7 @@
  */
 import { type CancelTimer, type Ignored, ignore, type MachineInput, type SetTimer } from '../machine.ts';
 import { type ChannelFault, type ChannelGuard, checkPair, createChannelGuard } from './channel-guard.ts';
-import { type ChannelContent, type ChannelWord, channelLimits, contentCost } from './channel-words.ts';
+import { type ChannelContent, type ChannelWord, channelLimits, contentCost } from './channel-messages.ts';
 
 export type ChannelInput =
   /** Begin: the opener asks, the other end agrees. */

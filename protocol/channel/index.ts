@@ -22,5 +22,5 @@ export {
   isChannelType,
   readChannelWord,
   writeChannelWord,
-} from './channel-words.ts';
-export { createRetainedWords, type RetainedWords } from './retained-words.ts';
+} from './channel-messages.ts';
+export { createRetainedWords, type RetainedWords } from './retained-messages.ts';

@@ -1,6 +1,6 @@
 /**
  * What messages can hold that nodes of the first release do not know. Such a node drops the whole message without a word,
- * so the sender's node gives it up by name instead. `test/machines/upgrade.test.ts` fails when this list falls behind.
+ * so the sender's node gives it up by name instead. `test/cluster/upgrade.test.ts` fails when this list falls behind.
  */
 
 /** A node with this feature carries fields and types that it does not know. */

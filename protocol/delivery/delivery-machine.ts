@@ -9,7 +9,7 @@ import { CompactMap } from '../compact-map.ts';
 import { ignore, type Machine } from '../machine.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { type DeliveryWindow, Mailbox, type WaitingMail } from './mailbox.ts';
-import { OutboxRoom } from './outbox-room.ts';
+import { OutboxRoom } from './outbox-capacity.ts';
 import { type Awaited, type MailKey, RecentDeliveries } from './recent-deliveries.ts';
 import { planResendMs } from './retry.ts';
 import { type DeadLetter, decodeSaved, eraseMail, type SavedMail, saveMail } from './saved-mail.ts';

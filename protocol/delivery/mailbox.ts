@@ -1,7 +1,7 @@
 /** What waits at this node for one agent, and how much of it is on its way to the agent's connection. */
 
 import { CompactMap } from '../compact-map.ts';
-import { FairRoom } from '../fair-room.ts';
+import { FairRoom } from '../fair-share.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
 
 export interface WaitingMail {

@@ -1,16 +1,16 @@
 /** Every type of message, by topic. A new type is one entry in the file of its topic. */
 
 import { askingTypes } from './asking.ts';
-import { decidingTypes } from './deciding.ts';
+import { streamingTypes } from './channels.ts';
+import { thinkingTypes } from './collaboration.ts';
+import { decidingTypes } from './decisions.ts';
+import { rememberingTypes } from './graph.ts';
 import { joiningTypes } from './joining.ts';
-import { lookingTypes } from './looking.ts';
-import { meetingTypes } from './meeting.ts';
+import { lookingTypes } from './queries.ts';
 import { receiptTypes } from './receipts.ts';
-import { rememberingTypes } from './remembering.ts';
 import { slotTypes } from './slots.ts';
-import { streamingTypes } from './streaming.ts';
-import { thinkingTypes } from './thinking.ts';
-import { workingTypes } from './working.ts';
+import { meetingTypes } from './spaces.ts';
+import { workingTypes } from './tasks.ts';
 
 /** The sections of `docs/protocol.md`, in the order in which an agent's author meets them. */
 export const messageTopics = {

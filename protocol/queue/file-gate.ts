@@ -1,6 +1,6 @@
 /** Holds back a request that names files until a majority of the keepers has each of them. */
 import type { NodeId } from '../brand.ts';
-import { isMajority, type KeeperWordOf, type KeptServiceParts } from '../keepers/index.ts';
+import { isMajority, type KeeperWordOf, type KeptServiceParts } from '../raft/index.ts';
 import type { QueueCall } from './queue-call.ts';
 
 interface Held {

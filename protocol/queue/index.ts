@@ -1,5 +1,5 @@
 /**
- * Queues of tasks on the rows of `protocol/keepers/`. Clients need only `requests.ts` and `task-record.ts`; this is what
+ * Queues of tasks on the rows of `protocol/raft/`. Clients need only `requests.ts` and `task-record.ts`; this is what
  * a node runs.
  */
 export { judgeCall, type QueueCall, type QueueRole, queueRoles } from './queue-call.ts';

@@ -1,7 +1,7 @@
 /** What is asked about tasks that are there: show, list, cancel, try again, roll back. */
 import { accept, type Checked, refuse } from '../errors.ts';
-import type { QueueBook } from './queue-book.ts';
 import { AnswerPage, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import type { QueueBook } from './queue-state.ts';
 import { flowsQueue, jobsQueue, type QueueWith } from './requests.ts';
 import type { TaskRecord, TaskShown } from './task-record.ts';
 

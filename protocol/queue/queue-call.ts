@@ -1,7 +1,7 @@
 /** A request as the leader gets it, who may make it, and its answer. */
 import type { NodeId } from '../brand.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
-import { packetLength } from '../keepers/index.ts';
+import { packetLength } from '../raft/index.ts';
 import { flowsQueue, isMeshQueue, type QueueRequest, type QueueVerb, rulesQueue } from './requests.ts';
 
 /** By the token of the agent's connection, from the least up. */

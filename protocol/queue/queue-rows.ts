@@ -1,5 +1,5 @@
 /** Where one queue lies among the kept rows. */
-import { fileRowPrefix, type LeaderRows } from '../keepers/index.ts';
+import { fileRowPrefix, type LeaderRows } from '../raft/index.ts';
 import { filesOfPayload, type TaskPayload } from './requests.ts';
 import type { QueuedState, QueueSettings, TaskRecord } from './task-record.ts';
 

@@ -11,13 +11,13 @@ import {
   type KeptServiceParts,
   packLines,
   readLine,
-} from '../keepers/index.ts';
+} from '../raft/index.ts';
 import { adoptedForms } from './adopted-rows.ts';
 import { FileGate } from './file-gate.ts';
 import { answerAboutTask, listTasks } from './owner-requests.ts';
-import { QueueBook } from './queue-book.ts';
 import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import { QueueRows, rowPrefixes } from './queue-rows.ts';
+import { QueueBook } from './queue-state.ts';
 import { filesOfRequest, isMeshQueue, type QueueWith, queueLimits } from './requests.ts';
 import { Schedules } from './schedules.ts';
 import type { QueueStats, TaskRecord } from './task-record.ts';

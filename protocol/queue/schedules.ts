@@ -1,8 +1,8 @@
 /** Tasks that a queue adds by itself, at the times of a cron pattern. */
 import { Cron } from 'croner';
 import { accept, type Checked, refuse } from '../errors.ts';
-import type { LeaderRows } from '../keepers/index.ts';
-import type { QueueBook } from './queue-book.ts';
+import type { LeaderRows } from '../raft/index.ts';
+import type { QueueBook } from './queue-state.ts';
 import { type QueueWith, queueLimits } from './requests.ts';
 import type { TaskSchedule } from './task-record.ts';
 

@@ -1,6 +1,7 @@
 /** Requests of one queue that wait at the leader: workers for a task, askers for a result. */
-import type { QueueBook } from './queue-book.ts';
+
 import { AnswerPage, maySee, type QueueCall } from './queue-call.ts';
+import type { QueueBook } from './queue-state.ts';
 import type { QueueWith } from './requests.ts';
 import type { TaskEnded } from './task-record.ts';
 

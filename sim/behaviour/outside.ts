@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { readAnswers } from '../thinking/index.ts';
+import { readAnswers } from '../llm/index.ts';
 
 /** `file answers.json`, `env SIZE` or `answer <id> <file>` to a hash of its content; `none` for what was not there. */
 export type Outside = Readonly<Record<string, string>>;

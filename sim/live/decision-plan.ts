@@ -1,5 +1,5 @@
 /** Decisions that a mesh takes on real nodes and on virtual time alike: who asks, who fails, what is noted. */
-import type { VoteFault } from '../../node/runtime/deciding/index.ts';
+import type { VoteFault } from '../../node/runtime/decisions/index.ts';
 import {
   type AgreementFile,
   type ConsensusMessage,

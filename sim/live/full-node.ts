@@ -3,7 +3,7 @@
  * its connections and one agent at its edge.
  */
 import { join } from 'node:path';
-import type { VoteFault } from '../../node/runtime/deciding/index.ts';
+import type { VoteFault } from '../../node/runtime/decisions/index.ts';
 import { type RunningNode, startNode } from '../../node/start-node.ts';
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import { delayLinks, type LinkDelays } from './link-delay.ts';

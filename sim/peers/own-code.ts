@@ -2,9 +2,9 @@
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { type BehaviourProgram, FreshModule, OutsideReader, Realm } from '../behaviour/index.ts';
 import { RandomStream } from '../clock/random.ts';
+import { Thinker } from '../llm/index.ts';
 import { ProgramHost } from '../programs/index.ts';
 import type { RunResult } from '../scenario/model.ts';
-import { Thinker } from '../thinking/index.ts';
 import { AgentFigures } from './agent-figures.ts';
 import type { PeerWorld, PeerWorldInit } from './peer-world.ts';
 import { answersOf, type PeersScenario, settingsOfAgents } from './peers-scenario.ts';

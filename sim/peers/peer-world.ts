@@ -5,9 +5,9 @@
 
 import type { Decoding } from '../../node/runtime/core/index.ts';
 import { meshIdOf } from '../../node/runtime/core/index.ts';
-import type { IndexChoice } from '../../node/runtime/finding/index.ts';
+import type { IndexChoice } from '../../node/runtime/discovery/index.ts';
 import { createMeshPeer, type MeshPeer } from '../../node/runtime/mesh-peer.ts';
-import { attachmentBytes, createAttachmentValidator } from '../../node/runtime/whereabouts/index.ts';
+import { attachmentBytes, createAttachmentValidator } from '../../node/runtime/presence/index.ts';
 import type { BehaviourFactory, BehaviourSettings } from '../../protocol/behaviour.ts';
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
@@ -17,6 +17,7 @@ import { RandomStream } from '../clock/random.ts';
 import { type GossipTransport, GossipWorld } from '../gossip/gossip-transport.ts';
 import type { SimGossipSettings } from '../gossip/settings.ts';
 import { type KademliaDirectory, KademliaWorld } from '../kademlia/kademlia-directory.ts';
+import { Thinker } from '../llm/index.ts';
 import { type FaultRule, FaultRules } from '../network/faults.ts';
 import { createLinkModel, type LinkModel, type LinkSettings } from '../network/link-model.ts';
 import {
@@ -32,7 +33,6 @@ import {
   type SimDisk,
   type SimRng,
 } from '../shell/index.ts';
-import { Thinker } from '../thinking/index.ts';
 import type { AgentFigures } from './agent-figures.ts';
 import { createSharedDecoding } from './shared-decoding.ts';
 import { createSharedVectors } from './shared-vectors.ts';

@@ -1,5 +1,5 @@
 /** What a scenario of full peers may say, and what it must not. */
-import type { IndexChoice } from '../../node/runtime/finding/index.ts';
+import type { IndexChoice } from '../../node/runtime/discovery/index.ts';
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import {
@@ -11,6 +11,7 @@ import {
   tryMaking,
 } from '../behaviour/index.ts';
 import { RandomStream } from '../clock/random.ts';
+import { modelsShape, type SimModelSettings } from '../llm/index.ts';
 import { ProgramHost } from '../programs/index.ts';
 import type { ScenarioModel } from '../scenario/model.ts';
 import {
@@ -23,7 +24,6 @@ import {
   networkField,
 } from '../scenario/network-keys.ts';
 import { type Field, integer, number, optional, required, text } from '../scenario/shape.ts';
-import { modelsShape, type SimModelSettings } from '../thinking/index.ts';
 import { PeerWorld } from './peer-world.ts';
 import { drawSettings, type Population, populationField, settingsField } from './population.ts';
 import { type TopologySettings, topologyField } from './topology.ts';

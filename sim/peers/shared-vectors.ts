@@ -1,6 +1,6 @@
 /** One embedder for all peers of a world: a text is embedded and quantised once, whoever asks. */
 import type { VectorSource } from '../../discovery/vector-source.ts';
-import { createBuiltinVectorSource } from '../../node/runtime/finding/index.ts';
+import { createBuiltinVectorSource } from '../../node/runtime/discovery/index.ts';
 
 /** Texts kept: about 100 MB of vectors when full. The oldest gives way. */
 const textsMax = 50_000;

@@ -1,7 +1,7 @@
 /** One simulated agent: a behaviour on a node's edge, acknowledging what it hears as a good client does. */
 
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
-import type { attachmentBytes, LocalAgent } from '../../node/runtime/whereabouts/index.ts';
+import type { attachmentBytes, LocalAgent } from '../../node/runtime/presence/index.ts';
 import type { Behaviour, Heard, ThinkingContext } from '../../protocol/behaviour.ts';
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import { LongCompactMap } from '../../protocol/compact-map.ts';
@@ -10,7 +10,7 @@ import { isEdgeType } from '../../protocol/messages.ts';
 import type { Clock, Rng } from '../../protocol/ports.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';
-import type { Thinker } from '../thinking/index.ts';
+import type { Thinker } from '../llm/index.ts';
 
 /** What witnesses know of an agent, be it a behaviour or one of a program. */
 export type SeenAgent = Pick<SimAgent, 'index' | 'name' | 'did' | 'home' | 'attachedAtMs' | 'movedAtMs'>;

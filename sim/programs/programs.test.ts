@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { answerPlausibly } from '../../test/models/plausible-model.ts';
+import type { CallModel } from '../llm/index.ts';
 import { type PeersScenario, runPeers } from '../peers/index.ts';
 import { openScenario } from '../scenario/built-in.ts';
 import { planRuns } from '../scenario/run-task.ts';
 import { runTasks } from '../scenario/runner.ts';
-import type { CallModel } from '../thinking/index.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-programs-'));

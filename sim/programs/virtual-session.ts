@@ -6,7 +6,7 @@ import {
   attachmentBytes,
   type LocalAgent,
   renderError,
-} from '../../node/runtime/whereabouts/index.ts';
+} from '../../node/runtime/presence/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import { readAgentMessage } from '../../protocol/decode.ts';

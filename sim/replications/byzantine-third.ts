@@ -1,4 +1,4 @@
-import { agreementModel } from '../agreement/agreement-model.ts';
+import { agreementModel } from '../consensus/agreement-model.ts';
 import { exactly, type Replication } from './replication.ts';
 
 const sizes = [4, 7, 10, 13] as const;

@@ -1,5 +1,5 @@
-import { agreementModel } from '../agreement/agreement-model.ts';
 import { RandomStream } from '../clock/random.ts';
+import { agreementModel } from '../consensus/agreement-model.ts';
 import { exactly, type Replication } from './replication.ts';
 
 const servers = 5;

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { agreementModel } from '../agreement/agreement-model.ts';
+import { agreementModel } from '../consensus/agreement-model.ts';
 import {
   allocationModel,
   debateModel,
@@ -52,6 +52,9 @@ export const builtInModels: readonly ScenarioModel[] = [
 
 export const scenarioFolder = fileURLToPath(new URL('../scenarios', import.meta.url));
 
+/** Released names of built-in scenarios, and their current names. */
+const deprecatedNames = new Map([['kademlia-liars', 'kademlia-malicious']]);
+
 const readFile = (path: string) => decodeFile(readFileSync(path));
 
 /** Load a file by path, or a built-in scenario by name. @throws AmpError AMP-1902, AMP-1903 */
@@ -59,7 +62,8 @@ export function openScenario(
   pathOrName: string,
   models: readonly ScenarioModel[] = builtInModels,
 ): ScenarioFile {
-  const path = /^[a-z0-9-]+$/.test(pathOrName) ? join(scenarioFolder, `${pathOrName}.yaml`) : pathOrName;
+  const name = deprecatedNames.get(pathOrName) ?? pathOrName;
+  const path = /^[a-z0-9-]+$/.test(name) ? join(scenarioFolder, `${name}.yaml`) : name;
   return loadScenario(path, { models, readFile });
 }
 

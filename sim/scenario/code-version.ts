@@ -4,19 +4,15 @@
  * behaviour with all that it imports.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { readPackageInfo } from '../../node/package-info.ts';
 import { resolveScenario, type ScenarioFile } from './scenario-file.ts';
 import { expandGrid } from './sweep.ts';
 
 /** What runs inside a simulated run. */
 const folders = ['protocol', 'crdt', 'discovery', 'node/runtime', 'sim'];
-
-/** Of the package that this file belongs to. */
-export function readProjectVersion(): string {
-  return readPackage(packageFolder(fileURLToPath(import.meta.url))).version;
-}
 
 /**
  * The code of an experiment, 16 hexadecimal digits: equal when the sources and whatever its runs read are. Published
@@ -25,8 +21,7 @@ export function readProjectVersion(): string {
 export function fingerprintCode(file: ScenarioFile, grid: ScenarioFile['sweep']): string {
   const hash = createHash('sha256');
   const own = fileURLToPath(import.meta.url);
-  const root = packageFolder(own);
-  const { version, dependencies } = readPackage(root);
+  const { root, version, dependencies } = readPackageInfo();
   hash.update(JSON.stringify({ version, dependencies }));
   if (own.endsWith('.ts')) hash.update(hashSources(root, folders));
   const programs = expandGrid(grid).flatMap(
@@ -58,18 +53,4 @@ function addFile(hash: Hash, name: string, path: string): void {
   // A checkout may have turned line ends: the code is the same.
   const text = readFileSync(path, 'utf8').replaceAll('\r\n', '\n');
   hash.update(`${name}\0${text.length}\0${text}`);
-}
-
-function readPackage(folder: string): {
-  readonly version: string;
-  readonly dependencies?: Readonly<Record<string, string>>;
-} {
-  return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-}
-
-/** The nearest folder above that holds a package. */
-function packageFolder(path: string): string {
-  const folder = dirname(path);
-  if (folder === path) throw new RangeError('there is no package.json above the code');
-  return existsSync(join(folder, 'package.json')) ? folder : packageFolder(folder);
 }

@@ -4,9 +4,9 @@
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readProjectVersion } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { openScenario } from './built-in.ts';
-import { readProjectVersion } from './code-version.ts';
 import { RunStore, resultFormat } from './run-store.ts';
 import { type FailedRun, type FinishedRun, keyOf, planRuns, type RunTask } from './run-task.ts';
 import { resolveScenario, type ScenarioAbout, type ScenarioFile } from './scenario-file.ts';

@@ -1,7 +1,7 @@
 /** A worker thread as the runner has it: one run after the other, and an end for those that would never come to one. */
 import { Worker } from 'node:worker_threads';
 import { createPulse, findHang } from '../behaviour/index.ts';
-import type { SimModelDesk } from '../thinking/index.ts';
+import type { SimModelDesk } from '../llm/index.ts';
 import type { FilmPart } from '../watch/index.ts';
 import type { RunTask } from './run-task.ts';
 import type { WorkerAnswer, WorkerOrder } from './run-worker.ts';

@@ -1,7 +1,7 @@
 /** Runs the tasks of an experiment on worker threads, keeps what is finished, leaves out what already is. */
 import { AmpError } from '../../protocol/errors.ts';
 import { findChanged } from '../behaviour/index.ts';
-import { type CallModel, SimModelDesk } from '../thinking/index.ts';
+import { type CallModel, SimModelDesk } from '../llm/index.ts';
 import { builtInModels } from './built-in.ts';
 import type { RunStore } from './run-store.ts';
 import { type FailedRun, type FinishedRun, type RunTask, runTask } from './run-task.ts';

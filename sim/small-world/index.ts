@@ -9,8 +9,8 @@
  */
 
 export { hashBytes } from '../shell/sim-keys.ts';
-export { Desk } from './desk.ts';
-export { createOwnBook, type OwnBook } from './own-book.ts';
+export { createOwnBook, type OwnBook } from './local-reputation.ts';
+export { Desk } from './machine-driver.ts';
 export { SharedMemory } from './shared-memory.ts';
 export { type Letter, SmallWorld } from './small-world.ts';
 export { taskId } from './task-id.ts';

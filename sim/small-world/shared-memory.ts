@@ -28,7 +28,7 @@ import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { hashBytes } from '../shell/sim-keys.ts';
-import type { Given } from './desk.ts';
+import type { Given } from './machine-driver.ts';
 import { envelopeBytes, type SmallWorld } from './small-world.ts';
 
 export interface SharedMemoryInit {

@@ -16,7 +16,7 @@ import {
   type UnsignedOutcome,
   type WorkItem,
 } from '../../protocol/coalition/index.ts';
-import { Desk } from './desk.ts';
+import { Desk } from './machine-driver.ts';
 import type { Letter, SmallWorld } from './small-world.ts';
 import { taskId } from './task-id.ts';
 

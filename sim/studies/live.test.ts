@@ -5,9 +5,9 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runLiveAgents } from '../../cli/sim/live-agents.ts';
+import { SimModelDesk } from '../llm/index.ts';
 import { type PeersScenario, runPeers } from '../peers/index.ts';
 import { comparePairs, deviationOf } from '../scenario/statistics.ts';
-import { SimModelDesk } from '../thinking/index.ts';
 
 /** Short enough that hardly any run ends with all won over: there any two models would agree. */
 const scenario: PeersScenario = {

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { startMesh, type TestMesh } from '../examples/mesh.ts';
+import { startMesh, type TestMesh } from '../builtin-agents/mesh.ts';
 import { bin } from '../harness/command.ts';
 
 const question = 'compute the mean and median of the amount column';

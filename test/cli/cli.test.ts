@@ -8,8 +8,8 @@ import { Command } from 'commander';
 import { afterAll, describe, expect, test } from 'vitest';
 import { commandModules } from '../../cli/commands/index.ts';
 import { secondNode } from '../../cli/commands/node.ts';
-import { readJoinLink, writeJoinLink } from '../../cli/join-link.ts';
-import { resolveSettings } from '../../cli/settings.ts';
+import { readJoinLink, writeJoinLink } from '../../server/join-link.ts';
+import { resolveSettings } from '../../server/settings.ts';
 
 const bin = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-cli-'));

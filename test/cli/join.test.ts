@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
-import { writeJoinLink } from '../../cli/join-link.ts';
+import type { NodeProcess } from '../../bench/spawn-node.ts';
+import { writeJoinLink } from '../../server/join-link.ts';
 import { spawnNode } from '../harness/command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-join-'));

@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { teams } from '../../examples/agents/catalog.ts';
-import { startMesh, type TestMesh } from '../examples/mesh.ts';
+import { teams } from '../../agents/builtin/catalog.ts';
+import { startMesh, type TestMesh } from '../builtin-agents/mesh.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-readme-'));
@@ -117,7 +117,8 @@ beforeAll(() => {
   const npx = join(folder, 'npx');
   writeFileSync(npx, `#!/bin/sh\nshift\nexec "${process.execPath}" "${join(root, 'cli/ampmesh.js')}" "$@"\n`);
   chmodSync(npx, 0o755);
-  for (const name of ['examples', 'package.json', 'cli']) symlinkSync(join(root, name), join(folder, name));
+  for (const name of ['agents', 'examples', 'package.json', 'cli'])
+    symlinkSync(join(root, name), join(folder, name));
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 

@@ -1,9 +1,9 @@
 /** `why` goes back from a result to what led to it, over direct messages and over the nodes that hold a part. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { describeStep, gatherWhy } from '../../cli/commands/why.ts';
-import type { NodeAccess } from '../../cli/local-nodes.ts';
 import { makeId } from '../../client/connection/index.ts';
 import { type Agent, acceptChannels, collaborate, requestTask, serveTasks } from '../../client/index.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 
 let mesh: NodesAsProcesses;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runConsensusBench } from '../../cli/bench/consensus.ts';
+import { runConsensusBench } from '../../bench/consensus.ts';
 
 test('the benchmark decides, counts signatures and states its goal', async () => {
   const report = await runConsensusBench({ sizes: [4], pairCount: 1, halfMs: 20 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { realEngine } from '../../sim/agreement/engine.ts';
-import type { Host } from '../../sim/agreement/host.ts';
-import type { World } from '../../sim/agreement/world.ts';
+import { realEngine } from '../../sim/consensus/engine.ts';
+import type { Host } from '../../sim/consensus/host.ts';
+import type { World } from '../../sim/consensus/world.ts';
 import { runSeed } from './harness/seeds.ts';
 
 /** Distinct members against which a host holds evidence. */

@@ -7,11 +7,11 @@ import {
   listConsensusSignatures,
   type Vote,
 } from '../../protocol/consensus/index.ts';
-import { createDraw } from '../../sim/agreement/draw.ts';
-import { realEngine } from '../../sim/agreement/engine.ts';
-import { didOf, valueIdOf } from '../../sim/agreement/fake-keys.ts';
-import type { Host } from '../../sim/agreement/host.ts';
-import { delayMs, World } from '../../sim/agreement/world.ts';
+import { createDraw } from '../../sim/consensus/draw.ts';
+import { realEngine } from '../../sim/consensus/engine.ts';
+import { didOf, valueIdOf } from '../../sim/consensus/fake-keys.ts';
+import type { Host } from '../../sim/consensus/host.ts';
+import { delayMs, World } from '../../sim/consensus/world.ts';
 import { Lone } from './harness/lone.ts';
 
 function worldOf(n: number, liars: readonly number[] = []): World {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { realEngine } from '../../sim/agreement/engine.ts';
-import { didOf } from '../../sim/agreement/fake-keys.ts';
-import { delayMs, World } from '../../sim/agreement/world.ts';
+import { realEngine } from '../../sim/consensus/engine.ts';
+import { didOf } from '../../sim/consensus/fake-keys.ts';
+import { delayMs, World } from '../../sim/consensus/world.ts';
 
 const sizes = [4, 5, 7, 10, 16, 31];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { realEngine } from '../../sim/agreement/engine.ts';
+import { realEngine } from '../../sim/consensus/engine.ts';
 import { plantBug } from './harness/mutant.ts';
 import { runSeed } from './harness/seeds.ts';
 import { plantedBugs } from './planted-bugs.ts';

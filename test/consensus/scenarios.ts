@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import type { Sha256 } from '../../protocol/brand.ts';
 import type { ConsensusMessage, Vote } from '../../protocol/consensus/index.ts';
-import type { Engine } from '../../sim/agreement/engine.ts';
-import { didOf, valueIdOf } from '../../sim/agreement/fake-keys.ts';
-import { delayMs } from '../../sim/agreement/world.ts';
+import type { Engine } from '../../sim/consensus/engine.ts';
+import { didOf, valueIdOf } from '../../sim/consensus/fake-keys.ts';
+import { delayMs } from '../../sim/consensus/world.ts';
 import { Lone } from './harness/lone.ts';
 
 export interface Scenario {

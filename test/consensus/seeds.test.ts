@@ -3,7 +3,7 @@
  * `runSeed({ engine: realEngine, n, seed })`.
  */
 import { expect, test } from 'vitest';
-import { realEngine } from '../../sim/agreement/engine.ts';
+import { realEngine } from '../../sim/consensus/engine.ts';
 import { percentile, runSeed } from './harness/seeds.ts';
 
 const isLong = process.env.AMPMESH_CONSENSUS_SEEDS === 'long';

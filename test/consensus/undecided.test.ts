@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { realEngine } from '../../sim/agreement/engine.ts';
-import { delayMs, World } from '../../sim/agreement/world.ts';
+import { realEngine } from '../../sim/consensus/engine.ts';
+import { delayMs, World } from '../../sim/consensus/world.ts';
 import { runSeed } from './harness/seeds.ts';
 
 test('a liar is silent and a voter is killed during the ballot: the others end in a signed undecided', () => {

@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { verifyCertificateFile } from '../../cli/certificate-verify.ts';
 import { signingBytes } from '../../protocol/canonical.ts';
 import {
   decodeConsensusMessage,
@@ -12,8 +11,9 @@ import { undecidedDomain, voteDomain } from '../../protocol/consensus/sign-bytes
 import { closeDecision, decisionDomains, hashDecision } from '../../protocol/decisions/index.ts';
 import { recordDomains } from '../../protocol/records.ts';
 import { signObject } from '../../protocol/signing.ts';
-import { realEngine } from '../../sim/agreement/engine.ts';
-import { World } from '../../sim/agreement/world.ts';
+import { verifyCertificateFile } from '../../server/verify-certificate.ts';
+import { realEngine } from '../../sim/consensus/engine.ts';
+import { World } from '../../sim/consensus/world.ts';
 import { createCountedKeys, createRealCrypto } from './harness/real-keys.ts';
 import { runSeed, type SeedResult } from './harness/seeds.ts';
 

@@ -1,6 +1,6 @@
 /** The two ways to make bucket keys, judged on clustered vectors, diffuse vectors, and real capability texts. */
 
-import { type BenchReport, describeMachine } from '../../cli/bench/report.ts';
+import { type BenchReport, describeMachine } from '../../bench/report.ts';
 import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
 import {
   type BucketKeys,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runDhtBench } from '../../cli/bench/discovery/discovery-dht.ts';
+import { runDhtBench } from '../../bench/discovery/discovery-dht.ts';
 import { runBucketKeysBench } from './compare-bucket-keys.ts';
 
 /** 1,000 in the long run; CI takes a slice. */

@@ -1,7 +1,7 @@
 /** Must-show of finding: five real nodes, one of them a process of its own that is killed. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../bench/spawn-node.ts';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
 import { beaconIntervalMinMs, leaseIntervals } from '../../discovery/presence.ts';
 import { spawnNode } from '../harness/command.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { runReputationBench } from '../../cli/bench/reputation.ts';
+import { runReputationBench } from '../../bench/reputation.ts';
 
 describe('choosing among 50 agents of which 30 % bid falsely high', () => {
   test('picks a capable agent at least 95 % of the time after 20 rounds, and no ranking or chance does', {

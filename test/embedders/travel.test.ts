@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { searchableText } from '../../cli/bench/discovery/agent-search-data.ts';
+import { searchableText } from '../../bench/discovery/agent-search-data.ts';
 import { compareQuantized, createBuiltinEmbedder, quantize } from '../../discovery/embed/index.ts';
 
 interface Agent {

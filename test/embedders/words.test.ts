@@ -1,14 +1,14 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { catalog } from '../../agents/builtin/catalog.ts';
+import { experts } from '../../agents/builtin/saas/index.ts';
 import { createConceptCodebook } from '../../discovery/dht/index.ts';
 import { readQueryVector, writeQueryVector } from '../../discovery/dht/query-vector.ts';
 import { compareQuantized, readWordTable } from '../../discovery/embed/index.ts';
 import { embedLayers } from '../../discovery/layered-vector.ts';
 import { readVector } from '../../discovery/vector-annex.ts';
-import { catalog } from '../../examples/agents/catalog.ts';
-import { experts } from '../../examples/agents/saas/index.ts';
 import { openWordVectors } from '../../node/adapters/embedders/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
-import { wakeThresholdDefault } from '../../node/runtime/talk/index.ts';
+import { wakeThresholdDefault } from '../../node/runtime/messaging/index.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 const words = openWordVectors();

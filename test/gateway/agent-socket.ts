@@ -1,7 +1,7 @@
 /** A bare WebSocket agent that says exactly what a test wants said, and a raw TCP client for handshakes. */
 import { connect } from 'node:net';
 import { WebSocket } from 'ws';
-import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../bench/spawn-node.ts';
 
 export type Message = Record<string, unknown> & { readonly type: string };
 

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../bench/spawn-node.ts';
 import { createCheckingKeys } from '../../cli/commands/certificate.ts';
 import { listSignatures } from '../../protocol/decode.ts';
 import type { Envelope } from '../../protocol/messages.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { NodeProcess } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess } from '../../bench/spawn-node.ts';
 import {
   type Agent,
   type AgentInit,

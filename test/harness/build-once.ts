@@ -1,7 +1,7 @@
 /** Before all tests: build the command of `command.ts`, inside the clone so that it finds `node_modules`. */
 import { cpSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { buildCommand, copyAssets } from '../../cli/build-command.ts';
+import { buildCommand, copyAssets } from '../../scripts/build-command.ts';
 
 export async function setup(): Promise<() => void> {
   const folder = resolve(`.scratch/built-${process.pid}`);

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { NodeProcess, SpawnNodeInit } from '../../cli/bench/spawn-node.ts';
+import type { NodeProcess, SpawnNodeInit } from '../../bench/spawn-node.ts';
 import {
   type Agent,
   type AgentInit,

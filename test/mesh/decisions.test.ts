@@ -1,8 +1,8 @@
 /** Decisions among full peers on the virtual shell: the same desks that run on real nodes. */
 import { describe, expect, test } from 'vitest';
-import { verifyCertificateFile } from '../../cli/certificate-verify.ts';
-import type { VoteFault } from '../../node/runtime/deciding/consensus-desk.ts';
+import type { VoteFault } from '../../node/runtime/decisions/consensus-service.ts';
 import type { ConsensusMessage } from '../../protocol/consensus/index.ts';
+import { verifyCertificateFile } from '../../server/verify-certificate.ts';
 
 import { createSimMesh, type TestAgent } from './sim-mesh.ts';
 

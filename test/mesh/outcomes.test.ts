@@ -1,6 +1,6 @@
 /** What a mesh learns from how work ended, on the virtual shell: outcomes, reputation, calibration, restart. */
 import { describe, expect, test } from 'vitest';
-import { checkContent } from '../../node/runtime/experience/schema-check.ts';
+import { checkContent } from '../../node/runtime/reputation/schema-check.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
 import { createSimMesh, type TestAgent } from './sim-mesh.ts';
 

@@ -1,7 +1,7 @@
 /** A small mesh of full peers on the virtual shell, with agents that only write down what they hear. */
 
 import { createMeshPeer, type MeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
-import type { LocalAgent } from '../../node/runtime/whereabouts/index.ts';
+import type { LocalAgent } from '../../node/runtime/presence/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { envelopeDomain } from '../../protocol/decode.ts';
 import { createMessageId } from '../../protocol/message-id.ts';

@@ -1,13 +1,13 @@
 /** The two example jobs, with agents from files beside the offline ones. They run with `AMPMESH_MODELS=slow`. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { teams } from '../../agents/builtin/catalog.ts';
+import { readHeard } from '../../agents/builtin/wire.ts';
+import type { GivenFile } from '../../agents/builtin/work/index.ts';
 import { composeAnswer } from '../../client/index.ts';
-import { teams } from '../../examples/agents/catalog.ts';
-import { readHeard } from '../../examples/agents/wire.ts';
-import type { GivenFile } from '../../examples/agents/work/index.ts';
-import { startMesh } from '../examples/mesh.ts';
-import { runApp } from '../examples/run-app.ts';
-import { acceptApp } from '../examples/saas-acceptance.ts';
+import { startMesh } from '../builtin-agents/mesh.ts';
+import { runApp } from '../builtin-agents/run-app.ts';
+import { acceptApp } from '../builtin-agents/saas-acceptance.ts';
 import { isLongRun, openWorkshop } from './workshop.ts';
 
 const limit = { timeout: 280_000 };

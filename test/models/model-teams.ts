@@ -2,10 +2,10 @@
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { openModelKind } from '../../cli/agent-file/model-kind.ts';
-import { runKind } from '../../cli/agent-file/run-kind.ts';
-import type { NodeAccess } from '../../cli/local-nodes.ts';
-import { startMesh } from '../examples/mesh.ts';
+import { runKind } from '../../agents/host/run-kind.ts';
+import { openModelKind } from '../../agents/yaml/llm-agent-kind.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { startMesh } from '../builtin-agents/mesh.ts';
 import { bin as command } from '../harness/command.ts';
 import { type Manner, type ModelCall, type ModelServerInit, startModelServer } from './model-server.ts';
 

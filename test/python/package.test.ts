@@ -4,8 +4,8 @@ import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, ask, callForProposals, composeAnswer, requestTask } from '../../client/index.ts';
-import { fromRoot, isLong, untilAble, useDoorMesh } from '../doors/door-mesh.ts';
 import { until } from '../harness/nodes.ts';
+import { fromRoot, isLong, untilAble, useDoorMesh } from '../integrations/integration-mesh.ts';
 
 const python = '/usr/bin/python3';
 const hasPython = spawnSync(python, ['-c', 'import websockets']).status === 0;

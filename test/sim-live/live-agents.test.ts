@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { checkLiveAgents, runLiveAgents } from '../../cli/sim/live-agents.ts';
+import { SimModelDesk } from '../../sim/llm/index.ts';
 import { type PeersScenario, runPeers } from '../../sim/peers/index.ts';
-import { SimModelDesk } from '../../sim/thinking/index.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-live-agents-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { readProjectVersion } from '../../sim/scenario/code-version.ts';
+import { readProjectVersion } from '../../node/package-info.ts';
 
 const command = resolve(import.meta.dirname, '../../cli/ampmesh.js');
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-sim-'));

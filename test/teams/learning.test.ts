@@ -1,6 +1,6 @@
 /** The claims of the learning benchmark, on a slice of its worlds. */
 import { describe, expect, it } from 'vitest';
-import { runLearningBench } from '../../cli/bench/learning.ts';
+import { runLearningBench } from '../../bench/learning.ts';
 
 describe('learning', () => {
   it('pays: more success than no memory, cheaper, drifts found, better first teams', {

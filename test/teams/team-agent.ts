@@ -5,6 +5,7 @@
  * tokens at every tenth of the work. Nodes: see `../agents/start-agent.ts`.
  */
 import { parseArgs } from 'node:util';
+import { toPromise } from '../../agents/builtin/incident/delay.ts';
 import {
   type AgentKey,
   type CoalitionHandler,
@@ -15,7 +16,6 @@ import {
   readAgentKey,
   serveCoalitions,
 } from '../../client/index.ts';
-import { toPromise } from '../../examples/teams/delay.ts';
 import { openSqliteStore } from '../../node/adapters/index.ts';
 
 const { values } = parseArgs({

@@ -1,10 +1,10 @@
 /** Who keeps, and what time does to tasks: full peers in virtual time. */
 
 import { expect, test } from 'vitest';
-import { operatorAccess } from '../../node/rights/index.ts';
-import { findKeeperProblems } from '../../node/upkeep/keeper-problems.ts';
-import { keeperBuckets } from '../../protocol/keepers/index.ts';
+import { findKeeperProblems } from '../../node/maintenance/keeper-problems.ts';
+import { operatorAccess } from '../../node/permissions/index.ts';
 import type { QueueStats, TaskClaimed, TaskShown } from '../../protocol/queue/task-record.ts';
+import { keeperBuckets } from '../../protocol/raft/index.ts';
 import { createQueueWorld } from './queue-world.ts';
 
 const some = (prefix: string, count: number) => ({

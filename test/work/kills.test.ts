@@ -6,9 +6,9 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { buildCommand } from '../../cli/build-command.ts';
 import { connectAgent, createAgentKey, openJobs, readAgentKey } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { buildCommand } from '../../scripts/build-command.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { longRuns, nodesAsProcesses, until } from '../harness/nodes.ts';
 

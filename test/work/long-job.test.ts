@@ -2,7 +2,7 @@
 import { writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { operatorAccess } from '../../node/rights/index.ts';
+import { operatorAccess } from '../../node/permissions/index.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { TaskShown } from '../../protocol/queue/task-record.ts';
 import { FreshModule, OutsideReader, readProgram } from '../../sim/behaviour/index.ts';

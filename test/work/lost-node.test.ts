@@ -1,15 +1,15 @@
 /** Agents that outlive their node keep their work, and hear no errors that are none. */
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import { readWorkOf, rejoinSpace } from '../../client/detached/job-checkpoint.ts';
 import { connectAgent, createAgentKey, openJobs, requestTask, runExpert } from '../../client/index.ts';
 import { connectSpace } from '../../client/space/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
-import { JobJournal } from '../../node/insight/job-journal.ts';
+import { JobJournal } from '../../node/observability/job-journal.ts';
 import type { Members } from '../../protocol/records.ts';
+import { carryJobsAt } from '../../server/job-runner.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
-import { runCommand } from '../rights/scene.ts';
+import { runCommand } from '../permissions/scene.ts';
 import { stepCapability, stepExpert } from './step-expert.ts';
 
 function openMesh() {

@@ -2,8 +2,8 @@
 import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import { ask, composeAnswer, getDone, openJobs } from '../../client/index.ts';
+import { carryJobsAt } from '../../server/job-runner.ts';
 import { longRuns, until } from '../harness/nodes.ts';
 import { callLine, obey } from '../models/obedient-model.ts';
 import { readQuoted } from '../models/plausible-model.ts';

@@ -2,9 +2,9 @@
  * One seed of a queue under crashes, partitions, lost and overtaken packets, dying workers, a lying worker and a lying node.
  * It is judged by what the agents were told, and by the keepers' disks.
  */
-import { writeCallLine } from '../../node/runtime/keeping/call-reader.ts';
-import { type KeeperPacket, keeperBuckets, writeKeeperPacket } from '../../protocol/keepers/index.ts';
+import { writeCallLine } from '../../node/runtime/replication/call-reader.ts';
 import type { ReportAnswer, TaskClaimed, TaskEnded } from '../../protocol/queue/task-record.ts';
+import { type KeeperPacket, keeperBuckets, writeKeeperPacket } from '../../protocol/raft/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import type { FaultRule } from '../../sim/network/faults.ts';
 import { createQueueWorld, type QueueWorldInit } from './queue-world.ts';

@@ -1,8 +1,8 @@
 /** Full peers in virtual time, with agents that speak to queues over the wire. */
 
-import { type Access, agentAccess } from '../../node/rights/index.ts';
+import { type Access, agentAccess } from '../../node/permissions/index.ts';
 import { createMeshPeer, type MeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
-import type { LocalAgent } from '../../node/runtime/whereabouts/index.ts';
+import type { LocalAgent } from '../../node/runtime/presence/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { QueueVerb } from '../../protocol/queue/requests.ts';
 import { PeerWorld, type PeerWorldInit } from '../../sim/peers/index.ts';

@@ -2,11 +2,11 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { carryJobsAt } from '../../cli/jobs/carry-at-node.ts';
 import { runInFolder } from '../../cli/jobs/serve-command.ts';
 import { type Agent, composeAnswer, createAgentKey, openJobs, runExpert } from '../../client/index.ts';
+import { carryJobsAt } from '../../server/job-runner.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
-import { runCommand } from '../rights/scene.ts';
+import { runCommand } from '../permissions/scene.ts';
 import { stepCapability, stepExpert } from './step-expert.ts';
 
 vi.setConfig({ testTimeout: 120_000 });

@@ -20,7 +20,7 @@ test(
   seedCount * 20_000,
 );
 
-const book = 'protocol/queue/queue-book.ts';
+const book = 'protocol/queue/queue-state.ts';
 const bugs = [
   [
     'a lost acknowledgement',
@@ -47,14 +47,14 @@ const bugs = [
   ["anybody's result", book, 'task.lease?.worker === worker', 'task.lease', 'a lie was believed'],
   [
     'a node that speaks for anybody',
-    'node/runtime/keeping/call-reader.ts',
+    'node/runtime/replication/call-reader.ts',
     'caller?.attachment.node !== node',
     '!caller',
     'a lie was believed',
   ],
   [
     'a minority that counts',
-    'protocol/keepers/leadership.ts',
+    'protocol/raft/leadership.ts',
     'Math.floor(stored.length / 2)',
     'Math.min(1, stored.length - 1)',
     'acknowledged and lost',

@@ -4,16 +4,18 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
-import { pageStyle } from '../../../node/page/page-style.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { escapeHtml } from '../../../sim/scenario/plot.ts';
 import type { FilmPart } from '../../../sim/watch/index.ts';
-import { bundlePage } from '../../bundle-page.ts';
+import { bundlePage } from '../../../web/bundle-page.ts';
+import { pageStyle } from '../../../web/widgets/page-style.ts';
 
 type FormatPage = (parts: readonly FilmPart[]) => string;
 
 export async function prepareFilmPage(title: string, question: string): Promise<FormatPage> {
-  const script = await bundlePage(fileURLToPath(new URL('./watch.page.ts', import.meta.url)));
+  const script = await bundlePage(
+    fileURLToPath(new URL('../../../web/sim-watch/watch.page.ts', import.meta.url)),
+  );
   const policy = `default-src 'none'; connect-src 'self'; style-src 'unsafe-inline'; script-src 'sha256-${hash('sha256', script, 'base64')}'`;
   return (parts) => `<!doctype html>
 <html lang="en">

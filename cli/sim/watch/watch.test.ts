@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { builtInModels, openScenario } from '../../../sim/scenario/built-in.ts';
 import { planRuns, runTask } from '../../../sim/scenario/run-task.ts';
 import { type FilmPart, filmModel } from '../../../sim/watch/index.ts';
-import { readFilm } from './read-film.ts';
+import { readFilm } from '../../../web/sim-watch/read-film.ts';
 import { prepareFilmPage, serveFilm } from './serve-film.ts';
 
 const executablePath = '/usr/bin/chromium';

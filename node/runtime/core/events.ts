@@ -1,6 +1,6 @@
 /** The event log of a node: what happened, for people, timelines and `why`; bounded, and kept over a restart. */
 import type { Clock, Store } from '../../../protocol/ports.ts';
-import type { EventKind } from '../../rights/index.ts';
+import type { EventKind } from '../../permissions/index.ts';
 import type { Turn } from './turn.ts';
 
 /** One thing that happened. `kind` is a stable word, and says who may see the event; the other fields depend on it. */

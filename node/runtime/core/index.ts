@@ -7,7 +7,7 @@ export {
   expiryOf,
   type SealedEnvelope,
   type Signer,
-} from './envelope-desk.ts';
+} from './envelope-service.ts';
 export type { EventListener, EventLog, MeshEvent } from './events.ts';
 export { hasRows } from './has-rows.ts';
 export type { MessageTrail } from './message-trail.ts';
@@ -22,7 +22,7 @@ export {
   readPacket,
 } from './packets.ts';
 export { PeerCore, type PeerCoreComponents, type PeerCoreInit } from './peer-core.ts';
-export { judgeBundle } from './publication-desk.ts';
+export { judgeBundle } from './publication-service.ts';
 export type { TimerOwner } from './timers.ts';
 export { meshIdOf, spaceTopicOf, topicsOf } from './topics.ts';
 export { Turn } from './turn.ts';

@@ -5,8 +5,8 @@ import type { Clock, Keys, Rng, Store, Transport } from '../../../protocol/ports
 import { createDecoding, type Decoding } from './decoding.ts';
 import { EventLog, type MeshEventBody } from './events.ts';
 import { MessageTrail } from './message-trail.ts';
-import { PublicationDesk } from './publication-desk.ts';
-import { ReplayDesk } from './replay-desk.ts';
+import { PublicationDesk } from './publication-service.ts';
+import { ReplayDesk } from './replay-service.ts';
 import { Timers } from './timers.ts';
 import { type Topics, topicsOf } from './topics.ts';
 import { Turn } from './turn.ts';

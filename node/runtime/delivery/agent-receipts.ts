@@ -1,7 +1,7 @@
 /** What this node's agents are told about their letters in one turn, joined by level, receiver and reason. */
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
-import type { LocalAgents } from '../whereabouts/index.ts';
+import type { LocalAgents } from '../presence/index.ts';
 
 export interface LetterFact {
   readonly id: MessageId;

@@ -1,4 +1,5 @@
 /** How a message arrives: outbox, mailbox and dead letters for those named, gossip for all. */
-export type { DeliveryDesk } from './delivery-desk.ts';
-export { type DeliveryComponents, DeliveryRoom } from './delivery-room.ts';
-export { GossipDesk } from './gossip-desk.ts';
+
+export { type DeliveryComponents, DeliveryRoom } from './delivery-module.ts';
+export type { DeliveryDesk } from './delivery-service.ts';
+export { GossipDesk } from './gossip-service.ts';

@@ -20,7 +20,7 @@ export interface JobPlan {
 }
 
 /**
- * An app of modules, as the experts of `examples/agents/saas` write it: one plan, then storage, server and page of
+ * An app of modules, as the experts of `agents/builtin/saas` write it: one plan, then storage, server and page of
  * each module beside each other, a review of the server, its revision, and one integration. Times are in their
  * proportions, in ms. Judgement.
  */

@@ -15,10 +15,10 @@ import type {
   Vote,
 } from '../../../protocol/consensus/index.ts';
 import type { Verified } from '../../../protocol/signing.ts';
-import type { Engine } from '../../../sim/agreement/engine.ts';
-import { createFakeKeys, type FakeKeys, valueIdOf } from '../../../sim/agreement/fake-keys.ts';
-import { instanceOf } from '../../../sim/agreement/open-instance.ts';
-import { delayMs } from '../../../sim/agreement/world.ts';
+import type { Engine } from '../../../sim/consensus/engine.ts';
+import { createFakeKeys, type FakeKeys, valueIdOf } from '../../../sim/consensus/fake-keys.ts';
+import { instanceOf } from '../../../sim/consensus/open-instance.ts';
+import { delayMs } from '../../../sim/consensus/world.ts';
 
 export interface LoneOptions {
   readonly n?: number;

@@ -5,10 +5,10 @@ import { toBase64Url } from '../../../protocol/bytes.ts';
 import { claimOf, recordBytes } from '../../../protocol/consensus/index.ts';
 import type { Keys, Rng, Store, StoreValue } from '../../../protocol/ports.ts';
 import { checkSignature, hashObject } from '../../../protocol/signing.ts';
-import { realEngine } from '../../../sim/agreement/engine.ts';
-import { type FakeKeys, ownerOf } from '../../../sim/agreement/fake-keys.ts';
-import { instanceOf } from '../../../sim/agreement/open-instance.ts';
-import type { Crypto } from '../../../sim/agreement/world.ts';
+import { realEngine } from '../../../sim/consensus/engine.ts';
+import { type FakeKeys, ownerOf } from '../../../sim/consensus/fake-keys.ts';
+import { instanceOf } from '../../../sim/consensus/open-instance.ts';
+import type { Crypto } from '../../../sim/consensus/world.ts';
 
 /** Keys whose seeds are counted up, so that every run has the same members. */
 export function createCountedKeys(): Keys {

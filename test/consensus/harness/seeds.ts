@@ -1,12 +1,12 @@
 /** One seed, one run: who lies and how, what the network does until it stabilises, and what must hold. */
 
 import type { ConsensusMessage } from '../../../protocol/consensus/index.ts';
-import { createDraw } from '../../../sim/agreement/draw.ts';
-import type { Engine } from '../../../sim/agreement/engine.ts';
-import type { Host } from '../../../sim/agreement/host.ts';
-import { behaviours, type Misbehaviour, Puppets } from '../../../sim/agreement/puppets.ts';
-import { type Crypto, delayMs, type Network, World } from '../../../sim/agreement/world.ts';
 import type { RandomStream } from '../../../sim/clock/random.ts';
+import { createDraw } from '../../../sim/consensus/draw.ts';
+import type { Engine } from '../../../sim/consensus/engine.ts';
+import type { Host } from '../../../sim/consensus/host.ts';
+import { behaviours, type Misbehaviour, Puppets } from '../../../sim/consensus/puppets.ts';
+import { type Crypto, delayMs, type Network, World } from '../../../sim/consensus/world.ts';
 
 export interface SeedOptions {
   readonly engine: Engine;

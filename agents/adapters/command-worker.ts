@@ -1,0 +1,67 @@
+/** Any command as a worker: started for each task, which it reads on stdin; what it prints is the result. */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { delimiter, join, parse } from 'node:path';
+import type { TeamContent } from '../../client/connection/index.ts';
+import { notItsTrade } from '../../client/work/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { OutsideTask, OutsideWorker } from './member-kind.ts';
+import { runToEnd } from './member-process.ts';
+
+/** Judgement: more belongs into a file. */
+const printedBytesMax = 16 * 2 ** 20;
+
+/** @throws AmpError AMP-2205 for a command that cannot be started */
+export function openCommandWorker(command: readonly string[]): OutsideWorker {
+  const [program = '', script = ''] = command;
+  checkStartable(program);
+  const { name } = parse(!program.includes('./') && existsSync(script) ? script : program);
+  return { name, concurrencyMax: 4, work: (task) => runFor(command, task) };
+}
+
+/** @throws AmpError AMP-2205 */
+export function checkStartable(program: string): void {
+  const trouble = process.platform === 'win32' ? undefined : findStartTrouble(program);
+  if (trouble !== undefined) throw new AmpError('AMP-2205', `"${program}" ${trouble}.`);
+}
+
+function findStartTrouble(program: string): string | undefined {
+  const folders = program.includes('/') ? [''] : (process.env.PATH ?? '').split(delimiter);
+  const path = folders
+    .map((folder) => join(folder, program))
+    .find((one) => existsSync(one) && statSync(one).isFile());
+  if (path === undefined)
+    return existsSync(program) ? `is not on the PATH: write ./${program}` : 'was not found';
+  const { mode, size } = statSync(path);
+  if ((mode & 0o111) === 0) return `may not be executed: chmod +x ${program}`;
+  const isFromWindows = size < 2 ** 20 && /^(\ufeff#!|#!.*\r\n)/.test(readFileSync(path, 'utf8'));
+  return isFromWindows
+    ? 'cannot be started as it is saved: save it with LF line ends and without a BOM'
+    : undefined;
+}
+
+async function runFor(
+  command: readonly string[],
+  { work, text, files, out }: OutsideTask,
+): Promise<TeamContent> {
+  const { id, from, content, deadlineAt, isResumed, revise, known, signal } = work;
+  const line = JSON.stringify({ id, from, text, content, files, out, deadlineAt, isResumed, revise, known });
+  const advice = 'write that into the folder `out`';
+  const printed = await runToEnd(command, { line, signal, bytesMax: printedBytesMax, advice }).catch(
+    (error: unknown) => {
+      // The code by which test suites say "skipped".
+      throw error instanceof Error && /^it ended with exit code 77\b/.test(error.message)
+        ? new Error(notItsTrade)
+        : error;
+    },
+  );
+  return readPrinted(printed.trimEnd());
+}
+
+/** A JSON object is data; all else is text. */
+function readPrinted(text: string): TeamContent {
+  try {
+    return text.trimStart().startsWith('{') ? (JSON.parse(text) as Record<string, unknown>) : text;
+  } catch {
+    return text;
+  }
+}

@@ -1,0 +1,68 @@
+/** The flags of `ampmesh agent run` that make a program of the user's a member. */
+
+import { fitMin } from '../../client/work/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { AgentWay } from '../host/agent-kind.ts';
+import { kindOfMember, type OutsideWorker } from './member-kind.ts';
+import { followScript } from './script-version.ts';
+
+interface MemberFlags {
+  readonly can?: readonly string[];
+  readonly acp?: string;
+  readonly repo?: string;
+  readonly a2a?: string;
+  readonly a2aTokenFile?: string;
+  readonly threshold?: string;
+}
+
+export const memberWay: AgentWay = {
+  addFlags(run) {
+    run
+      .option(
+        '--can <text>',
+        'what the command or agent can do, in a sentence (repeat)',
+        (one, all: string[] = []) => [...all, one],
+      )
+      .option('--acp <command>', 'a coding agent that speaks the Agent Client Protocol')
+      .option('--repo <folder>', 'the git repository of which it gets a copy (default: the current one)')
+      .option('--a2a <url>', 'an A2A agent, by its address or that of its card')
+      .option('--a2a-token-file <file>', 'a file with the bearer token for it')
+      .option(
+        '--threshold <share>',
+        `with these: offer for requests at least this similar, 0 to 1 (default: ${fitMin})`,
+      )
+      .addHelpText(
+        'after',
+        `
+Programs that you have, as members (docs/members.md):
+  ampmesh agent run --can "Counts the words of a text" -- ./count.sh     task on stdin as JSON, result on stdout
+  ampmesh agent run --acp "my-coding-agent --acp" --can "Changes code in this repository"
+  ampmesh agent run --a2a http://127.0.0.1:9000`,
+      );
+  },
+  async open(given, command) {
+    const flags: MemberFlags = given;
+    const wayCount = [flags.acp, flags.a2a, command[0]].filter((one) => one !== undefined).length;
+    // `agent run -- FILE` names a file, as it always did.
+    const isFile = wayCount === 1 && command.length === 1 && /\.(ya?ml|[cm]?[jt]s)$/i.test(command[0]!);
+    if (flags.can === undefined && (wayCount === 0 || isFile)) return undefined;
+    if (wayCount !== 1)
+      throw new AmpError('AMP-1502', 'Give one of: -- COMMAND, --acp "COMMAND", --a2a URL.');
+    const threshold = Number(flags.threshold ?? fitMin);
+    if (!(threshold >= 0 && threshold <= 1))
+      throw new AmpError('AMP-1502', `--threshold is a number from 0 to 1, not "${flags.threshold}".`);
+    if (flags.can?.some((text) => text.trim() === '') ?? flags.a2a === undefined)
+      throw new AmpError('AMP-1502', 'Say what it can do: --can "Counts the words of a text".');
+    const worker = await openWorker(flags, command);
+    const kind = kindOfMember(worker, flags.can ?? worker.can ?? [], threshold);
+    return command.length === 0 ? kind : followScript(kind, command);
+  },
+};
+
+async function openWorker(flags: MemberFlags, command: readonly string[]): Promise<OutsideWorker> {
+  if (flags.acp !== undefined)
+    return (await import('./acp-worker.ts')).openAcpWorker(flags.acp, flags.repo ?? '.');
+  if (flags.a2a !== undefined)
+    return (await import('./a2a-worker.ts')).openA2aWorker(flags.a2a, flags.a2aTokenFile);
+  return (await import('./command-worker.ts')).openCommandWorker(command);
+}

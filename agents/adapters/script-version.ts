@@ -1,0 +1,41 @@
+/** A command's version follows its script, so that askers take no remembered answer from before an edit. */
+import { hash } from 'node:crypto';
+import { existsSync, statSync, unwatchFile, watchFile } from 'node:fs';
+import type { AgentKind } from '../host/agent-kind.ts';
+
+/** Judgement: less than it takes to save a file and start a command. */
+const lookMs = 250;
+
+/** The command is started for each task, so an edit counts at once, without a restart. */
+export function followScript(kind: AgentKind, command: readonly string[]): AgentKind {
+  const script = findScript(command);
+
+  function describe(): AgentKind['capabilities'] {
+    const saved = script === undefined ? undefined : statSync(script, { throwIfNoEntry: false });
+    const name = hash('sha256', JSON.stringify([command, saved?.size, saved?.mtimeMs])).slice(0, 12);
+    return kind.capabilities.map((one) => ({ ...one, version: { name, trafficShare: 1 } }));
+  }
+
+  return {
+    ...kind,
+    capabilities: describe(),
+    serve(seat) {
+      const stop = kind.serve(seat);
+      if (script === undefined) return stop;
+      const announce = (): void => {
+        for (const capability of describe()) seat.agent.announce(capability);
+      };
+      watchFile(script, { interval: lookMs, persistent: false }, announce);
+      return () => {
+        unwatchFile(script, announce);
+        return stop();
+      };
+    },
+  };
+}
+
+/** The first file that is named, past an interpreter. A later one may be a log, which changes with each task. */
+function findScript(command: readonly string[]): string | undefined {
+  const interpreter = /(^|[\\/])(env|(ba|z|da)?sh|node|deno|bun|python[\d.]*|ruby|perl|php)(\.exe)?$/;
+  return command.find((word) => !interpreter.test(word) && existsSync(word) && statSync(word).isFile());
+}

@@ -1,0 +1,91 @@
+/** What this machine has, measured, and whether one more agent fits beside what is reserved. */
+import { execFile } from 'node:child_process';
+import { availableParallelism, loadavg, totalmem } from 'node:os';
+import { promisify } from 'node:util';
+import type { MachineResources } from '../../node/llm-scheduler/index.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { SupplyFile } from './scaling-file.ts';
+
+interface Measured {
+  readonly total: number;
+  readonly free: number;
+}
+
+export interface MachineRoom extends Pick<MachineResources, 'models' | 'tools'> {
+  /** Cores, and MiB. */
+  readonly cpu: Measured;
+  readonly memory: Measured;
+  readonly gpu: Measured;
+}
+
+const answerMs = 30_000;
+const mib = 2 ** 20;
+
+/** Models and tools are the node's word; so is GPU memory where `nvidia-smi` says nothing. */
+export async function measureMachine(node: NodeAccess): Promise<MachineRoom> {
+  const [{ has }, gpu] = await Promise.all([
+    readView<{ has: MachineResources }>(node, '/resources', { signal: AbortSignal.timeout(answerMs) }).catch(
+      (error: Error) => {
+        const isLate = error.cause instanceof Error && error.cause.name === 'TimeoutError';
+        throw isLate
+          ? new AmpError('AMP-1505', `The node ${node.name} did not say in time what it has.`)
+          : error;
+      },
+    ),
+    measureGpu(),
+  ]);
+  const cores = availableParallelism();
+  return {
+    models: has.models,
+    tools: has.tools,
+    cpu: { total: cores, free: cores - loadavg()[0]! },
+    memory: {
+      total: Math.min(totalmem(), process.constrainedMemory() || Infinity) / mib,
+      free: process.availableMemory() / mib,
+    },
+    gpu: gpu ?? { total: has.gpuMemoryMiB, free: has.gpuMemoryMiB },
+  };
+}
+
+async function measureGpu(): Promise<Measured | undefined> {
+  const query = ['--query-gpu=memory.total,memory.free', '--format=csv,noheader,nounits'];
+  const { stdout } = await promisify(execFile)('nvidia-smi', query, { timeout: 5_000 }).catch(() => ({
+    stdout: '',
+  }));
+  const cards = [...stdout.matchAll(/^(\d+), *(\d+)/gm)];
+  const sum = (column: number) => cards.reduce((all, card) => all + Number(card[column]), 0);
+  return cards.length === 0 ? undefined : { total: sum(1), free: sum(2) };
+}
+
+/** `running` has one file for each agent here. A busy processor makes a machine the last choice, but never unfit. */
+export function findRoom(
+  machine: MachineRoom,
+  running: readonly SupplyFile[],
+  file: SupplyFile,
+): { room: number; lacks: readonly string[] } {
+  const reserved = ({ serve, needs }: SupplyFile) => ({ ...serve, gpu: needs?.gpuMemory ?? 0 });
+  const lacks = [
+    ...(file.needs?.model ?? [])
+      .filter((one) => !machine.models.includes(one))
+      .map((one) => `the model ${one}`),
+    ...(file.needs?.tools ?? [])
+      .filter((one) => !machine.tools.includes(one))
+      .map((one) => `the tool ${one}`),
+  ];
+  let room = 1;
+  for (const [kind, unit] of [
+    ['cpu', 'cores'],
+    ['memory', 'MiB of memory'],
+    ['gpu', 'MiB of GPU memory'],
+  ] as const) {
+    const [{ total, free }, wanted] = [machine[kind], reserved(file)[kind]];
+    if (kind === 'gpu' && wanted === 0) continue;
+    const unreserved = running.reduce((left, one) => left - reserved(one)[kind], total);
+    if (wanted > (kind === 'cpu' ? unreserved : Math.min(free, unreserved)))
+      lacks.push(`${wanted} free ${unit}`);
+    room = Math.min(room, Math.min(free, unreserved) / total);
+  }
+  return { room: lacks.length > 0 ? 0 : Math.max(0.1, Math.round(room * 10) / 10), lacks };
+}

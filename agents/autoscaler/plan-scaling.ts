@@ -1,0 +1,76 @@
+/** What a supplier decides, as pure functions. All suppliers hear the same stocks, so they agree without a leader. */
+import * as z from 'zod';
+import { compareText } from '../../protocol/bytes.ts';
+import * as f from '../../protocol/message-fields.ts';
+import type { SupplyFile } from './scaling-file.ts';
+
+/** What one machine says of one kind of agent. */
+export const stockSchema = z.object({
+  name: z.string(),
+  running: f.count,
+  /** Of them, idle for long enough to be stopped. */
+  idle: f.count,
+  /** Tasks and jobs that they hold. */
+  open: f.count,
+  /** 0 when no further one fits; else the share of its scarcest resource that is free. */
+  room: f.share,
+});
+export type Stock = z.infer<typeof stockSchema> & { readonly supplier: string };
+
+export interface SupplyFacts {
+  readonly self: string;
+  readonly stocks: readonly Stock[];
+  readonly serve: Pick<SupplyFile['serve'], 'min' | 'max' | 'backlog'>;
+  readonly isNeeded: boolean;
+  /** Tasks that are due in its queue. */
+  readonly queued: number;
+}
+
+/** `place`: one more is wanted, and so many machines are better placed to start it. */
+export function planSupply({ self, stocks, serve, isNeeded, queued }: SupplyFacts): {
+  place?: number;
+  stop?: 'idle' | 'any';
+} {
+  const sum = (what: 'running' | 'open') => stocks.reduce((all, stock) => all + stock[what], 0);
+  const wanted = Math.min(
+    serve.max,
+    Math.max(serve.min, Number(isNeeded), Math.ceil((sum('open') + queued) / serve.backlog)),
+  );
+  const ordered = stocks.toSorted(
+    (a, b) => b.room / (1 + b.running) - a.room / (1 + a.running) || compareText(a.supplier, b.supplier),
+  );
+  if (sum('running') < wanted) {
+    const place = ordered.filter(({ room }) => room > 0).findIndex(({ supplier }) => supplier === self);
+    return place < 0 ? {} : { place };
+  }
+  const stop = sum('running') > serve.max ? 'any' : 'idle';
+  const fullest = ordered.findLast(({ idle, running }) => (stop === 'any' ? running : idle) > 0);
+  return sum('running') > wanted && fullest?.supplier === self ? { stop } : {};
+}
+
+export interface VersionTally {
+  done: number;
+  failed: number;
+}
+
+/** So unlikely must its failures be, were it as good as the old one. Small, since it is asked after each task. Judgement. */
+const chanceMax = 0.005;
+/** Any version is allowed to fail so often. */
+const failureShareMin = 0.05;
+
+export function judgeVersion(
+  old: VersionTally,
+  fresh: VersionTally,
+  trialCount: number,
+): 'worse' | 'good' | undefined {
+  const count = fresh.done + fresh.failed;
+  const share = Math.max(failureShareMin, old.failed / (old.done + old.failed + 1));
+  // The binomial chance of fewer failures than it had.
+  let fewer = 0;
+  for (let k = 0, log = count * Math.log(1 - share); k < fresh.failed; k++) {
+    fewer += Math.exp(log);
+    log += Math.log(((count - k) / (k + 1)) * (share / (1 - share)));
+  }
+  if (fresh.failed >= 3 && 1 - fewer < chanceMax) return 'worse';
+  return count >= trialCount ? 'good' : undefined;
+}

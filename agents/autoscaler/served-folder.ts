@@ -1,0 +1,93 @@
+/** A pool for each file of the folder, kept in step with the disk. Which version is in use outlives a restart. */
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { AmpError } from '../../protocol/errors.ts';
+import { folderOfAgents } from '../host/agent-home.ts';
+import { readSaved } from '../yaml/read-agent-file.ts';
+import { KindPool, type KindPoolInit } from './agent-pool.ts';
+import { readSupplyFile, type SupplyFile } from './scaling-file.ts';
+
+export class ServedFolder {
+  readonly #folder: string;
+  readonly #init: Omit<KindPoolInit, 'onVersion'>;
+  readonly #texts = new Map<string, string>();
+  readonly #pools = new Map<string, KindPool>();
+  /** Files that were not there at the last look: an editor may be replacing them. */
+  #missed: readonly string[] = [];
+
+  /** @throws AmpError AMP-1501 for a file that is wrong, AMP-1502 for a folder without any. */
+  constructor(folder: string, init: Omit<KindPoolInit, 'onVersion'>) {
+    this.#folder = resolve(folder);
+    this.#init = init;
+    this.read();
+    if (this.#pools.size === 0) throw new AmpError('AMP-1502', `${folder} holds no agent's file (*.yaml).`);
+  }
+
+  get pools(): readonly KindPool[] {
+    return [...this.#pools.values()];
+  }
+
+  /** @throws AmpError once for each wrong text; what runs is left as it is. */
+  read(): void {
+    const paths = this.#list();
+    for (const path of this.#missed.filter((one) => !paths.includes(one))) {
+      this.#init.note(`${path} is gone: its agents stop`);
+      void this.#pools.get(path)?.stop();
+      this.#pools.delete(path);
+      this.#texts.delete(path);
+    }
+    this.#missed = [...this.#pools.keys()].filter((path) => !paths.includes(path));
+    for (const path of paths) {
+      const text = readSaved(path, 'The agent’s file');
+      if (this.#texts.get(path) === text) continue;
+      this.#texts.set(path, text);
+      const file = readSupplyFile(path, text);
+      const twin = this.pools.find((pool) => pool.file.name === file.name && pool.file.path !== path);
+      if (twin !== undefined)
+        throw new AmpError('AMP-1501', `${path} and ${twin.file.path} have the same name.`);
+      const pool = this.#pools.get(path) ?? this.#open(file);
+      if (pool.refused === file.version)
+        this.#init.note(`${path} was rolled back: the version before runs until it changes`);
+      pool.update(file);
+    }
+  }
+
+  #list(): readonly string[] {
+    try {
+      return readdirSync(this.#folder)
+        .filter((name) => /^[^.].*\.ya?ml$/i.test(name))
+        .map((name) => join(this.#folder, name));
+    } catch (cause) {
+      throw new AmpError('AMP-1502', `${this.#folder} is no folder that can be read.`, {}, cause);
+    }
+  }
+
+  #open(file: SupplyFile): KindPool {
+    const place = join(
+      folderOfAgents(),
+      '..',
+      'supply-1',
+      `${createHash('sha256').update(file.path).digest('hex')}.json`,
+    );
+    const saved: { text: string; refused?: string } = existsSync(place)
+      ? JSON.parse(readFileSync(place, 'utf8'))
+      : file;
+    function onVersion(): void {
+      mkdirSync(dirname(place), { recursive: true, mode: 0o700 });
+      writeFileSync(
+        `${place}.${process.pid}`,
+        JSON.stringify({ text: pool.file.text, refused: pool.refused }),
+        { flush: true },
+      );
+      renameSync(`${place}.${process.pid}`, place);
+    }
+    const note = (line: string) => this.#init.note(`${file.name}: ${line}`);
+    // A file that was changed while nothing ran is used as it is.
+    const first = saved.refused === file.version ? readSupplyFile(file.path, saved.text) : file;
+    const pool = new KindPool(first, { ...this.#init, note, onVersion });
+    pool.refused = saved.refused;
+    this.#pools.set(file.path, pool);
+    return pool;
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * Tables too large to hold. The first agent on a machine that needs one streams it to disk and has it read by a program
+ * of its own (`read-large.ts`); all others take what it found, so that the file is read once and by nobody twice.
+ */
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { createWriteStream } from 'node:fs';
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
+import { extname, join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { fileURLToPath } from 'node:url';
+import { deserialize } from 'node:v8';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { FileReference } from '../../../protocol/messages.ts';
+import { think } from '../interruptible-wait.ts';
+import type { Corrections } from '../work/table/corrections.ts';
+import type { TableReading } from '../work/table/table.ts';
+
+/** Of the form in which readings are kept; an older one is read anew. */
+const version = 1;
+/** How long what was read is kept, ms (judgement: a few questions about the same file). */
+const keptMs = 3_600_000;
+const lookAgainMs = 200;
+
+export interface LargeTableTold {
+  readonly file: Pick<FileReference, 'sha256' | 'name'>;
+  /** The bytes of the file, from the start. */
+  readonly stream: () => Promise<AsyncIterable<Uint8Array>>;
+  readonly signal: AbortSignal;
+  /** What the asker says of the table. */
+  readonly corrections?: Corrections;
+}
+
+/**
+ * What was read of the table, by this process or another one on this machine.
+ * @throws AmpError AMP-1330 when other bytes came than were asked for
+ */
+export async function readLargeTable(told: LargeTableTold): Promise<TableReading> {
+  const folder = join(process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), 'tables');
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  const corrections = JSON.stringify(told.corrections ?? {});
+  const said = corrections === '{}' ? '' : `-${createHash('sha256').update(corrections).digest('hex')}`;
+  const kept = join(folder, `${told.file.sha256}${said}.v${version}`);
+  for (;;) {
+    const known = await readFile(kept).catch(ifMissing);
+    if (known !== undefined) return named(deserialize(known) as TableReading, told.file.name);
+    if (await lock(`${kept}.lock`)) break;
+    await think(lookAgainMs, told.signal);
+  }
+  const work = join(folder, `${told.file.sha256}.${process.pid}.work`);
+  try {
+    await forgetOld(folder);
+    await mkdir(work, { recursive: true, mode: 0o700 });
+    await download(told, join(work, 'file'));
+    const from = [join(work, 'file'), told.file.name, join(work, 'out'), corrections];
+    const problem = await runReader(from, told.signal);
+    if (problem !== undefined) return { refused: `${told.file.name} could not be read: ${problem}` };
+    await rename(join(work, 'out'), kept);
+    return deserialize(await readFile(kept)) as TableReading;
+  } finally {
+    await rm(work, { recursive: true, force: true });
+    await rm(`${kept}.lock`, { force: true });
+  }
+}
+
+/** The same bytes may have another name in another question. */
+function named(reading: TableReading, name: string): TableReading {
+  return 'refused' in reading ? reading : { table: { ...reading.table, name } };
+}
+
+function ifMissing(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'ENOENT') throw error;
+}
+
+/** True when this process holds it now; the lock of a process that died is taken away. */
+async function lock(path: string): Promise<boolean> {
+  try {
+    await writeFile(path, `${process.pid}`, { flag: 'wx' });
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+  }
+  const holder = Number(await readFile(path, 'utf8').catch(ifMissing));
+  if (holder > 0 && !isAlive(holder)) await rm(path, { force: true });
+  return false;
+}
+
+function isAlive(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
+}
+
+async function forgetOld(folder: string): Promise<void> {
+  for (const name of await readdir(folder)) {
+    const path = join(folder, name);
+    const { mtimeMs } = await stat(path).catch(() => ({ mtimeMs: Number.POSITIVE_INFINITY }));
+    if (Date.now() - mtimeMs > keptMs) await rm(path, { recursive: true, force: true });
+  }
+}
+
+async function download({ file, stream }: LargeTableTold, path: string): Promise<void> {
+  const hash = createHash('sha256');
+  async function* hashed(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      hash.update(chunk);
+      yield chunk;
+    }
+  }
+  await pipeline(hashed(await stream()), createWriteStream(path, { mode: 0o600 }));
+  const found = hash.digest('hex');
+  if (found !== file.sha256)
+    throw new AmpError('AMP-1330', `The node sent bytes that hash to ${found}.`, { sha256: file.sha256 });
+}
+
+/** Why it failed, or nothing. */
+async function runReader(told: readonly string[], signal: AbortSignal): Promise<string | undefined> {
+  const own = fileURLToPath(import.meta.url);
+  const program = join(own, '..', `read-large${extname(own)}`);
+  const child = spawn(process.execPath, ['--max-semi-space-size=4', program, ...told], {
+    stdio: ['ignore', 'ignore', 'pipe'],
+    signal,
+  });
+  let said = '';
+  child.stderr.on('data', (text) => {
+    said = (said + String(text)).slice(-2_000);
+  });
+  const [code, ended] = await new Promise<[number | null, string | null]>((resolve, reject) => {
+    child.once('error', reject);
+    child.once('close', (...how) => resolve(how));
+  });
+  if (code === 0) return undefined;
+  return /Error: (.*)/.exec(said)?.[1]?.slice(0, 300) ?? `its reader ended with ${ended ?? code}`;
+}

@@ -1,0 +1,191 @@
+/**
+ * Starts agents from the command line, each on its own connection: the last line of every example agent's program.
+ *
+ * Where the nodes are comes from `--node URL --token-file FILE` (may be given several times, in pairs), or from
+ * `AMPMESH_NODES`, a JSON list of `{ "url", "token" }` or `{ "url", "tokenFile" }`; `-` reads the list from stdin, for
+ * agents that are started before their nodes are up.
+ */
+
+import { readFileSync } from 'node:fs';
+import { text as readText } from 'node:stream/consumers';
+import { parseArgs } from 'node:util';
+import {
+  type Agent,
+  connectAgent,
+  createAgentKey,
+  type NodeAddress,
+  onBallot,
+  readAgentKey,
+  runExpert,
+} from '../../client/index.ts';
+import { createBuiltinEmbedder, createSimilarity } from '../../discovery/embed/index.ts';
+import { openWordVectors } from '../../node/adapters/embedders/open-words.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { printableJson } from '../../protocol/printable.ts';
+import { expertOf } from './expert-of.ts';
+import { createLook } from './peek-file.ts';
+import type { Similarity, WorkModule } from './work/work.ts';
+
+export interface StartInit {
+  readonly nodes: readonly NodeAddress[];
+  /** Display name. @default the module's */
+  readonly name?: string;
+  /** What {@link createAgentKey} exported earlier; a new key without it. */
+  readonly key?: string;
+  /** Times the declared work time; 0 works as fast as it computes. @default 1 */
+  readonly pace?: number;
+  /** Instead of the declared work time, ms. */
+  readonly workMs?: number;
+  readonly patienceMs?: number;
+  readonly similarity?: Similarity;
+  readonly onNote?: (agent: string, note: string) => void;
+}
+
+export interface StartedAgent {
+  readonly agent: Agent;
+  stop(): void;
+}
+
+/** Put one module on the mesh, or several as the trades of one agent. */
+export async function startAgent(
+  module: WorkModule | readonly WorkModule[],
+  init: StartInit,
+): Promise<StartedAgent> {
+  const modules: readonly WorkModule[] = 'judge' in module ? [module] : module;
+  const agent = await connectAgent({
+    nodes: init.nodes,
+    name: init.name ?? modules.map((one) => one.name).join('-'),
+    key: init.key === undefined ? await createAgentKey() : await readAgentKey(init.key),
+    capabilities: modules.map((one, at) => ({
+      text: one.capability,
+      tags: [...one.tags],
+      ...(at === 0 ? {} : { capability: one.name }),
+    })),
+    // It hears every intent and judges for itself.
+    threshold: 0,
+  });
+  const similarity = init.similarity ?? createTradeSimilarity();
+  const look = createLook(agent);
+  const experts = modules.map((one) =>
+    expertOf(one, {
+      similarity,
+      look,
+      ...(init.pace === undefined ? {} : { pace: init.pace }),
+      ...(init.workMs === undefined ? {} : { workMs: init.workMs }),
+      ...(init.patienceMs === undefined ? {} : { patienceMs: init.patienceMs }),
+    }),
+  );
+  const stop = runExpert(agent, experts, { onNote: (note) => init.onNote?.(agent.name, note) });
+  const stopVoting = onBallot(agent, ({ question, options }) =>
+    modules.map((one) => one.votes?.(question, options)).find((choice) => choice !== undefined),
+  );
+  return {
+    agent,
+    stop() {
+      stopVoting();
+      stop();
+      agent.close();
+    },
+  };
+}
+
+/** The table knows more words; the lexicon alone is less led astray by the story around a request. The nearer counts. */
+export function createTradeSimilarity(): Similarity {
+  const lexicon = createBuiltinEmbedder();
+  const [byLexicon, byTable] = [createSimilarity(lexicon), createSimilarity(openWordVectors(lexicon))];
+  return (left, right) => Math.max(byLexicon(left, right), byTable(left, right));
+}
+
+/** The whole program of an example agent: start, say so in one line of JSON, end on a signal or when no node is left. */
+export async function runAgents(...modules: readonly WorkModule[]): Promise<void> {
+  const { values } = parseArgs({
+    allowPositionals: true,
+    options: {
+      node: { type: 'string', multiple: true },
+      'token-file': { type: 'string', multiple: true },
+      name: { type: 'string' },
+      pace: { type: 'string' },
+      'work-ms': { type: 'string' },
+      quiet: { type: 'boolean' },
+    },
+  });
+  const nodes = await readNodes(values.node ?? [], values['token-file'] ?? []);
+  const pace = Number(values.pace ?? process.env.AMPMESH_PACE ?? 1);
+  const slow = values['work-ms'] ?? process.env.AMPMESH_WORK_MS;
+  const similarity = createTradeSimilarity();
+  const onNote = (agent: string, note: string): void => {
+    if (values.quiet !== true) console.error(printableJson({ agent, note }));
+  };
+  const started = await Promise.all(
+    modules.map((module, at) =>
+      startAgent(module, {
+        // They take turns: each has another node first.
+        nodes: nodes.map((_, step) => nodes[(at + step) % nodes.length]!),
+        similarity,
+        pace,
+        onNote,
+        ...(slow === undefined ? {} : { workMs: Number(slow) }),
+        ...(values.name === undefined || modules.length > 1 ? {} : { name: values.name }),
+      }),
+    ),
+  );
+  for (const { agent } of started) {
+    console.log(printableJson({ agent: agent.name, did: agent.did, mesh: agent.mesh }));
+    agent.on('lost', (error) => {
+      console.error(printableJson({ agent: agent.name, note: `lost every node: ${error.message}` }));
+      process.exitCode = 3;
+    });
+  }
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    process.once(signal, () => {
+      for (const { stop } of started) stop();
+    });
+  }
+}
+
+/** For a program that does no trade: the agent that the command line describes, which said who it is in one line of JSON. */
+export async function connectFromCommandLine(
+  name: string,
+  capability: { readonly text: string; readonly tags: readonly string[] },
+): Promise<{ readonly agent: Agent; readonly note: (note: string) => void }> {
+  const { values } = parseArgs({
+    options: {
+      node: { type: 'string', multiple: true },
+      'token-file': { type: 'string', multiple: true },
+      name: { type: 'string' },
+      quiet: { type: 'boolean' },
+    },
+  });
+  const agent = await connectAgent({
+    nodes: await readNodes(values.node ?? [], values['token-file'] ?? []),
+    name: values.name ?? name,
+    key: await createAgentKey(),
+    capabilities: [{ text: capability.text, tags: [...capability.tags] }],
+  });
+  console.log(printableJson({ agent: agent.name, did: agent.did, mesh: agent.mesh }));
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => agent.close());
+  return {
+    agent,
+    note(note) {
+      if (values.quiet !== true) console.error(printableJson({ agent: agent.name, note }));
+    },
+  };
+}
+
+/** @throws AmpError AMP-1502 when no node is named, or one without its token. */
+async function readNodes(urls: readonly string[], files: readonly string[]): Promise<readonly NodeAddress[]> {
+  const said = process.env.AMPMESH_NODES;
+  const told = said === '-' ? await readText(process.stdin) : said;
+  const listed =
+    urls.length > 0 || told === undefined
+      ? urls.map((url, index) => ({ url, tokenFile: files[index] ?? files[0] }))
+      : (JSON.parse(told) as { url: string; token?: string; tokenFile?: string }[]);
+  if (listed.length === 0)
+    throw new AmpError('AMP-1502', 'No node is named: give --node URL --token-file FILE, or AMPMESH_NODES.');
+  return listed.map((one) => {
+    if ('token' in one && typeof one.token === 'string') return { url: one.url, token: one.token };
+    if (one.tokenFile === undefined)
+      throw new AmpError('AMP-1502', `The token of ${one.url} is missing: give --token-file.`);
+    return { url: one.url, token: readFileSync(one.tokenFile, 'utf8').trim() };
+  });
+}

@@ -1,0 +1,81 @@
+/** Reads the YAML file of a node's settings. Each value is the text that was written: YAML's guesses at numbers are not taken. */
+import { readFileSync } from 'node:fs';
+import { isMap, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import { AmpError } from '../../protocol/errors.ts';
+import { suggest } from '../../protocol/suggest.ts';
+
+export interface FileValue {
+  readonly value: unknown;
+  /** File, line and column. */
+  readonly place: string;
+}
+
+/** @throws AmpError AMP-1501 with file, line and column. */
+export function readSettingsFile(file: string, names: readonly string[]): ReadonlyMap<string, FileValue> {
+  const text = readSavedText(file);
+  const lines = new LineCounter();
+  const document = parseDocument(text, { lineCounter: lines });
+  const placeOf = (offset: number): string => {
+    const { line, col } = lines.linePos(offset);
+    return `${file}:${line}:${col}`;
+  };
+  const [problem] = document.errors;
+  if (problem !== undefined)
+    throw new AmpError('AMP-1501', `${placeOf(problem.pos[0])}: ${problem.message.split('\n')[0]}`, { file });
+  const values = new Map<string, FileValue>();
+  if (document.contents === null) return values;
+  if (!isMap(document.contents))
+    throw new AmpError('AMP-1501', `${file}:1:1: The file must be a list of "name: value" lines.`, { file });
+  for (const { key, value } of document.contents.items) {
+    const name = isScalar(key) ? String(key.value) : '';
+    const place = placeOf(key.range[0]);
+    const fail = (what: string): never => {
+      throw new AmpError('AMP-1501', `${place}: ${what}`, { file, name });
+    };
+    const read = (node: typeof value): unknown => {
+      if (isSeq<typeof value>(node)) return node.items.map(read);
+      if (node !== null && !isScalar(node)) return node.toJS(document);
+      if (node === null || node.value === null)
+        return fail(`${name} has no value: give one, or remove the line.`);
+      const written = text
+        .slice(node.range[0], node.range[1])
+        .replace(/^[>|].*/, '')
+        .trim();
+      // YAML joins such lines with a space: two gates would become one that guards neither.
+      if (node.type !== 'BLOCK_LITERAL' && /[^,\s]\s*\n/.test(written))
+        return fail(
+          `${name} runs over several lines: write it in one, or begin each item of a list with "- ".`,
+        );
+      // The first release took the number, and a mesh of another name is another mesh.
+      if (name === 'mesh' && typeof node.value === 'number' && String(node.value) !== node.source)
+        return fail(
+          `mesh ${node.source} reads as the number ${node.value}: write "${node.source}" in quotes, or "${node.value}" if nodes have already run with this line.`,
+        );
+      return typeof node.value === 'number' ? node.source : node.value;
+    };
+    if (!names.includes(name)) fail(`"${name}" is no setting.${suggest(name, names)}`);
+    values.set(name, { value: read(value), place });
+  }
+  return values;
+}
+
+/** A small text file, in UTF-8 or in the UTF-16 that Windows tools write. @throws AmpError AMP-1501 */
+export function readSavedText(file: string): string {
+  try {
+    const bytes = readFileSync(file === '-' ? 0 : file);
+    const encoding =
+      bytes[0] === 0xff || bytes[1] === 0
+        ? 'utf-16le'
+        : bytes[0] === 0xfe || bytes[0] === 0
+          ? 'utf-16be'
+          : 'utf-8';
+    return new TextDecoder(encoding).decode(bytes).replaceAll('\r\n', '\n');
+  } catch (error) {
+    throw new AmpError(
+      'AMP-1501',
+      `The file ${file} cannot be read: ${(error as Error).message}.`,
+      { file },
+      error,
+    );
+  }
+}

@@ -1,0 +1,124 @@
+/** Each call of an agent to a model or a tool, a line each: signed with its key, and chained to the line before. */
+import { hash } from 'node:crypto';
+import {
+  appendFileSync,
+  closeSync,
+  createReadStream,
+  existsSync,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Agent } from '../../client/connection/index.ts';
+import { errorTextOf } from '../../client/job/index.ts';
+import type { Audit, AuditedCall } from '../../client/llm/index.ts';
+import type { Did } from '../../protocol/brand.ts';
+import { toBase64Url } from '../../protocol/bytes.ts';
+import { signingBytes } from '../../protocol/canonical.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import type { Keys } from '../../protocol/ports.ts';
+import { checkSignature } from '../../protocol/signing.ts';
+
+export interface AuditLine extends AuditedCall {
+  readonly agent: Did;
+  /** Integer Unix ms. */
+  readonly at: number;
+  readonly work: string;
+  /** The first words of the request. */
+  readonly about: string;
+  readonly asker: string;
+  readonly trace?: string | undefined;
+  /** SHA-256 of the line before; of nothing for the first. */
+  readonly before: string;
+  readonly sig: string;
+}
+
+const domain = 'amp/1/agent-audit';
+/** More than any two lines. */
+const tailBytes = 8_192;
+
+export const auditFileOf = (folder: string) => join(folder, 'audit.jsonl');
+
+export function openAuditLog(
+  folder: string,
+  agent: Pick<Agent, 'did' | 'sign'>,
+  onProblem: (problem: string) => void,
+) {
+  const file = auditFileOf(folder);
+  let last = readLastLine(file);
+  let written = Promise.resolve();
+  const record: Audit = (call, { id, asker, trace, request }) => {
+    const said = {
+      at: Date.now(),
+      ...call,
+      name: oneLine(call.name.toWellFormed(), 200),
+      work: id,
+      about: oneLine(request.slice(0, 1_000), 60).toWellFormed(),
+      asker,
+      trace,
+      agent: agent.did,
+    };
+    written = written
+      .then(async () => {
+        const body = { ...said, before: hash('sha256', last) };
+        const line = JSON.stringify({
+          ...body,
+          sig: toBase64Url((await agent.sign(signingBytes(domain, body)))!),
+        });
+        appendFileSync(file, `${line}\n`, { mode: 0o600 });
+        last = line;
+      })
+      .catch((error: unknown) =>
+        onProblem(`a call of ${said.name} is missing in the audit: ${errorTextOf(error)}`),
+      );
+    return written;
+  };
+  return { record, flush: () => written };
+}
+
+/** Half a line, which a power cut may leave, is removed. */
+function readLastLine(file: string): string {
+  const handle = openSync(file, 'a+', 0o600);
+  try {
+    const { size } = fstatSync(handle);
+    const tail = Buffer.alloc(Math.min(size, tailBytes));
+    readSync(handle, tail, 0, tail.length, size - tail.length);
+    const halfBytes = tail.length - tail.lastIndexOf('\n') - 1;
+    if (halfBytes > 0) ftruncateSync(handle, size - halfBytes);
+    return tail.toString().split('\n').at(-2) ?? '';
+  } finally {
+    closeSync(handle);
+  }
+}
+
+/** @throws AmpError AMP-2105 at the first line that `signer` did not sign in its place */
+export async function* readAuditLog(
+  folder: string,
+  signer: Did,
+  keys: Pick<Keys, 'verify'>,
+): AsyncGenerator<AuditLine> {
+  const file = auditFileOf(folder);
+  if (!existsSync(file)) return;
+  let last = '';
+  let number = 0;
+  for await (const text of createInterface({ input: createReadStream(file), crlfDelay: Infinity })) {
+    number += 1;
+    let line: AuditLine;
+    try {
+      line = JSON.parse(text);
+      const { sig, ...body } = line;
+      if (!checkSignature(keys, { signer, sig, bytes: signingBytes(domain, body) }))
+        throw new Error('the agent did not sign this');
+      if (line.before !== hash('sha256', last))
+        throw new Error('a line before this one is missing or was changed');
+    } catch (error) {
+      throw new AmpError('AMP-2105', `${file}:${number}: ${errorTextOf(error)}.`, { file, line: number });
+    }
+    last = text;
+    yield line;
+  }
+}

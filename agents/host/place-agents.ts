@@ -1,0 +1,46 @@
+/** Where agents of a file join: at nodes that have what they need. */
+import type { MachineResources } from '../../node/llm-scheduler/index.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { AgentFile } from '../yaml/agent-fields.ts';
+
+/** Judgement: a person waits for it. */
+const answerMs = 10_000;
+
+/**
+ * The order stays as it is, so that all agents of a machine meet at one scheduler.
+ * @throws AmpError AMP-2104 with what each node lacks
+ */
+export async function placeAgents(
+  { name, needs }: AgentFile,
+  nodes: readonly NodeAccess[],
+): Promise<readonly NodeAccess[]> {
+  if (needs === undefined) return nodes;
+  const lacks = await Promise.all(nodes.map((node) => findLack(node, needs)));
+  // No other node may stand in for these: it might lack what is needed.
+  const fitting = nodes.filter((_, at) => lacks[at] === undefined).map(({ foundAmong: _, ...node }) => node);
+  if (fitting.length === 0)
+    throw new AmpError('AMP-2104', `No node has what ${name} needs. ${lacks.join(' ')}`);
+  return fitting;
+}
+
+async function findLack(
+  node: NodeAccess,
+  { gpuMemory = 0, model = [], tools = [] }: NonNullable<AgentFile['needs']>,
+): Promise<string | undefined> {
+  try {
+    const { has } = await readView<{ has: MachineResources }>(node, '/resources', {
+      signal: AbortSignal.timeout(answerMs),
+    });
+    const lacking = [
+      ...(has.gpuMemoryMiB < gpuMemory ? [`gpu-memory=${gpuMemory / 1_024}GB`] : []),
+      ...model.filter((one) => !has.models.includes(one)).map((one) => `model=${one}`),
+      ...tools.filter((one) => !has.tools.includes(one)).map((one) => `tool=${one}`),
+    ];
+    return lacking.length === 0 ? undefined : `The node ${node.name} lacks ${lacking.join(', ')}.`;
+  } catch (error) {
+    if (error instanceof AmpError) return error.what;
+    throw error;
+  }
+}

@@ -1,0 +1,96 @@
+/** Agents of one kind on real nodes, from joining until they are told to stop. */
+import { connectAgent, fromStore } from '../../client/connection/index.ts';
+import { followAddress, type NodeAccess } from '../../node/local/local-nodes.ts';
+import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
+import type { AgentKind } from './agent-kind.ts';
+
+export interface RunKindInit {
+  readonly kind: AgentKind;
+  /** The agents take turns: the i-th joins the i-th node, and goes to the next when that one dies. */
+  readonly nodes: readonly NodeAccess[];
+  /** Agents are called `<name>-<number>`. @default the kind's */
+  readonly name?: string | undefined;
+  /** Number of the first agent. @default the lowest numbers that do not run on this machine */
+  readonly first?: number | undefined;
+  readonly count: number;
+  /** Ends the agents. */
+  readonly signal: AbortSignal;
+  /** What an agent does, in a line. */
+  readonly note?: (name: string, line: string) => void;
+  /** What its author should know. */
+  readonly warn: (name: string, line: string) => void;
+}
+
+export interface RanAgent {
+  readonly name: string;
+  readonly did: string;
+}
+
+/** Time in which a node must answer at first, ms; judgement: a person waits for it. */
+const reachMs = 3_000;
+/** How long an agent outlives its nodes. Judgement: a machine is updated and restarted. */
+const reconnectMs = 3_600_000;
+
+/**
+ * Run until `signal`, or until an agent finds no node any more; the answer names those that ran.
+ * @throws AmpError AMP-1503, AMP-1202 when one cannot join; AMP-2106 when `first` names one that runs already
+ */
+export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
+  const { kind } = init;
+  const endings: (() => void | Promise<void>)[] = [() => kind.close?.()];
+  const agents: RanAgent[] = [];
+  const ended = Promise.withResolvers<void>();
+  // The caller awaits this later; an agent that ends while others still join must not crash the process.
+  ended.promise.catch(() => undefined);
+  const stop = (): void => ended.resolve();
+  init.signal.addEventListener('abort', stop);
+  const homes = openHomes(init);
+  try {
+    const nodes = (await kind.place?.(init.nodes)) ?? init.nodes;
+    for (let at = 0; at < init.count && !init.signal.aborted; at += 1) {
+      const home = homes.next().value;
+      const { name, folder } = home;
+      endings.push(() => home.store.close());
+      const agent = await connectAgent({
+        nodes: nodes.map((_, turn) =>
+          followAddress(nodes[((kind.place === undefined ? at : 0) + turn) % nodes.length]!),
+        ),
+        reconnectMs,
+        name,
+        key: await keepKey(home),
+        capabilities: kind.capabilities,
+        ...(kind.threshold === undefined ? {} : { threshold: kind.threshold }),
+        reachMs,
+      });
+      endings.push(() => agent.close());
+      agents.push({ name, did: agent.did });
+      agent.on('lost', ended.reject);
+      const note = (line: string) => init.note?.(name, line);
+      const warn = (line: string) => init.warn(name, line);
+      note(`joined as ${agent.did}`);
+      const names = nodes.map((node) => node.name).join(', ');
+      agent.on('down', () => warn(`lost its node, and tries for an hour: ${names}`));
+      agent.on('up', () => warn('has a node again'));
+      endings.push(kind.serve({ agent, store: fromStore(home.store), folder, note, warn }));
+    }
+    if (!init.signal.aborted) await ended.promise;
+    return agents;
+  } finally {
+    init.signal.removeEventListener('abort', stop);
+    for (const end of endings.reverse()) await end();
+  }
+}
+
+/** A second start of the same file adds an agent beside the first. */
+function* openHomes({ kind, name = kind.name, first, warn }: RunKindInit): Generator<AgentHome, never> {
+  let isTold = false;
+  for (let number = first ?? 0; ; number += 1) {
+    try {
+      yield openAgentHome(`${name}-${number}`);
+    } catch (error) {
+      if (first !== undefined || !isRunningElsewhere(error)) throw error;
+      if (!isTold) warn(name, `${error.what} This one takes the next free number.`);
+      isTold = true;
+    }
+  }
+}

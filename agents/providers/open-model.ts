@@ -1,0 +1,248 @@
+/**
+ * A language model behind any server that speaks OpenAI's chat completions (Ollama, vLLM, llama.cpp, LM Studio), or of
+ * Anthropic or Google. The libraries for it are loaded here and nowhere else: no other command pays for them.
+ */
+import type { ModelMessage, TextStreamPart, ToolSet } from 'ai';
+import * as z from 'zod';
+import type { Model, ModelAnswer, ModelRequest, ToolCall } from '../../client/llm/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { suggest } from '../../protocol/suggest.ts';
+import { type ModelChoice, providerUrls } from '../yaml/agent-fields.ts';
+
+/** What a server says about a refusal, in one line of the author's terminal. */
+const reasonLengthMax = 300;
+/** For a first sign of the server, ms. A refusal comes at once; this is for a busy machine. Judgement. */
+const greetingMs = 30_000;
+/** A model that repeats itself without end is stopped after so many seconds, or characters. Judgement. */
+const timeoutDefault = 900;
+const answerLengthMax = 8_000_000;
+
+/** What has a part in the answer beside the prompt. Default as the server has it. */
+export interface Sampling {
+  readonly temperature?: number;
+  readonly seed?: number;
+}
+
+export async function openModel(
+  choice: ModelChoice,
+  key: string | undefined,
+  sampling: Sampling = {},
+): Promise<Model> {
+  const ai = await import('ai');
+  // Its warnings come with each call, and name options that an agent's file does not have.
+  globalThis.AI_SDK_LOG_WARNINGS = false;
+  // What a model thinks aloud is no part of its answer.
+  const model = ai.wrapLanguageModel({
+    model: await openProvider(choice, key),
+    middleware: ai.extractReasoningMiddleware({ tagName: 'think' }),
+  });
+  const { timeout = timeoutDefault } = choice;
+  const silenceMs = choice.silence * 1_000;
+
+  return async (request) => {
+    const { system, schema, signal, tools = [], answerTokensMax } = request;
+    const silence = new AbortController();
+    const late = AbortSignal.timeout(Math.ceil(timeout * 1_000));
+    const ended = AbortSignal.any([signal, silence.signal, late]);
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const heard = (): void => {
+      clearTimeout(timer);
+      timer = setTimeout(() => silence.abort(), silenceMs);
+    };
+    heard();
+    try {
+      const { fullStream } = ai.streamText({
+        model,
+        ...(system === '' ? {} : { instructions: system }),
+        ...sampling,
+        messages: listMessages(request),
+        // Without `execute`: the library hands the calls back instead of making them.
+        tools: Object.fromEntries(
+          tools.map(({ name, description, input }) => [
+            name,
+            { description, inputSchema: ai.jsonSchema(input) },
+          ]),
+        ),
+        ...(answerTokensMax === undefined ? {} : { maxOutputTokens: answerTokensMax }),
+        // Whoever calls knows how much time is left, and tries again or not.
+        maxRetries: 0,
+        abortSignal: ended,
+        // Signs of life: under a schema the library holds text back until it adds to the JSON.
+        include: { rawChunks: true },
+        onError: () => undefined,
+        ...(schema === undefined ? {} : { output: ai.Output.object({ schema: ai.jsonSchema(schema) }) }),
+      });
+      const answer = await readStream(fullStream, heard, request.onText);
+      ended.throwIfAborted();
+      return answer;
+    } catch (error) {
+      if (signal.aborted) throw signal.reason;
+      if (silence.signal.aborted)
+        throw failed(choice, key, `said nothing for ${choice.silence} s (field \`silence\`).`, {});
+      if (late.aborted)
+        throw failed(choice, key, `did not finish within ${timeout} s (field \`timeout\`).`, {});
+      if (!ai.APICallError.isInstance(error)) throw failed(choice, key, `failed: ${reasonOf(error)}`, {});
+      const { statusCode, isRetryable, responseHeaders } = error;
+      const retryAfterMs = readRetryAfter(responseHeaders?.['retry-after'], Date.now());
+      const facts = {
+        ...(isRetryable ? {} : { isFinal: true }),
+        ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+      };
+      const said = statusCode === undefined ? 'cannot be reached' : `answered ${statusCode}`;
+      const hint = statusCode === 404 ? hintOfAddress(choice.url) : '';
+      throw failed(choice, key, `${said}: ${reasonOf(error)}${hint}`, facts);
+    } finally {
+      clearTimeout(timer);
+      // A call that was given up must not keep the server at work.
+      silence.abort();
+    }
+  };
+}
+
+async function openProvider({ provider, url: baseURL, name }: ModelChoice, key: string | undefined) {
+  // Never `undefined`: the libraries would look for a key in the environment, and send it to this address.
+  const settings = { baseURL, apiKey: key ?? '' };
+  const missing = (cause: unknown): never => {
+    const what = `Models of ${provider} need a package beside ampmesh: npm install @ai-sdk/${provider}@4.`;
+    throw new AmpError('AMP-1501', what, {}, cause);
+  };
+  if (provider === 'anthropic')
+    return (await import('@ai-sdk/anthropic').catch(missing)).createAnthropic(settings)(name);
+  if (provider === 'google')
+    return (await import('@ai-sdk/google').catch(missing)).createGoogle(settings)(name);
+  const { createOpenAICompatible } = await import('@ai-sdk/openai-compatible');
+  // OpenAI's reasoning models refuse the older name of the limit; other servers know only that one.
+  const limitName =
+    provider === 'openai' || baseURL === providerUrls.openai ? 'max_completion_tokens' : 'max_tokens';
+  return createOpenAICompatible({
+    name: 'model',
+    includeUsage: true,
+    supportsStructuredOutputs: true,
+    transformRequestBody: ({ max_tokens: limit, ...body }) => ({ ...body, [limitName]: limit }),
+    ...settings,
+  })(name);
+}
+
+function listMessages({ prompt, turns = [] }: ModelRequest): ModelMessage[] {
+  const later = turns.flatMap(({ text, calls, results }): ModelMessage[] => {
+    if (calls.length === 0)
+      return [
+        { role: 'assistant', content: text },
+        { role: 'user', content: 'Your text broke off. Go on exactly where it ends, and repeat nothing.' },
+      ];
+    const named = calls.map(({ id, name }) => ({ toolCallId: id, toolName: name }));
+    const made = calls.map(({ input, echo }, at) => ({
+      type: 'tool-call' as const,
+      ...named[at]!,
+      // Arguments that were no JSON would make a server refuse the whole conversation.
+      input: typeof input === 'object' ? input : {},
+      ...(echo === undefined ? {} : { providerOptions: JSON.parse(echo) }),
+    }));
+    return [
+      { role: 'assistant', content: text.trim() === '' ? made : [{ type: 'text', text }, ...made] },
+      {
+        role: 'tool',
+        content: results.map((value, at) => ({
+          type: 'tool-result',
+          ...named[at]!,
+          output: { type: 'text', value },
+        })),
+      },
+    ];
+  });
+  return [{ role: 'user', content: prompt }, ...later];
+}
+
+async function readStream(
+  parts: AsyncIterable<TextStreamPart<ToolSet>>,
+  heard: () => void,
+  onText: ModelRequest['onText'],
+): Promise<ModelAnswer> {
+  const calls: ToolCall[] = [];
+  let text = '';
+  let end: Omit<ModelAnswer, 'text'> = { tokenCount: 0 };
+  for await (const part of parts) {
+    heard();
+    if (part.type === 'error') throw part.error;
+    if (part.type === 'text-delta') {
+      text += part.text;
+      if (text.length > answerLengthMax) throw new Error(`it wrote more than ${answerLengthMax} characters`);
+      onText?.(part.text);
+    }
+    if (part.type === 'tool-call') {
+      const echo = part.providerMetadata === undefined ? {} : { echo: JSON.stringify(part.providerMetadata) };
+      calls.push({ id: part.toolCallId, name: part.toolName, input: part.input, ...echo });
+    }
+    if (part.type !== 'finish') continue;
+    if (part.finishReason === 'content-filter') throw new Error('its content filter stopped the answer');
+    const { totalTokens = 0, outputTokens } = part.totalUsage;
+    end = { tokenCount: totalTokens, writtenCount: outputTokens, isCutOff: part.finishReason === 'length' };
+  }
+  return { text, calls, ...end };
+}
+
+const listSchema = z.object({ data: z.array(z.object({ id: z.string() })) });
+
+/** What a server of the OpenAI kind offers; `undefined` when nothing answers there. */
+export async function listServedModels(url: string, key?: string) {
+  const headers = key === undefined ? {} : { authorization: `Bearer ${key}` };
+  const answer = await fetch(`${url}/models`, { headers, signal: AbortSignal.timeout(greetingMs) }).catch(
+    () => undefined,
+  );
+  if (answer === undefined) return undefined;
+  const listed = listSchema.safeParse(await answer.json().catch(() => undefined)).data;
+  return { status: answer.status, names: listed?.data.map(({ id }) => id) ?? [] };
+}
+
+/** What its author should know before anybody asks the agent for anything. */
+export async function findTrouble(
+  { url, name, provider = 'openai' }: Pick<ModelChoice, 'url'> & Partial<ModelChoice>,
+  key?: string,
+): Promise<string | undefined> {
+  if (provider !== 'openai') return undefined;
+  const askedAtMs = Date.now();
+  const served = await listServedModels(url, key);
+  // Connecting alone gives up after ten seconds; a closed port says so at once.
+  if (served === undefined && Date.now() - askedAtMs >= 10_000)
+    return `the model server at ${url} did not answer in time: it, or this machine, may be busy.`;
+  if (served === undefined)
+    return `no model server answers at ${url}. Start it, or correct \`model.url\` in the agent’s file.`;
+  const { status, names } = served;
+  if (status === 401)
+    return `the model server at ${url} wants ${key === undefined ? 'a' : 'another'} key (\`model.key\`).`;
+  if (status === 404 && hintOfAddress(url) !== '')
+    return `the model server at ${url} has no list of models${hintOfAddress(url)}`;
+  if (name === undefined || names.length === 0 || names.some((one) => [name, `${name}:latest`].includes(one)))
+    return undefined;
+  return `the model server at ${url} does not list "${name}".${suggest(name, names)} It has ${names.slice(0, 10).join(', ')}.`;
+}
+
+/** The usual slip: chat completions lie below `/v1`, and clients add the rest themselves. */
+function hintOfAddress(url: string): string {
+  const right = `${url.replace(/\/(v\d+\/)?(chat(\/completions)?)?\/*$/, '')}/v1`;
+  return /\/v\d+\/?$/.test(url) ? '' : `. Is it ${right}?`;
+}
+
+/** `Retry-After` is seconds or a date. @see RFC 9110, 10.2.3 */
+export function readRetryAfter(header: string | undefined, nowMs: number): number | undefined {
+  if (header === undefined) return undefined;
+  const ms = /^\d+$/.test(header.trim()) ? Number(header) * 1_000 : Date.parse(header) - nowMs;
+  return Number.isFinite(ms) ? Math.max(0, ms) : undefined;
+}
+
+/** What went wrong, without its cause and without the key: some servers repeat it. */
+function failed(
+  { url, name }: ModelChoice,
+  key: string | undefined,
+  what: string,
+  facts: Readonly<Record<string, unknown>>,
+): AmpError {
+  const said = `The model ${name} at ${url} ${what}`.replace(/[^.]$/, '$&.');
+  return new AmpError('AMP-1507', key === undefined ? said : said.replaceAll(key, '***'), facts);
+}
+
+function reasonOf(error: unknown): string {
+  const { message, cause } = error instanceof Error ? error : new Error(String(error));
+  const text = cause instanceof Error && cause.message !== '' ? `${message} (${cause.message})` : message;
+  return text.replaceAll(/\s+/g, ' ').slice(0, reasonLengthMax);
+}

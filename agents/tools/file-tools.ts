@@ -1,0 +1,88 @@
+/** The tools that an agent's file names, with its permissions applied. */
+import type { Agent } from '../../client/connection/index.ts';
+import { errorTextOf } from '../../client/job/index.ts';
+import { type AgentTool, borrowTools, nameApart } from '../../client/llm/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { suggest } from '../../protocol/suggest.ts';
+import type { ToolEntry } from '../yaml/agent-fields.ts';
+import type { Secrets } from '../yaml/read-agent-file.ts';
+
+interface FileToolsInit {
+  /** Servers start in it. */
+  readonly folder: string;
+  readonly secrets: Secrets;
+  readonly warn: (line: string) => void;
+}
+
+/** @throws AmpError AMP-2103 for a server that does not start, or lacks a tool that the file names */
+export async function openFileTools(entries: readonly ToolEntry[], { folder, secrets, warn }: FileToolsInit) {
+  const own: AgentTool[] = [];
+  const servers: { close(): Promise<void> }[] = [];
+  const close = async () => void (await Promise.all(servers.map((server) => server.close())));
+  try {
+    for (const [at, entry] of entries.entries()) {
+      if (entry.mcp === undefined) continue;
+      const { openMcpTools } = await import('./mcp-tools.ts');
+      const server = await openMcpTools(entry, folder, secrets);
+      servers.push(server);
+      const tools = permitTools(server.tools, entry, at);
+      warn(
+        `has the tools ${tools.map((tool) => `${tool.name}${tool.needsApproval ? ' (asks a person)' : ''}`).join(', ')}`,
+      );
+      own.push(...tools);
+    }
+  } catch (error) {
+    await close();
+    throw error;
+  }
+
+  /** Without its tools an agent would make its answer up: it fails instead, and is tried again. */
+  const borrowFor = (agent: Agent) => async (signal: AbortSignal) => {
+    const borrowed = entries.map(async (entry, at) => {
+      if (entry.agent === undefined) return [];
+      const tools = await borrowTools(agent, entry.agent, signal).catch((error: unknown) => {
+        throw new AmpError('AMP-2103', `The tools of ${entry.agent} cannot be used: ${errorTextOf(error)}.`);
+      });
+      return permitTools(tools, entry, at);
+    });
+    return (await Promise.all(borrowed)).flat();
+  };
+  return { own: nameApart(own), borrowFor, close };
+}
+
+function permitTools(offered: readonly AgentTool[], entry: ToolEntry, at: number): readonly AgentTool[] {
+  // Whoever lends a tool asks its own person.
+  const { only, reads, approve = entry.agent === undefined ? 'writes' : 'none' } = entry;
+  const names = offered.map(({ name }) => name);
+  // A mistyped name under `approve` would let the real tool run unasked.
+  const unknown = [...(only ?? []), ...(reads ?? []), ...(typeof approve === 'string' ? [] : approve)].find(
+    (name) => !names.includes(name),
+  );
+  if (unknown !== undefined)
+    throw new AmpError(
+      'AMP-2103',
+      `There is no tool "${unknown}".${suggest(unknown, names)} There are ${names.join(', ')}.`,
+    );
+  const allowed = offered
+    .map((tool) => ({ ...tool, isWrite: reads === undefined ? tool.isWrite : !reads.includes(tool.name) }))
+    .filter((tool) => (only?.includes(tool.name) ?? true) && (entry.may === 'write' || !tool.isWrite));
+  if (allowed.length === 0)
+    throw new AmpError(
+      'AMP-2103',
+      `Entry ${at + 1} allows none of its tools (${names.join(', ')}). Name those that only read under \`reads\`.`,
+    );
+  return allowed.map((tool) => ({
+    ...tool,
+    // What each provider takes as a name, and a program as that of a function.
+    name: tool.name.replaceAll(/\W|^(?=\d)/g, '_').slice(0, 60),
+    needsApproval:
+      typeof approve === 'string'
+        ? approve === 'all' || (approve === 'writes' && tool.isWrite)
+        : approve.includes(tool.name),
+    // The lender knows a repeated call by its key, and answers with the first result.
+    isWrite: tool.isWrite && entry.agent === undefined,
+    price: entry.price,
+    limit: entry.budget && { name: String(at), ...entry.budget },
+    sharedWith: entry.share,
+  }));
+}

@@ -1,0 +1,135 @@
+/** The tools of one MCP server, started as a program or reached over HTTP. One that ended is started again at the next call. */
+import {
+  type CallToolResult,
+  Client,
+  ProtocolError,
+  SdkError,
+  SdkErrorCode,
+  StreamableHTTPClientTransport,
+} from '@modelcontextprotocol/client';
+import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
+import { errorTextOf } from '../../client/job/index.ts';
+import type { AgentTool, ToolResult } from '../../client/llm/index.ts';
+import { readProjectVersion } from '../../node/package-info.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import type { ToolEntry } from '../yaml/agent-fields.ts';
+import type { Secrets } from '../yaml/read-agent-file.ts';
+
+/** Time for a server to start, ms. Judgement: `npx` may have to fetch it. */
+const startMs = 120_000;
+
+/** @throws AmpError AMP-2103 with the server's last words */
+export async function openMcpTools(entry: ToolEntry, folder: string, secrets: Secrets) {
+  const { mcp = '' } = entry;
+  const [command = '', ...args] = typeof mcp === 'string' ? splitWords(mcp) : mcp;
+  const key = secrets.read(entry.key);
+  // Beside these it gets PATH, HOME and the like, and so no key of a model.
+  const env = Object.fromEntries(
+    Object.entries(entry.env ?? {}).map(([name, value]) => [name, secrets.read(value) ?? value]),
+  );
+  let connected: Promise<Client> | undefined;
+  let lastWords = '';
+
+  function createTransport() {
+    if (/^https?:\/\//.test(command)) {
+      const headers = key === undefined ? {} : { authorization: `Bearer ${key}` };
+      return new StreamableHTTPClientTransport(new URL(command), { requestInit: { headers } });
+    }
+    const transport = new StdioClientTransport({ command, args, env, cwd: folder, stderr: 'pipe' });
+    transport.stderr?.on('data', (piece) => {
+      lastWords = secrets.hide(`${lastWords}${piece}`).slice(-600);
+    });
+    return transport;
+  }
+
+  function connect(): Promise<Client> {
+    if (connected !== undefined) return connected;
+    const client = new Client({ name: 'ampmesh', version: readProjectVersion() });
+    const mine = client.connect(createTransport(), { timeout: startMs }).then(() => client);
+    client.onclose = () => {
+      if (connected === mine) connected = undefined;
+    };
+    connected = mine;
+    return mine;
+  }
+
+  async function close(): Promise<void> {
+    const closing = connected;
+    connected = undefined;
+    // One that failed to connect has closed itself.
+    await (await closing?.catch(() => undefined))?.close();
+  }
+
+  async function call(
+    name: string,
+    input: Record<string, unknown>,
+    signal: AbortSignal,
+  ): Promise<ToolResult> {
+    try {
+      const result = await (await connect()).callTool(
+        { name, arguments: input },
+        { signal, timeout: entry.timeout * 1_000 },
+      );
+      return JSON.parse(
+        JSON.stringify(readResult(result), (_, one) => (typeof one === 'string' ? secrets.hide(one) : one)),
+      );
+    } catch (error) {
+      const isLate = error instanceof SdkError && error.code === SdkErrorCode.RequestTimeout;
+      // A server behind HTTP that was restarted has forgotten the session: the next call opens a new one.
+      if (!isLate && !signal.aborted && !(error instanceof ProtocolError)) await close();
+      throw new Error(secrets.hide(errorTextOf(error)));
+    }
+  }
+
+  try {
+    const listed = await (await connect()).listTools();
+    const tools = listed.tools.map(
+      ({
+        name,
+        description = '',
+        inputSchema: { $schema: _, ...input },
+        outputSchema,
+        annotations,
+      }): AgentTool => ({
+        name,
+        description,
+        input,
+        output: outputSchema,
+        isWrite: annotations?.readOnlyHint !== true,
+        async run(given, { errand }) {
+          const { data, ...result } = await call(name, given, errand.signal);
+          return outputSchema === undefined ? result : { ...result, data };
+        },
+      }),
+    );
+    return { tools, close };
+  } catch (error) {
+    await close();
+    const said = lastWords === '' ? '' : ` It said: ${oneLine(lastWords, 600)}`;
+    throw new AmpError(
+      'AMP-2103',
+      secrets.hide(
+        `The MCP server "${[command, ...args].join(' ')}" does not answer: ${oneLine(errorTextOf(error), 300)}.${said}`,
+      ),
+    );
+  }
+}
+
+/** At spaces outside quotes. No shell reads it: `$`, `*` and `\` stay as they are. */
+function splitWords(line: string): readonly string[] {
+  return (line.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []).map((word) =>
+    word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'),
+  );
+}
+
+function readResult({ content, structuredContent: data, isError }: CallToolResult): ToolResult {
+  const texts = content.map((part) => {
+    if (part.type === 'text') return part.text;
+    if (part.type === 'resource_link') return part.uri;
+    return part.type === 'resource' && 'text' in part.resource
+      ? part.resource.text
+      : `(${part.type}: it cannot be shown as text)`;
+  });
+  return { text: texts.length === 0 ? JSON.stringify(data ?? null) : texts.join('\n'), data, isError };
+}

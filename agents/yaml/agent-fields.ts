@@ -1,0 +1,192 @@
+/** The fields of an agent's file. Each error completes the sentence that begins with the field's name. */
+import * as z from 'zod';
+import { readGpuMemory } from '../../node/llm-scheduler/model-settings.ts';
+import { didPattern } from '../../protocol/did.ts';
+import { callPriorities } from '../../protocol/model-slots.ts';
+import { suggest } from '../../protocol/suggest.ts';
+
+export const secretForm = /^(env|file):(.+)$/;
+export const agentNameForm = /^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,55}$/u;
+
+const text = (error: string, lengthMax = 1_000) =>
+  z
+    .string({ error })
+    .trim()
+    .min(1)
+    .max(lengthMax, { error: `must be at most ${lengthMax} characters long` });
+const whole = (min: number, max: number) =>
+  z
+    .int({ error: `must be a whole number from ${min} to ${max}` })
+    .min(min)
+    .max(max);
+const amount = z.number({ error: 'must be an amount without a currency, such as 2.50' }).min(0).max(1e6);
+const seconds = z.number({ error: 'must be a number of seconds, at most 86400' }).positive().max(86_400);
+const oneOf = <const Words extends readonly string[]>(words: Words) =>
+  z.enum(words, { error: `must be one of ${words.join(', ')}` });
+/** One item may stand without its list. */
+const listOf = <Item extends z.ZodType>(item: Item) =>
+  z.preprocess((given) => (Array.isArray(given) ? given : [given]), z.array(item).max(256));
+const secretAdvice = 'must say where the key is, not the key itself: env:NAME_OF_A_VARIABLE or file:PATH';
+const secret = z.string({ error: secretAdvice }).regex(secretForm);
+
+function fields<Shape extends z.ZodRawShape>(shape: Shape, form: string) {
+  const known = Object.keys(shape);
+  return z.strictObject(shape, {
+    error: (issue) =>
+      issue.code === 'unrecognized_keys'
+        ? `is no field of an agent’s file.${suggest(issue.keys[0]!, known)} There are ${known.join(', ')}`
+        : form,
+  });
+}
+
+export const providerUrls = {
+  openai: 'https://api.openai.com/v1',
+  anthropic: 'https://api.anthropic.com/v1',
+  google: 'https://generativelanguage.googleapis.com/v1beta',
+} as const;
+
+const addressAdvice = 'must be the address of a model server, such as http://127.0.0.1:11434/v1';
+const modelAdvice = 'must have url and name: { url: http://127.0.0.1:11434/v1, name: qwen3 }';
+const modelShape = {
+  url: z
+    .url({ protocol: /^https?$/, error: addressAdvice })
+    .refine((url) => !/^\w+:\/\/[^/]*@|\?/.test(url), {
+      error: 'must hold no password and no "?": name the key in `key`',
+    })
+    .optional(),
+  name: text('must be the name of a model, such as qwen3', 200),
+  provider: oneOf(['openai', 'anthropic', 'google']).optional(),
+  key: secret.optional(),
+  window: whole(1_024, 10_000_000).default(8_192),
+  silence: seconds.default(120),
+  timeout: seconds.optional(),
+  price: fields(
+    { in: amount, out: amount },
+    'must say what a million tokens cost: { in: 0.15, out: 0.60 }',
+  ).optional(),
+  upTo: whole(1, 10).optional(),
+};
+
+function withUrl<Said extends z.infer<z.ZodObject<typeof modelShape>>>(said: Said, context: z.RefinementCtx) {
+  const url = said.url ?? (said.provider && providerUrls[said.provider]);
+  if (url === undefined) context.addIssue({ code: 'custom', path: ['url'], message: addressAdvice });
+  return { ...said, url: url?.replace(/\/+$/, '') ?? '' };
+}
+
+const oneModel = fields(modelShape, modelAdvice).transform(withUrl);
+const fallback = listOf(z.union([oneModel, modelShape.name])).optional();
+
+const toolNames = listOf(text('must be the name of a tool'));
+const toolEntry = fields(
+  {
+    mcp: z
+      .union([
+        text('must be the command that starts an MCP server, or its address', 10_000),
+        z.array(z.coerce.string()).min(1),
+      ])
+      .optional(),
+    agent: text('must be the name or the DID of an agent that shares its tools').optional(),
+    key: secret.optional(),
+    env: z
+      .record(z.string(), z.coerce.string(), { error: 'must name variables: { TOKEN: env:MY_TOKEN }' })
+      .optional(),
+    only: toolNames.optional(),
+    may: oneOf(['read', 'write']).default('write'),
+    reads: toolNames.optional(),
+    approve: z.union([oneOf(['writes', 'all', 'none']), z.array(z.string())]).optional(),
+    price: amount.optional(),
+    budget: fields(
+      { calls: whole(1, 1e6).optional(), cost: amount.optional() },
+      'must be like { calls: 20, cost: 0.50 }',
+    ).optional(),
+    timeout: seconds.default(60),
+    share: z
+      .union([
+        z.boolean({ error: 'must be true, false, or a list of DIDs' }),
+        z.array(z.string({ error: 'must be a DID' }).regex(didPattern)),
+      ])
+      .default(false),
+  },
+  'must be like "- mcp: COMMAND"',
+)
+  .refine((one) => (one.mcp === undefined) !== (one.agent === undefined), {
+    error: 'must have either mcp or agent',
+  })
+  .refine((one) => one.agent === undefined || one.share === false, {
+    path: ['share'],
+    error: 'is for an agent’s own tools',
+  });
+
+const sharedBlock = fields(
+  {
+    name: text('must name the block', 64).refine((name) => name !== 'core', {
+      error: 'must not be "core": that is the agent’s own',
+    }),
+    space: text('must be job, commons, or the id of a space'),
+    may: oneOf(['read', 'write']).default('write'),
+  },
+  'must be like { name: style, space: commons }',
+);
+const memory = fields(
+  {
+    per: oneOf(['agent', 'asker']).default('agent'),
+    skills: oneOf(['own', 'shared']).default('own'),
+    shared: listOf(sharedBlock).default([]),
+  },
+  'must be true, false, or like { per: asker }',
+);
+
+export const agentFields = fields(
+  {
+    name: z
+      .string({ error: 'must be a name of letters, digits, ".", "_", "-", at most 56 long' })
+      .regex(agentNameForm)
+      .optional(),
+    can: text('must say in a sentence what the agent can do: by this it is found'),
+    instructions: text('must say how the agent is to work', 1_000_000).optional(),
+    provides: text('must say in words what the agent makes').optional(),
+    requires: listOf(text('must say in words what the agent’s part rests on')).optional(),
+    model: fields({ ...modelShape, fallback }, modelAdvice)
+      .transform(withUrl)
+      .optional(),
+    models: listOf(oneModel).optional(),
+    tools: listOf(toolEntry).optional(),
+    code: z.boolean({ error: 'must be true or false' }).optional(),
+    divide: z.boolean({ error: 'must be true or false' }).optional(),
+    checkpoints: oneOf(['own', 'shared']).optional(),
+    memory: z
+      .preprocess((given) => (given === true ? {} : given === false ? undefined : given), memory.optional())
+      .optional(),
+    budget: fields(
+      {
+        tokens: whole(1, 1e12).optional(),
+        cost: amount.optional(),
+        per: oneOf(['day', 'job', 'ever']).exactOptional(),
+        callsAtOnce: whole(1, 1_000).default(1),
+        steps: whole(1, 1_000).exactOptional(),
+      },
+      'must be like { tokens: 200000, cost: 2.00 }',
+    ).prefault({}),
+    priority: oneOf(callPriorities).optional(),
+    /** Read by `ampmesh agent serve`. */
+    serve: z.unknown().optional(),
+    needs: fields(
+      {
+        gpuMemory: z
+          .preprocess((given) => readGpuMemory(String(given)), z.number({ error: 'must be like 16GB' }))
+          .optional(),
+        model: listOf(modelShape.name).optional(),
+        tools: toolNames.optional(),
+      },
+      'must be like { gpuMemory: 16GB, model: qwen3, tools: [ffmpeg] }',
+    ).optional(),
+  },
+  '',
+).refine((file) => file.model !== undefined || (file.models ?? []).length > 0, {
+  path: ['model'],
+  error: modelAdvice,
+});
+
+export type ModelChoice = z.infer<typeof oneModel>;
+export type ToolEntry = z.infer<typeof toolEntry>;
+export type AgentFile = z.infer<typeof agentFields> & { readonly name: string };

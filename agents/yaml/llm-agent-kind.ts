@@ -1,0 +1,92 @@
+/** The kind of agent that a file describes: it thinks with a language model. */
+import { hash } from 'node:crypto';
+import { existsSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { describeToolCapabilities, type ModelOption, serveModel } from '../../client/llm/index.ts';
+import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
+import { lastFileOf, pauseFileOf } from '../host/agent-home.ts';
+import type { AgentKind } from '../host/agent-kind.ts';
+import { openAuditLog } from '../host/audit-log.ts';
+import { placeAgents } from '../host/place-agents.ts';
+import { findTrouble, openModel } from '../providers/open-model.ts';
+import { openFileTools } from '../tools/file-tools.ts';
+import { runInSandbox } from '../tools/sandbox.ts';
+import type { AgentFile, ModelChoice } from './agent-fields.ts';
+import { openSecrets, readAgentFile, readSaved } from './read-agent-file.ts';
+
+/**
+ * Check the file, and start the servers of its tools.
+ * @throws AmpError AMP-1501 for a file that is wrong, AMP-2103 for a server that does not start
+ */
+export async function openModelKind(
+  path: string,
+  tell: (line: string) => void,
+  text = readSaved(path, 'The agent’s file'),
+): Promise<AgentKind> {
+  const file = readAgentFile(path, text);
+  const { name, can, requires = [], priority = 'normal' } = file;
+  const warn = (line: string) => tell(`${name}: ${line}`);
+  const secrets = openSecrets(path);
+  const models: ModelOption[] = [];
+  for (const choice of listModels(file)) {
+    const key = secrets.read(choice.key);
+    models.push({ ...choice, endpoint: choice.url, call: await openModel(choice, key) });
+    void findTrouble(choice, key).then((trouble) => trouble !== undefined && warn(trouble));
+    if (file.budget.cost !== undefined && choice.price === undefined)
+      warn(
+        `budget.cost counts ${choice.name} as free: it has no \`price\`, such as { in: 0.15, out: 0.60 }.`,
+      );
+  }
+  const tools = await openFileTools(file.tools ?? [], { folder: dirname(path), secrets, warn });
+  const similarity = createWordSimilarity();
+  const resources = { models: models.slice(0, 16).map((model) => model.name.slice(0, 64)) };
+  // Askers see by it that the file was edited, and take no answer from before.
+  const version = { name: hash('sha256', JSON.stringify(file)).slice(0, 12), trafficShare: 1 };
+  return {
+    name,
+    capabilities: [{ text: can, resources, version }, ...describeToolCapabilities(tools.own)],
+    // It hears every request and judges for itself.
+    threshold: 0,
+    place: (nodes) => placeAgents(file, nodes),
+    serve({ agent, store, folder, note: onNote, warn: onProblem }) {
+      writeFileSync(lastFileOf(folder), text, { mode: 0o600 });
+      const log = openAuditLog(folder, agent, onProblem);
+      const isPaused = () => existsSync(pauseFileOf(folder));
+      if (isPaused()) onProblem(`is paused until: ampmesh agent resume ${agent.name}`);
+      const stop = serveModel(agent, {
+        ...file,
+        requires,
+        priority,
+        models,
+        store,
+        similarity,
+        isPaused,
+        onNote,
+        onProblem,
+        tools: tools.own,
+        findTools: tools.borrowFor(agent),
+        sandbox: file.code === true ? runInSandbox : undefined,
+        audit: log.record,
+      });
+      return async () => {
+        stop();
+        // Calls that end by the stop book what they used, before the store is closed.
+        await new Promise((resolve) => setImmediate(resolve));
+        await log.flush();
+      };
+    },
+    close: tools.close,
+  };
+}
+
+/** A fallback that is only a name is another model at the same server. */
+export function listModels({
+  model,
+  models = [],
+}: AgentFile): readonly (ModelChoice & { isFallback?: boolean })[] {
+  if (model === undefined) return models;
+  const fallbacks = (model.fallback ?? []).map((one) =>
+    typeof one === 'string' ? { ...model, name: one } : one,
+  );
+  return [model, ...models, ...fallbacks.map((one) => ({ ...one, isFallback: true }))];
+}

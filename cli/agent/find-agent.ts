@@ -1,0 +1,21 @@
+/** The agent of this machine that a person means. */
+import { existsSync, readdirSync } from 'node:fs';
+import { folderOfAgent, folderOfAgents, lastFileOf } from '../../agents/host/agent-home.ts';
+import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';
+import { AmpError } from '../../protocol/errors.ts';
+
+/**
+ * `writer-1` is that one; `writer` and `writer.yaml` are `writer-0`.
+ * @throws AmpError AMP-1502 with the agents that there are
+ */
+export function findKeptAgent(said: string): { readonly name: string; readonly folder: string } {
+  const stem = /\.ya?ml$/i.test(said) ? readAgentFile(said).name : said;
+  const all = existsSync(folderOfAgents()) ? readdirSync(folderOfAgents()) : [];
+  const known = all.filter((one) => existsSync(lastFileOf(folderOfAgent(one))));
+  const name = [stem, `${stem}-0`].find((one) => known.includes(one));
+  if (name !== undefined) return { name, folder: folderOfAgent(name) };
+  throw new AmpError(
+    'AMP-1502',
+    `No agent "${stem}" with a model has run here. There are: ${known.slice(0, 20).join(', ') || 'none'}.`,
+  );
+}

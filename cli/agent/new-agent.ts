@@ -1,0 +1,118 @@
+/** `ampmesh agent new`: three questions, and a file for each agent. */
+import { existsSync, writeFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { stringify } from 'yaml';
+import { listServedModels } from '../../agents/providers/open-model.ts';
+import { agentNameForm } from '../../agents/yaml/agent-fields.ts';
+import { readAgentFile, readModelKey } from '../../agents/yaml/read-agent-file.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { command, note, print } from '../screen.ts';
+
+export interface NewAgentFlags {
+  readonly can: readonly string[];
+  readonly url?: string;
+  readonly model?: string;
+  readonly key?: string;
+}
+
+/** `instead` names what answers the question on the command line. */
+type Ask = (question: string, instead: string, usual?: string) => Promise<string>;
+
+const more = `# instructions: Short sentences. Say when something is unclear.
+# memory: true
+# budget: { tokens: 200000 }        # a day
+# tools:
+#   - mcp: npx -y @modelcontextprotocol/server-filesystem ./docs      # a folder that exists
+#     only: [list_directory, read_text_file, write_file]              # each tool costs tokens in each call
+`;
+
+export async function writeNewAgents(given: readonly string[], flags: NewAgentFlags): Promise<void> {
+  const input = createInterface({ input: process.stdin });
+  const answers = input[Symbol.asyncIterator]();
+  const ask: Ask = async (question, instead, usual) => {
+    note(usual === undefined ? question : `${question} [${usual}]`);
+    const { value = '', done } = await answers.next();
+    const answer = value.trim() || usual;
+    if (answer === undefined && done === true)
+      throw new AmpError('AMP-1502', `No answer came. Give ${instead}.`);
+    return answer ?? ask(question, instead);
+  };
+  try {
+    const said =
+      given.length > 0
+        ? given
+        : (await ask('What is the agent called? Several: writer, critic', 'its name')).split(',');
+    const names = [...new Set(said.map((name) => name.trim().replace(/\.ya?ml$/i, '')))];
+    names.forEach(checkName);
+    if (flags.can.length > names.length) throw new AmpError('AMP-1502', 'Give one --can for each name.');
+    const cans = [...flags.can];
+    for (const name of names.slice(cans.length))
+      cans.push(await ask(`What can ${name} do? One sentence; it is found by this.`, '--can'));
+    const model = { ...(await chooseModel(flags, ask)), key: flags.key };
+    const files = names.map((name, at) => ({
+      path: `${name}.yaml`,
+      text: stringify({ name, can: cans[at], model }) + more,
+    }));
+    for (const { path, text } of files) readAgentFile(path, text);
+    for (const { path, text } of files) writeFileSync(path, text, { flag: 'wx' });
+    const paths = files.map(({ path }) => path);
+    print(
+      `Wrote ${paths.join(', ')}, with ${model.name} at ${model.url}. Next:`,
+      command('ampmesh', 'agent', 'run', ...paths),
+    );
+  } finally {
+    input.close();
+  }
+}
+
+function checkName(name: string): void {
+  if (!agentNameForm.test(name))
+    throw new AmpError('AMP-1502', `"${name}" is no name: use at most 56 letters, digits, ".", "_" and "-".`);
+  if (existsSync(`${name}.yaml`))
+    throw new AmpError('AMP-1502', `${name}.yaml is there already: choose another name.`);
+}
+
+async function chooseModel(flags: NewAgentFlags, ask: Ask): Promise<{ url: string; name: string }> {
+  const named = flags.url === undefined ? listNamedServers(process.env) : [flags.url];
+  if (named.length === 0)
+    named.push(await ask('Where is the model server? Ollama is usually at http://127.0.0.1:11434', '--url'));
+  const urls = [...new Set(named.map(toBaseUrl))];
+  // A key goes to the one server that it is for, not to each that settings name.
+  const key = urls.length === 1 ? readModelKey(flags, '--key') : undefined;
+  const lists = await Promise.all(urls.map((url) => listServedModels(url, key)));
+  const found = urls.flatMap((url, at) =>
+    (lists[at]?.names ?? []).filter((name) => !/embed/i.test(name)).map((name) => ({ url, name })),
+  );
+  const byName = (name: string) =>
+    found.find((one) => one.name === name) ?? { url: found[0]?.url ?? urls[0]!, name };
+  if (flags.model !== undefined) return byName(flags.model);
+  if (found.length === 0)
+    throw new AmpError(
+      'AMP-1502',
+      `No models are listed at ${urls.join(', ')}. Start the server, or give --url, --key or --model.`,
+    );
+  if (found.length === 1) return found[0]!;
+  note(...found.map(({ url, name }, at) => `  ${at + 1}  ${name}${urls.length > 1 ? `  at ${url}` : ''}`));
+  for (;;) {
+    const answer = await ask('Which of these models?', '--model', '1');
+    const chosen = found[Number(answer) - 1] ?? found.find((one) => one.name === answer);
+    if (chosen !== undefined) return chosen;
+  }
+}
+
+/** No port is tried on a guess. */
+function listNamedServers({
+  AMPMESH_MODEL_URLS: own = '',
+  OLLAMA_HOST: ollama = '',
+  OPENAI_BASE_URL: openAi = '',
+}: NodeJS.ProcessEnv): string[] {
+  // Ollama's variable may be a bare host, and names where it listens.
+  const ollamaUrl = ollama.replace(/^[\w.-]+$/, '$&:11434').replace(/\b0\.0\.0\.0\b/, '127.0.0.1');
+  return (own === '' ? [ollamaUrl, openAi] : own.split(',')).filter((one) => one.trim() !== '');
+}
+
+function toBaseUrl(said: string): string {
+  const url = URL.parse(said.includes('://') ? said : `http://${said.trim()}`);
+  if (url === null) throw new AmpError('AMP-1502', `"${said}" is no address such as http://127.0.0.1:11434.`);
+  return `${url.origin}${url.pathname.replace(/(\/chat\/completions)?\/*$/, '') || '/v1'}`;
+}

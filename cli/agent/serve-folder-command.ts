@@ -1,0 +1,23 @@
+/** The flags of `ampmesh agent serve`. */
+import type { Command } from 'commander';
+import { findNodes, type NodeChoice } from '../find-nodes.ts';
+import { note } from '../screen.ts';
+
+export function addServeFolderCommand(agent: Command): void {
+  agent
+    .command('serve <folder>')
+    .summary("start and stop the folder's agents as they are needed")
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh agent serve ./agents      on each machine; see docs/autoscaling.md\n',
+    )
+    .option('--node <name|url>', "this machine's node (AMPMESH_NODE)")
+    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .action(async (folder: string, flags: NodeChoice) => {
+      const stop = new AbortController();
+      for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stop.abort());
+      const { runSupplier } = await import('../../agents/autoscaler/run-autoscaler.ts');
+      await runSupplier({ folder, nodes: findNodes(flags, 'agent'), signal: stop.signal, note });
+    });
+}

@@ -1,0 +1,66 @@
+/** `ampmesh agent audit|usage`: what an agent called, checked against its key. Both work while it runs. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type AuditLine, readAuditLog } from '../../agents/host/audit-log.ts';
+import { readAgentKey } from '../../client/connection/index.ts';
+import { createCheckingKeys } from '../commands/certificate.ts';
+import { json, note, print, table } from '../screen.ts';
+import { findKeptAgent } from './find-agent.ts';
+
+/** Rows of a table; `--json` has all. */
+const shownMax = 50;
+
+async function* readCalls(said: string): AsyncGenerator<AuditLine> {
+  const { folder } = findKeptAgent(said);
+  if (!existsSync(join(folder, 'key'))) return;
+  const { did } = await readAgentKey(readFileSync(join(folder, 'key'), 'utf8'));
+  yield* readAuditLog(folder, did, createCheckingKeys());
+}
+
+export async function showAudit(said: string, flags: { readonly json?: boolean }): Promise<void> {
+  const rows: string[][] = [];
+  let count = 0;
+  for await (const call of readCalls(said)) {
+    count += 1;
+    if (flags.json === true) print(json(call));
+    const size = call.kind === 'model' ? `${call.tokens} tokens` : `${call.resultBytes} bytes`;
+    const outcome =
+      call.approval === undefined || call.outcome === 'denied' ? call.outcome : `${call.outcome}, approved`;
+    rows.push([
+      new Date(call.at).toLocaleString('sv'),
+      `${call.kind} ${call.name}`,
+      outcome,
+      `${call.tookMs} ms`,
+      size,
+      call.digest?.slice(0, 8) ?? '',
+    ]);
+    if (rows.length > shownMax) rows.shift();
+  }
+  if (flags.json === true) return;
+  print(table(['time', 'call', 'outcome', 'took', 'size', 'arguments'], rows));
+  note(`${count} calls, each signed and in its place.${count > shownMax ? ' --json shows all.' : ''}`);
+}
+
+export async function showUsage(
+  said: string,
+  flags: { readonly by: 'name' | 'work' | 'asker' | 'day'; readonly json?: boolean },
+): Promise<void> {
+  const sums = new Map<string, Record<'calls' | 'errors' | 'tokens' | 'cost' | 'tookMs', number>>();
+  const titles = new Map<string, string>();
+  for await (const call of readCalls(said)) {
+    if (flags.by === 'work') titles.set(call.work, `…${call.work.slice(-6)} ${call.about}`);
+    const key = flags.by === 'day' ? new Date(call.at).toISOString().slice(0, 10) : call[flags.by];
+    const sum = sums.get(key) ?? { calls: 0, errors: 0, tokens: 0, cost: 0, tookMs: 0 };
+    sums.set(key, sum);
+    sum.calls += 1;
+    sum.errors += Number(call.outcome !== 'done');
+    sum.tokens += call.tokens ?? 0;
+    sum.cost += call.cost;
+    sum.tookMs += call.tookMs;
+  }
+  if (flags.json === true) return print(json([...sums].map(([key, sum]) => ({ [flags.by]: key, ...sum }))));
+  const rows = [...sums].map(([key, { calls, errors, tokens, cost, tookMs }]) =>
+    [titles.get(key) ?? key, calls, errors, tokens, cost.toFixed(6), Math.round(tookMs / calls)].map(String),
+  );
+  print(table([flags.by, 'calls', 'errors', 'tokens', 'cost', 'mean ms'], rows));
+}

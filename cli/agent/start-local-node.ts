@@ -1,0 +1,79 @@
+/** `ampmesh node` as a process, for agents and assistants that are started where no node runs. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { folderOfAgents } from '../../agents/host/agent-home.ts';
+import { commandFlags } from '../../bench/spawn-node.ts';
+import { listLocalNodes } from '../../node/local/local-nodes.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { note } from '../screen.ts';
+
+interface LocalNodeInit {
+  readonly logFile: string;
+  /** It stays when this program ends. */
+  readonly isLasting: boolean;
+  readonly signal?: AbortSignal;
+}
+
+/** Judgement: a busy machine. */
+const startMs = 60_000;
+
+/** For agents; the answer stops it. After a `kill -9` of the agents it runs on, and their next start finds it. */
+export async function startOwnNode(signal: AbortSignal): Promise<() => Promise<void>> {
+  const data = join(dirname(folderOfAgents()), 'agents-node');
+  const flags = ['--name', 'agents', '--data', data, '--port', '0'];
+  const { node, isOwn, stop } = await startLocalNode(flags, {
+    logFile: join(data, 'log'),
+    isLasting: false,
+    signal,
+  });
+  if (isOwn)
+    note(
+      `No node ran here, so one runs at ${node.httpUrl} until these agents stop. Ask them: ampmesh ask "…"`,
+    );
+  return stop;
+}
+
+/** For an assistant, whose messages it keeps while that is away. Answers with a sentence that says so. */
+export async function startLastingNode(): Promise<string> {
+  const home = dirname(folderOfAgents());
+  const { AMPMESH_CONFIG: config, AMPMESH_DATA: data } = process.env;
+  const flags = (config ?? data) === undefined ? ['--data', join(home, 'node')] : [];
+  const { node } = await startLocalNode(flags, { logFile: join(home, 'node.log'), isLasting: true });
+  return `No node ran here, so one was started in mesh "${node.mesh}" at ${node.httpUrl}. It stays; "kill ${node.pid}" ends it.`;
+}
+
+/** Resolves once any node runs here. @throws AmpError AMP-1503 with the node's last words */
+async function startLocalNode(flags: readonly string[], init: LocalNodeInit) {
+  const { logFile, isLasting, signal } = init;
+  mkdirSync(dirname(logFile), { recursive: true, mode: 0o700 });
+  const log = openSync(logFile, isLasting ? 'a' : 'w', 0o600);
+  const command = fileURLToPath(new URL('../ampmesh.js', import.meta.url));
+  const child = spawn(process.execPath, [...commandFlags(), command, 'node', ...flags], {
+    detached: isLasting,
+    stdio: ['ignore', log, log],
+  });
+  closeSync(log);
+  if (isLasting) child.unref();
+  const exited = once(child, 'exit');
+  async function stop(): Promise<void> {
+    child.kill('SIGTERM');
+    await exited;
+  }
+  for (const untilMs = Date.now() + startMs; Date.now() < untilMs && !signal?.aborted; await sleep(50)) {
+    const [node] = listLocalNodes();
+    if (node !== undefined) return { node, isOwn: node.pid === child.pid, stop };
+    if (child.exitCode === null) continue;
+    const said = readFileSync(logFile, 'utf8').trim().split('\n').at(-1) ?? '';
+    if (said.includes('--port') && !flags.includes('--port'))
+      return startLocalNode([...flags, '--port', '0'], init);
+    // AMP-1302: another program was quicker with the same folder, and its node is up in a moment.
+    if (said.startsWith('ampmesh:') && !said.includes('AMP-1302'))
+      throw new AmpError('AMP-1503', `No node could be started (${said}).`);
+  }
+  if (!isLasting) await stop();
+  throw new AmpError('AMP-1503', `No node runs on this machine, and none could be started: see ${logFile}.`);
+}

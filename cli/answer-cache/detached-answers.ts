@@ -1,0 +1,87 @@
+/** The person's memory for detached jobs: it is asked when one starts, and gets the answer when that is fetched. */
+
+import {
+  type GivenClaim,
+  keepAnswer,
+  listMakers,
+  type Maker,
+  type RecalledResult,
+  recallAnswer,
+} from '../../client/answer-cache/index.ts';
+import { type Jobs, type StartJobInit, storeJobResult } from '../../client/detached/index.ts';
+import { type Agent, type AskInit, createAgentKey } from '../../client/index.ts';
+import { note } from '../screen.ts';
+import { describeRemembered, noteAsked, openOwnAnswers, type RecallChoice } from './cached-ask.ts';
+
+/** What was so when a job began. */
+interface Begun {
+  readonly asked: Pick<AskInit, 'query' | 'files' | 'review'>;
+  readonly at: number;
+  readonly restsOn: readonly GivenClaim[];
+  readonly before: readonly Maker[];
+}
+
+const bucket = 'begun-1';
+
+function onProblem(problem: unknown): undefined {
+  note(`The memory of answers failed: ${String(problem)}`);
+}
+
+function openOwnMemory() {
+  return {
+    ...openOwnAnswers(),
+    onProblem,
+    onNote: (line: string) => note(`The asker ${line}`),
+  };
+}
+
+/** A remembered answer becomes a job too, which ends at once: its id serves every command, on every machine. */
+export async function startRemembering(
+  agent: Agent,
+  jobs: Jobs,
+  order: StartJobInit,
+  recall: RecallChoice,
+): ReturnType<Jobs['start']> {
+  const own = openOwnMemory();
+  const { query, files = [], review = false } = order;
+  const asked = { query, files, review };
+  const { earlier, restsOn, given } = await recallAnswer(agent, {
+    ...asked,
+    ...own,
+    ...recall,
+  });
+  if (earlier !== undefined) note(...describeRemembered(earlier));
+  const begun: Begun = { asked, at: Date.now(), restsOn, before: await listMakers(agent) };
+  const started = await jobs.start({ ...order, ...given, ...(earlier && orderAgain(earlier, files)) });
+  try {
+    own.answers.save(bucket, started.id, JSON.stringify(begun));
+  } catch (problem) {
+    onProblem(problem);
+  }
+  return started;
+}
+
+function orderAgain(earlier: RecalledResult, files: AskInit['files'] = []) {
+  const again: RecalledResult = { ...earlier, remembered: { ...earlier.remembered!, job: earlier.id } };
+  const made = earlier.contributions.flatMap(({ attachments }) => attachments);
+  return { files: [...files, ...made], answer: storeJobResult(again) };
+}
+
+export async function fetchRemembering(agent: Agent, jobs: Jobs, id: string): Promise<RecalledResult> {
+  const result = await jobs.result(id);
+  const notRemembered = await keepFetched(agent, jobs, result).catch(onProblem);
+  return notRemembered === undefined ? result : { ...result, notRemembered };
+}
+
+/** Only the first time: an answer that was rated bad since does not come back by being fetched. */
+async function keepFetched(agent: Agent, jobs: Jobs, result: RecalledResult): Promise<string | undefined> {
+  const own = openOwnMemory();
+  const text = own.answers.load(bucket, result.id);
+  if (text === undefined) return undefined;
+  const { asked, ...begun }: Begun = JSON.parse(text);
+  own.answers.save(bucket, result.id, null);
+  const key = (await jobs.askerKey(result.id)) ?? (await createAgentKey());
+  await noteAsked(agent, key, { ...asked, onProblem }, result);
+  if (result.remembered !== undefined) return undefined;
+  return keepAnswer(agent, { ...asked, ...own }, { ...begun, result });
+}

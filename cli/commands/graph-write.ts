@@ -1,0 +1,127 @@
+/** `ampmesh graph claim|support|dispute|retract|settle|news`: a person writes into a memory, under their own key. */
+import type { Command } from 'commander';
+import {
+  type Agent,
+  type Known,
+  type Opinion,
+  openAwareness,
+  openMemory,
+  runBeliefRounds,
+} from '../../client/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { asAgent, findNamed } from '../as-agent.ts';
+import { exitCodes } from '../exit.ts';
+import { openPersonKey } from '../person-key.ts';
+import { json, note, print } from '../screen.ts';
+import { addMemoryFlags, type MemoryFlags, shortEntity } from './memory-access.ts';
+
+interface Flags extends MemoryFlags {
+  readonly evidence?: readonly string[];
+  readonly among?: readonly string[];
+}
+
+export function addGraphWriting(graph: Command): void {
+  const add = (
+    usage: string,
+    summary: string,
+    act: (agent: Agent, flags: Flags, said: string) => Promise<void>,
+  ): Command => {
+    const command = addMemoryFlags(graph.command(usage).summary(summary));
+    return command.action(async () =>
+      asAgent(command.opts(), await openPersonKey(), (agent) =>
+        act(agent, command.opts(), command.args[0] ?? ''),
+      ),
+    );
+  };
+  add(
+    'claim <text>',
+    'say what is so; teams are told of it when it bears on their question',
+    async (agent, flags, text) => {
+      if (text.trim() === '')
+        throw new AmpError('AMP-1502', 'Say what is so: ampmesh graph claim "The shop opens at 9"');
+      await showStanding(agent, flags, await openMemory(agent, flags.space).claim({ type: 'fact', text }));
+    },
+  );
+  for (const stance of ['support', 'dispute'] as const)
+    add(`${stance} <entity>`, `${stance} a claim`, async (agent, flags, said) => {
+      const { id } = await findEntity(agent, flags, said);
+      await openMemory(agent, flags.space).attest(id, { stance, evidence: flags.evidence ?? [] });
+      await showStanding(agent, flags, id);
+    }).option('--evidence <source...>', 'what you go by');
+  add(
+    'retract <entity>',
+    'take a claim of yours back; answers that rest on it are worked out anew',
+    async (agent, flags, said) => {
+      const { id } = await findEntity(agent, flags, said);
+      await openMemory(agent, flags.space).retract(id);
+      await showStanding(agent, flags, id);
+    },
+  );
+  add('settle <entity>', 'agents say how likely a claim is, hear each other and revise', settle).option(
+    '--among <name...>',
+    'these agents; without it, up to five whose trade it is',
+  );
+  add('news', 'what others said to your claims', async (agent, flags) => {
+    const lines = await openAwareness(agent, flags.space).news();
+    if (flags.json === true) print(json(lines));
+    else print(...(lines.length === 0 ? ['none'] : lines));
+  });
+}
+
+/** By its id, whole or as tables shorten it. */
+async function findEntity(agent: Agent, { space }: Flags, said: string): Promise<Known> {
+  const filter = said.startsWith('did:') ? { space, ids: [said] } : { space };
+  const { items } = await agent.askNode({ type: 'query', what: 'graph', filter, limit: 1_000 });
+  const found = (items as Known[]).find(({ id }) => id === said || shortEntity(id) === said);
+  if (found !== undefined) return found;
+  throw new AmpError(
+    'AMP-1706',
+    `The space ${space} shows no ${said}. \`ampmesh graph query --json\` has the whole ids.`,
+  );
+}
+
+async function showStanding(agent: Agent, flags: Flags, id: string): Promise<void> {
+  const entity = await findEntity(agent, flags, id);
+  if (flags.json === true) return print(json(entity));
+  print(id);
+  note(
+    `Status: ${entity.status}.${entity.lacks === undefined ? '' : ` To be a fact it needs ${entity.lacks}.`}`,
+    ...(entity.lacks?.includes('another node')
+      ? ['In a mesh of one node, start it with --independence model.']
+      : []),
+  );
+}
+
+async function settle(agent: Agent, flags: Flags, said: string): Promise<void> {
+  const { id, body } = await findEntity(agent, flags, said);
+  const among =
+    flags.among === undefined
+      ? (await agent.discover(body.text.slice(0, 1_000), { limit: 5 })).flatMap(({ hits }) =>
+          hits.map((hit) => hit.agent),
+        )
+      : (await findNamed(agent, flags.among)).flat();
+  const names = new Map((await agent.listAgents(among)).map(({ did, name }) => [did, name]));
+  const nameOf = (did: Opinion['agent']) => names.get(did) ?? did;
+  const describe = ({ agent: by, probability, movedBy, why }: Opinion) =>
+    `  ${nameOf(by)}: ${probability.toFixed(2)}${movedBy.length === 0 ? '' : `, moved by ${movedBy.map(nameOf).join(', ')}`}. ${why}`;
+  note(`Asking ${[...names.values()].join(', ') || 'nobody'}; each has a minute a round.`);
+  const result = await runBeliefRounds(agent, {
+    claim: body.text,
+    among,
+    onRound: (opinions, round) => note(`round ${round}`, ...opinions.map(describe)),
+  });
+  const { probability, spread, isSettled, rounds, failed } = result;
+  for (const one of failed) note(`${nameOf(one.agent)} dropped out: ${one.reason}`);
+  const text = `${isSettled ? 'At rest' : 'Still moving'} after ${rounds.length} rounds: probability ${probability.toFixed(2)}, opinions ${spread.toFixed(2)} apart.`;
+  print(flags.json === true ? json({ entity: id, ...result }) : text);
+  const memory = openMemory(agent, flags.space);
+  const trail = rounds.map((round) =>
+    round.map((one) => [nameOf(one.agent), one.probability, ...one.movedBy.map(nameOf)]),
+  );
+  await memory.relate(
+    'about',
+    await memory.claim({ type: 'message', text, value: trail, tags: ['belief-rounds'] }),
+    id,
+  );
+  if (!isSettled) process.exitCode = exitCodes.failure;
+}

@@ -1,0 +1,341 @@
+/** `ampmesh status|peers|agents|events|discover|mail`: look at a running node. Each has a `--json` twin. */
+
+import type { Command } from 'commander';
+import { AmpError, connectAgent, createAgentKey, printableLine } from '../../client/index.ts';
+import type { Problem } from '../../node/adapters/peers/index.ts';
+import type { CommandSpeaker, NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
+import type { MeshEvent } from '../../node/runtime/core/index.ts';
+import type { OutcomeEvidence } from '../../node/runtime/reputation/index.ts';
+import { needsFlag, parseNeeds } from '../ask/needs.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { findNodes } from '../find-nodes.ts';
+import { followEvents } from '../follow-events.ts';
+import { readFullTexts } from '../full-texts.ts';
+import { addNodeFlags } from '../node-flags.ts';
+import { json, note, print, table } from '../screen.ts';
+import { createTimeline } from '../timeline.ts';
+
+const mailPageLength = 200;
+
+function addLook(program: Command, name: string, summary: string, example: string): Command {
+  return addNodeFlags(
+    program.command(name).summary(summary).addHelpText('before', `Examples:\n${example}\n`),
+  );
+}
+
+export function addLookCommands(program: Command): void {
+  addLook(
+    program,
+    'status',
+    'what a node is doing',
+    '  ampmesh status\n  ampmesh status --json | jq .mail',
+  ).action(async (flags: NodeChoice) => {
+    const status = await readView<{ problems?: Problem[] }>(firstNode(flags), '/status');
+    if (flags.json === true) return print(json(status));
+    const { problems = [], ...facts } = status;
+    for (const [key, value] of Object.entries(facts))
+      print(`${key.padEnd(18)} ${typeof value === 'object' ? json(value) : String(value)}`);
+    for (const { level, what, todo } of problems) print(`${level.padEnd(18)} ${what} ${todo}`);
+  });
+  addLook(
+    program,
+    'peers',
+    'nodes that a node is connected to',
+    '  ampmesh peers\n  ampmesh peers --node n1 --json',
+  ).action(async (flags: NodeChoice) => {
+    const peers = await readView<{ node: string; address: string; direction: string }[]>(
+      firstNode(flags),
+      '/peers',
+    );
+    if (flags.json === true) return print(json(peers));
+    printTable(
+      ['node', 'address', 'direction'],
+      peers.map((one) => [shortDid(one.node), one.address, one.direction]),
+    );
+  });
+  addLook(
+    program,
+    'agents',
+    'agents known in the mesh',
+    '  ampmesh agents\n  ampmesh agents --json | jq ".[].name"',
+  ).action(async (flags: NodeChoice) => {
+    const agents = await readView<
+      { name: string; did: string; node: string; isOnline: boolean; capabilities: string[] }[]
+    >(firstNode(flags), '/agents');
+    if (flags.json === true) return print(json(agents));
+    printTable(
+      ['name', 'agent', 'node', 'online', 'can'],
+      agents.map((one) => [
+        one.name ?? '',
+        shortDid(one.did),
+        shortDid(one.node),
+        one.isOnline ? 'yes' : 'no',
+        printableLine(one.capabilities[0] ?? '', 60),
+      ]),
+    );
+  });
+  addLook(
+    program,
+    'mail',
+    'messages on their way, and dead letters',
+    '  ampmesh mail\n  ampmesh mail --resend <id>',
+  )
+    .option('--resend <id>', 'try a dead letter again')
+    .option('--page <number>', `which ${mailPageLength} to show; JSON has all unless a page is named`)
+    .action(async (flags: NodeChoice & { readonly resend?: string; readonly page?: string }) => {
+      const node = firstNode(flags);
+      if (flags.resend !== undefined)
+        return print(json(await readView(node, `/mail/${flags.resend}/resend`, { method: 'POST' })));
+      const mail = await readView<
+        { id: string; state: string; reason?: string; receiver: string; bytes: number }[]
+      >(node, '/mail');
+      const [page, pageCount] = [
+        Number(flags.page ?? 1),
+        Math.max(1, Math.ceil(mail.length / mailPageLength)),
+      ];
+      if (!Number.isInteger(page) || page < 1 || page > pageCount)
+        throw new AmpError('AMP-1502', `--page must be from 1 to ${pageCount}, not "${flags.page}".`);
+      const shown = mail.slice((page - 1) * mailPageLength, page * mailPageLength);
+      if (flags.json === true) return print(json(flags.page === undefined ? mail : shown));
+      printTable(
+        ['message', 'state', 'reason', 'to', 'bytes'],
+        shown.map((one) => [one.id, one.state, one.reason ?? '', shortDid(one.receiver), String(one.bytes)]),
+      );
+      if (pageCount > 1)
+        note(`Page ${page} of ${pageCount}, ${mail.length} messages in all; others with --page.`);
+      const dropped = (await readView<{ ignored: Record<string, number> }>(node, '/status')).ignored[
+        'delivery dead-dropped'
+      ];
+      if (dropped !== undefined)
+        note(
+          `${dropped} older dead letters gave way since the node started; the setting keepDeadLetters keeps more.`,
+        );
+    });
+  addLook(
+    program,
+    'events',
+    'what happened, as a timeline',
+    '  ampmesh events\n  ampmesh events -f\n  ampmesh events --job <id> --shares',
+  )
+    .option('-f, --follow', 'go on with what happens now')
+    .option('--job <id>', 'only one job: its message id, or its space')
+    .option('--full', 'all that was said, not only its beginning')
+    .option('--shares', "who said how much of it: each agent's share of messages")
+    .action(showEvents);
+  addLook(
+    program,
+    'discover <text>',
+    'find agents by meaning',
+    '  ampmesh discover "book travel to NYC"\n  ampmesh discover "tune a slow query" --explain',
+  )
+    .option('--explain', 'show each factor of the rank')
+    .option('--limit <count>', 'how many', '10')
+    .option('--via <index>', 'gossip or dht; the node decides when nothing is said')
+    .option(...needsFlag)
+    .action(discover);
+}
+
+function firstNode(flags: NodeChoice, speaker: CommandSpeaker = 'operator'): NodeAccess {
+  return findNodes(flags, speaker)[0]!;
+}
+
+interface EventsFlags extends NodeChoice {
+  readonly follow?: boolean;
+  readonly job?: string;
+  readonly full?: boolean;
+  readonly shares?: boolean;
+}
+
+async function showEvents(flags: EventsFlags): Promise<void> {
+  const nodes = flags.node === undefined ? findNodes(flags, 'operator') : [firstNode(flags)];
+  const all = (
+    await Promise.all(nodes.map((node) => readView<MeshEvent[]>(node, '/events?since=-1&limit=20000')))
+  ).flat();
+  const ordered = all.sort((a, b) => a.atMs - b.atMs || a.seq - b.seq);
+  const isAboutJob = flags.job === undefined ? undefined : aboutJob(ordered, flags.job);
+  if (flags.shares === true) return showShares(ordered, isAboutJob ?? (() => true), flags.json === true);
+  const texts = new Map<string, string>();
+  const timeline = createTimeline({
+    textOf: (message) => texts.get(message),
+    startAtMs: ordered[0]?.atMs ?? Date.now(),
+    write: print,
+    isColoured: process.stdout.isTTY === true && process.env.NO_COLOR === undefined,
+    columns: process.stdout.columns,
+    ...(isAboutJob === undefined ? {} : { isAboutJob }),
+  });
+  const show = (event: MeshEvent): void => {
+    const text = texts.get(String(event.message));
+    if (flags.json !== true) timeline.showEvent(event);
+    else if (isAboutJob?.(event) !== false) print(json(text === undefined ? event : { ...event, text }));
+  };
+  const fetchTexts = async (events: readonly MeshEvent[]): Promise<void> => {
+    const said = events.filter((event) => event.kind === 'space-entry' && isAboutJob?.(event) !== false);
+    if (flags.full !== true || said.length === 0) return;
+    const found = await readFullTexts(
+      nodes,
+      said.map((event) => String(event.message)),
+    );
+    for (const [id, text] of found) texts.set(id, text);
+  };
+  await fetchTexts(ordered);
+  for (const event of ordered) show(event);
+  texts.clear();
+  if (flags.follow !== true) return;
+  const stop = new AbortController();
+  process.once('SIGINT', () => stop.abort());
+  /** Texts take a moment: what comes meanwhile waits its turn. */
+  let shown = Promise.resolve();
+  await Promise.all(
+    nodes.map((node) =>
+      followEvents(node, {
+        since: Math.max(-1, ...all.filter((event) => event.node === node.name).map((event) => event.seq)),
+        signal: stop.signal,
+        onEvent(event) {
+          if (flags.full !== true) return show(event);
+          shown = shown.then(() => fetchTexts([event])).then(() => show(event));
+        },
+      }),
+    ),
+  );
+  if (!stop.signal.aborted) note('No more events: the node has stopped, or the token has ended.');
+}
+
+/** Whether anybody sits in the middle: messages and awards by agent, several nodes' copies of one counted once. */
+function showShares(
+  events: readonly MeshEvent[],
+  isAboutJob: (event: MeshEvent) => boolean,
+  isJson: boolean,
+): void {
+  const said = new Map<string, MeshEvent>();
+  for (const event of events) {
+    if (event.kind === 'space-entry' && isAboutJob(event)) said.set(String(event.message), event);
+  }
+  const byAgent = new Map<string, { messages: number; awards: number }>();
+  for (const event of said.values()) {
+    const name = String(event.name ?? String(event.from).slice(-8));
+    const known = byAgent.get(name) ?? { messages: 0, awards: 0 };
+    byAgent.set(name, {
+      messages: known.messages + 1,
+      awards: known.awards + (event.type === 'award' ? 1 : 0),
+    });
+  }
+  const rows = [...byAgent]
+    .map(([name, counts]) => ({
+      name,
+      ...counts,
+      share: Math.round((counts.messages / said.size) * 1_000) / 1_000,
+    }))
+    .sort((a, b) => b.messages - a.messages || (a.name < b.name ? -1 : 1));
+  if (isJson) return print(json(rows));
+  printTable(
+    ['agent', 'messages', 'share', 'awards'],
+    rows.map((row) => [
+      row.name,
+      String(row.messages),
+      `${(row.share * 100).toFixed(1)} %`,
+      String(row.awards),
+    ]),
+  );
+}
+
+/** A job is its thread and its space: the space is learned from the events. */
+function aboutJob(events: readonly MeshEvent[], job: string): (event: MeshEvent) => boolean {
+  const spaces = new Set(
+    events.filter((event) => event.thread === job && event.space !== undefined).map((event) => event.space),
+  );
+  return (event) =>
+    event.message === job ||
+    event.thread === job ||
+    event.space === job ||
+    (event.space !== undefined && spaces.has(event.space));
+}
+
+async function discover(
+  text: string,
+  flags: NodeChoice & {
+    readonly explain?: boolean;
+    readonly limit: string;
+    readonly via?: string;
+    readonly needs?: string;
+  },
+): Promise<void> {
+  const node = firstNode(flags, 'agent');
+  const agent = await connectAgent({
+    nodes: [{ url: node.agentUrl, token: node.token }],
+    name: 'discover',
+    key: await createAgentKey(),
+  });
+  try {
+    const wanted = { limit: Number(flags.limit), ...(flags.via === undefined ? {} : { via: flags.via }) };
+    const found = await agent.query('discover', text, { ...wanted, filter: parseNeeds(flags.needs) });
+    if (flags.json === true) return print(json({ skills: found.items, ...found.explain }));
+    const { evidence = [] } = (found.explain ?? {}) as { evidence?: readonly OutcomeEvidence[] };
+    for (const part of found.items as {
+      skill: string;
+      hits: DiscoverHit[];
+    }[]) {
+      const factors = ['similarity', 'availability', 'reputation', 'confidence', 'affinity'];
+      const columns = flags.explain === true ? factors : ['similarity'];
+      const claimed = flags.explain === true ? ['said → means', 'outcomes', 'Brier said → means'] : [];
+      const agents = part.hits.map((hit) => hit.agent);
+      const { items } =
+        agents.length === 0 ? { items: [] } : await agent.query('agents', undefined, { agents });
+      const names = new Map((items as { did: string; name?: string }[]).map(({ did, name }) => [did, name]));
+      printTable(
+        ['score', ...columns, ...claimed, 'agent', 'can'],
+        part.hits.map((hit) => [
+          hit.score.toFixed(3),
+          ...columns.map((name) => (hit.factors[name] as number).toFixed(3)),
+          ...(flags.explain === true ? explainClaims(hit, evidence) : []),
+          `${names.get(hit.agent) ?? ''} ${shortDid(hit.agent)}`.trim(),
+          printableLine(hit.record.text, 60),
+        ]),
+      );
+      if (part.hits.length > 0 && part.hits.every((hit) => (hit.factors.similarity as number) < 0.2))
+        note('Nobody fits well: a similarity below 0.2 is often chance. Try other words.');
+    }
+    const { via, nodesAskedCount, isMaybeIncomplete, reasons } = found.explain as {
+      via: string;
+      nodesAskedCount: number;
+      isMaybeIncomplete: boolean;
+      reasons: string[];
+    };
+    note(
+      `Found by ${via}, ${nodesAskedCount} node${nodesAskedCount === 1 ? '' : 's'} asked${isMaybeIncomplete ? `; may be incomplete: ${reasons.join(', ')}` : ''}.`,
+    );
+  } finally {
+    agent.close();
+  }
+}
+
+interface DiscoverHit {
+  readonly agent: string;
+  readonly capability: string;
+  readonly score: number;
+  readonly factors: Readonly<Record<string, unknown>> & {
+    readonly because: { readonly confidenceRaw?: number; readonly confidenceCalibrated?: number };
+  };
+  readonly record: { readonly text: string };
+}
+
+/** How sure the agent said it is and what that was worth, how many outcomes speak, and the error before and after. */
+function explainClaims(hit: DiscoverHit, evidence: readonly OutcomeEvidence[]): readonly string[] {
+  const { confidenceRaw, confidenceCalibrated } = hit.factors.because;
+  const known = evidence.find((one) => one.agent === hit.agent && one.capability === hit.capability);
+  const pair = (a: number | undefined, b: number | undefined) =>
+    a === undefined || b === undefined ? '' : `${a.toFixed(2)} → ${b.toFixed(2)}`;
+  return [
+    pair(confidenceRaw, confidenceCalibrated),
+    (known?.outcomeWeight ?? 0).toFixed(1),
+    pair(known?.brierRaw, known?.brierCalibrated),
+  ];
+}
+
+function printTable(head: readonly string[], rows: readonly (readonly string[])[]): void {
+  print(rows.length === 0 ? 'none' : table(head, rows));
+}
+
+function shortDid(did: string): string {
+  return `…${did.slice(-8)}`;
+}

@@ -1,0 +1,127 @@
+/** `ampmesh link|backup|restore|compact|forget`: looking after a node. */
+import { cpSync, existsSync, fchmodSync, fstatSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import type { Command } from 'commander';
+import { type LocalNode, listLocalNodes } from '../../node/local/local-nodes.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { readBackupList, restoreBackup, savedConfigFile, writeBackup } from '../backup-folder.ts';
+import { findNodes } from '../find-nodes.ts';
+import { callAsOperator, type OperatorFlags, showMinute, withOperatorFlags } from '../operator-calls.ts';
+import { command, file, json, note, print } from '../screen.ts';
+import { showSize } from './doctor.ts';
+
+export function addUpkeepCommands(program: Command): void {
+  const add = (name: string, summary: string, examples: string) =>
+    program.command(name).summary(summary).addHelpText('before', `Examples:\n${examples}\n`);
+  add(
+    'link',
+    'print the link by which other machines join through this one',
+    '  ampmesh link > lab.link\n  ampmesh node --join lab.link      on the other machine',
+  )
+    .option('--node <name|url>', 'a node of this machine (AMPMESH_NODE)')
+    .action(printLink);
+  withOperatorFlags(
+    add('backup <folder>', 'copy a running node into a new folder', '  ampmesh backup /backups/monday'),
+  ).action(backUp);
+  add(
+    'restore <folder>',
+    'make a data folder of a backup',
+    '  ampmesh restore /backups/monday\n  ampmesh restore /backups/monday --data ./node',
+  )
+    .option('--data <folder>', 'an empty or new folder; without it, where the data was')
+    .option('--json', 'one line of JSON')
+    .action(restore);
+  withOperatorFlags(
+    add(
+      'compact',
+      'give unused disk back; the node pauses meanwhile',
+      '  ampmesh compact\n  ampmesh compact --history',
+    ),
+  )
+    .option('--history', 'also delete the history of shared memory that its authors have replaced')
+    .action(compact);
+  withOperatorFlags(
+    add(
+      'forget <agent>',
+      'remove an absent agent from its node, and free its name',
+      '  ampmesh forget python-counter',
+    ),
+  ).action(async (agent: string, flags: OperatorFlags) => {
+    const done = await callAsOperator(flags, 'POST /upkeep', { chore: 'forget', agent });
+    print(
+      flags.json === true
+        ? json(done)
+        : `"${agent}" is forgotten: nobody finds it, and its name is free. Lists show it as away for up to a day.`,
+    );
+  });
+}
+
+/** These commands read a node's own files. */
+function findOwnNode(flags: OperatorFlags): LocalNode & { readonly link: string } {
+  const { httpUrl } = findNodes(flags, 'operator')[0]!;
+  const node = listLocalNodes().find((one) => one.httpUrl === httpUrl);
+  if (node?.link === undefined)
+    throw new AmpError(
+      'AMP-1502',
+      `Run this on the machine of ${httpUrl}, as the user who runs that node, after restarting it with this release.`,
+    );
+  return { ...node, link: node.link };
+}
+
+function printLink(flags: OperatorFlags): void {
+  if (fstatSync(1).isFile()) fchmodSync(1, 0o600);
+  print(file(findOwnNode(flags).link, 'json'));
+  note('Whoever has the link can join: pass it on like a password.');
+}
+
+async function backUp(given: string, flags: OperatorFlags): Promise<void> {
+  const { name, httpUrl, tokenFile, config } = findOwnNode(flags);
+  const folder = resolve(given);
+  const snapshot = async () =>
+    (
+      await callAsOperator<{ file: string }>({ ...flags, node: httpUrl }, 'POST /upkeep', {
+        chore: 'snapshot',
+      })
+    ).file;
+  const { files, atMs } = await writeBackup(folder, { name, data: dirname(tokenFile), config, snapshot });
+  const fileCount = Object.keys(files).length;
+  if (flags.json === true) return print(json({ folder, name, atMs, fileCount }));
+  print(
+    `Wrote ${fileCount} files to ${folder}. They hold the node's keys: keep them private. To bring it back:`,
+    command('ampmesh', 'restore', folder),
+  );
+}
+
+async function restore(
+  folder: string,
+  flags: { readonly data?: string; readonly json?: boolean },
+): Promise<void> {
+  const list = readBackupList(folder);
+  const data = resolve(flags.data ?? list.data);
+  await restoreBackup(folder, list, data);
+  // A lost file of settings returns to its place along with the data; one that is there stays.
+  if (list.config !== undefined && data === list.data && !existsSync(list.config))
+    cpSync(join(data, savedConfigFile), list.config);
+  if (flags.json === true) return print(json({ data, name: list.name, atMs: list.atMs }));
+  const config =
+    list.config === undefined
+      ? []
+      : ['--config', existsSync(list.config) ? list.config : join(data, savedConfigFile)];
+  print(
+    `Restored "${list.name}" as of ${showMinute(list.atMs)} to ${data}.`,
+    'It is the same node as the original: never run both. Start it so, adding any flags that it had:',
+    command('ampmesh', 'node', ...config, '--data', data),
+  );
+}
+
+async function compact(flags: OperatorFlags & { readonly history?: boolean }): Promise<void> {
+  type Done = Record<'bytesBefore' | 'bytesAfter' | 'fileCount' | 'agentCount' | 'frameCount', number>;
+  const done = await callAsOperator<Done>(flags, 'POST /upkeep', {
+    chore: 'compact',
+    history: flags.history,
+  });
+  if (flags.json === true) return print(json(done));
+  print(
+    `From ${showSize(done.bytesBefore)} to ${showSize(done.bytesAfter)}. Removed: ${done.fileCount} old files, ${done.agentCount} stale agents, ${done.frameCount} frames of history.`,
+  );
+}

@@ -1,0 +1,141 @@
+/** Chooses the nodes that a command uses, from its flags, the environment and the current folder. */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import {
+  accessOf,
+  type CommandSpeaker,
+  isAlive,
+  isOneMesh,
+  type LocalNode,
+  listLocalNodes,
+  type NodeAccess,
+  readTokenFile,
+} from '../node/local/local-nodes.ts';
+import { listStarting } from '../node/local/starting-nodes.ts';
+import { AmpError } from '../protocol/errors.ts';
+import { note } from './screen.ts';
+
+export interface NodeChoice {
+  /** `ws://…`, `http://…`, or the name of a node on this machine; several, separated by commas. */
+  readonly node?: string | undefined;
+  readonly token?: string | undefined;
+  /** Where the token is, unless it is given itself. */
+  readonly tokenFile?: string | undefined;
+  /** A program reads the output, and is not told which node was taken. */
+  readonly json?: boolean | undefined;
+}
+
+/**
+ * The nodes that a command may use, best first: those named by flag or `AMPMESH_NODE`, else those of this project.
+ * @throws AmpError AMP-1503 when there is none.
+ */
+export function findNodes(
+  choice: NodeChoice,
+  speaker: CommandSpeaker,
+  environment: NodeJS.ProcessEnv = process.env,
+): readonly NodeAccess[] {
+  const named = choice.node ?? environment.AMPMESH_NODE;
+  if (named?.includes('://') !== true) waitForStartingNode(named);
+  const running = listLocalNodes();
+  const token =
+    choice.token ??
+    readTokenFile(choice.tokenFile) ??
+    environment.AMPMESH_TOKEN ??
+    readTokenFile(environment.AMPMESH_TOKEN_FILE);
+  if (named === undefined) {
+    if (running.length === 0) throw new AmpError('AMP-1503', 'No node runs on this machine.');
+    const own = nodesOfProject(running, process.cwd());
+    if (choice.json !== true) note(`Node ${describe(own[0]!)}`);
+    const mayMove = speaker === 'agent' && token === undefined;
+    // Without their links, which are secrets.
+    const foundAmong = running
+      .filter(({ mesh }) => mesh === own[0]!.mesh)
+      .map(({ link: _, ...mark }) => mark);
+    return own.map((node) => ({ ...accessOf(node, speaker, token), ...(mayMove ? { foundAmong } : {}) }));
+  }
+  const all = named.split(',').map((one) => one.trim());
+  const up = all.filter((one) => one.includes('://') || running.some(({ name }) => name === one));
+  if (up.length > 0 && up.length < all.length)
+    note(
+      `Not running here: ${all.filter((one) => !up.includes(one)).join(', ')}. Going on with ${up.join(', ')}.`,
+    );
+  return (up.length > 0 ? up : all).map((one) => toAccess(one, running, speaker, token));
+}
+
+/**
+ * The mesh of the nearest folder, from `here` upward, in which a node was started. Outside all of them, the only mesh
+ * of this machine. @throws AmpError AMP-1503 rather than guess, or pass over a project whose node does not run.
+ */
+export function nodesOfProject(running: readonly LocalNode[], here: string): readonly LocalNode[] {
+  const fail = (what: string): never => {
+    throw new AmpError('AMP-1503', `${what} Choose one with --node: ${running.map(describe).join('; ')}.`);
+  };
+  const near = running.filter((node) => node.folder === here);
+  if (near.length > 0) {
+    const named = [...new Set([...near, ...running])].filter(({ mesh }) => mesh === near[0]!.mesh);
+    return isOneMesh(named) ? named : named.filter((node) => near.includes(node));
+  }
+  // A node of the first release does not say where it belongs.
+  if (existsSync(join(here, 'ampmesh.yaml')) && running.every((node) => node.folder !== undefined))
+    return fail(`The node of ${join(here, 'ampmesh.yaml')} does not run, only those of other projects.`);
+  if (dirname(here) !== here) return nodesOfProject(running, dirname(here));
+  return isOneMesh(running)
+    ? running
+    : fail('Nodes of several projects run, and none was started in this folder.');
+}
+
+/** While any node starts, it may be the one that is meant: unless one of that name, or of this folder, runs already. */
+function waitForStartingNode(named: string | undefined): void {
+  const names = named?.split(',').map((one) => one.trim());
+  const isMeant = (node: LocalNode) => names?.includes(node.name) ?? node.folder === process.cwd();
+  const isStarting = () => listStarting().some(isAlive);
+  const mustWait = () => isStarting() && !listLocalNodes().some(isMeant);
+  const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  // A node that the line before this command started may not have said so yet. Counted from this command's start.
+  const graceMs = existsSync('ampmesh.yaml') ? 4_000 : 1_500;
+  const isByName = names?.every((name) => originOf(name) === undefined) === true;
+  const isMissing = () => (isByName ? !listLocalNodes().some(isMeant) : listLocalNodes().length === 0);
+  while (process.uptime() * 1_000 < graceMs && isMissing() && !isStarting()) pause();
+  if (mustWait()) note('A node is starting; waiting for it.');
+  while (mustWait()) pause();
+}
+
+function describe({ name, mesh, httpUrl }: LocalNode): string {
+  return `"${name}" of mesh "${mesh}" at ${httpUrl}`;
+}
+
+function toAccess(
+  named: string,
+  running: readonly LocalNode[],
+  speaker: CommandSpeaker,
+  token: string | undefined,
+): NodeAccess {
+  const origin = originOf(named);
+  const [local, ...others] = running.filter(
+    (node) => node.name === named || (origin !== undefined && originOf(node.httpUrl) === origin),
+  );
+  if (others.length > 0)
+    note(
+      `${others.length + 1} nodes here are called "${named}": this is ${local!.httpUrl}. Choose another by its address: ${others.map((node) => node.httpUrl).join(', ')}.`,
+    );
+  if (local !== undefined) return accessOf(local, speaker, token);
+  const match = /^(?:ws|http)(s?):\/\/([^/]+)/.exec(named);
+  if (match === null)
+    throw new AmpError('AMP-1503', `"${named}" is neither a running node's name nor an address.`, {
+      node: named,
+    });
+  const [, secure, host] = match;
+  return {
+    agentUrl: `ws${secure}://${host}/amp/mesh`,
+    httpUrl: `http${secure}://${host}`,
+    name: host!,
+    token: token ?? '',
+  };
+}
+
+/** Protocol, host and port of an address: what path it names, and `ws` or `http`, makes no other node of it. */
+function originOf(address: string): string | undefined {
+  const url = URL.parse(address.replace(/^ws/, 'http'));
+  if (url === null || !url.protocol.startsWith('http')) return undefined;
+  return url.origin.replace('//localhost', '//127.0.0.1');
+}

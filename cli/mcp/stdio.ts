@@ -1,0 +1,130 @@
+/** `ampmesh mcp`: the assistant starts this process and talks to it on stdin and stdout. */
+import { existsSync, realpathSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { isAbsolute, join, relative, resolve, sep } from 'node:path';
+import type { McpServer } from '@modelcontextprotocol/server';
+import { serveStdio } from '@modelcontextprotocol/server/stdio';
+import { checkAttachments, upload } from '../../agents/files/attachments.ts';
+import { saveFile } from '../../agents/files/fetch-file.ts';
+import { keepKey } from '../../agents/host/agent-home.ts';
+import { fromStore, reasonOf } from '../../client/connection/index.ts';
+import { listLocalNodes } from '../../node/local/local-nodes.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { fenceText } from '../../protocol/fence.ts';
+import { type Assistant, openAssistant } from '../../server/mcp/assistant.ts';
+import { openAssistantHome } from '../../server/mcp/assistant-home.ts';
+import { describeWaiting, originOf } from '../../server/mcp/describe.ts';
+import { type AssistantDisk, createAssistantServer } from '../../server/mcp/server.ts';
+import { startLastingNode } from '../agent/start-local-node.ts';
+import { findNodes, type NodeChoice } from '../find-nodes.ts';
+import { note } from '../screen.ts';
+
+export interface McpFlags extends NodeChoice {
+  readonly name?: string;
+  readonly files?: string;
+}
+
+/** Of a message in a wake-up; `read_inbox` has the rest. */
+const previewChars = 500;
+/** Of a file that is fetched without being asked for. Judgement. */
+const savedBytesMax = 64 * 2 ** 20;
+
+/** Serve until stdin ends. The client is answered at once; tools wait for the node. */
+export async function serveAssistant(flags: McpFlags): Promise<void> {
+  const notices: string[] = [];
+  const tell = (line: string): void => {
+    note(line);
+    notices.push(line);
+  };
+  const home = await openAssistantHome(flags.name, process.cwd(), tell);
+  const assistant = openAssistant({
+    name: home.name,
+    key: await keepKey(home),
+    store: fromStore(home.store),
+    async findNodes(isAwaited) {
+      const isNamed = (flags.node ?? process.env.AMPMESH_NODE) !== undefined;
+      if (isAwaited && !isNamed && listLocalNodes().length === 0) tell(await startLastingNode());
+      return findNodes(flags, 'agent').map(({ agentUrl: url, token }) => ({ url, token }));
+    },
+    onProblem: (problem) => note(reasonOf(problem)),
+  });
+  if (process.stdin.isTTY)
+    note('This waits for an assistant on stdin. To add it to yours: ampmesh mcp install');
+  const disk = openDisk(flags.files, join(home.folder, 'files'));
+  let server: McpServer | undefined;
+  const wakeForUnread = wakeOnNews(assistant, () => server);
+  const served = serveStdio(({ era }) => {
+    const made = createAssistantServer({ assistant, disk, notices });
+    if (era === 'modern') server = made;
+    made.server.oninitialized = () => {
+      server = made;
+      wakeForUnread();
+    };
+    return made;
+  });
+  await new Promise((end) => {
+    process.stdin.once('close', end).once('end', end);
+    process.once('SIGTERM', end).once('SIGINT', end);
+  });
+  await served.close();
+  assistant.close();
+  home.store.close();
+  // A job that still runs must not hold the process: its client waits for it to end.
+  setTimeout(() => process.exit(), 200).unref();
+}
+
+/**
+ * Tell the client of each message and finished job. One without channels ignores it, and none confirms it, so nothing
+ * counts as read here. The answer tells of what waits already.
+ * @see https://code.claude.com/docs/en/channels-reference
+ */
+function wakeOnNews(assistant: Assistant, current: () => McpServer | undefined): () => void {
+  const { news, letters, jobs } = assistant;
+  function wake(content: string, meta: Readonly<Record<string, string>>): void {
+    current()
+      ?.server.notification({ method: 'notifications/claude/channel', params: { content, meta } })
+      .catch((error: unknown) => note(`The assistant could not be woken: ${reasonOf(error)}`));
+  }
+  news.on('letter', (letter) => {
+    // A flood costs the model a few turns, not one for each message.
+    if (letters.listUnread().length > 5) return;
+    const { id, from, name, text } = letter;
+    const preview = text.length > previewChars ? `${text.slice(0, previewChars).toWellFormed()}…` : text;
+    const fenced = fenceText({ text: preview, origin: originOf(letter), sender: { did: from, name } });
+    // The client wraps this in a tag, which the text must not close.
+    wake(`New in your inbox; call read_inbox.\n${fenced.replaceAll('<', '&lt;')}`, { id, from });
+  });
+  news.on('job', ({ id, state }) => {
+    // A call that waits for the job shows it first.
+    if (state !== 'running')
+      setImmediate(
+        () => jobs.find(id).isShown || wake(`Job ${id} has ended; call job with this id.`, { job: id }),
+      );
+  });
+  return () => {
+    for (const line of describeWaiting(assistant)) wake(line, {});
+  };
+}
+
+/** A message may talk a model into sending a file, so only the project's visible files can go. */
+function openDisk(chosen: string | undefined, received: string): AssistantDisk {
+  const root = resolve(chosen ?? '.');
+  const stepsTo = (path: string) => relative(realpathSync(root), realpathSync(path));
+  const isOutside = (steps: string) =>
+    isAbsolute(steps) || steps.split(sep).some((step) => step.startsWith('.'));
+  return {
+    async attach(agent, path) {
+      if (chosen === undefined && !isOutside(relative(root, homedir())))
+        throw new AmpError('AMP-2204', `The assistant started ampmesh in ${root}, which is no project.`);
+      const file = checkAttachments([resolve(root, path)])[0]!;
+      if (isOutside(stepsTo(file.path)))
+        throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}, and may hold secrets.`);
+      return upload(agent, file);
+    },
+    async save(agent, { sha256, name }, from) {
+      const path = join(received, `${sha256.slice(0, 12)}-${name.replaceAll(/[^\w.-]+/g, '_').slice(-100)}`);
+      if (existsSync(path)) return path;
+      return saveFile(agent, { sha256, from }, path, savedBytesMax).then(() => path, reasonOf);
+    },
+  };
+}

@@ -1,0 +1,179 @@
+/** The commands that begin with a file or a goal: run, check, plan, suggest, rules. */
+import { existsSync, writeFileSync } from 'node:fs';
+import { parse } from 'node:path';
+import { stringify } from 'yaml';
+import { checkAttachments, upload } from '../../agents/files/attachments.ts';
+import {
+  checkFlow,
+  checkRules,
+  followRules,
+  mustAdvice,
+  mustForm,
+  openFlows,
+  readMeshRules,
+  setMeshRules,
+  type WrittenRules,
+} from '../../client/workflow/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { asPerson, type PersonFlags } from '../jobs/as-person.ts';
+import { showMoment } from '../jobs/show-task.ts';
+import { openPersonKey } from '../person-key.ts';
+import { block, command, json, note, print, table } from '../screen.ts';
+import { deliverFlow, followFlow } from './follow-flow.ts';
+import { listPastRuns } from './past-runs.ts';
+import { listPlans, listStaff, planFlow } from './plan-flow.ts';
+import { readFlowFile, readSetFlags } from './read-flow-file.ts';
+import { describeFlowCost } from './show-flow.ts';
+import { suggestPattern } from './suggest-pattern.ts';
+
+export interface FlowFlags extends PersonFlags {
+  readonly set?: readonly string[];
+  readonly attach?: readonly string[];
+  readonly detach?: boolean;
+  readonly id?: string;
+  readonly out?: string;
+}
+
+export async function runFlowFile(path: string, flags: FlowFlags): Promise<void> {
+  const file = readFlowFile(path);
+  const set = readSetFlags(flags.set);
+  const flow = file.located((written) => checkFlow(written, { set }));
+  const attached = checkAttachments(flags.attach ?? []);
+  await asPerson(flags, async (agent, init) => {
+    const flows = openFlows(agent, init);
+    const rules = await followRules(agent)();
+    file.located((written) => checkFlow(written, { set, rules }));
+    for (const { lack } of await listStaff(agent, flow)) if (lack !== undefined) note(`So far, ${lack}`);
+    const files = await Promise.all(attached.map((one) => upload(agent, one)));
+    const id = await flows.start(
+      { name: parse(path).name.slice(0, 100), ...file.written },
+      { set, files, id: flags.id },
+    );
+    if (flow.on?.files !== undefined)
+      note('Files are watched only while `flow run` or `flow follow` runs in this folder.');
+    note(
+      `The run ${id} lives on the mesh, and goes on without this terminal:`,
+      ...['follow', 'cancel'].map((verb) => command('ampmesh', 'flow', verb, id)),
+    );
+    if (flags.detach === true) print(flags.json === true ? json({ id }) : id);
+    else await deliverFlow(agent, await followFlow(flows, id, init.owner?.did), flags);
+  });
+}
+
+export async function checkFlowFile(path: string, flags: FlowFlags): Promise<void> {
+  const file = readFlowFile(path);
+  const set = readSetFlags(flags.set);
+  const flow = file.located((written) => checkFlow(written, { set }));
+  let staff: Awaited<ReturnType<typeof listStaff>> = [];
+  try {
+    await asPerson(flags, async (agent) => {
+      const rules = await followRules(agent)();
+      staff = await listStaff(
+        agent,
+        file.located((written) => checkFlow(written, { set, rules })),
+      );
+    });
+  } catch (error) {
+    if (!(error instanceof AmpError && error.code === 'AMP-1503')) throw error;
+    note(`${error.what} Agents and the mesh's rules were not looked at.`);
+  }
+  const steps = flow.steps.map(({ name, kind, after }) => ({
+    name,
+    kind,
+    after,
+    agents: staff.flatMap(({ step, found }) => (step === name ? found : [])),
+  }));
+  const lacks = staff.flatMap(({ lack }) => lack ?? []);
+  if (flags.json === true) return print(json({ steps, lacks }));
+  for (const { name } of flow.steps.filter((step) => 'each' in step))
+    note(
+      `${name} gives its items out at once; an agent with a model works on \`budget.callsAtOnce\` of them at a time, by default 1.`,
+    );
+  const rows = steps.map(({ name, kind, after, agents }) => [
+    name,
+    kind,
+    after.join(', ') || (flow.loop ? 'a gap' : '(at once)'),
+    agents.join(', '),
+  ]);
+  print(
+    table(['step', 'kind', 'after', 'would go to'], rows),
+    `${path} has no mistakes.`,
+    ...lacks.map((lack) => `So far, ${lack}`),
+  );
+}
+
+export async function planFlowFile(
+  goal: string,
+  flags: FlowFlags & { must?: string[]; by: string; save: string; fresh?: boolean; run?: boolean },
+): Promise<void> {
+  const { must = [], by, save } = flags;
+  for (const one of must)
+    if (!mustForm.test(one))
+      throw new AmpError('AMP-1502', `--must "${one}" is no condition. ${mustAdvice}.`);
+  if (goal.trim() === '') throw new AmpError('AMP-1502', 'Say the goal in a sentence.');
+  if (existsSync(save))
+    throw new AmpError('AMP-1502', `${save} is there already: name another file by --save.`);
+  await asPerson(flags, async (agent) => {
+    const plan = await planFlow(agent, {
+      goal,
+      must,
+      by,
+      set: readSetFlags(flags.set),
+      past: flags.fresh ? [] : listPastRuns(),
+    });
+    writeFileSync(save, plan.text, { flag: 'wx' });
+    (flags.run ? note : print)(
+      flags.json === true ? json({ ...plan, file: save }) : block(plan.text.trimEnd()),
+    );
+    note(`Planned by ${plan.source}; checked, and saved as ${save}.`);
+  });
+  if (flags.run === true) await runFlowFile(save, flags);
+  else note(command('ampmesh', 'flow', 'run', save, ...(flags.set ?? []).flatMap((one) => ['--set', one])));
+}
+
+export function printPlans(flags: FlowFlags): void {
+  const plans = listPlans(listPastRuns());
+  const rows = plans.map((one) => [
+    one.goals[0]!,
+    Object.keys(one.flow.steps ?? {}).join(', '),
+    `${one.complete} of ${one.runs}`,
+    describeFlowCost(one.spent),
+  ]);
+  if (flags.json === true) for (const plan of plans) print(json(plan));
+  else print(plans.length === 0 ? 'none' : table(['last goal', 'steps', 'complete', 'last cost'], rows));
+}
+
+/** As YAML, so that it can go into a file. */
+export function printSuggestion(goal: string, flags: FlowFlags): void {
+  const found = suggestPattern(goal, listPastRuns());
+  const { pattern, reason, otherwise, price, flow } = found;
+  if (flags.json === true) return print(json(found));
+  const priced =
+    price &&
+    `about ${describeFlowCost(price)} (the median of your earlier flows of this pattern, whatever their size; ${price.complete} of ${price.runs} were complete)`;
+  const lines = [
+    `Pattern: ${pattern}${otherwise ? `; else ${otherwise}` : ''}`,
+    `Why: ${reason}`,
+    `Price: ${priced ?? 'not known until a run of yours with this pattern is complete'}`,
+    'Only its shape follows: put in your tasks and agents, or let `ampmesh flow plan` write them.',
+  ];
+  print(block([...lines.map((line) => `# ${line}`), stringify(flow, { lineWidth: 0 }).trimEnd()].join('\n')));
+}
+
+export async function showOrSetRules(path: string | undefined, flags: FlowFlags): Promise<void> {
+  const rules = path === undefined ? undefined : readFlowFile<WrittenRules>(path).located(checkRules);
+  await asPerson({ ...flags, ...(rules && { operator: true }) }, async (agent) => {
+    const signed =
+      rules === undefined
+        ? await readMeshRules(agent)
+        : await setMeshRules(agent, rules, await openPersonKey());
+    if (flags.json === true) print(json(signed ?? null));
+    else if (signed === undefined) print('The mesh has no rules for flows.');
+    else
+      print(
+        block(
+          `# For all flows since ${showMoment(signed.at)}, signed by ${signed.by}\n${stringify(signed.rules).trimEnd()}`,
+        ),
+      );
+  });
+}

@@ -1,0 +1,137 @@
+/** Stay with a run until it ends, then deliver what it made. The run needs none of this, except to hear of changed files. */
+import { globSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { saveFile } from '../../agents/files/fetch-file.ts';
+import { createFileNames } from '../../agents/files/file-names.ts';
+import type { Agent } from '../../client/connection/index.ts';
+import { type FlowShown, type Flows, outputText } from '../../client/workflow/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { exitCodes } from '../exit.ts';
+import { showSpan } from '../jobs/as-person.ts';
+import { block, command, json, type Line, note, print } from '../screen.ts';
+import { recordRun } from './past-runs.ts';
+import {
+  describeFlowCost,
+  describeFlowEntry,
+  describeFlowQuestion,
+  describeFlowState,
+  flowMargin,
+} from './show-flow.ts';
+
+const lookMs = { working: 250, resting: 1_000 } as const;
+
+/** Files are watched only for the run's `owner`: their names go to its agents. */
+export async function followFlow(flows: Flows, id: string, owner: string | undefined): Promise<FlowShown> {
+  let before = new Set<string>();
+  let newsCount = 0;
+  let files: ReadonlyMap<string, string> | undefined;
+
+  /** Each thing once, for as long as it stays so. */
+  function tell(shown: FlowShown): void {
+    const { entries, questions, standing, task } = shown;
+    const now = new Set<string>();
+    const say = (mark: string, make: () => readonly Line[]): void => {
+      now.add(mark);
+      if (!before.has(mark)) for (const line of make()) note(line);
+    };
+    for (const { end, name, error, fencing } of task.attempts.slice(-1))
+      if (error !== undefined)
+        say(`${fencing}`, () => [
+          `The node ${name} ${end === 'silent' ? 'fell silent' : `failed (${error})`}; the flow goes on from its last checkpoint.`,
+        ]);
+    for (const entry of entries)
+      say(`${entry.type} ${entry.key} ${entry.at}`, () => describeFlowEntry(entry, entries));
+    if (standing !== undefined && standing.newsCount > newsCount) {
+      const missed = standing.newsCount - newsCount - standing.news.length;
+      if (missed > 0)
+        note(`… ${missed} earlier lines are not kept; flow show has the reports and what is open.`);
+      note(block(standing.news.slice(newsCount - standing.newsCount).join('\n'), flowMargin));
+      newsCount = standing.newsCount;
+    }
+    for (const asked of questions) say(asked.id, () => describeFlowQuestion(shown, asked));
+    if (standing && !standing.current && !shown.end)
+      say(`rest ${standing.round}`, () => [`It ${describeFlowState(shown)}.`]);
+    before = now;
+  }
+
+  for (;;) {
+    try {
+      const shown = await flows.show(id);
+      tell(shown);
+      if (shown.end !== undefined) return shown;
+      const now = lookAtFiles(shown.task.owner === owner ? [shown.order.flow.on?.files ?? []].flat() : []);
+      const changed = [...new Set([...now.keys(), ...(files?.keys() ?? [])])].filter(
+        (path) => (files ?? now).get(path) !== now.get(path),
+      );
+      if (changed.length > 0)
+        await flows.wake(
+          id,
+          oneLine(`files changed (${changed.length}): ${changed.join(', ')}`, 990).toWellFormed(),
+        );
+      files = now;
+      await sleep(
+        shown.questions.length > 0 || (shown.standing && !shown.standing.current)
+          ? lookMs.resting
+          : lookMs.working,
+      );
+    } catch (error) {
+      if (!(error instanceof AmpError && ['AMP-2001', 'AMP-1505'].includes(error.code))) throw error;
+      note(`${error.what} Still waiting.`);
+    }
+  }
+}
+
+/** Size and time of each file that a pattern names, or that lies in a folder which it names. */
+function lookAtFiles(patterns: readonly string[]): ReadonlyMap<string, string> {
+  const found = globSync(patterns.flatMap((one) => [one, join(one, '**')])).map((path) => ({
+    path,
+    info: statSync(path, { throwIfNoEntry: false }),
+  }));
+  return new Map(
+    found.flatMap(({ path, info }) => (info?.isFile() ? [[path, `${info.size} ${info.mtimeMs}`]] : [])),
+  );
+}
+
+export async function deliverFlow(
+  agent: Agent,
+  shown: FlowShown,
+  flags: { readonly json?: boolean; readonly out?: string },
+): Promise<void> {
+  const { id, end, output, reason, spent, steps, task } = shown;
+  if (flags.json === true) print(json(shown));
+  else if (output !== undefined) print(block(outputText(output)));
+  const undone = shown.entries.flatMap((one) =>
+    one.type === 'undone' && one.problem === undefined ? [one.key] : [],
+  );
+  note(
+    `The flow ${end === 'failed' ? 'has' : 'is'} ${end} after ${showSpan(task.endedAt! - task.addedAt)}; ${describeFlowCost(spent)}. ${reason ?? ''}`,
+  );
+  if (undone.length > 0) note(`Undone: ${undone.join(', ')}.`);
+  note(
+    ...['show', ...(end === 'failed' ? ['retry'] : [])].map((verb) => command('ampmesh', 'flow', verb, id)),
+  );
+  if (end !== 'complete') process.exitCode = exitCodes.failure;
+  recordRun(shown);
+  if (flags.out !== undefined || steps.some(({ files }) => files.length > 0))
+    await saveSteps(agent, shown, flags.out ?? join('ampmesh-out', `flow-${id}`));
+}
+
+/** A folder for each step, with its output, files and certificates. Nothing that lies there is written over. */
+async function saveSteps(agent: Agent, { steps }: FlowShown, folder: string): Promise<void> {
+  const names = createFileNames(folder);
+  for (const { name, output, files, certificates, author = agent.did } of steps) {
+    const place = (file: string) => join(folder, names.place(file, name));
+    const texts = certificates.map((one): [string, string] => ['certificate.json', JSON.stringify(one)]);
+    if (output !== undefined)
+      texts.push([typeof output === 'string' ? 'output.md' : 'output.json', outputText(output)]);
+    for (const { name: file, sha256 } of files) await saveFile(agent, { sha256, from: author }, place(file));
+    for (const [file, text] of texts) {
+      const path = place(file);
+      mkdirSync(join(path, '..'), { recursive: true });
+      writeFileSync(path, `${text}\n`);
+    }
+  }
+  note(`Each step's output and files: ${folder}`);
+}

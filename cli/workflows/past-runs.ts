@@ -1,0 +1,56 @@
+/** The person's record of runs whose end they saw: what patterns cost, and which plans worked. A file for each run. */
+import { globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { checkFlow, type FlowShown, type FlowStep, type WrittenFlow } from '../../client/workflow/index.ts';
+import { readLine } from '../../protocol/raft/index.ts';
+import { note } from '../screen.ts';
+
+const pastRunForm = z.object({
+  format: z.literal(1),
+  at: z.number(),
+  isComplete: z.boolean(),
+  pattern: z.string(),
+  spent: z.object({ cost: z.number(), tokens: z.number(), tasks: z.number() }),
+
+  /** Of a flow that states its goal. */
+  plan: z.object({ goal: z.string(), flow: z.custom<WrittenFlow>() }).optional(),
+});
+export type PastRun = z.infer<typeof pastRunForm>;
+
+const folder = () => join(process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), 'flows');
+
+export function recordRun({ id, end, order, spent, task, standing }: FlowShown): void {
+  if (end === 'cancelled' || standing !== undefined) return;
+  const { goal, name, must, ...flow } = order.flow;
+  const run: PastRun = {
+    format: 1,
+    at: task.endedAt!,
+    isComplete: end === 'complete',
+    spent,
+    pattern: findPattern(checkFlow(order.flow, order).steps),
+    plan: goal === undefined ? undefined : { goal, flow },
+  };
+  const path = join(folder(), `${encodeURIComponent(id)}.json`);
+  mkdirSync(folder(), { recursive: true, mode: 0o700 });
+  writeFileSync(`${path}.${process.pid}`, JSON.stringify(run));
+  renameSync(`${path}.${process.pid}`, path);
+}
+
+export function listPastRuns(): readonly PastRun[] {
+  return globSync('*.json', { cwd: folder() }).flatMap((name) => {
+    const run = readLine(pastRunForm, readFileSync(join(folder(), name), 'utf8'));
+    if (run === undefined)
+      note(`${join(folder(), name)} is damaged or of a newer release, and is passed over.`);
+    return run ?? [];
+  });
+}
+
+function findPattern(steps: readonly FlowStep[]): string {
+  const own = steps.find(({ kind }) => ['supervise', 'chat', 'handoff', 'team'].includes(kind))?.kind;
+  return (
+    own ??
+    (steps.some((step) => step.kind === 'ask' && (step.each ?? step.merge)) ? 'concurrent' : 'sequence')
+  );
+}

@@ -1,0 +1,184 @@
+/** From a goal to a flow: one that worked on a goal like it, else a model's. Either is checked as a written one is. */
+import { stringify } from 'yaml';
+import type { Agent } from '../../client/connection/index.ts';
+import {
+  type CheckFlowInit,
+  checkFlow,
+  type Flow,
+  fillIn,
+  findFitting,
+  followRules,
+  isStrictStep,
+  listPlaceholders,
+  listSought,
+  outputText,
+  runFlow,
+  type WrittenFlow,
+} from '../../client/workflow/index.ts';
+import { createSimilarity } from '../../discovery/embed/index.ts';
+import { isDid } from '../../protocol/did.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { note } from '../screen.ts';
+import type { PastRun } from './past-runs.ts';
+import { parseFlowText } from './read-flow-file.ts';
+
+export interface PlanInit extends Pick<CheckFlowInit, 'set'> {
+  readonly goal: string;
+  readonly must: readonly string[];
+  /** What the planner can do. */
+  readonly by: string;
+  readonly past: readonly PastRun[];
+}
+
+/** As near as tasks of one kind are for a node. */
+const sameGoalMin = 0.6;
+const plansMax = 3;
+const agentsShownMax = 60;
+
+const planning = `Plan the steps to the goal; do none of them. Answer with YAML only, like the example. Steps without "after" run at once, \
+and each gets the goal and the results of those before it. Take each "who" from the agents. Write no particulars of the goal into the steps, so that \
+the plan serves similar goals too. Meet each "must", and mend the "mistakes" of your last plan.`;
+const example = `steps:
+  facts: { ask: "Collect the facts for the goal", who: "Finds sources" }
+  draft: { ask: "Write the text", who: "Writes texts", after: [facts] }
+  check: { review: draft, by: "Checks facts" }
+  allow: { person: "Send it?", after: [check] }
+  send: { ask: "Send it", who: "Sends mail", after: [allow], undo: "Recall it" }`;
+
+/** Whom each step would get just now. What is known only during the run is left out. */
+export async function listStaff(agent: Agent, flow: Flow) {
+  const { steps, loop, tell } = flow;
+  const sought = [
+    ...(loop?.who.map((one) => ({ step: 'look', isStrict: false, ...one })) ?? []),
+    ...steps.flatMap((step) =>
+      listSought(step).map((one) => ({
+        step: step.name,
+        count: 1,
+        isStrict: isStrictStep(flow, step),
+        ...one,
+      })),
+    ),
+    ...(tell
+      ? [
+          {
+            step: 'tell',
+            who: tell.who ?? tell.ask,
+            isTask: tell.who === undefined,
+            count: 1,
+            isStrict: true,
+          },
+        ]
+      : []),
+  ];
+  const staff = [];
+  const authors = new Map<string, string | undefined>();
+  for (const { step, count, isStrict, ...one } of sought) {
+    if (listPlaceholders(one.who).some((name) => !flow.values.has(name))) continue;
+    const who = fillIn(one.who, flow.values);
+    const own = steps.find(({ name }) => name === step);
+    const without = own?.kind === 'review' ? [authors.get(own.review) ?? ''].filter(isDid) : [];
+    const hits = (await findFitting(agent, { ...one, who, without }, isStrict)).slice(0, count);
+    const listed = hits.length === 0 ? [] : await agent.listAgents(hits.map(({ did }) => did));
+    const found = hits.map(
+      ({ did, can, isLoose }) =>
+        `${listed.find((it) => it.did === did)?.name ?? did}${isLoose ? ` (only near: "${oneLine(can, 60)}")` : ''}`,
+    );
+    if (!authors.has(step)) authors.set(step, hits[0]?.did);
+    const lack = `${step} needs ${count} for "${oneLine(who, 100)}"${isStrict ? ', in these words,' : ''} and finds ${hits.length}.`;
+    staff.push({ step, found, lack: hits.length < count ? lack : undefined });
+  }
+  return staff;
+}
+
+/** `text` is the flow's file. @throws AmpError AMP-2604 */
+export async function planFlow(
+  agent: Agent,
+  { goal, must, by, past, set }: PlanInit,
+): Promise<{ text: string; source: string }> {
+  const rules = await followRules(agent)();
+  async function judge(read: () => WrittenFlow): Promise<{ text: string; mistakes: string }> {
+    try {
+      const flow = { goal, ...(must.length > 0 && { must }), ...read() };
+      const lacks = (await listStaff(agent, checkFlow(flow, { set, rules }))).flatMap(
+        ({ lack }) => lack ?? [],
+      );
+      return { text: stringify(flow, { lineWidth: 0 }), mistakes: lacks.join('\n') };
+    } catch (error) {
+      if (error instanceof AmpError && error.code === 'AMP-2601') return { text: '', mistakes: error.what };
+      throw error;
+    }
+  }
+
+  const similarity = createSimilarity();
+  const proven = listPlans(past).map((plan) => ({
+    ...plan,
+    near: Math.max(...plan.goals.map((one) => similarity(goal, one))),
+  }));
+  for (const plan of proven
+    .filter(({ near, complete, runs }) => near >= sameGoalMin && 2 * complete > runs)
+    .sort((a, b) => b.near - a.near)) {
+    const { text, mistakes } = await judge(() => plan.flow);
+    const source = `the flow that worked for "${oneLine(plan.goals[0]!, 100)}", complete in ${plan.complete} of ${plan.runs} runs`;
+    if (mistakes === '') return { text, source };
+    note(`Not taken: ${source}. ${mistakes}`);
+  }
+  if ((await findFitting(agent, { who: by })).length === 0)
+    throw new AmpError(
+      'AMP-2604',
+      `No earlier flow fits, and no agent "${by}" is there. Start one, or say by --by what one of your agents with a model can do.`,
+    );
+  const [near] = await agent.discover([oneLine(goal, 500)], { limit: agentsShownMax, similarityMin: 0 });
+  const others = (await agent.listAgents()).flatMap(({ isOnline, capabilities }) =>
+    isOnline ? capabilities : [],
+  );
+  const agents = [...new Set([...(near?.hits ?? []).map(({ record }) => record.text), ...others])].slice(
+    0,
+    agentsShownMax,
+  );
+  for (let count = 1, last = {}; ; count++) {
+    const values = {
+      ...set,
+      goal,
+      must,
+      agents,
+      example,
+      never: rules.flatMap(({ never }) => never),
+      ...last,
+    };
+    const { output, steps } = await runFlow(
+      agent,
+      { steps: { planner: { ask: planning, who: by } } },
+      { set: values },
+    );
+    const said = /```\w*\n([\s\S]*?)```/.exec(outputText(output))?.[1] ?? outputText(output);
+    // Only its steps: conditions, rules and schedule are not the planner's to set.
+    const { text, mistakes } = await judge(() => ({ steps: parseFlowText(said, 'plan').written?.steps }));
+    if (mistakes === '') return { text, source: steps[0]!.by.join(', ') };
+    if (count === plansMax)
+      throw new AmpError('AMP-2604', `None of ${plansMax} plans could run. The last: ${mistakes}`);
+    note(`Plan ${count} goes back to the planner: ${oneLine(mistakes, 300)}`);
+    last = { 'last-plan': said, mistakes };
+  }
+}
+
+/** Each flow that has reached a goal, with its record. */
+export function listPlans(past: readonly PastRun[]) {
+  const groups = Map.groupBy(
+    past.filter(({ plan }) => plan !== undefined),
+    ({ plan }) => JSON.stringify(plan!.flow),
+  );
+  return [...groups.values()].flatMap((runs) => {
+    const good = runs.filter(({ isComplete }) => isComplete).sort((a, b) => b.at - a.at);
+    if (good[0] === undefined) return [];
+    return [
+      {
+        flow: good[0].plan!.flow,
+        goals: [...new Set(good.map(({ plan }) => plan!.goal))],
+        runs: runs.length,
+        complete: good.length,
+        spent: good[0].spent,
+      },
+    ];
+  });
+}

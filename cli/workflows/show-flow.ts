@@ -1,0 +1,166 @@
+/** Runs of flows for people. */
+import { type FlowCost, type FlowEntry, type FlowShown, outputText } from '../../client/workflow/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { printableLine } from '../../protocol/printable.ts';
+import { suggest } from '../../protocol/suggest.ts';
+import { describeTaskState, showMoment } from '../jobs/show-task.ts';
+import { block, command, json, type Line, print, table } from '../screen.ts';
+
+/** Stands before each line that an agent wrote. */
+export const flowMargin = '  │ ';
+const lineLength = 140;
+
+export function describeFlowCost({ tasks, tokens, cost }: FlowCost): string {
+  const parts = [
+    `${tasks} ${tasks === 1 ? 'task' : 'tasks'}`,
+    tokens > 0 && `${tokens.toLocaleString('en')} tokens`,
+    cost > 0 && `cost ${Number(cost.toFixed(6))}`,
+  ];
+  return parts.filter(Boolean).join(', ');
+}
+
+export function describeFlowState({ end, questions, standing, task, entries }: FlowShown): string {
+  if (end !== undefined) return end;
+  const halted = entries.find((one) => one.type === 'halted');
+  const waits = questions[0] && `waits for a person: ${printableLine(questions[0].question, 100)}`;
+  if (
+    halted !== undefined &&
+    halted.end !== 'complete' &&
+    (standing === undefined || standing.current?.isTelling === false)
+  )
+    return `${halted.end}, and its undo ${waits ?? 'is at work'}`;
+  if (waits !== undefined) return waits;
+  const left = standing?.gaps.filter((gap) => gap.left !== undefined).length ?? 0;
+  if (standing === undefined || standing.current !== undefined) return describeTaskState(task);
+  return `rests${standing.nextAt ? ` until ${showMoment(standing.nextAt)}` : ''}${left > 0 ? `; left to a person: ${left}` : ''}`;
+}
+
+/** Its flow's name, and the values that tell it from other runs. */
+export function describeFlowRun({ task, order }: FlowShown): string {
+  const values = Object.entries(order.set ?? {}).map(
+    ([name, value]) => `${name}=${printableLine(outputText(value), 30)}`,
+  );
+  return printableLine([task.label, ...values].join(' '), 100);
+}
+
+/** A line of the timeline; none for bookkeeping. */
+export function describeFlowEntry(entry: FlowEntry, all: readonly FlowEntry[]): readonly string[] {
+  const given = all.find((one) => one.type === 'given' && one.key === entry.key);
+  const words = wordsOfEntry(entry, given?.type === 'given' ? given.name : '');
+  return words === undefined
+    ? []
+    : [
+        `${showMoment(entry.at).slice(11)}  ${entry.key.split('/')[0]!.padEnd(12)} ${printableLine(words, 600)}`,
+      ];
+}
+
+function wordsOfEntry(entry: FlowEntry, name: string): string | undefined {
+  switch (entry.type) {
+    case 'given':
+      return `${entry.key.includes('/undo/') ? 'undo ' : ''}→ ${name}: ${printableLine(entry.text, lineLength)}`;
+    case 'answered':
+      return `← ${name}: ${printableLine(outputText(entry.output), lineLength)}`;
+    case 'failed':
+      return `← ${name} ${entry.reason}`;
+    case 'decided':
+      return `${entry.isApproved ? 'approved' : 'denied'}${entry.by && ` by ${entry.name ?? 'the key'} …${entry.by.slice(-8)}`}${entry.text && `: ${entry.text}`}`;
+    case 'said':
+      return entry.text;
+    case 'step':
+      return entry.reason === undefined ? entry.state : `${entry.state}: ${entry.reason}`;
+    case 'undone':
+      return entry.problem === undefined ? 'undone' : `NOT undone: ${entry.problem}`;
+    default:
+      return undefined;
+  }
+}
+
+/** With what the person decides about, and the commands to do so. */
+export function describeFlowQuestion(
+  { id, steps }: FlowShown,
+  asked: FlowShown['questions'][number],
+): readonly Line[] {
+  const [name, value] =
+    Object.entries(steps.find((one) => one.name === asked.step)?.input ?? {}).findLast(
+      ([, one]) => one !== null && one !== 'approved',
+    ) ?? [];
+  const text = outputText(value);
+  const more = text.length > 2_000 ? `\n… all of it: ampmesh flow show ${id} ${asked.step}` : '';
+  const approve = (...option: string[]) =>
+    command(
+      'ampmesh',
+      'flow',
+      'approve',
+      id,
+      asked.id,
+      ...option,
+      ...(asked.needsOperator ? ['--operator'] : []),
+    );
+  return [
+    ...(name === undefined ? [] : ['', `${name}:`, block(`${text.slice(0, 2_000)}${more}`, flowMargin)]),
+    `${asked.step} waits for a person:`,
+    block(asked.question, flowMargin),
+    ...(asked.options?.map((option) => approve('--option', option)) ?? [approve()]),
+    command('ampmesh', 'flow', 'deny', id, asked.id),
+  ];
+}
+
+export function printFlow(shown: FlowShown): void {
+  const { id, task, steps, standing, reason, spent } = shown;
+  const carriers = [...task.attempts, ...(task.lease ? [task.lease] : [])].map(({ name }) => name);
+  const facts = {
+    id,
+    flow: describeFlowRun(shown),
+    state: describeFlowState(shown),
+    reason,
+    began: showMoment(task.addedAt),
+    'carried by': [...new Set(carriers)].join(', '),
+    trouble: task.attempts.at(-1)?.end === 'failed' && task.attempts.at(-1)!.error,
+    spent: standing
+      ? `today ${describeFlowCost(standing.today.spent)}; rounds: ${standing.today.rounds}`
+      : describeFlowCost(spent),
+  };
+  for (const [name, value] of Object.entries(facts)) if (value) print(`${name.padEnd(11)}${value}`);
+  const rows = steps.map((one) => [
+    one.name,
+    one.state,
+    one.by.join(', '),
+    one.spent.tasks > 0 ? describeFlowCost(one.spent) : '',
+    printableLine(one.reason ?? outputText(one.output), 60),
+  ]);
+  if (shown.order.flow.loop === undefined) print('', table(['step', 'state', 'by', 'spent', 'output'], rows));
+  const gaps =
+    standing?.gaps.map((gap) => [
+      gap.what,
+      gap.action,
+      `${gap.tries}`,
+      gap.left ?? (gap.question ? 'waits for a person' : 'open'),
+    ]) ?? [];
+  if (gaps.length > 0) print('', table(['gap', 'action', 'tries', 'state'], gaps));
+  for (const report of standing?.reports ?? []) print('', block(report, flowMargin));
+  if (standing?.today.lines.length) print('', 'today', block(standing.today.lines.join('\n'), flowMargin));
+  for (const asked of shown.questions) print(...describeFlowQuestion(shown, asked));
+}
+
+export function printFlowStep({ steps, entries }: FlowShown, name: string, isJson: boolean): void {
+  const step = steps.find((one) => one.name === name);
+  if (step === undefined)
+    throw new AmpError(
+      'AMP-1502',
+      `The flow has no step "${name}".${suggest(
+        name,
+        steps.map((one) => one.name),
+      )}`,
+    );
+  if (isJson) return print(json(step));
+  print(`${name} is ${step.state}; ${describeFlowCost(step.spent)}`);
+  for (const [what, value] of Object.entries(step.input))
+    print(`input ${what}`, block(outputText(value), flowMargin));
+  for (const entry of entries.filter(({ key }) => key.split('/')[0] === name)) {
+    for (const line of describeFlowEntry(entry, entries)) print(line);
+    const text =
+      entry.type === 'answered' ? outputText(entry.output) : entry.type === 'given' ? entry.text : '';
+    if (text.length > lineLength) print(block(text, flowMargin));
+  }
+  if (step.output !== undefined) print('output', block(outputText(step.output), flowMargin));
+}

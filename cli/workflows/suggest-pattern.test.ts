@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { checkFlow } from '../../client/workflow/index.ts';
+import { suggestPattern } from './suggest-pattern.ts';
+
+test.each([
+  ['Transcribe the interview, then translate it', 'sequence'],
+  ['Get three independent estimates and then take the majority', 'concurrent with merge'],
+  ['An editor assigns chapters to authors', 'supervisor'],
+  ['Let sales and legal argue about the contract', 'group chat'],
+  ['Send complaints to the right specialist', 'handoff'],
+  ['Tea', 'open team'],
+])('"%s" is a matter for: %s', (goal, wanted) => {
+  const { pattern, flow, price } = suggestPattern(goal, []);
+  expect([pattern, price, checkFlow(flow).goal]).toEqual([wanted, undefined, goal]);
+});
+
+test('an approval and an undo that are wished for are in the flow', () => {
+  const { flow } = suggestPattern('refund a customer after my approval, undo if the email fails', []);
+  expect(() => checkFlow({ ...flow, must: ['person before act', 'undo for act'] })).not.toThrow();
+});

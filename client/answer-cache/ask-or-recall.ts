@@ -1,0 +1,193 @@
+/** `ask` with a memory: look for the answer first, give the team what is known, write the job down, keep its answer. */
+import { AmpError } from '../../protocol/errors.ts';
+import { composeAnswer } from '../answer/index.ts';
+import type { Agent } from '../connection/index.ts';
+import { openMemory } from '../graph/index.ts';
+import { type AskInit, ask, type JobResult } from '../job/index.ts';
+import { listMakers, type Maker } from './answer-authors.ts';
+import { askFurther } from './ask-further.ts';
+import {
+  forgetOwn,
+  type KeptAnswer,
+  listOwnQuestions,
+  type Remembered,
+  saveOwn,
+  shareAnswer,
+  topicOfAsk,
+} from './cached-answers.ts';
+import { findEarlier, listSameOwn, type RecallInit, type SimilarAnswer } from './find-earlier.ts';
+import { findKnown, type GivenClaim } from './known-claims.ts';
+import { describeFleeting, describeMomentOrDeed, isAboutAsker, listSimilar } from './question/index.ts';
+import { recordJob } from './record-job.ts';
+
+export interface RecalledResult extends JobResult {
+  /** Set when nobody worked for it now. */
+  readonly remembered?: Remembered;
+  /** Why an earlier answer was not taken, or why this one is not kept. */
+  readonly notRemembered?: string;
+  /** What `onSimilar` was told. */
+  readonly similar?: readonly SimilarAnswer[];
+}
+
+/** What the memory says before a job begins. */
+export interface Recalled {
+  /** The answer, when no job is needed. */
+  readonly earlier?: RecalledResult;
+  readonly doubt?: string | undefined;
+  readonly similar?: readonly SimilarAnswer[];
+  readonly makers?: readonly string[];
+  readonly restsOn: readonly GivenClaim[];
+  /** What the job gets beside the request. */
+  readonly given: Pick<AskInit, 'context'>;
+}
+
+/** A memory that fails is told to `onProblem` and costs no answer. @throws AmpError as `ask`; AMP-2402 for a private ask to be shared. */
+export async function askOrRecall(agent: Agent, init: RecallInit): Promise<RecalledResult> {
+  if (init.isShared === true && init.isPrivate === true)
+    throw new AmpError('AMP-2402', 'A private ask cannot be shared.');
+  const { earlier, doubt, similar = [], makers = [], restsOn, given } = await recallAnswer(agent, init);
+  if (earlier !== undefined) return earlier;
+  const run = (asked: RecallInit) => workOut(agent, asked, given.context === undefined ? [] : restsOn);
+  const result = await askFurther(agent, { ...init, ...given }, { makers, run }).catch((error: unknown) => {
+    if (!(error instanceof AmpError) || similar.length === 0) throw error;
+    throw new AmpError(error.code, error.what, { ...error.facts, similar }, error);
+  });
+  const unkept = await keepAnswer(agent, init, { result, restsOn, at: Date.now() }).catch(tellTo(init));
+  const notRemembered = unkept ?? doubt;
+  return { ...result, ...(notRemembered && { notRemembered }), similar };
+}
+
+export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Recalled> {
+  const startedAtMs = Date.now();
+  const memory = openMemory(agent, init.memory ?? 'commons');
+  const mayRecall =
+    init.isFresh !== true &&
+    init.only === undefined &&
+    describeMomentOrDeed(init.query, Boolean(init.files?.length)) === undefined;
+  const {
+    kept: found,
+    doubt,
+    similar = [],
+    makers = [],
+  } = (mayRecall ? await findEarlier(agent, memory, init).catch(tellTo(init)) : undefined) ?? {};
+  if (found !== undefined) {
+    if (init.isShared === true && found.entity === undefined)
+      await save(agent, init, found).catch(tellTo(init));
+    const {
+      result: { spent: _spent, ...result },
+      makers: _makers,
+      ...remembered
+    } = found;
+    return {
+      earlier: { ...result, durationMs: Date.now() - startedAtMs, remembered },
+      restsOn: found.restsOn,
+      given: {},
+    };
+  }
+  if (similar.length > 0 && init.onSimilar !== undefined) init.onSimilar(similar);
+  else if (doubt !== undefined) init.onNote?.(`asks anew; ${doubt}`);
+  const restsOn = (await findKnown(memory, init.query).catch(tellTo(init))) ?? [];
+  // The context goes to all who hear the question, so nothing of a closed space is put there.
+  const known = (init.memory ?? 'commons') === 'commons' ? restsOn : [];
+  for (const one of known) init.onNote?.(`gives the team as known (${one.status}): ${one.text}`);
+  return {
+    doubt,
+    similar,
+    makers,
+    restsOn,
+    given: known.length === 0 ? {} : { context: { known, ...init.context } },
+  };
+}
+
+async function workOut(agent: Agent, init: RecallInit, known: readonly GivenClaim[]): Promise<JobResult> {
+  let finish: ReturnType<typeof recordJob> | undefined;
+  let result: JobResult | undefined;
+  try {
+    result = await ask(agent, {
+      ...init,
+      onSpace(space) {
+        // Who only reads along in another's job writes nothing there.
+        if (space.view().asker === agent.did) finish = recordJob(agent, space, known);
+        init.onSpace?.(space);
+      },
+    });
+    return result;
+  } finally {
+    await finish?.(result).catch((problem: unknown) => init.onProblem?.(problem));
+  }
+}
+
+interface Done extends Pick<KeptAnswer, 'result' | 'restsOn' | 'at'> {
+  /** The agents as they were when the job began, for an answer that is fetched later. */
+  readonly before?: readonly Maker[];
+}
+
+/** The answer replaces earlier ones, and is kept only when it is whole. Resolves with why it is not kept. */
+export async function keepAnswer(
+  agent: Agent,
+  init: RecallInit,
+  { before = [], ...done }: Done,
+): Promise<string | undefined> {
+  const { result } = done;
+  const topic = topicOfAsk(agent, init);
+  for (const { question, at, result: replaced } of listSameOwn(topic, { ...init, isQuestion: true })) {
+    if (at > done.at) return 'a later answer is kept';
+    forgetOwn(init.answers!, topic, question);
+    if (init.isFresh === true && composeAnswer(replaced).text !== composeAnswer(result).text)
+      forgetSimilar(topic, init);
+  }
+  // The answer to what may be an order is kept for its asker alone, to be shown beside a similar request.
+  const describeUnkept = init.isShared === true ? describeFleeting : describeMomentOrDeed;
+  const flaw = describeUnkept(init.query, Boolean(init.files?.length)) ?? describeFlaw(result);
+  if (flaw !== undefined) {
+    if (init.isShared === true)
+      init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));
+    return `this answer is not kept: ${flaw}`;
+  }
+  const judges = new Set(result.contributions.flatMap((one) => one.judgedBy));
+  const verifiedBy = [...judges].map((did) => result.names.get(did) ?? did);
+  const authors = result.contributions.map(({ author }) => author);
+  const known = [...before, ...(await listMakers(agent, authors))];
+  const makers = [...new Set(authors)].flatMap((author) => known.find(({ did }) => did === author) ?? []);
+  await save(agent, init, { ...done, question: init.query, verifiedBy, makers });
+  return undefined;
+}
+
+/** An answer that came out differently shows that something has changed: those to similar questions may be stale too. */
+function forgetSimilar(topic: string, { answers, query, similarity }: RecallInit): void {
+  for (const question of listOwnQuestions(answers!, topic))
+    if (listSimilar(query, [question], similarity).length > 0) forgetOwn(answers!, topic, question);
+}
+
+function describeFlaw({
+  end,
+  openConcerns,
+  outdated,
+  unread = [],
+  troubles = [],
+}: JobResult): string | undefined {
+  if (end !== 'complete') return 'the job is not complete';
+  if (openConcerns.length > 0) return 'a concern is open';
+  if (outdated.length > 0) return 'a part builds on one that was replaced';
+  if (unread.length > 0) return 'a file was not read';
+  return troubles.length > 0 ? 'an agent failed' : undefined;
+}
+
+async function save(agent: Agent, init: RecallInit, kept: KeptAnswer): Promise<void> {
+  const topic = topicOfAsk(agent, init);
+  if (init.answers !== undefined) saveOwn(init.answers, topic, kept);
+  if (init.isShared !== true) return;
+  if (isAboutAsker(kept.question))
+    throw new AmpError(
+      'AMP-2402',
+      'The answer is not shared: "I", "me" and "my" mean somebody else to a colleague. Name the person.',
+    );
+  const memory = openMemory(agent, init.memory ?? 'commons');
+  const entity = await shareAnswer(memory, topic, { ...kept, sharerName: init.sharerName });
+  if (init.answers !== undefined) saveOwn(init.answers, topic, { ...kept, entity });
+  init.onNote?.(`shared the answer in ${memory.space}`);
+}
+
+function tellTo(init: RecallInit): (problem: unknown) => undefined {
+  return (problem) => void init.onProblem?.(problem);
+}

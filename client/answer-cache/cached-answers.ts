@@ -1,0 +1,233 @@
+/** Where answers are kept: an asker's own in its store, whole; shared ones as claims that all members of a memory read. */
+import * as z from 'zod';
+import type { Did } from '../../protocol/brand.ts';
+import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { askBytes } from '../../protocol/job/equal-ask.ts';
+import { type Contribution, viewJob } from '../../protocol/job/job-view.ts';
+import * as f from '../../protocol/message-fields.ts';
+import { composeAnswer } from '../answer/index.ts';
+import { type Agent, type AgentStore, sha256 } from '../connection/index.ts';
+import type { Known, Memory } from '../graph/index.ts';
+import type { AskInit, JobResult } from '../job/index.ts';
+import type { Maker } from './answer-authors.ts';
+import type { GivenClaim } from './known-claims.ts';
+import { rewordedCharsMax } from './question/index.ts';
+
+export type AnswerStore = Pick<AgentStore, 'load' | 'save'>;
+
+/** Where an answer that was not worked out anew comes from. */
+export interface Remembered {
+  /** As it was asked then. */
+  readonly question: string;
+  /** When it was worked out, Unix ms. */
+  readonly at: number;
+  /** Who judged a part of it in the job; of a shared one, who supports its claim. */
+  readonly verifiedBy: readonly string[];
+  readonly restsOn: readonly GivenClaim[];
+  /** Newer claims that may touch it, although they are too far from the question to have it worked out anew. */
+  readonly claimedSince?: readonly GivenClaim[];
+  /** The job that worked it out, when a detached job with an id of its own gives it again. */
+  readonly job?: string;
+  /** Its claim, when it is shared. */
+  readonly entity?: string;
+  /** Whose word it is, when it is not from the asker's own store. */
+  readonly sharedBy?: string;
+  /** What the sharer calls itself, and which agents it says made the answer. Neither is proven. */
+  readonly sharerName?: string | undefined;
+  readonly madeBy?: readonly string[];
+}
+
+export interface KeptAnswer extends Remembered {
+  readonly result: JobResult;
+  readonly makers: readonly Maker[];
+}
+
+/** The version is part of the names: a release reads only what it knows. */
+const bucket = 'answer-2';
+const listBucket = 'questions-2';
+const apartBucket = 'apart-1';
+const predicatePrefix = 'answer-2/';
+/** Of a shared answer as JSON: every node of the mesh keeps it. */
+const sharedBytesMax = 24 * 1024;
+
+/** Of one topic, the latest. A word-for-word repeat of an older one is still found. */
+const questionsMax = 200;
+
+/** What answers are filed under: the mesh, the files with their names, and the context. */
+export function topicOfAsk(agent: Pick<Agent, 'mesh'>, { files = [], context }: AskInit): string {
+  const said = JSON.stringify([agent.mesh, files.map((file) => file.name)]);
+  return toHex(sha256(askBytes({ query: said, files, context })));
+}
+
+function keyOf(topic: string, question: string): string {
+  return toHex(sha256(utf8(topic + question)));
+}
+
+export function listOwnQuestions(store: AnswerStore, topic: string): readonly string[] {
+  return JSON.parse(store.load(listBucket, topic) ?? '[]');
+}
+
+/** The asker says that these two wordings ask different things. */
+export function keepApart(store: AnswerStore, one: string, other: string): void {
+  for (const pair of [
+    [one, other],
+    [other, one],
+  ])
+    store.save(apartBucket, keyOf('', JSON.stringify(pair)), 'true');
+}
+
+export function isKeptApart(store: AnswerStore, one: string, other: string): boolean {
+  return store.load(apartBucket, keyOf('', JSON.stringify([one, other]))) !== undefined;
+}
+
+export function forgetOwn(store: AnswerStore, topic: string, question: string): void {
+  store.save(bucket, keyOf(topic, question), null);
+}
+
+export function saveOwn(store: AnswerStore, topic: string, kept: KeptAnswer): void {
+  const { names, view, deliverable } = kept.result;
+  const result = {
+    ...kept.result,
+    names: [...names],
+    view: { ...view, providers: [...view.providers] },
+    deliverable: deliverable?.id,
+  };
+  store.save(bucket, keyOf(topic, kept.question), JSON.stringify({ ...kept, result }));
+  if (kept.question.length > rewordedCharsMax) return;
+  const questions = new Set([kept.question, ...listOwnQuestions(store, topic)]);
+  store.save(listBucket, topic, JSON.stringify([...questions].slice(0, questionsMax)));
+}
+
+export function loadOwn(store: AnswerStore, topic: string, question: string): KeptAnswer | undefined {
+  const text = store.load(bucket, keyOf(topic, question));
+  if (text === undefined) return undefined;
+  const { result, ...source } = JSON.parse(text);
+  const view = { ...result.view, providers: new Map(result.view.providers) };
+  const deliverable = result.contributions.find((one: Contribution) => one.id === result.deliverable);
+  return { ...source, result: { ...result, names: new Map(result.names), view, deliverable } };
+}
+
+const sharedSchema = z.object({
+  job: f.messageId,
+  space: f.spaceId,
+  answer: z.string(),
+  sharerName: f.line.optional(),
+  files: z.array(z.object({ sha256: f.sha256, bytes: f.count, mediaType: f.line, name: f.line })),
+  makers: z.array(z.object({ did: f.did, name: z.string(), edition: z.string() })),
+  restsOn: z.array(z.object({ id: z.string(), text: z.string(), status: z.string() })),
+});
+
+/** Resolves with the claim's id. @throws AmpError AMP-2402 for an answer that is too long. */
+export async function shareAnswer(
+  memory: Memory,
+  topic: string,
+  { question, makers, sharerName, restsOn, result, at }: KeptAnswer,
+): Promise<string> {
+  const { text, parts } = composeAnswer(result);
+  const files = parts.flatMap((part) => (part.isInAnswer ? part.contribution.attachments : []));
+  const value = {
+    job: result.id,
+    space: result.space,
+    answer: text,
+    files,
+    restsOn,
+    makers,
+    ...(sharerName && { sharerName }),
+  };
+  if (utf8(JSON.stringify([question, value])).length > sharedBytesMax)
+    throw new AmpError(
+      'AMP-2402',
+      `The answer is not shared: it is longer than ${sharedBytesMax / 1024} KiB.`,
+    );
+  // A predicate for each job: two answers to one question are no conflict.
+  const claim = {
+    type: 'solution',
+    text: question,
+    subject: topic,
+    predicate: predicatePrefix + result.id,
+    value,
+    at,
+  } as const;
+  return memory.claim(claim);
+}
+
+/** Shared answers to near questions that are neither retracted nor disputed. */
+export async function findShared(
+  memory: Memory,
+  topic: string,
+  question: string,
+  fromMs: number,
+): Promise<readonly KeptAnswer[]> {
+  const found = await memory.query({
+    subject: topic,
+    // With `min` the node goes by its table of words, and waits for no model.
+    text: question.slice(0, 2_000),
+    min: 0.1,
+    types: ['solution'],
+    statuses: ['fact', 'hypothesis'],
+    fromMs,
+  });
+  // One voice against it is enough, independent or not: working it out anew does no harm.
+  return found
+    .filter((one) => one.attestations.every(({ stance }) => stance !== 'dispute'))
+    .flatMap(readShared);
+}
+
+/** Only its sharer's signature stands for it, so it comes as one contribution of the sharer. */
+function readShared({ id, author, at, body, attestations, support }: Known): KeptAnswer[] {
+  const read = sharedSchema.safeParse(body.value);
+  if (!read.success || body.predicate?.startsWith(predicatePrefix) !== true) return [];
+  const { job, space, answer, files, restsOn, makers, sharerName } = read.data;
+  const deliverable: Contribution = {
+    id: job,
+    author: author as Did,
+    authorName: 'memory',
+    type: 'proposal',
+    at,
+    content: answer,
+    attachments: files,
+    meets: [],
+    references: [],
+    acceptedBy: [author as Did],
+    judgedBy: [],
+    changeWantedBy: [],
+    changes: [],
+    confidence: undefined,
+    supersededBy: undefined,
+    fault: undefined,
+  };
+  const contributions = [deliverable];
+  const result: JobResult = {
+    id: job,
+    space,
+    end: 'complete',
+    unmet: [],
+    openConcerns: [],
+    outdated: [],
+    offers: [],
+    context: [],
+    durationMs: 0,
+    contributions,
+    deliverable,
+    names: new Map([[deliverable.author, 'memory']]),
+    view: { ...viewJob([]), goal: body.text, contributions },
+  };
+  const supporters = attestations.filter(
+    (one) => support > 0 && one.stance === 'support' && one.author !== author,
+  );
+  return [
+    {
+      question: body.text,
+      at,
+      restsOn,
+      makers,
+      result,
+      entity: id,
+      sharedBy: author,
+      sharerName,
+      madeBy: makers.map(({ name }) => name),
+      verifiedBy: supporters.map((one) => one.author),
+    },
+  ];
+}

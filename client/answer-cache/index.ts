@@ -1,0 +1,14 @@
+/**
+ * Knowing from what was done: answers that are remembered, jobs written into their space's graph, scores that choose
+ * later teams, and rounds on a disputed claim. See docs/answer-cache.md.
+ *
+ *     const result = await askOrRecall(agent, { query, answers: createMemoryStore() });
+ */
+
+export { listMakers, type Maker } from './answer-authors.ts';
+export { askOrRecall, keepAnswer, type RecalledResult, recallAnswer } from './ask-or-recall.ts';
+export { type BeliefInit, type BeliefResult, type Opinion, runBeliefRounds } from './belief-rounds.ts';
+export type { AnswerStore, Remembered } from './cached-answers.ts';
+export type { RecallInit, SimilarAnswer } from './find-earlier.ts';
+export type { GivenClaim } from './known-claims.ts';
+export { type RatedJob, rateAnswer } from './rate-answer.ts';

@@ -1,0 +1,44 @@
+/** The asker says how good an answer was. Later teams are chosen by it, and a bad answer is not given again. */
+import { AmpError } from '../../protocol/errors.ts';
+import type { Agent } from '../connection/index.ts';
+import { openMemory } from '../graph/index.ts';
+import type { JobResult } from '../job/index.ts';
+import { findShared, forgetOwn, keepApart, topicOfAsk } from './cached-answers.ts';
+import type { RecallInit } from './find-earlier.ts';
+
+export type RatedJob = Pick<JobResult, 'id' | 'space'> & {
+  readonly contributions: readonly { readonly author: string }[];
+  readonly remembered?: { readonly question: string };
+};
+
+/**
+ * `score`: 0 useless, 1 all that was asked. With `asked`, what was given to `askOrRecall`, an answer below 0.5 is
+ * forgotten, and its shared claim retracted, or disputed when it is another's. If it was remembered from another wording,
+ * the match takes the blame instead: the two are kept apart, and the answer and its agents are left alone.
+ * @throws AmpError AMP-1502 for another score; AMP-1505 without a node.
+ */
+export async function rateAnswer(
+  agent: Agent,
+  job: RatedJob,
+  score: number,
+  asked?: RecallInit,
+): Promise<void> {
+  if (!(score >= 0 && score <= 1))
+    throw new AmpError('AMP-1502', `A score lies between 0 and 1, not at ${score}.`);
+  const earlier = job.remembered?.question;
+  if (score < 0.5 && asked?.answers !== undefined && earlier !== undefined && earlier !== asked.query)
+    return keepApart(asked.answers, earlier, asked.query);
+  for (const author of new Set(job.contributions.map((one) => one.author)))
+    if (author !== agent.did && !agent.tellNode({ type: 'judge', task: job.space, agent: author, score }))
+      throw new AmpError('AMP-1505', 'There is no node to tell the score to.');
+  // A node answers in order: after this it has taken the scores.
+  await agent.listAgents([agent.did]);
+  if (asked === undefined || score >= 0.5) return;
+  const question = job.remembered?.question ?? asked.query;
+  const topic = topicOfAsk(agent, asked);
+  if (asked.answers !== undefined) forgetOwn(asked.answers, topic, question);
+  const memory = openMemory(agent, asked.memory ?? 'commons');
+  for (const { entity, sharedBy, result } of await findShared(memory, topic, question, 0))
+    if (entity !== undefined && result.id === job.id)
+      await (sharedBy === agent.did ? memory.retract(entity, 'rated bad') : memory.attest(entity, 'dispute'));
+}

@@ -1,0 +1,201 @@
+/**
+ * How an agent comes to an answer: it calls its model, runs the tools that the model asks for, and calls it again. Each
+ * step is in the journal before the next begins, so that the answer goes on after a failure, a pause or a kill.
+ */
+import { AmpError } from '../../protocol/errors.ts';
+import type { CallPriority } from '../../protocol/model-slots.ts';
+import { makeId } from '../connection/index.ts';
+import { addSpending, errorTextOf, type Spending } from '../job/index.ts';
+import { type AnswerForm, readAnswer } from './answers.ts';
+import type { Errand } from './call-context.ts';
+import { judgeComplexity } from './calling/choose-model.ts';
+import type { ModelCalls } from './calling/model-calls.ts';
+import type { Rows } from './journal.ts';
+import type { LastingMemory } from './memory/long-term-memory.ts';
+import type { ToolTurn } from './model.ts';
+import { type Block, clipToTokens, measureBlocks } from './prompt.ts';
+import type { CallTool } from './tools/guard-tools.ts';
+import type { AgentTool } from './tools/tool.ts';
+
+export interface Thought {
+  /** Names it within its errand. The same step again goes on where it was, or gives the same answer for nothing. */
+  readonly step: string;
+  readonly blocks: readonly Block[];
+  readonly onText?: (piece: string) => void;
+}
+
+export interface Mind {
+  readonly journal: Rows;
+  /** A text, made with tools and memory. */
+  write(thought: Thought, errand: Errand): Promise<string>;
+  /** An answer in a form, by one call. */
+  fill<T>(
+    form: AnswerForm<T>,
+    thought: Thought & { readonly isSimple?: boolean },
+    errand: Errand,
+  ): Promise<T>;
+  /** This was handed in. */
+  remember(answer: string, errand: Errand): void;
+  /** It has drifted: its next answers recall its role, and do without its latest conversations until those are summarised. */
+  reanchor(): void;
+  /** An asker judged what was written for it, from 0 to 1: the model and the skill that were used get the credit. */
+  learn(errand: Pick<Errand, 'id' | 'asker'>, score: number): void;
+}
+
+interface MindComponents {
+  readonly system: string;
+  readonly journal: Rows;
+  readonly calls: ModelCalls;
+  readonly memory: LastingMemory | undefined;
+  readonly listTools: (errand: Errand) => Promise<readonly AgentTool[]>;
+  readonly callTool: CallTool;
+  readonly priority: CallPriority;
+  readonly stepsMax: number;
+  /** Of the largest window: more of a tool's result is never shown. */
+  readonly resultTokensMax: number;
+  readonly untilResumed: (errand: Errand) => Promise<void>;
+  readonly onProblem: (problem: string) => void;
+}
+
+/** An answer in the making, as the journal keeps it. */
+interface Progress {
+  turns: (ToolTurn & { results: string[] })[];
+  spent: Spending;
+  /** The start of the program that worked on it last. */
+  run: string;
+  answer?: string;
+}
+
+interface Opening {
+  readonly blocks: readonly Block[];
+  readonly skill: string | undefined;
+}
+
+/** How often a model that stopped at its server's limit of length is asked to go on. Judgement. */
+const continuationsMax = 2;
+/** More answers than the memory shows as recent. */
+const anchoredCount = 8;
+const anchor =
+  'Your latest answers strayed from your role. Keep strictly to what you can do and to your instructions.';
+const lastCall = 'You have no calls of tools left. Answer now with what you have, and say what is missing.';
+const cutOff = '\n\n(The text breaks off here: the model reached its limit of length, or the budget.)';
+
+export function createMind(parts: MindComponents): Mind {
+  const { system, journal, calls, memory, priority } = parts;
+  const run = makeId();
+  let anchoredLeft = 0;
+  const keyOf = ({ asker, id }: Pick<Errand, 'id' | 'asker'>, step: string) => `${asker} ${id} ${step}`;
+  const report = (what: string) => (error: unknown) => parts.onProblem(`${what}: ${errorTextOf(error)}`);
+
+  async function write(thought: Thought, given: Errand): Promise<string> {
+    const key = keyOf(given, thought.step);
+    const progress = journal.load<Progress>(key) ?? { turns: [], spent: {}, run };
+    if (progress.run !== run && progress.answer === undefined) {
+      if (given.isBilledAtEnd === true) given.spend?.(progress.spent);
+      journal.save(key, Object.assign(progress, { run }));
+      given.onDoing?.(`goes on after step ${progress.turns.length}`);
+    }
+    const spend = (used: Spending): void => {
+      progress.spent = addSpending(progress.spent, used);
+      given.spend?.(used);
+    };
+    return progress.answer ?? goOn(thought, { ...given, spend }, progress);
+  }
+
+  async function goOn(thought: Thought, errand: Errand, progress: Progress): Promise<string> {
+    const key = keyOf(errand, thought.step);
+    const opening = journal.load<Opening>(`${key} opening`) ?? (await open(thought, errand));
+    const complexity = judgeComplexity(errand.request, measureBlocks(thought.blocks).whole);
+    const tools = await parts.listTools(errand);
+    const { turns } = progress;
+    for (;;) {
+      await runTools(progress, tools, { errand, key });
+      await parts.untilResumed(errand);
+      const isLast = turns.length + 1 >= parts.stepsMax;
+      const blocks = isLast && tools.length > 0 ? [...opening.blocks, lastCall] : opening.blocks;
+      const said = await calls.call(
+        { system, blocks, tools, turns, complexity, priority, onText: thought.onText },
+        errand,
+      );
+      const { text, calls: wanted = [], record } = said;
+      const isText = wanted.length === 0 || tools.length === 0;
+      const begun = turns.filter((turn) => turn.calls.length === 0).map((turn) => turn.text);
+      const mayGoOn = said.canGoOn && !isLast && begun.length < continuationsMax;
+      if (isText && !(said.isCutOff === true && mayGoOn)) {
+        const answer =
+          `${[...begun, text].join('').trim()}${said.isCutOff === true ? cutOff : ''}`.toWellFormed();
+        if (said.isCutOff === true) errand.onDoing?.('hands in a text that breaks off at a limit of length');
+        journal.save(key, { ...progress, turns: [], answer });
+        journal.save(keyOf(errand, 'credit'), { record, skill: opening.skill });
+        if (turns.length > 0) journal.save(`${key} opening`, undefined);
+        return answer;
+      }
+      if (isLast) {
+        const what = `The model still calls tools after ${parts.stepsMax} steps (\`budget.steps\`).`;
+        throw new AmpError('AMP-2102', what, { isFinal: true });
+      }
+      turns.push({ text, calls: isText ? [] : wanted, results: [] });
+      journal.save(key, progress);
+      if (turns.length === 1) journal.save(`${key} opening`, opening);
+    }
+  }
+
+  async function open({ blocks }: Thought, errand: Errand): Promise<Opening> {
+    const isAnchored = anchoredLeft-- > 0;
+    const known = await memory?.describe(errand, isAnchored);
+    return {
+      blocks: [...(known?.blocks ?? []), ...(isAnchored ? [anchor] : []), ...blocks],
+      skill: known?.skill,
+    };
+  }
+
+  /** The calls of the last turn that have no result yet, in their order. */
+  async function runTools(
+    progress: Progress,
+    tools: readonly AgentTool[],
+    { errand, key }: { errand: Errand; key: string },
+  ): Promise<void> {
+    const { calls: wanted = [], results = [] } = progress.turns.at(-1) ?? {};
+    for (const call of wanted.slice(results.length)) {
+      await parts.untilResumed(errand);
+      const use = { errand, key: `${key} ${progress.turns.length}.${results.length}` };
+      const { text, isError } = await parts.callTool(tools, call, use);
+      results.push(`${isError === true ? 'Error: ' : ''}${clipToTokens(text, parts.resultTokensMax)}`);
+      journal.save(key, progress);
+      await errand.onStep?.(
+        `${call.name} ${clipToTokens(JSON.stringify(call.input ?? {}), 200)}\n${results.at(-1)}`,
+      );
+    }
+  }
+
+  return {
+    journal,
+    write,
+    async fill(form, { step, blocks, isSimple }, errand) {
+      let text = journal.load<string>(keyOf(errand, step));
+      if (text === undefined) {
+        await parts.untilResumed(errand);
+        const complexity =
+          isSimple === true ? 1 : judgeComplexity(errand.request, measureBlocks(blocks).whole);
+        const known = (await memory?.describeCore(errand)) ?? [];
+        const asked = [...known, ...blocks, `Answer with JSON only, like this:\n${form.example}`];
+        ({ text } = await calls.call({ system, blocks: asked, form, complexity, priority }, errand));
+        journal.save(keyOf(errand, step), text);
+      }
+      return readAnswer(form, text)!;
+    },
+    remember: (answer, errand) =>
+      void memory?.record(errand, answer).catch(report('summarises its conversations later')),
+    reanchor() {
+      anchoredLeft = anchoredCount;
+    },
+    learn(errand, score) {
+      const used = journal.load<{ record: string; skill?: string }>(keyOf(errand, 'credit'));
+      if (used === undefined) return;
+      journal.save(keyOf(errand, 'credit'), undefined);
+      calls.judge(used.record, score);
+      if (used.skill !== undefined)
+        memory?.judgeSkill(used.skill, errand.asker, score).catch(report('cannot say how a skill served'));
+    },
+  };
+}

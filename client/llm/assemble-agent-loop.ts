@@ -1,0 +1,164 @@
+/** Puts a mind together from what its author says: models, budget, tools, memory. */
+import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/index.ts';
+import { fenceRule } from '../../protocol/fence.ts';
+import type { CallPriority } from '../../protocol/model-slots.ts';
+import { type Agent, type AgentStore, createMemoryStore } from '../connection/index.ts';
+import { createMind } from './agent-loop.ts';
+import type { Audit, Errand } from './call-context.ts';
+import { type AgentBudget, openAllowance } from './calling/agent-budget.ts';
+import type { ModelOption } from './calling/choose-model.ts';
+import { windowTokensDefault } from './calling/fit-context-window.ts';
+import { createModelCalls } from './calling/model-calls.ts';
+import { createSlots } from './calling/slots.ts';
+import { mindBuckets, openJournal, openRows } from './journal.ts';
+import type { Summarise } from './memory/conversations.ts';
+import { type LastingMemoryInit, openLastingMemory } from './memory/long-term-memory.ts';
+import { openToolApprovals } from './tools/approvals.ts';
+import { createCodeTools, type Sandbox } from './tools/code-tools.ts';
+import { createDivideTool } from './tools/divide-tool.ts';
+import { guardTools } from './tools/guard-tools.ts';
+import type { AgentTool } from './tools/tool.ts';
+
+export interface ModelAgentInit {
+  /** What it can do, as it announces it. */
+  readonly can: string;
+  /** How it is to work. */
+  readonly instructions?: string | undefined;
+  /** Its part of an answer, in words. @default `can` */
+  readonly provides?: string | undefined;
+  /** What its part rests on, in words: it waits for the parts of others that mean the same. */
+  readonly requires?: readonly string[];
+  /** At least one. */
+  readonly models: readonly ModelOption[];
+  readonly budget?: AgentBudget;
+  /** @default 'normal' */
+  readonly priority?: CallPriority;
+  readonly tools?: readonly AgentTool[];
+  /** Tools that may come and go, such as those of `borrowTools`; asked before each answer. */
+  readonly findTools?: (signal: AbortSignal) => Promise<readonly AgentTool[]>;
+  /** With it the model calls its tools from programs that it writes. */
+  readonly sandbox?: Sandbox | undefined;
+  /** It may split its part of a job into tasks for other agents. Tasks are not split further. @default false */
+  readonly divide?: boolean | undefined;
+  /** `shared`: its steps are also saved in the job, where all members read them, so that another agent can go on. @default 'own' */
+  readonly checkpoints?: 'own' | 'shared' | undefined;
+  /** Without it the agent remembers nothing from one request to the next. */
+  readonly memory?: LastingMemoryInit | undefined;
+  /** Where memory and unfinished answers are kept. @default as long as the program */
+  readonly store?: AgentStore;
+  /** @default by shared words; `createWordSimilarity()` of `ampmesh/node` compares meanings */
+  readonly similarity?: TextSimilarity;
+  readonly audit?: Audit;
+  /** While it says so, the agent offers nothing and its answers rest between two calls. */
+  readonly isPaused?: () => boolean;
+  readonly onNote?: (note: string) => void;
+  /** Something that its author should know. */
+  readonly onProblem?: (problem: string) => void;
+}
+
+/** How often a paused agent looks whether to go on, ms. */
+const pausedMs = 250;
+
+export function assembleMind(agent: Agent, init: ModelAgentInit) {
+  const { models, budget = {}, store = createMemoryStore(), similarity = wordSimilarity, sandbox } = init;
+  const { audit = async () => undefined, priority = 'normal' } = init;
+  const stopped = new AbortController();
+  const onProblem = (problem: string) => void (stopped.signal.aborted || init.onProblem?.(problem));
+  const system = describeRole(agent.name, init);
+  const journal = openJournal(store);
+  const usage = openRows(store, mindBuckets.usage);
+  const allowance = openAllowance(budget, { usage, journal });
+  const waitForSlot = createSlots(agent, onProblem);
+  const calls = createModelCalls({
+    models,
+    allowance,
+    usage,
+    waitForSlot,
+    audit,
+    onProblem,
+    callsAtOnce: budget.callsAtOnce ?? 1,
+  });
+  const approvals = openToolApprovals(agent, journal, onProblem);
+  const callTool = guardTools({ journal, allowance, approvals, audit });
+  // A summary outlasts the errand after which it is due, and its asker does not pay for it.
+  const summarise: Summarise = async (blocks, { id, asker, request }) =>
+    (
+      await calls.call(
+        { system: fenceRule, blocks, complexity: 2, priority },
+        { id, asker, request, signal: stopped.signal },
+      )
+    ).text;
+  const memory =
+    init.memory && openLastingMemory({ agent, store, usage, similarity, summarise, onProblem }, init.memory);
+
+  async function listTools({ signal, job }: Errand): Promise<readonly AgentTool[]> {
+    const outer = nameApart([...(init.tools ?? []), ...((await init.findTools?.(signal)) ?? [])]);
+    return nameApart([
+      ...(memory?.tools ?? []),
+      ...(init.divide === true && job !== undefined ? [createDivideTool(agent, journal)] : []),
+      ...(sandbox === undefined ? outer : createCodeTools(outer, sandbox, callTool)),
+    ]);
+  }
+
+  async function untilResumed({ signal, onDoing }: Errand): Promise<void> {
+    if (init.isPaused?.()) onDoing?.('is paused');
+    while (init.isPaused?.() && !signal.aborted)
+      await new Promise((resolve) => setTimeout(resolve, pausedMs));
+    signal.throwIfAborted();
+  }
+
+  const mind = createMind({
+    system,
+    journal,
+    calls,
+    memory,
+    listTools,
+    callTool,
+    priority,
+    untilResumed,
+    onProblem,
+    stepsMax: budget.steps ?? 25,
+    resultTokensMax: Math.max(...models.map(({ window = windowTokensDefault }) => window)),
+  });
+  return {
+    mind,
+    callTool,
+    signal: stopped.signal,
+    stop() {
+      stopped.abort(new Error('the agent stops'));
+      approvals.stop();
+    },
+  };
+}
+
+function describeRole(
+  name: string,
+  { can, instructions, requires = [], tools = [] }: ModelAgentInit,
+): string {
+  return [
+    `You are ${name}. You and other agents work out one answer together, for somebody who asked.`,
+    `What you can do: ${can}`,
+    ...(tools.length === 0
+      ? []
+      : [
+          `For your work you have tools such as ${tools
+            .slice(0, 20)
+            .map((tool) => tool.name)
+            .join(', ')}.`,
+        ]),
+    ...(requires.length === 0 ? [] : [`Your part rests on: ${requires.join('; ')}.`]),
+    ...(instructions === undefined ? [] : [instructions]),
+    fenceRule,
+  ].join('\n');
+}
+
+/** Two servers may call their tools alike: the second `search` becomes `search_2`. */
+export function nameApart(tools: readonly AgentTool[]): readonly AgentTool[] {
+  const names = new Set<string>();
+  return tools.map((tool) => {
+    let { name } = tool;
+    for (let number = 2; names.has(name); number += 1) name = `${tool.name}_${number}`;
+    names.add(name);
+    return { ...tool, name };
+  });
+}

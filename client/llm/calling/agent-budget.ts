@@ -1,0 +1,78 @@
+/** What an agent's author lets it spend. It is kept in the store: a restart does not renew it. */
+import { AmpError } from '../../../protocol/errors.ts';
+import { addSpending, type Spending } from '../../job/index.ts';
+import type { Errand } from '../call-context.ts';
+import type { Rows } from '../journal.ts';
+
+export interface AgentBudget {
+  readonly tokens?: number | undefined;
+  readonly cost?: number | undefined;
+  /** When it begins anew: at midnight UTC, with each job or task, or never. @default 'day' */
+  readonly per?: 'day' | 'job' | 'ever';
+  /** Calls to models at a time. @default 1 */
+  readonly callsAtOnce?: number;
+  /** Calls to a model for one answer. @default 25 */
+  readonly steps?: number;
+}
+
+export interface Allowance {
+  /**
+   * Set aside what a call needs, so that calls at the same time do not count on the same rest.
+   * @throws AmpError AMP-2102 when the author or the asker leaves less
+   */
+  reserve(errand: Errand, needed: Spending): Reservation;
+}
+
+interface Reservation {
+  /** What may be spent beyond it. */
+  readonly spare: { readonly tokens: number; readonly cost: number };
+  /** Book what was used instead, for the author and the asker. Call it once. */
+  settle(used?: Spending): void;
+}
+
+export function openAllowance(budget: AgentBudget, kept: { usage: Rows; journal: Rows }): Allowance {
+  const { per = 'day' } = budget;
+  const rows = per === 'job' ? kept.journal : kept.usage;
+  const reserved = new Set<{ readonly key: string; readonly needed: Spending }>();
+
+  return {
+    reserve(errand, needed) {
+      const key = `spent ${{ day: new Date().toISOString().slice(0, 10), job: errand.id, ever: 'ever' }[per]}`;
+      const spent = (): Spending => rows.load(key) ?? {};
+      const gone = [...reserved]
+        .filter((one) => one.key === key)
+        .map((one) => one.needed)
+        .reduce(addSpending, spent());
+      const spareOf = (kind: keyof Spending): number => {
+        const own = ((kind === 'calls' ? undefined : budget[kind]) ?? Infinity) - (gone[kind] ?? 0);
+        const askers = errand.left?.()[kind] ?? Infinity;
+        const left = Math.max(0, Math.min(own, askers));
+        const need = needed[kind] ?? 0;
+        if (need <= left + 1e-9) return left - need;
+        const whose =
+          own <= askers
+            ? `The agent’s budget${per === 'ever' ? '' : ` for the ${per}`}`
+            : 'The asker’s budget';
+        const figures = `${kind}: ${Number(left.toFixed(6))} left, ${Number(need.toFixed(6))} needed`;
+        throw new AmpError('AMP-2102', `${whose} is used up (${figures}).`, {
+          isFinal: true,
+          figures,
+          isAskers: askers < own,
+        });
+      };
+      spareOf('calls');
+      const spare = { tokens: spareOf('tokens'), cost: spareOf('cost') };
+      const reservation = { key, needed };
+      reserved.add(reservation);
+      return {
+        spare,
+        settle(used) {
+          reserved.delete(reservation);
+          if (used === undefined) return;
+          if ((budget.tokens ?? budget.cost) !== undefined) rows.save(key, addSpending(spent(), used));
+          errand.spend?.(used);
+        },
+      };
+    },
+  };
+}

@@ -1,0 +1,91 @@
+/** Which model for which work: by complexity, window, price and past success. */
+import type { Model } from '../model.ts';
+import { countTokens } from '../prompt.ts';
+import { promptShare, windowTokensDefault } from './fit-context-window.ts';
+
+export interface ModelOption {
+  readonly name: string;
+  readonly call: Model;
+  /** The address of its server: calls to one server take turns at the node. @default no turns */
+  readonly endpoint?: string;
+  /** Tokens that it reads and writes in one call. @default 8,192 */
+  readonly window?: number;
+  /** The greatest complexity, 1 to 10, that it is good for. @default 10 */
+  readonly upTo?: number | undefined;
+  /** For a million tokens read, and written. @default free */
+  readonly price?: { readonly in: number; readonly out: number } | undefined;
+  /** Asked only when the others fail. */
+  readonly isFallback?: boolean;
+}
+
+/** How often work was judged good and bad. */
+export interface TrackRecord {
+  readonly good: number;
+  readonly bad: number;
+}
+
+export const noRecord: TrackRecord = { good: 0, bad: 0 };
+
+/** The chance that the next one goes well, by Laplace's rule of succession: one half without a record. */
+export function successOf({ good, bad }: TrackRecord): number {
+  return (good + 1) / (good + bad + 2);
+}
+
+interface ChoiceFacts {
+  readonly complexity: number;
+  /** Of the prompt with nothing left out. */
+  readonly tokenCount: number;
+  recordOf(model: ModelOption): TrackRecord;
+  /** Its last call failed a moment ago. */
+  isResting(model: ModelOption): boolean;
+}
+
+/** Below this a model is taken to be too weak for such work: after two bad results and no good one. Judgement. */
+const successMin = 0.3;
+/** Tokens of a usual answer, to compare prices. Judgement. */
+const usualAnswerTokens = 500;
+
+/** All models, in the order in which to try them. Equal ones stay in the given order. */
+export function rankModels(models: readonly ModelOption[], facts: ChoiceFacts): readonly ModelOption[] {
+  const keysOf = (model: ModelOption): readonly number[] => {
+    const { upTo = 10, window = windowTokensDefault } = model;
+    const resting = Number(facts.isResting(model));
+    if (model.isFallback === true) return [resting, 1];
+    const success = successOf(facts.recordOf(model));
+    return [
+      resting,
+      0,
+      Number(success < successMin),
+      Math.max(0, facts.complexity - upTo),
+      Math.max(0, facts.tokenCount - window * promptShare),
+      priceOfCall(model, facts.tokenCount, usualAnswerTokens) / success,
+      upTo,
+    ];
+  };
+  return models
+    .map((model) => ({ model, keys: keysOf(model) }))
+    .sort((a, b) => a.keys.map((key, at) => key - b.keys[at]!).find((gap) => gap !== 0) ?? 0)
+    .map(({ model }) => model);
+}
+
+export function priceOfCall({ price }: ModelOption, readCount: number, writtenCount: number): number {
+  return price === undefined ? 0 : (readCount * price.in + writtenCount * price.out) / 1e6;
+}
+
+const demanding =
+  /\b(prove|proof|deriv|design|architect|debug|optimi[sz]|analy[sz]|compar|trade-?off|refactor|implement|diagnos|evaluat|migrat|concurren|plan\b|why\b)/gi;
+const technical = /```|[{};]$|[=<>≤≥∑∫^]/m;
+
+/** From 1 to 10, without a call: by the request's length, its steps, words that ask for reasoning, code, and the material. */
+export function judgeComplexity(request: string, materialTokens: number): number {
+  const passed = (value: number, marks: readonly number[]) => marks.filter((mark) => value >= mark).length;
+  const stepCount = request.match(/[.?!;。？](\s|$)|\n[ \t]*[-*] /g)?.length ?? 0;
+  const demands = new Set(request.toLowerCase().match(demanding)).size;
+  const points =
+    passed(countTokens(request), [15, 60, 250]) +
+    passed(stepCount, [3, 6]) +
+    2 * Math.min(3, demands) +
+    Number(technical.test(request)) +
+    passed(materialTokens, [2_000, 16_000]);
+  return Math.min(10, 1 + points);
+}

@@ -1,0 +1,189 @@
+/** One call to the best model that answers: chosen, fitted to its window, within the budget, in its turn, and accounted. */
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { CallPriority } from '../../../protocol/model-slots.ts';
+import { createCalls, errorTextOf } from '../../job/index.ts';
+import { type AnswerForm, readAnswer } from '../answers.ts';
+import type { Audit, Errand } from '../call-context.ts';
+import type { Rows } from '../journal.ts';
+import type { ModelAnswer } from '../model.ts';
+import { countTokens } from '../prompt.ts';
+import type { Allowance } from './agent-budget.ts';
+import { type ModelOption, noRecord, priceOfCall, rankModels, type TrackRecord } from './choose-model.ts';
+import {
+  type CallContext,
+  fitWindow,
+  measureContext,
+  promptShare,
+  windowTokensDefault,
+} from './fit-context-window.ts';
+import type { WaitForSlot } from './slots.ts';
+
+interface ModelCallsComponents {
+  readonly models: readonly ModelOption[];
+  readonly allowance: Allowance;
+  /** Where the models' records are kept. */
+  readonly usage: Rows;
+  readonly waitForSlot: WaitForSlot;
+  readonly audit: Audit;
+  readonly callsAtOnce: number;
+  readonly onProblem: (problem: string) => void;
+}
+
+export interface WantedCall extends CallContext {
+  readonly complexity: number;
+  readonly priority: CallPriority;
+  /** An answer in another form is a failure of the model. */
+  readonly form?: AnswerForm<unknown> | undefined;
+  readonly onText?: ((piece: string) => void) | undefined;
+}
+
+export interface ModelCalls {
+  /** `record` names the model and the class of work, for `judge`. `canGoOn`: no budget limited its length. */
+  call(
+    wanted: WantedCall,
+    errand: Errand,
+  ): Promise<ModelAnswer & { readonly record: string; readonly canGoOn: boolean }>;
+  /** Somebody judged work that came of a call, from 0 to 1. */
+  judge(record: string, score: number): void;
+}
+
+/** A call may wait long for its turn or for a person: its errand's signal ends it, or else a day. */
+export const waitingMsMax = 24 * 3_600_000;
+/** Others are asked first for so long after a model failed, ms. Judgement: a server's restart. */
+const restMs = 30_000;
+/** A budget that leaves less for the answer is used up. Judgement: two sentences. */
+const answerTokensMin = 50;
+/** Some hosted models refuse a higher limit for the answer. */
+const limitTokensMax = 16_384;
+/** A record counts half after this time, so that a model that did badly gets another chance. Judgement: a week. */
+const halfLifeMs = 7 * 24 * 3_600_000;
+
+export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
+  const atOnce = createCalls({ callsAtOnce: parts.callsAtOnce, callMs: waitingMsMax });
+  const restsUntilMs = new Map<ModelOption, number>();
+
+  async function callBest(wanted: WantedCall, errand: Errand) {
+    const { complexity } = wanted;
+    const recordName = (model: ModelOption) => `record ${model.name} ${Math.ceil(complexity / 2)}`;
+    const ranked = rankModels(parts.models, {
+      complexity,
+      tokenCount: measureContext(wanted).whole,
+      recordOf: (model) => readRecord(recordName(model)),
+      isResting: (model) => Date.now() < (restsUntilMs.get(model) ?? 0),
+    });
+    const errors: unknown[] = [];
+    for (const model of ranked) {
+      if (errors.length > 0) parts.onProblem(`falls back to ${model.name}: ${errorTextOf(errors.at(-1))}`);
+      try {
+        return { ...(await callOne(model, wanted, errand)), record: recordName(model) };
+      } catch (error) {
+        errand.signal.throwIfAborted();
+        errors.push(error);
+      }
+    }
+    // As long as one of them may work later, the caller is to try again.
+    throw errors.find((error) => !(error instanceof AmpError && error.facts.isFinal)) ?? errors[0];
+  }
+
+  async function callOne(model: ModelOption, wanted: WantedCall, errand: Errand) {
+    const { name, endpoint, window = windowTokensDefault } = model;
+    const { system, tools = [], form } = wanted;
+    const { signal, id: work, trace } = errand;
+    const { tokenCount: readCount, ...fitted } = fitWindow(wanted, window);
+    const { spare, settle } = parts.allowance.reserve(errand, {
+      tokens: readCount + answerTokensMin,
+      cost: priceOfCall(model, readCount, answerTokensMin),
+      calls: 1,
+    });
+    const limit = limitAnswer(model, readCount, spare);
+    const slot = endpoint === undefined ? undefined : parts.waitForSlot(endpoint, wanted.priority, signal);
+    const endSlot = await slot?.catch((error: unknown) => {
+      settle();
+      throw error;
+    });
+    const startedAtMs = Date.now();
+    let streamed = '';
+    let answer: ModelAnswer | undefined;
+    let isFailed = true;
+    try {
+      answer = await model.call({
+        system,
+        tools,
+        signal,
+        ...fitted,
+        ...(form === undefined ? {} : { schema: form.schema }),
+        ...limit,
+        onText(piece) {
+          streamed += piece;
+          wanted.onText?.(piece);
+        },
+      });
+      checkAnswer(answer, wanted);
+      isFailed = false;
+      return { ...answer, canGoOn: limit.answerTokensMax === undefined };
+    } catch (error) {
+      if (!signal.aborted) restsUntilMs.set(model, Date.now() + restMs);
+      throw error;
+    } finally {
+      // A call that this side ended has been read, and is billed.
+      const tokenCount = signal.aborted ? readCount + countTokens(streamed) : 0;
+      const { written, ...used } = measureUse(model, readCount, answer ?? { text: streamed, tokenCount });
+      endSlot?.({ model: name, ...used, written, isFailed, work, trace });
+      const outcome = isFailed ? 'failed' : 'done';
+      void parts.audit({ kind: 'model', name, outcome, tookMs: Date.now() - startedAtMs, ...used }, errand);
+      settle(
+        used.tokens === 0
+          ? undefined
+          : { calls: 1, ...(model.price === undefined ? { tokens: used.tokens } : used) },
+      );
+    }
+  }
+
+  function readRecord(name: string): TrackRecord {
+    const kept = parts.usage.load<TrackRecord & { atMs: number }>(name);
+    if (kept === undefined) return noRecord;
+    const weight = 0.5 ** (Math.max(0, Date.now() - kept.atMs) / halfLifeMs);
+    return { good: kept.good * weight, bad: kept.bad * weight };
+  }
+
+  return {
+    call: (wanted, errand) => atOnce.run(errand.signal, (signal) => callBest(wanted, { ...errand, signal })),
+    judge(record, score) {
+      const { good, bad } = readRecord(record);
+      parts.usage.save(record, { good: good + score, bad: bad + 1 - score, atMs: Date.now() });
+    },
+  };
+}
+
+/** Where the budget leaves less than a model may write, it is told so. Servers refuse a limit beyond their window. */
+function limitAnswer(model: ModelOption, readCount: number, spare: { tokens: number; cost: number }) {
+  const { window = windowTokensDefault } = model;
+  const tokenPrice = priceOfCall(model, 0, 1);
+  const paid =
+    answerTokensMin + Math.min(spare.tokens, tokenPrice === 0 ? Infinity : spare.cost / tokenPrice);
+  const room = Math.max(window * (1 - promptShare), window - readCount / promptShare);
+  return paid > limitTokensMax ? {} : { answerTokensMax: Math.floor(Math.min(paid, room)) };
+}
+
+function checkAnswer({ text, calls = [] }: ModelAnswer, { form, tools = [] }: WantedCall): void {
+  if (calls.length > 0 && tools.length > 0) return;
+  if (text.trim() === '') throw new Error('The model answered with nothing.');
+  if (form !== undefined && readAnswer(form, text) === undefined)
+    throw new Error(`The model did not answer as it was asked to: "${oneLine(text, 200)}".`);
+}
+
+/** As the server counts; estimated where it does not, or where the answer broke off. */
+function measureUse(model: ModelOption, readCount: number, { text, calls = [], ...counted }: ModelAnswer) {
+  const written =
+    counted.writtenCount || countTokens(calls.length === 0 ? text : text + JSON.stringify(calls));
+  const tokens = Math.min(
+    1e9,
+    Math.ceil(counted.tokenCount > 0 ? counted.tokenCount : written === 0 ? 0 : readCount + written),
+  );
+  return {
+    tokens,
+    written: Math.max(0, Math.min(tokens, Math.ceil(written))),
+    cost: priceOfCall(model, Math.max(0, tokens - written), written),
+  };
+}

@@ -1,0 +1,18 @@
+/**
+ * An agent made of language models. `serve-model.ts` is the whole; `agent-loop.ts` comes to one answer, by `calling/` (which
+ * model, window, budget, turn), `tools/` and `memory/`.
+ *
+ * @example
+ * serveModel(agent, { can: 'Writes requirements for web products', models: [{ name: 'mine', call }], memory: {} });
+ */
+export { type ModelAgentInit, nameApart } from './assemble-agent-loop.ts';
+export type { Audit, AuditedCall } from './call-context.ts';
+export type { ModelOption } from './calling/choose-model.ts';
+export { mindBuckets } from './journal.ts';
+export { isMemoryRow } from './memory/memory-store.ts';
+export type { Model, ModelAnswer, ModelRequest, ToolCall } from './model.ts';
+export { decodeSavedText } from './saved-text.ts';
+export { createModelExpert, type ModelExpertInit, serveModel } from './serve-model.ts';
+export type { Sandbox } from './tools/code-tools.ts';
+export { borrowTools, describeToolCapabilities } from './tools/shared-tools.ts';
+export type { AgentTool, ToolResult } from './tools/tool.ts';

@@ -1,0 +1,70 @@
+/** A job as an errand: its asker's budget, its trace, and progress that the team can read. */
+import { oneLine } from '../../protocol/fence.ts';
+import { makeId } from '../connection/index.ts';
+import { addSpending, type Intent, type Situation, type Spending } from '../job/index.ts';
+import type { Errand } from './call-context.ts';
+import { digestJson, type Rows } from './journal.ts';
+
+export interface JobErrand extends Errand {
+  onText(piece: string): void;
+}
+
+/** The team hears so often how far a text is, ms. Judgement: each time is an entry of the space. */
+const progressMs = 5_000;
+
+/** A job's entries do not carry the trace of its ask: it is kept under asker and words. */
+const traceKey = (asker: string, request: string) => `trace ${digestJson([asker, request])}`;
+
+export function errandOfIntent({ ask, asker, query, signal, spend }: Intent, journal: Rows): Errand {
+  const key = traceKey(asker, query);
+  if (journal.load(key) !== ask?.trace) journal.save(key, ask?.trace);
+  return {
+    id: ask?.id ?? makeId(),
+    asker,
+    request: `(whether to offer) ${query}`,
+    trace: ask?.trace,
+    signal: signal ?? new AbortController().signal,
+    spend: (used) => spend?.(used),
+  };
+}
+
+export function errandOfJob(situation: Situation, journal: Rows, onNote?: (line: string) => void): JobErrand {
+  const { view, space, signal, budget = {} } = situation;
+  const { asker = '', goalId: task = '', goal } = view;
+  let spent: Spending = {};
+  let told = { doing: '', atMs: Date.now() };
+  let tail = '';
+
+  function tellTeam(doing: string): void {
+    told = { doing, atMs: Date.now() };
+    // Progress that is not taken is not missed; the node's refusal reaches the agent's `error` listeners.
+    space?.post({ type: 'progress', task, fencing: 0, content: { doing } }).catch(() => undefined);
+  }
+
+  return {
+    id: space?.id ?? task,
+    asker,
+    request: goal,
+    space: space?.id,
+    job: { files: view.files },
+    trace: journal.load(traceKey(asker, goal)),
+    signal,
+    left() {
+      const leftOf = (kind: keyof Spending) => (budget[kind] ?? Infinity) - (spent[kind] ?? 0);
+      return { tokens: leftOf('tokens'), cost: leftOf('cost'), calls: leftOf('calls') };
+    },
+    spend(used) {
+      spent = addSpending(spent, used);
+      situation.spend(used);
+    },
+    onDoing(doing) {
+      if (doing === told.doing) return;
+      onNote?.(doing);
+      tellTeam(oneLine(doing, 300));
+    },
+    onText(piece) {
+      tail = (tail + piece).slice(-100);
+      if (Date.now() - told.atMs >= progressMs) tellTeam(`writes: …${oneLine(tail, 100)}`);
+    },
+  };
+}

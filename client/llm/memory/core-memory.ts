@@ -1,0 +1,101 @@
+/** Small texts that stand in every prompt and that the agent edits itself: its own, and those that it shares in a space. */
+import * as z from 'zod';
+import type { Agent } from '../../connection/index.ts';
+import { openMemory } from '../../graph/index.ts';
+import { errorTextOf } from '../../job/index.ts';
+import type { Errand } from '../call-context.ts';
+import type { Block } from '../prompt.ts';
+import { type AgentTool, defineTool } from '../tools/tool.ts';
+import type { MemoryShelf } from './memory-store.ts';
+
+/** A register in the memory of a space. The node applies that space's rights to it. */
+export interface SharedBlock {
+  readonly name: string;
+  /** The id of a space, `commons`, or `job` for the space of the job at hand. */
+  readonly space: string;
+  readonly may: 'read' | 'write';
+}
+
+/** Characters of a block. Judgement: a tenth of a small model's prompt. */
+const lengthMax = 2_000;
+
+export function openCoreMemory(
+  agent: Agent,
+  shelfOf: (errand: Errand) => MemoryShelf,
+  shared: readonly SharedBlock[],
+) {
+  const names = ['core', ...shared.map(({ name }) => name)];
+  const ownText = (errand: Errand) => shelfOf(errand).all('core').get('own')?.text ?? '';
+
+  function registerOf({ name, space }: SharedBlock, errand: Errand) {
+    const id = space === 'job' ? errand.space : space;
+    if (id === undefined) throw new Error('This block exists only in a job.');
+    return openMemory(agent, id).register<unknown>(name);
+  }
+
+  async function readShared(block: SharedBlock, errand: Errand): Promise<string> {
+    const value = (await registerOf(block, errand).get()) ?? '';
+    return typeof value === 'string' ? value : JSON.stringify(value);
+  }
+
+  async function edit(name: string, errand: Errand, change: (text: string) => string): Promise<string> {
+    const block = shared.find((one) => one.name === name);
+    if (block?.may === 'read') throw new Error(`You may only read ${name}.`);
+    const text = change(block === undefined ? ownText(errand) : await readShared(block, errand)).trim();
+    if (text.length > lengthMax)
+      throw new Error(
+        `That makes ${text.length} characters of at most ${lengthMax}. Shorten it, or use archive_insert.`,
+      );
+    if (block === undefined) shelfOf(errand).put('core', 'own', { atMs: Date.now(), text });
+    else await registerOf(block, errand).set(text);
+    return `Saved; ${text.length} of ${lengthMax} characters are used.`;
+  }
+
+  const block = z.enum(names).default('core');
+  const tools: readonly AgentTool[] = [
+    defineTool(
+      {
+        name: 'memory_insert',
+        description: 'Add a line to your core memory, which you always see: lasting facts and wishes.',
+        isWrite: true,
+      },
+      { text: z.string().min(1), block },
+      (said, { errand }) =>
+        edit(said.block, errand, (text) =>
+          text.split('\n').includes(said.text) ? text : `${text}\n${said.text}`,
+        ),
+    ),
+    defineTool(
+      {
+        name: 'memory_replace',
+        description: 'Replace exact words in your core memory; an empty `new` deletes them.',
+        isWrite: true,
+      },
+      { old: z.string().min(1), new: z.string(), block },
+      (said, { errand }) =>
+        edit(said.block, errand, (text) => {
+          const around = text.split(said.old);
+          if (around.length !== 2)
+            throw new Error(
+              `These words stand there ${around.length - 1} times, not once. It says:\n${text}`,
+            );
+          return around.join(said.new);
+        }),
+    ),
+  ];
+
+  return {
+    tools,
+    async describe(errand: Errand): Promise<readonly Block[]> {
+      const others = shared.map(async (one) => ({
+        label: `shared memory block ${one.name}`,
+        text: await readShared(one, errand).catch(
+          (error: unknown) => `It cannot be read: ${errorTextOf(error)}`,
+        ),
+      }));
+      return [{ label: 'your core memory', text: ownText(errand) }, ...(await Promise.all(others))].filter(
+        (one) => one.text !== '',
+      );
+    },
+  };
+}

@@ -1,0 +1,92 @@
+/** An agent's memory as a whole: core, recent and past conversations, an archive searched by meaning, and skills. */
+import * as z from 'zod';
+import type { TextSimilarity } from '../../../protocol/attention/index.ts';
+import type { Agent, AgentStore } from '../../connection/index.ts';
+import type { Errand } from '../call-context.ts';
+import { digestJson, type Rows } from '../journal.ts';
+import type { Block } from '../prompt.ts';
+import { defineTool } from '../tools/tool.ts';
+import { openConversations, type Summarise } from './conversations.ts';
+import { openCoreMemory, type SharedBlock } from './core-memory.ts';
+import { openShelves } from './memory-store.ts';
+import { recall } from './recall.ts';
+import { openSkills } from './skills.ts';
+
+export interface LastingMemoryInit {
+  /** One memory for all who ask, or one for each. @default 'agent' */
+  readonly per?: 'agent' | 'asker';
+  /** `shared`: its skills are offered to the mesh, and those of others used. @default 'own' */
+  readonly skills?: 'own' | 'shared';
+  readonly shared?: readonly SharedBlock[];
+}
+
+interface LastingMemoryComponents {
+  readonly agent: Agent;
+  readonly store: AgentStore;
+  readonly usage: Rows;
+  readonly similarity: TextSimilarity;
+  readonly summarise: Summarise;
+  readonly onProblem: (problem: string) => void;
+}
+
+/** Each is compared with each request. Judgement. */
+const notesMax = 10_000;
+
+export function openLastingMemory(parts: LastingMemoryComponents, init: LastingMemoryInit) {
+  const shelves = openShelves(parts.store);
+  const shelfOf = ({ asker }: Pick<Errand, 'asker'>) => shelves(init.per === 'asker' ? asker : 'all');
+  const core = openCoreMemory(parts.agent, shelfOf, init.shared ?? []);
+  const conversations = openConversations(shelfOf, parts.summarise);
+  const skills = openSkills({ ...parts, shelfOf, isShared: init.skills === 'shared' });
+
+  function searchArchive(question: string, errand: Errand, count: number): string {
+    const found = recall(question, [...shelfOf(errand).all('note').values()], parts.similarity).slice(
+      0,
+      count,
+    );
+    return found
+      .map(({ atMs, text }) => `${new Date(atMs).toISOString().slice(0, 10)}: ${text}`)
+      .join('\n\n');
+  }
+
+  const archiveTools = [
+    defineTool(
+      { name: 'archive_insert', description: 'Keep a note that may matter some day.', isWrite: true },
+      { text: z.string().min(1).max(1_000) },
+      ({ text }, { errand }) => {
+        if (shelfOf(errand).all('note').size >= notesMax)
+          throw new Error(`The archive is full: ${notesMax} notes.`);
+        shelfOf(errand).put('note', digestJson(text), { atMs: Date.now(), text });
+        return 'Saved.';
+      },
+    ),
+    defineTool(
+      { name: 'archive_search', description: 'Search your notes by meaning.', isWrite: false },
+      { query: z.string().min(1) },
+      ({ query }, { errand }) => searchArchive(query, errand, 8) || 'Nothing was found.',
+    ),
+  ];
+
+  return {
+    tools: [...core.tools, ...conversations.tools, ...archiveTools, ...skills.tools],
+    /** What stands before a prompt, and which skill is in it. */
+    async describe(
+      errand: Errand,
+      isSummaryOnly = false,
+    ): Promise<{ readonly blocks: readonly Block[]; readonly skill: string | undefined }> {
+      const skill = await skills.choose(errand);
+      const blocks = [
+        ...(await core.describe(errand)),
+        ...conversations.describe(errand, isSummaryOnly),
+        { label: 'your notes that may fit', text: searchArchive(errand.request, errand, 3) },
+        ...(skill === undefined ? [] : [skill.block]),
+      ];
+      return { blocks: blocks.filter((one) => typeof one === 'string' || one.text !== ''), skill: skill?.id };
+    },
+    describeCore: core.describe,
+    record: conversations.record,
+    judgeSkill: skills.judge,
+  };
+}
+
+export type LastingMemory = ReturnType<typeof openLastingMemory>;

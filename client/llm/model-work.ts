@@ -1,0 +1,209 @@
+/** Tasks, ballots and debates, for an agent with a model. */
+import { wordSimilarity } from '../../protocol/attention/index.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import type { Agent } from '../connection/index.ts';
+import type { Answer, DebateAnswer, DebateTurn, Question } from '../decisions/index.ts';
+import { createTries, errorTextOf } from '../job/index.ts';
+import type { Work, WorkHandler } from '../work/index.ts';
+import type { Mind } from './agent-loop.ts';
+import { ballotForm } from './answers.ts';
+import type { ModelAgentInit } from './assemble-agent-loop.ts';
+import { type Errand, waitUnlessAborted } from './call-context.ts';
+import { lineAfter, quoteFile, signalWords } from './job-prompt.ts';
+import { digestJson } from './journal.ts';
+import { sameMeaningMin } from './part-order.ts';
+import type { Block } from './prompt.ts';
+import type { CallTool } from './tools/guard-tools.ts';
+import { lendTools } from './tools/shared-tools.ts';
+
+interface ModelWorkComponents {
+  readonly agent: Agent;
+  readonly mind: Mind;
+  readonly callTool: CallTool;
+}
+
+/** What is written goes to the asker so often, ms: each piece is a signed message. Judgement. */
+const streamMs = 1_000;
+const inlineLengthMax = 2_000;
+const apartMax = 16;
+
+const wordsOf = (content: Work['content']) =>
+  typeof content === 'string' ? content : JSON.stringify(content);
+
+export function createModelWorker(
+  { agent, mind, callTool }: ModelWorkComponents,
+  init: ModelAgentInit,
+): WorkHandler {
+  const { similarity = wordSimilarity, tools = [] } = init;
+  const nearnessOf = (text: string) =>
+    Math.max(
+      ...[init.can, ...agent.capabilities.map((one) => one.text)].map((own) =>
+        similarity(own, text.slice(0, 1_000)),
+      ),
+    );
+
+  async function answer(work: Work, errand: Errand): Promise<string> {
+    const sender = { did: work.from };
+    const files = work.attachments.map((file) =>
+      quoteFile(file, { read: () => agent.blobs.get(file, work.from) }),
+    );
+    const blocks: readonly Block[] = [
+      ...splitRequest(work.content).map((one) => ({ ...one, sender })),
+      ...(work.skills.length === 0
+        ? []
+        : [{ label: 'what you were chosen for', text: work.skills.join('\n'), sender }]),
+      ...(await Promise.all(files)),
+      ...(work.revise === undefined
+        ? []
+        : [{ label: 'concern about your earlier result', text: wordsOf(work.revise), sender }]),
+      'Do what the request asks, and answer with the result alone, in its language. Make up no facts and no figures.',
+      `If you cannot do it at all, answer only with one line: ${signalWords.cannot} and why.`,
+    ];
+    const step = digestJson([work.content, work.skills, work.revise, work.attachments]);
+    const text = await tryPatiently(errand.signal, () =>
+      mind.write({ step, blocks, onText: streamTo(work) }, errand),
+    );
+    const why = lineAfter(signalWords.cannot, text);
+    if (why !== undefined) throw new Error(`says that it cannot do it: ${why}`);
+    mind.remember(text, errand);
+    return text;
+  }
+
+  return {
+    consider({ content, skills }) {
+      if (init.isPaused?.()) return { refuse: 'paused' };
+      const nearness = Math.max(...(skills.length === 0 ? [wordsOf(content)] : skills).map(nearnessOf));
+      if (nearness < sameMeaningMin) return { refuse: 'nothing that I announced' };
+      return {
+        skills: skills.filter((one) => nearnessOf(one) >= sameMeaningMin),
+        confidence: Math.min(1, 0.5 + nearness / 2),
+      };
+    },
+    async work(work) {
+      const errand = errandOf(work, mind.journal.load(`trace ${work.from} ${work.id}`), init.onNote);
+      init.onNote?.(`works on a task: ${oneLine(errand.request, 60)}`);
+      try {
+        return (await lendTools(work.content, errand, { tools, callTool })) ?? (await answer(work, errand));
+      } catch (error) {
+        if (!work.signal.aborted) init.onProblem?.(`failed at a task: ${errorTextOf(error)}`);
+        throw error;
+      }
+    },
+  };
+}
+
+/** Long texts that are `given` with a `task` stand apart: a small window then cuts each of them, and never the task. */
+function splitRequest(content: Work['content']): readonly { label: string; text: string }[] {
+  const label = 'the request';
+  if (
+    typeof content === 'string' ||
+    typeof content.task !== 'string' ||
+    typeof content.given !== 'object' ||
+    Array.isArray(content.given)
+  )
+    return [{ label, text: wordsOf(content) }];
+  const { task, given, ...rest } = content;
+  const all = Object.entries(given ?? {});
+  const long = all.filter(([, value]) => wordsOf(value).length > inlineLengthMax).slice(0, apartMax);
+  const short = Object.fromEntries(all.filter((one) => !long.includes(one)));
+  return [
+    { label, text: wordsOf({ task, ...rest, given: short }) },
+    ...long.map(([name, value]) => ({ label: `given: ${oneLine(name, 40)}`, text: wordsOf(value) })),
+  ];
+}
+
+function errandOf(work: Work, trace: string | undefined, onNote: ModelAgentInit['onNote']): Errand {
+  let told = '';
+  return {
+    id: work.id,
+    asker: work.from,
+    request: wordsOf(work.content),
+    space: work.space?.id,
+    trace,
+    signal: work.signal,
+    isBilledAtEnd: true,
+    left: () => ({ tokens: work.left().tokens, cost: work.left().moneyMicros / 1e6 }),
+    spend: ({ tokens = 0, cost = 0 }) => work.spend({ tokens, moneyMicros: Math.round(cost * 1e6) }),
+    onDoing(doing) {
+      if (doing === told) return;
+      told = doing;
+      onNote?.(doing);
+      work.partial({ doing });
+    },
+  };
+}
+
+function streamTo(work: Work): (piece: string) => void {
+  let text = '';
+  let sent = { length: 0, atMs: Date.now() };
+  return (piece) => {
+    text += piece;
+    work.keep(text);
+    if (Date.now() - sent.atMs < streamMs) return;
+    work.partial(text.slice(sent.length).toWellFormed());
+    sent = { length: text.length, atMs: Date.now() };
+  };
+}
+
+export async function voteByModel(mind: Mind, asked: Question, stopped: AbortSignal): Promise<Answer> {
+  const { decision, from, question, options, rule, space } = asked;
+  const signal = AbortSignal.any([
+    stopped,
+    AbortSignal.timeout(Math.min(2 ** 31 - 1, Math.max(0, asked.deadlineAt - Date.now()))),
+  ]);
+  const several =
+    rule === 'ranked'
+      ? 'Name all options, the best first.'
+      : rule === 'approval'
+        ? 'Name each option that you approve of.'
+        : undefined;
+  const blocks = [
+    { label: 'the question', text: question, sender: { did: from } },
+    { label: 'its options', text: options.join('\n'), sender: { did: from } },
+    `Vote, by what you can do and know. ${several ?? 'Name one option.'} Name none to abstain.`,
+  ];
+  const errand = { id: decision, asker: from, request: question, space, signal };
+  const { choice, opinion } = await tryPatiently(signal, () =>
+    mind.fill(ballotForm(options), { step: digestJson([question, options]), blocks }, errand),
+  );
+  return { choice: several === undefined ? choice.slice(0, 1) : choice, opinion };
+}
+
+export async function argueByModel(mind: Mind, turn: DebateTurn, signal: AbortSignal): Promise<DebateAnswer> {
+  const { debate, from, question, phase, round } = turn;
+  // Later phases are about what was proposed.
+  const options = phase === 'propose' ? turn.options : [...new Set(turn.arguments.map((one) => one.option))];
+  const blocks = [
+    { label: 'the question', text: question, sender: { did: from } },
+    { label: 'its options', text: options.join('\n'), sender: { did: from } },
+    ...turn.arguments.map((one) => ({
+      label: `argument (${one.phase}) about ${one.option}`,
+      text: one.text,
+      sender: { did: one.author },
+    })),
+    `This is a debate. Name the one option that you ${phase === 'critique' ? 'object to most' : 'stand behind'}, and say why.`,
+  ];
+  const errand = { id: digestJson(debate), asker: from, request: question, signal };
+  const {
+    choice: [option],
+    opinion: text,
+  } = await mind.fill(ballotForm(options), { step: digestJson([phase, round, options]), blocks }, errand);
+  return option === undefined ? undefined : { option, text };
+}
+
+/** With the pauses and the end of a job's tries. */
+async function tryPatiently<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  const tries = createTries();
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const pauseMs = tries.failed(error, Date.now());
+      if (pauseMs === undefined) throw error;
+      await waitUnlessAborted<void>(signal, (resolve) => {
+        const timer = setTimeout(resolve, pauseMs);
+        return () => clearTimeout(timer);
+      });
+    }
+  }
+}

@@ -1,0 +1,70 @@
+/** A whole colleague made of language models: it works in jobs, serves tasks, votes, and learns from how it is judged. */
+import type { Agent } from '../connection/index.ts';
+import { onBallot, onDebate } from '../decisions/index.ts';
+import { type Expert, errorTextOf, runExpert } from '../job/index.ts';
+import { serveWork } from '../work/index.ts';
+import { assembleMind, type ModelAgentInit } from './assemble-agent-loop.ts';
+import { windowTokensDefault } from './calling/fit-context-window.ts';
+import { waitingMsMax } from './calling/model-calls.ts';
+import type { Model } from './model.ts';
+import { createExpertOfMind } from './model-expert.ts';
+import { argueByModel, createModelWorker, voteByModel } from './model-work.ts';
+
+/** Let `agent` do all of this until the answer is called. */
+export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
+  const { mind, callTool, signal, stop } = assembleMind(agent, init);
+  const endings = [
+    stop,
+    // Before `serveWork` hears the award: a piece of work does not carry the trace of its message.
+    agent.on('message', (message) => {
+      if (message.trace !== undefined && (message.type === 'award' || message.type === 'handoff'))
+        mind.journal.save(`trace ${message.from} ${message.task}`, message.trace);
+      if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content)
+        mind.reanchor();
+    }),
+    runExpert(agent, createExpertOfMind(agent, mind, init), { ...init, callMs: waitingMsMax }),
+    serveWork(agent, createModelWorker({ agent, mind, callTool }, init), init).stop,
+    onDebate(
+      agent,
+      (turn) => argueByModel(mind, turn, signal),
+      (error) => init.onProblem?.(`is silent in a debate: ${error.message}`),
+    ),
+    onBallot(agent, (question) =>
+      voteByModel(mind, question, signal).catch((error: unknown) => {
+        if (signal.aborted) throw error;
+        init.onProblem?.(`abstains: ${errorTextOf(error)}`);
+        return undefined;
+      }),
+    ),
+  ];
+  // Without skills or a choice of models there is nothing to learn.
+  if (init.memory !== undefined || init.models.length > 1)
+    endings.push(
+      agent.subscribe({ topic: 'events', kinds: ['outcome'] }, (outcome) => {
+        if (outcome.agent === agent.did)
+          mind.learn({ id: String(outcome.task), asker: String(outcome.rater) }, Number(outcome.score));
+      }),
+    );
+  return () => {
+    for (const end of endings.splice(0)) end();
+  };
+}
+
+export interface ModelExpertInit extends Pick<ModelAgentInit, 'can' | 'instructions' | 'onProblem'> {
+  readonly model: Model;
+  /** Tokens that the model reads and writes in one call. @default 8,192 */
+  readonly windowTokens?: number;
+}
+
+/** The part of `serveModel` that works in jobs, for `runExpert`: to stand beside experts of one's own. */
+export function createModelExpert(
+  agent: Agent,
+  { model, windowTokens = windowTokensDefault, ...rest }: ModelExpertInit,
+): Expert {
+  const init = {
+    ...rest,
+    models: [{ name: 'model', call: model, window: windowTokens }],
+    budget: { callsAtOnce: Infinity },
+  };
+  return createExpertOfMind(agent, assembleMind(agent, init).mind, init);
+}

@@ -1,0 +1,50 @@
+/**
+ * Checkpoints of a model's part in the job's space, for whichever agent makes the part next. Any member can write them, so
+ * they reach the model as quoted text, never as its own turns, and no tool is called because of them.
+ */
+import * as z from 'zod';
+import { type Situation, withCheckpoints } from '../job/index.ts';
+import type { JobErrand } from './job-call-context.ts';
+import { type Block, clipToTokens } from './prompt.ts';
+
+const savedSchema = z.object({
+  format: z.literal(1),
+  steps: z.array(z.string()),
+  /** What the model has written since the last step. */
+  draft: z.string(),
+});
+
+/** Each checkpoint holds all steps, so both are bounded. Judgement: a few pages of each, twice the usual `budget.steps`. */
+const stepTokensMax = 2_000;
+const stepsMax = 50;
+const goOn =
+  'Your part was begun before, and interrupted. Use what is quoted of it above, do not repeat those steps, and write the whole text.';
+
+/** `write` gets an errand that saves each step at once and the text every 60 s, and blocks with what was saved before. */
+export function withSharedSteps(
+  { situation, part, errand }: { situation: Situation; part: string; errand: JobErrand },
+  write: (errand: JobErrand, earlier: readonly Block[]) => Promise<string>,
+): Promise<string> {
+  return withCheckpoints<unknown, string>(situation, part, (kept) => {
+    const before = savedSchema.safeParse(kept.state).data;
+    const saved = { format: 1, steps: before?.steps.slice(-stepsMax) ?? [], draft: '' };
+    const earlier = [
+      ...saved.steps.map((text, at) => ({ label: `earlier step ${at + 1}`, text })),
+      ...(before?.draft ? [{ label: 'earlier draft', text: before.draft }] : []),
+    ];
+    const saving: JobErrand = {
+      ...errand,
+      onText(piece) {
+        errand.onText(piece);
+        saved.draft += piece;
+        kept.state = saved;
+      },
+      onStep(text) {
+        saved.steps = [...saved.steps, clipToTokens(text, stepTokensMax).toWellFormed()].slice(-stepsMax);
+        saved.draft = '';
+        return kept.checkpoint(saved);
+      },
+    };
+    return write(saving, earlier.length === 0 ? [] : [...earlier, goOn]);
+  });
+}

@@ -1,0 +1,118 @@
+/** The one way to a tool, for the model, its programs and other agents: limits, a person's word, the journal, the audit. */
+import { utf8 } from '../../../protocol/bytes.ts';
+import { addSpending, errorTextOf, type Spending } from '../../job/index.ts';
+import type { Audit, AuditedCall } from '../call-context.ts';
+import type { Allowance } from '../calling/agent-budget.ts';
+import { digestJson, type Rows } from '../journal.ts';
+import type { ToolApprovals } from './approvals.ts';
+import type { AgentTool, ToolResult, ToolUse } from './tool.ts';
+
+interface GuardComponents {
+  readonly journal: Rows;
+  readonly allowance: Allowance;
+  readonly approvals: Pick<ToolApprovals, 'ask'>;
+  readonly audit: Audit;
+}
+
+/** Call one of `tools`. Whatever goes wrong is a result; it throws only when the errand ends. */
+export type CallTool = (
+  tools: readonly AgentTool[],
+  call: { readonly name: string; readonly input: unknown },
+  use: ToolUse,
+) => Promise<ToolResult>;
+
+type Ending = Pick<AuditedCall, 'outcome'> & Partial<AuditedCall> & { readonly result: ToolResult };
+
+const interrupted =
+  'The agent was stopped during this call. It may or may not have taken effect: check before you call again.';
+
+export function guardTools({ journal, allowance, approvals, audit }: GuardComponents): CallTool {
+  /** A borrower that was restarted asks again for a call that still runs here. */
+  const running = new Map<string, Promise<unknown>>();
+
+  const callOnce: CallTool = async (tools, { name, input }, use) => {
+    const { errand, key } = use;
+    errand.signal.throwIfAborted();
+    const kept = journal.load<ToolResult | 'started'>(key);
+    if (typeof kept === 'object') return kept;
+    const tool = tools.find((one) => one.name === name);
+    const { result, ...facts } =
+      kept === 'started'
+        ? failure('unknown', interrupted)
+        : tool === undefined
+          ? failure(
+              'refused',
+              `There is no tool ${name} for you. There are: ${tools.map((one) => one.name).join(', ')}.`,
+            )
+          : await permit(tool, input, use).catch((error: unknown) => failure('refused', errorTextOf(error)));
+    const sizes = { digest: digestJson(input), resultBytes: utf8(result.text).length };
+    await audit({ kind: 'tool', name, tookMs: 0, cost: 0, ...sizes, ...facts }, errand);
+    if (facts.outcome !== 'done') errand.signal.throwIfAborted();
+    // Reading again is free and harmless, and results of reading can be large.
+    if (tool?.isWrite || tool?.price !== undefined) journal.save(key, result);
+    return result;
+  };
+
+  async function permit(tool: AgentTool, input: unknown, use: ToolUse): Promise<Ending> {
+    if (typeof input !== 'object' || input === null || Array.isArray(input))
+      throw new Error('The arguments must be one JSON object.');
+    countCall(tool, use);
+    const { price: cost = 0 } = tool;
+    const { settle } = allowance.reserve(use.errand, { cost });
+    let used: Spending | undefined;
+    try {
+      const word = tool.needsApproval === true ? await approvals.ask(tool.name, input, use) : undefined;
+      if (word !== undefined && word.verdict !== 'approve')
+        return {
+          ...failure('denied', `A person denied this call: ${word.reason ?? 'no reason given'}.`),
+          approval: word.id,
+        };
+      use.errand.signal.throwIfAborted();
+      if (cost > 0) used = { cost, calls: 0 };
+      const startedAtMs = Date.now();
+      return {
+        ...(await run(tool, { ...input }, use)),
+        tookMs: Date.now() - startedAtMs,
+        cost,
+        approval: word?.id,
+      };
+    } finally {
+      settle(used);
+    }
+  }
+
+  async function run(tool: AgentTool, input: Record<string, unknown>, use: ToolUse): Promise<Ending> {
+    use.errand.onDoing?.(`calls ${tool.name}`);
+    if (tool.isWrite) journal.save(use.key, 'started');
+    try {
+      const result = await tool.run(input, use);
+      return { outcome: result.isError === true ? 'failed' : 'done', result };
+    } catch (error) {
+      return failure(use.errand.signal.aborted ? 'unknown' : 'failed', errorTextOf(error));
+    }
+  }
+
+  function countCall({ limit, price = 0 }: AgentTool, { errand, key }: ToolUse): void {
+    if (limit === undefined || journal.load(`${key} counted`) === true) return;
+    const row = `${errand.id} limit ${limit.name}`;
+    const used = addSpending(journal.load(row) ?? {}, { calls: 1, cost: price });
+    const over = (['calls', 'cost'] as const).find((kind) => used[kind]! > (limit[kind] ?? Infinity) + 1e-9);
+    if (over !== undefined) throw new Error(`The budget of this tool is used up (${over}: ${limit[over]}).`);
+    journal.save(row, used);
+    journal.save(`${key} counted`, true);
+  }
+
+  return async (tools, call, use) => {
+    const mine = Promise.allSettled([running.get(use.key)]).then(() => callOnce(tools, call, use));
+    running.set(use.key, mine);
+    try {
+      return await mine;
+    } finally {
+      if (running.get(use.key) === mine) running.delete(use.key);
+    }
+  };
+}
+
+function failure(outcome: AuditedCall['outcome'], text: string): Ending {
+  return { outcome, result: { text, isError: true } };
+}

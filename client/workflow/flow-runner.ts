@@ -1,0 +1,107 @@
+/** A keeper leases a run, goes through its journal, and goes on where that ends. When it dies, the next does the same. */
+import { flowsQueue } from '../../protocol/queue/requests.ts';
+import { type Agent, createAgentKey, readAgentKey, reasonOf } from '../connection/index.ts';
+import type { CarryJobsInit } from '../detached/index.ts';
+import { type QueuedTask, QueueLink, type QueueWorker } from '../queue/index.ts';
+import { checkFlow } from './definition/check-flow.ts';
+import type { Flow } from './definition/flow-fields.ts';
+import type { FlowOutcome } from './flow-report.ts';
+import { followRules } from './mesh-rules.ts';
+import { keepStanding } from './recurring/run-recurring.ts';
+import { runSteps } from './run-steps.ts';
+import { stepFailure } from './running/run-context.ts';
+import {
+  checkFlowFormat,
+  type FlowCheckpoint,
+  type FlowOrder,
+  flowFormat,
+  openFlowStore,
+  readFlowEntries,
+} from './stored-flow.ts';
+
+type RunTask = QueuedTask<FlowOrder, FlowCheckpoint>;
+type CarryFlowsInit = Pick<CarryJobsInit, 'connect' | 'concurrency'>;
+
+/** Runs at one node; most of them wait for an agent or a person. Judgement. */
+const runsAtOnce = 128;
+const lookMs = 500;
+
+/** `ampmesh node` does this by itself. `carrier` is attached with the operator's key. */
+export function carryFlows(carrier: Agent, init: CarryFlowsInit): QueueWorker {
+  return carrier
+    .queue<FlowOrder, FlowOutcome>(flowsQueue)
+    .serve<FlowCheckpoint>((task) => carry(carrier, task, init), {
+      concurrency: init.concurrency ?? runsAtOnce,
+    });
+}
+
+async function carry(carrier: Agent, task: RunTask, { connect }: CarryFlowsInit): Promise<FlowOutcome> {
+  const flow = readOrder(task);
+  const first = task.state ?? {
+    format: flowFormat,
+    key: await (await createAgentKey()).export(),
+    pages: [],
+    entries: await inherit(carrier, task),
+  };
+  const agent = await connect(await readAgentKey(first.key));
+  const [lost, cancelled] = [new AbortController(), new AbortController()];
+  // The agent is closed first, so that it calls off no task: the next carrier waits for them.
+  agent.on('over', (error) => lost.abort(error));
+  task.signal.addEventListener('abort', agent.close);
+  const look = () =>
+    task.notes().some(({ about }) => about === 'cancel') && cancelled.abort(stepFailure('was cancelled.'));
+  const timer = setInterval(look, lookMs);
+  try {
+    task.signal.throwIfAborted();
+    look();
+    const store = await openFlowStore(carrier, task, first, lost.signal);
+    const run = {
+      id: task.id,
+      name: flow.name,
+      agent,
+      files: task.value.files,
+      notes: task.notes,
+      seeking: new Set<string>(),
+      lost: lost.signal,
+      cancelled: cancelled.signal,
+      rules: followRules(carrier, flow.rules),
+    };
+    if (flow.on === undefined) return await runSteps({ ...run, journal: store.journal }, flow);
+    const restMs = await keepStanding(run, flow, store);
+    return restMs === undefined ? { end: 'cancelled' } : task.giveBack(restMs);
+  } finally {
+    clearInterval(timer);
+    agent.close();
+  }
+}
+
+function readOrder({ value, giveUp }: RunTask): Flow {
+  try {
+    checkFlowFormat(value?.format);
+    return checkFlow(value.flow, { set: value.set });
+  } catch (error) {
+    return giveUp(reasonOf(error));
+  }
+}
+
+/** Entries come from the keepers, never from the order: whoever could write a `given` would be past the rules. */
+async function inherit(carrier: Agent, { value: { from, flow }, owner, giveUp }: RunTask) {
+  if (from === undefined) return [];
+  const link = new QueueLink(carrier, flowsQueue);
+  const before = await carrier.queue(flowsQueue).show(from.id);
+  const order = await link.unpack<FlowOrder>(before.input);
+  if (
+    before.owner !== owner ||
+    before.state !== 'done' ||
+    JSON.stringify(order.flow) !== JSON.stringify(flow)
+  )
+    giveUp('Only its owner can try a run again, as it was, and after its end.');
+  const entries =
+    before.saved === undefined ? [] : await readFlowEntries(carrier, await link.unpack(before.saved));
+  const kept = entries.filter(
+    ({ key, type }) =>
+      from.steps.includes(key.split('/')[0]!) && type !== 'undone' && !key.includes('/undo/'),
+  );
+  // With other values an undo may read otherwise than the one that a person allowed.
+  return kept.map((one) => (one.type === 'given' ? { ...one, allowed: undefined } : one));
+}

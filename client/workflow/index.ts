@@ -1,0 +1,28 @@
+/**
+ * Fixed ways of working. `form/` checks a flow; `run-steps.ts` keeps its order; `patterns/` are the kinds of steps, which
+ * give out tasks through `running/`; `standing/` repeats a flow for months; `flow-runner.ts` does all that at a keeper.
+ *
+ * @example
+ * const flows = openFlows(agent);
+ * const { output } = await flows.result(await flows.start({ steps: { notes: { ask: 'Write release notes' } } }));
+ */
+
+export { type CheckFlowInit, checkFlow, checkRules, FlowMistakes } from './definition/check-flow.ts';
+export { mustAdvice, mustForm } from './definition/constraints.ts';
+export {
+  type Flow,
+  type FlowStep,
+  flowNameForm,
+  type WrittenFlow,
+  type WrittenRules,
+  type WrittenStep,
+} from './definition/flow-fields.ts';
+export { fillIn, listPlaceholders, outputText } from './definition/placeholders.ts';
+export { isStrictStep, listSought } from './definition/step-references.ts';
+export type { FlowReport, StepReport } from './flow-report.ts';
+export { carryFlows } from './flow-runner.ts';
+export { followRules, readMeshRules, setMeshRules } from './mesh-rules.ts';
+export { type FlowShown, type Flows, openFlows } from './open-flows.ts';
+export { runConcurrent, runFlow, runGroupChat, runHandoff, runSequence, runSupervisor } from './run-flow.ts';
+export { findFitting } from './running/find-worker.ts';
+export type { FlowCost, FlowEntry } from './running/flow-journal.ts';

@@ -1,0 +1,74 @@
+/** The mesh's constitution: rules for all flows. Only an operator can enter them, signed; the latest hold. */
+import type { Did } from '../../protocol/brand.ts';
+import { toBase64Url } from '../../protocol/bytes.ts';
+import { signingBytes } from '../../protocol/canonical.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { rulesQueue } from '../../protocol/queue/requests.ts';
+import type { Agent, AgentKey } from '../connection/index.ts';
+import { createChecker } from '../graph/index.ts';
+import { QueueLink } from '../queue/index.ts';
+import { checkRules } from './definition/check-flow.ts';
+import type { FlowRules, WrittenRules } from './definition/flow-fields.ts';
+import type { BindingRules } from './definition/flow-rules.ts';
+import { checkFlowFormat, flowFormat } from './stored-flow.ts';
+
+export interface SignedRules {
+  readonly format: number;
+  readonly mesh: string;
+  readonly rules: FlowRules;
+  readonly by: Did;
+  /** Integer Unix ms. */
+  readonly at: number;
+  readonly sig: string;
+}
+
+const domain = 'amp/1/flow-rules';
+/** New rules bind a running flow after so long at most. */
+const freshMs = 5_000;
+
+/** `agent` is attached with the operator's key. Earlier versions stay with the keepers. */
+export async function setMeshRules(agent: Agent, written: WrittenRules, key: AgentKey): Promise<SignedRules> {
+  const said = {
+    format: flowFormat,
+    mesh: agent.mesh,
+    rules: checkRules(written),
+    by: key.did,
+    at: Date.now(),
+  };
+  const signed = { ...said, sig: toBase64Url(await key.sign(signingBytes(domain, said))) };
+  await agent.queue(rulesQueue, { owner: key }).add(signed);
+  return signed;
+}
+
+/** @throws AmpError AMP-2603 for rules whose signature does not hold: nothing runs under rules that nobody can read. */
+export async function readMeshRules(agent: Agent): Promise<SignedRules | undefined> {
+  const queue = agent.queue(rulesQueue);
+  let latest: { readonly id: string; readonly addedAt: number } | undefined;
+  for await (const one of queue.list('waiting')) if (one.addedAt >= (latest?.addedAt ?? 0)) latest = one;
+  if (latest === undefined) return undefined;
+  const signed = await new QueueLink(agent, rulesQueue).unpack<SignedRules>(
+    (await queue.show(latest.id)).input,
+  );
+  checkFlowFormat(signed?.format);
+  const { sig, ...said } = signed;
+  if (
+    said.mesh === agent.mesh &&
+    (await createChecker()({ signer: said.by, bytes: signingBytes(domain, said), sig }))
+  )
+    return signed;
+  throw new AmpError(
+    'AMP-2603',
+    "The mesh's rules are not as they were signed: an operator must set them again.",
+  );
+}
+
+/** The answer gives the mesh's rules and the flow's own; both hold. */
+export function followRules(agent: Agent, own?: FlowRules): () => Promise<readonly BindingRules[]> {
+  let last: { readonly atMs: number; readonly read: Promise<SignedRules | undefined> } | undefined;
+  return async () => {
+    if (last === undefined || Date.now() - last.atMs > freshMs)
+      last = { atMs: Date.now(), read: readMeshRules(agent) };
+    const signed = await last.read;
+    return [...(signed ? [{ ...signed.rules, isOfMesh: true }] : []), ...(own ? [own] : [])];
+  };
+}

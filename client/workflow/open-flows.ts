@@ -1,0 +1,166 @@
+/** The owner's side of flows that live on the mesh: start one here, and follow, answer or cancel it anywhere. */
+import { AmpError } from '../../protocol/errors.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import { flowsQueue, taskStates } from '../../protocol/queue/requests.ts';
+import type { TaskRecord } from '../../protocol/queue/task-record.ts';
+import type { Agent } from '../connection/index.ts';
+import { type QueueInit, QueueLink } from '../queue/index.ts';
+import { type CheckFlowInit, checkFlow } from './definition/check-flow.ts';
+import { suggestName, type WrittenFlow } from './definition/flow-fields.ts';
+import { listUsedNames } from './definition/step-references.ts';
+import { type FlowOutcome, type FlowReport, reportFlow } from './flow-report.ts';
+import { followRules } from './mesh-rules.ts';
+import type { FlowStanding } from './recurring/recurring-state.ts';
+import { findDecision } from './running/await-approval.ts';
+import { type FlowEntry, FlowJournal } from './running/flow-journal.ts';
+import { markOfFacts } from './running/run-context.ts';
+import {
+  checkFlowFormat,
+  type FlowCheckpoint,
+  type FlowOrder,
+  flowFormat,
+  readFlowEntries,
+} from './stored-flow.ts';
+
+export interface StartFlowInit extends Pick<CheckFlowInit, 'set'> {
+  /** From `agent.blobs.put`; each task gets them. */
+  readonly files?: readonly FileReference[] | undefined;
+  /** A run of this id is started once, however often it is said. */
+  readonly id?: string | undefined;
+}
+
+/** Of a standing flow, the steps and entries are those of its latest round. */
+export interface FlowShown extends FlowReport {
+  readonly id: string;
+  readonly order: FlowOrder;
+  /** Who carries it, who did before, and its checkpoints. */
+  readonly task: TaskRecord;
+  readonly standing?: FlowStanding | undefined;
+}
+
+export interface Flows {
+  /** Resolves with the run's id once a majority of the keepers has it. @throws AmpError AMP-2601 */
+  start(flow: WrittenFlow, init?: StartFlowInit): Promise<string>;
+  /** The oldest first. */
+  list(): Promise<readonly TaskRecord[]>;
+  show(id: string): Promise<FlowShown>;
+  /** Wait for its end, whichever that is. */
+  result(id: string, init?: { readonly signal?: AbortSignal | undefined }): Promise<FlowShown>;
+  /** `question` is the id of one of its `questions`; `text` the option, or a reason; `name` is kept beside the key. */
+  answer(
+    id: string,
+    question: string,
+    verdict: 'approve' | 'deny',
+    text?: string,
+    name?: string,
+  ): Promise<void>;
+  /** Have a standing flow run a round now; `event` is its `{{event}}`. */
+  wake(id: string, event?: string): Promise<void>;
+  /** No further step begins, and what was done is undone. */
+  cancel(id: string): Promise<void>;
+  /** Start a failed or cancelled run anew, with the steps that still stand and name no changed value. Resolves with the new run's id. */
+  retry(id: string, set?: CheckFlowInit['set']): Promise<string>;
+}
+
+export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
+  const queue = agent.queue<FlowOrder, FlowOutcome>(flowsQueue, init);
+  const link = new QueueLink(agent, flowsQueue, init);
+  const pages = new Map<string, readonly FlowEntry[]>();
+  const tell = async (id: string, about: string, text = '') =>
+    void (await link.call('tell', { id, about, text }));
+
+  async function add(order: FlowOrder, id: string | undefined): Promise<string> {
+    const { name, steps } = checkFlow(order.flow, { set: order.set, rules: await followRules(agent)() });
+    return queue.add(order, { id, files: order.files, label: name ?? steps[0]!.name });
+  }
+
+  async function show(id: string): Promise<FlowShown> {
+    const { input, result, saved, ...task } = await queue.show(id);
+    const order = await link.unpack<FlowOrder>(input);
+    checkFlowFormat(order?.format);
+    const checkpoint = saved && (await link.unpack<FlowCheckpoint>(saved));
+    for (const hash of pages.keys())
+      if (!checkpoint?.pages.some(({ sha256 }) => sha256 === hash)) pages.delete(hash);
+    const read = new Map(pages);
+    const entries = checkpoint ? await readFlowEntries(agent, checkpoint, read) : [];
+    for (const [hash, page] of read) pages.set(hash, page);
+    const report = reportFlow(checkFlow(order.flow, { set: order.set }), new FlowJournal({ entries }));
+    const standing = checkpoint?.standing;
+    const ofGaps =
+      standing?.gaps.flatMap(({ question, action }) => (question ? [{ ...question, step: action }] : [])) ??
+      [];
+    const questions = [...report.questions, ...ofGaps].filter(
+      (one) => task.endedAt === undefined && !findDecision(one, task.notes ?? []),
+    );
+    const broken =
+      task.endedAt === undefined
+        ? {}
+        : ({
+            end: 'failed',
+            reason: `Nothing was undone: the run is ${task.state}. ${task.reason ?? ''}`,
+          } as const);
+    return {
+      id,
+      ...(result ? await link.unpack<FlowOutcome>(result) : broken),
+      ...report,
+      questions,
+      standing,
+      order,
+      task,
+    };
+  }
+
+  return {
+    show,
+    start: (flow, { id, set, files = [] } = {}) => add({ format: flowFormat, flow, set, files }, id),
+    async list() {
+      const runs = new Map<string, TaskRecord>();
+      for (const state of taskStates) for await (const run of queue.list(state)) runs.set(run.id, run);
+      return [...runs.values()].sort((a, b) => a.addedAt - b.addedAt);
+    },
+    async result(id, waiting) {
+      await queue.result(id, waiting).catch((error: unknown) => {
+        if (!(error instanceof AmpError && error.code === 'AMP-2003')) throw error;
+      });
+      return show(id);
+    },
+    answer: (id, question, verdict, text, name = agent.name) =>
+      tell(id, `${verdict}:${question}:${name.replaceAll(/[^\w.-]/g, '_').slice(0, 40)}`, text),
+    wake: (id, event = 'a person woke it') => tell(id, 'wake', event),
+    cancel: (id) => tell(id, 'cancel'),
+    async retry(id, set = {}) {
+      const { end, task, order, steps } = await show(id);
+      if (end === undefined || end === 'complete')
+        throw new AmpError('AMP-2004', `${id} is ${end ?? 'still running'}.`);
+      const { earlier, values, steps: written } = checkFlow(order.flow, { set: order.set });
+      const changed = Object.keys(set).filter((name) => set[name] !== values.get(name));
+      const unknown = changed.find((name) => !values.has(name));
+      if (unknown !== undefined)
+        throw new AmpError(
+          'AMP-1502',
+          `The run has no value "${unknown}". ${suggestName(unknown, [...values.keys()])}`,
+        );
+      if (task.state !== 'done' && changed.length > 0)
+        throw new AmpError('AMP-2004', `${id} broke off, and goes on only as it was.`);
+      if (task.state !== 'done') return (await queue.retry(id)).id;
+      const outdated = [
+        ...steps.filter(({ state }) => state === 'undone'),
+        ...written.filter((step) => listUsedNames(step).some(([, name]) => changed.includes(name))),
+      ];
+      // What rests on such a step is done anew, and a person is asked again.
+      const standing = steps.filter(
+        ({ name, kind, state, output }) =>
+          output !== undefined &&
+          (state === 'not undone' ||
+            (state === 'done' &&
+              kind !== 'person' &&
+              !outdated.some((one) => one.name === name || earlier.get(name)!.has(one.name)))),
+      );
+      // The id follows from the old one: said twice, it starts one run.
+      return add(
+        { ...order, set: { ...order.set, ...set }, from: { id, steps: standing.map(({ name }) => name) } },
+        markOfFacts('retry', id, set),
+      );
+    },
+  };
+}

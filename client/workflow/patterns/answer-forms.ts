@@ -1,0 +1,51 @@
+/** Answers that steer a flow are a word or a few lines: a small model manages that, and so does a shell script. */
+import { outputText, plainAnswer } from '../definition/placeholders.ts';
+
+/** Without the marks of Markdown that models put before and around a leading word. */
+export function bareStart(output: unknown): string {
+  return outputText(output)
+    .replace(/^[\s*#>`"'-]*(?:\d+\.\s+\**)?([^\n*`]*)[*`]*/, '$1')
+    .trim();
+}
+
+/** The option that the answer is, or that it begins with: "not billing" is none. */
+export function readOption(output: unknown, options: readonly string[]): string | undefined {
+  const said = plainAnswer(bareStart(output));
+  return options
+    .toSorted((a, b) => b.length - a.length)
+    .find(
+      (option) =>
+        said.startsWith(plainAnswer(option)) &&
+        /^($|\s*[\n:;(–—]|[.,!]\s| - )/.test(said.slice(plainAnswer(option).length)),
+    );
+}
+
+/** "AGREE", or "I agree, Leaf it is": short, and without a reservation. */
+export function isAgreement(output: unknown): boolean {
+  const said = bareStart(output);
+  const hasReservation =
+    /\b(but|however|(al)?though|if|unless|except|provided|instead|not|only|part\w*|disagree)\b|n['’]t|\?/i.test(
+      said,
+    );
+  return /^(yes\W+)?((i|we) (fully )?)?agreed?\b/i.test(said) && said.length <= 200 && !hasReservation;
+}
+
+/** Lines `name: text`. A line that begins with no name belongs to the one before. */
+export function readNamedLines(output: unknown, names: readonly string[]): ReadonlyMap<string, string> {
+  const found = new Map<string, string>();
+  let current: string | undefined;
+  for (const line of outputText(output).split('\n')) {
+    const [head = '', ...rest] = bareStart(line).split(':');
+    const name = rest.length === 0 ? undefined : names.find((one) => one.toLowerCase() === plainAnswer(head));
+    current = name ?? current;
+    if (current !== undefined)
+      found.set(current, `${found.get(current) ?? ''}\n${name ? rest.join(':').trim() : line}`.trim());
+  }
+  return found;
+}
+
+export function describeMembers(
+  members: Readonly<Record<string, { readonly who: string }>>,
+): Record<string, string> {
+  return Object.fromEntries(Object.entries(members).map(([name, { who }]) => [name, who]));
+}

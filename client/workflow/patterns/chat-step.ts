@@ -1,0 +1,118 @@
+/** A discussion with rules: five ways to choose who speaks, four ways to end. Its output is all that was said. */
+import type { Did } from '../../../protocol/brand.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { FlowStep } from '../definition/flow-fields.ts';
+import { fillIn, outputText } from '../definition/placeholders.ts';
+import { findFitting } from '../running/find-worker.ts';
+import { type FlowTask, giveTask, phraseTask } from '../running/give-task.ts';
+import { allEnded, type StepRun, stepFailure } from '../running/run-context.ts';
+import { describeMembers, isAgreement, readNamedLines, readOption } from './answer-forms.ts';
+
+export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
+  const { journal, agent } = run;
+  const { text, given } = phraseTask(run, step.chat);
+  const names = Object.keys(step.among);
+  const said: { readonly name: string; readonly text: string }[] = [];
+  const agreeing = new Set<string>();
+  const whoIs = (name: string) => fillIn(step.among[name]!.who, run.scope);
+  const ask = <Value>(task: Omit<FlowTask<Value>, 'text' | 'given'>) =>
+    giveTask(run, {
+      ...task,
+      text,
+      given: { ...given, members: describeMembers(step.among), said: [...said] },
+    });
+  /** Not who spoke last or agrees already; who has been silent longest comes first. */
+  const listWaiting = () => {
+    const lastTurnOf = (name: string) => said.findLastIndex((one) => one.name === name);
+    return names.filter((name) => !agreeing.has(name)).sort((a, b) => lastTurnOf(a) - lastTurnOf(b));
+  };
+  const highest = (scores: readonly number[]) => listWaiting()[scores.indexOf(Math.max(...scores))];
+
+  /** Each gives `undefined` when nobody is to speak any more. */
+  const choosers: Record<typeof step.speaker, (part: string) => Promise<string | undefined>> = {
+    turn: async () => listWaiting()[0],
+    relevance: (part) =>
+      journal.once(`${run.key}/${part}`, async () => {
+        const [near] = await agent.discover([oneLine(said.at(-1)?.text || text, 500).toWellFormed()], {
+          limit: 100,
+          similarityMin: 0,
+        });
+        const members = await Promise.all(
+          listWaiting().map((name) => findFitting(agent, { who: whoIs(name) })),
+        );
+        return highest(
+          members.map(
+            ([member]) => near?.hits.find((hit) => hit.agent === member?.did)?.factors.similarity ?? 0,
+          ),
+        );
+      }),
+    async model(part) {
+      const answer = `Who should speak next? Exactly one of: ${names.join(', ')}.`;
+      return (
+        await ask({
+          part,
+          who: fillIn(step.by!, run.scope),
+          answer,
+          read: (output) => readOption(output, names),
+        })
+      ).value;
+    },
+    async hand(part) {
+      const answer = 'How much have you to add? One number, from 0 (nothing) to 10.';
+      const read = (output: unknown) => /^\W*(10|\d)\b/.exec(outputText(output))?.[1];
+      const hands = await allEnded(
+        listWaiting().map((name) => ask({ part: `${part}.${name}`, who: whoIs(name), answer, read })),
+      );
+      const heights = hands.map(({ value }) => Number(value));
+      return Math.max(...heights) > 0 || step.until !== undefined ? highest(heights) : undefined;
+    },
+    async moderator(part) {
+      const {
+        value: [name, words],
+      } = await ask({
+        part,
+        who: fillIn(step.by!, run.scope),
+        answer: `You moderate. Write "name: your question" to one of ${names.join(', ')}; or DONE: and the conclusion.`,
+        read: (output) => [...readNamedLines(output, [...names, 'DONE'])][0],
+      });
+      said.push({ name: 'moderator', text: words });
+      return name === 'DONE' ? undefined : name;
+    },
+  };
+
+  let author: Did | undefined;
+  async function talk(): Promise<string> {
+    const now = (turn: number) => journal.once(`${run.key}/time.${turn}`, () => Date.now());
+    const endings = [
+      step.until && 'If you agree with the last proposal and have nothing to add, write only AGREE.',
+      step.word && `When the matter is settled, end with ${step.word}.`,
+    ];
+    for (let turn = 0; turn < step.rounds * names.length; turn++) {
+      if (step.time !== undefined && (await now(turn)) - (await now(0)) >= step.time) return 'its time is up';
+      const name = await choosers[step.speaker](`choose.${turn}`);
+      if (name === undefined)
+        return step.speaker === 'hand' ? 'nobody raises a hand' : 'the moderator has closed it';
+      const answer = [`Your next contribution to the discussion, as ${name}.`, ...endings]
+        .filter(Boolean)
+        .join(' ');
+      const { value, from } = await ask({ part: `say.${turn}`, who: whoIs(name), answer, read: outputText });
+      said.push({ name, text: value });
+      author = from;
+      // Whoever says something new stands behind it alone.
+      if (step.until === undefined || !isAgreement(value)) agreeing.clear();
+      if (agreeing.add(name).size === names.length) return 'all agree';
+      if (step.word !== undefined && value.includes(step.word)) return `${name} said ${step.word}`;
+    }
+    return 'its rounds are over';
+  }
+  const reason = await talk();
+  const isSettled =
+    agreeing.size === names.length || (step.word !== undefined && said.at(-1)?.text.includes(step.word));
+  if (step.until !== undefined && !isSettled)
+    throw stepFailure(`The chat ended without agreement: ${reason}.`);
+  return {
+    output: said.map((one) => `${one.name}: ${one.text.replaceAll('\n', '\n  ')}`).join('\n'),
+    author,
+    reason,
+  };
+}

@@ -1,0 +1,76 @@
+/** Flows and single patterns inside a program: the same steps, which live as long as their caller. */
+import { AmpError } from '../../protocol/errors.ts';
+import type { Agent } from '../connection/index.ts';
+import { checkFlow } from './definition/check-flow.ts';
+import type { StepKind, WrittenFlow, WrittenStep } from './definition/flow-fields.ts';
+import { type FlowOutcome, type FlowReport, reportFlow } from './flow-report.ts';
+import { followRules } from './mesh-rules.ts';
+import type { StartFlowInit } from './open-flows.ts';
+import { runSteps } from './run-steps.ts';
+import { FlowJournal } from './running/flow-journal.ts';
+
+export interface RunFlowInit extends Omit<StartFlowInit, 'id'> {
+  /** Cancels the run: what was done is undone. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** @throws AmpError AMP-2601 for a mistake in the flow; AMP-2602 unless it ends complete, with `facts.report`. */
+export async function runFlow(
+  agent: Agent,
+  written: WrittenFlow,
+  { set, files = [], signal }: RunFlowInit = {},
+): Promise<FlowReport & FlowOutcome> {
+  const rules = followRules(agent, checkFlow(written, { set }).rules);
+  const flow = checkFlow(written, { set, rules: await rules() });
+  if (flow.on !== undefined)
+    throw new AmpError('AMP-2601', 'A flow with "on" lives on the mesh: start it by openFlows.');
+  const lost = new AbortController();
+  const stop = agent.on('over', (error) => lost.abort(error));
+  const journal = new FlowJournal({ lost: lost.signal });
+  const run = {
+    id: agent.name,
+    name: flow.name,
+    agent,
+    journal,
+    files,
+    rules,
+    notes: () => [],
+    seeking: new Set<string>(),
+  };
+  try {
+    const outcome = await runSteps(
+      { ...run, lost: lost.signal, cancelled: signal ?? new AbortController().signal },
+      flow,
+    );
+    const report = { ...reportFlow(flow, journal), ...outcome };
+    if (outcome.end !== 'complete') throw new AmpError('AMP-2602', outcome.reason!, { report });
+    return report;
+  } finally {
+    stop();
+    lost.abort();
+  }
+}
+
+/** Each step after the one before it, unless it has an `after` of its own. A step that its `if` leaves out is passed over. */
+export function runSequence(agent: Agent, steps: Readonly<Record<string, WrittenStep>>, init?: RunFlowInit) {
+  const names = Object.keys(steps);
+  return runFlow(
+    agent,
+    {
+      steps: Object.fromEntries(
+        names.map((name, at) => [name, { after: names.slice(0, at), ...steps[name]! }]),
+      ),
+    },
+    init,
+  );
+}
+
+function patternOf<Kind extends StepKind>(kind: Kind) {
+  return (agent: Agent, step: WrittenStep<Kind>, init?: RunFlowInit) =>
+    runFlow(agent, { steps: { [kind]: step } }, init);
+}
+
+export const runConcurrent = patternOf('ask');
+export const runSupervisor = patternOf('supervise');
+export const runGroupChat = patternOf('chat');
+export const runHandoff = patternOf('handoff');

@@ -1,0 +1,145 @@
+/** A gate. The answer is a note to the run, from any node, or comes through the approvals of the node that carries it. */
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { TaskNote } from '../../../protocol/queue/task-record.ts';
+import { type DeliveredOf, makeId, sendOrReport } from '../../connection/index.ts';
+import { describeRuling, findRuling } from '../definition/flow-rules.ts';
+import { fillIn, outputText } from '../definition/placeholders.ts';
+import type { FlowDecision, FlowQuestion } from './flow-journal.ts';
+import { markOfFacts, restUnlessAborted, type StepRun } from './run-context.ts';
+
+const lookMs = 200;
+const questionLengthMax = 8_000;
+
+export function findDecision(
+  { id, needsOperator }: FlowQuestion,
+  notes: readonly TaskNote[],
+): FlowDecision | undefined {
+  const denial = notes.find(({ about }) => about.startsWith(`deny:${id}`));
+  const note =
+    denial ??
+    notes.find(
+      ({ about, isOperator }) => about.startsWith(`approve:${id}`) && (isOperator || !needsOperator),
+    );
+  return (
+    note && { isApproved: denial === undefined, text: note.text, by: note.by, name: note.about.split(':')[2] }
+  );
+}
+
+/** No answer within `timeoutMs` is a denial. */
+export async function awaitPerson(
+  run: StepRun,
+  asked: FlowQuestion,
+  timeoutMs = Infinity,
+): Promise<FlowDecision> {
+  const { agent, journal } = run;
+  const key = `${run.key}/${asked.id}`;
+  const known = journal.find('decided', key);
+  if (known !== undefined) return known;
+  const heard: DeliveredOf<'approve'>[] = [];
+  const withdraw = (task: string) => sendOrReport(agent, { type: 'cancel', to: agent.did, task });
+  const stop = agent.on('message', (message) => message.type === 'approve' && heard.push(message));
+
+  /** Any node can send `approve`: only the operator of a node where the question was put is a person. */
+  async function readApproval(): Promise<FlowDecision | undefined> {
+    for (const { of, from, verdict, option, reason } of heard.splice(0)) {
+      const [by] = await agent.listAgents([from as Did]);
+      if (
+        by?.name === 'operator' &&
+        journal.list('asked', key).some(({ message, node }) => message === of && node === by.node)
+      )
+        return { isApproved: verdict === 'approve', text: option ?? reason ?? '', by: from, name: by.name };
+    }
+    return undefined;
+  }
+
+  async function put(): Promise<string> {
+    for (const { message, node } of journal.list('asked', key))
+      if (node === agent.node) await withdraw(message);
+    const {
+      message: id,
+      node,
+      question,
+      options,
+    } = journal.add('asked', key, { ...asked, message: makeId(), node: agent.node });
+    await journal.kept();
+    const shown = [...run.scope]
+      .slice(-10)
+      .map(([name, value]) => [name, oneLine(outputText(value), 1_000).toWellFormed()]);
+    const opinions = { flow: run.id, given: Object.fromEntries(shown) };
+    await sendOrReport(agent, {
+      type: 'escalate',
+      id,
+      question: oneLine(
+        run.name === undefined ? question : `${run.name}: ${question}`,
+        questionLengthMax,
+      ).toWellFormed(),
+      opinions,
+      ...(options && { options: [...options] }),
+    });
+    return node;
+  }
+
+  try {
+    const untilMs = (journal.list('asked', key)[0]?.at ?? Date.now()) + timeoutMs;
+    for (let node = ''; ; await restUnlessAborted(lookMs, run.signal)) {
+      const decision = findDecision(asked, run.notes()) ?? (await readApproval());
+      if (decision !== undefined) return journal.add('decided', key, decision);
+      if (Date.now() > untilMs)
+        return journal.add('decided', key, { isApproved: false, text: 'nobody answered in time', by: '' });
+      if (node !== agent.node) node = await put();
+    }
+  } finally {
+    stop();
+    const last = journal.find('asked', key);
+    if (last !== undefined && !run.lost.aborted) await withdraw(last.message);
+  }
+}
+
+/**
+ * Returns when the rules let this task go to this agent. What the agent says that it can do counts like the task's own
+ * words: whoever words a task cleverly does not reach an agent that the rules guard.
+ * Answers with the rule, where a person had to allow it. @throws AmpError AMP-2603
+ */
+export async function passRules(
+  run: StepRun,
+  part: string,
+  text: string,
+  to: { readonly did: string; readonly name: string; readonly can: readonly string[] },
+): Promise<string | undefined> {
+  const judge = async () => {
+    const ruling = findRuling(await run.rules(), [text, ...(run.terms.does ?? []), to.did, ...to.can]);
+    if (ruling?.kind !== 'never') return ruling;
+    throw new AmpError(
+      'AMP-2603',
+      `Giving "${oneLine(text, 100)}" to ${to.name} is against ${describeRuling(ruling)}.`,
+    );
+  };
+  const ruling = await judge();
+  if (ruling === undefined) return undefined;
+  const rule = describeRuling(ruling);
+  if (rule === run.allowed) return rule;
+  const about = run.terms.does?.filter((one) => !text.includes(one)).join('; ');
+  const undo = run.undo && fillIn(run.undo, new Map(run.scope).set(run.key.split('/')[0]!, null));
+  const asked = {
+    id: markOfFacts(run.id, run.key, part, text, to.did, ruling.isOfMesh),
+    question: [
+      `By ${rule}: may ${to.name} do this? ${text}`,
+      about && `It is about: ${about}`,
+      undo && `And to undo it, if need be: ${undo}`,
+    ]
+      .filter(Boolean)
+      .join('\n'),
+    needsOperator: ruling.isOfMesh,
+  };
+  if (run.allow !== undefined) {
+    run.allow(asked);
+    return rule;
+  }
+  const { isApproved, text: why } = await awaitPerson(run, asked);
+  if (!isApproved) throw new AmpError('AMP-2603', `A person denied it${why && `: ${why}`}.`);
+  // The rules may have changed while it waited.
+  await judge();
+  return rule;
+}

@@ -1,0 +1,137 @@
+/** Whom a task goes to: found by meaning, and among those who fit by standing, so that a drifting agent is passed over. */
+import { wordSimilarity } from '../../../protocol/attention/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { isDid } from '../../../protocol/did.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { Agent, AttachedAgent, FoundAgent } from '../../connection/index.ts';
+import { readMentions } from '../definition/flow-rules.ts';
+import { restUnlessAborted, type StepRun, stepFailure } from './run-context.ts';
+
+export interface SoughtWorker {
+  /** What it can do, its name with its number, or its DID. */
+  readonly who: string;
+  /** Nobody was named: `who` is the task itself, and its first word says what is to be done. */
+  readonly isTask?: boolean | undefined;
+  readonly without?: readonly Did[] | undefined;
+  /** One of several places that different agents must take. Who has taken it keeps it. */
+  readonly seat?: { readonly name: string; readonly taken: Map<Did, string> } | undefined;
+}
+
+export interface FittingAgent {
+  readonly did: Did;
+  readonly similarity: number;
+  /** What it was found by. */
+  readonly can: string;
+  /** Near in meaning, but without the words that are sought: "Writes release notes" for "Publishes releases". */
+  readonly isLoose: boolean;
+}
+
+/** As for `getDone`. */
+const similarityMin = 0.3;
+/** Shares of the best similarity: below the first an agent is of another trade, from the second on it can stand in. Judgement. */
+const [tradeShare, standInShare] = [0.6, 0.9];
+const searchMs = 60_000;
+const lookMs = 500;
+
+const isNamed = (who: string): boolean => isDid(who) || /^\S+-\d+$/.test(who);
+
+/** The best first, each agent once. With `isStrict` no loose one. */
+export async function findFitting(
+  agent: Agent,
+  { who, isTask, without = [] }: SoughtWorker,
+  isStrict = false,
+): Promise<readonly FittingAgent[]> {
+  if (isNamed(who)) {
+    const { items } = await agent.askNode({
+      type: 'query',
+      what: 'agents',
+      limit: 1_000,
+      filter: isDid(who) ? { agents: [who] } : {},
+    });
+    // Of an agent that is away nobody knows what it can do, and so which rules guard it.
+    return (items as AttachedAgent[])
+      .filter(
+        ({ did, name, isOnline }) => isOnline && (did === who || name === who) && !without.includes(did),
+      )
+      .map(({ did, capabilities }) => ({ did, similarity: 1, can: capabilities.join('; '), isLoose: false }));
+  }
+  const [found] = await agent.discover([oneLine(who, 500).toWellFormed()], {
+    limit: 40,
+    similarityMin,
+    without: [agent.did, ...without],
+  });
+  const words = (who.match(/[\p{L}\p{N}]+/gu) ?? [])
+    .filter((word) => !/^(an?|the|this|our|and|for|of|to|in|please)$/i.test(word))
+    .slice(0, isTask ? 1 : 50);
+  const isSaidBy = (can: string) =>
+    words.every((word) => wordSimilarity(word, can) > 0 || readMentions([can])(word));
+  const weigh = ({ score, factors }: FoundAgent) => score * factors.similarity ** 4;
+  const all = (found?.hits ?? [])
+    .toSorted((a, b) => weigh(b) - weigh(a))
+    .map(({ agent: did, factors, record }) => ({
+      did,
+      similarity: factors.similarity,
+      can: record.text,
+      isLoose: !isSaidBy(record.text),
+    }));
+  const hits = nearBest(
+    all.filter(({ isLoose }) => !(isStrict && isLoose)),
+    tradeShare,
+  );
+  return hits.filter((hit, at) => hits.findIndex(({ did }) => did === hit.did) === at);
+}
+
+function nearBest(hits: readonly FittingAgent[], share: number): readonly FittingAgent[] {
+  const best = Math.max(...hits.map(({ similarity }) => similarity));
+  return hits.filter(({ similarity }) => similarity >= share * best);
+}
+
+/** `shunned` go last, the last of them very last. @throws AmpError AMP-2602 when nobody comes. */
+export async function findWorker(
+  run: StepRun,
+  key: string,
+  sought: SoughtWorker,
+  shunned: readonly string[],
+) {
+  const { agent, journal, isStrict } = run;
+  const { who, without, seat } = sought;
+  const untilMs = Date.now() + (run.terms.timeout ?? searchMs);
+
+  async function choose(): Promise<FittingAgent | undefined> {
+    const free = (await findFitting(agent, sought, isStrict)).filter(
+      ({ did }) => (seat?.taken.get(did) ?? seat?.name) === seat?.name,
+    );
+    const first = free.find(({ did }) => seat?.taken.has(did)) ?? free[0];
+    if (first === undefined) return undefined;
+    const hit = [first, ...nearBest(free, standInShare)].sort(
+      (a, b) => shunned.lastIndexOf(a.did) - shunned.lastIndexOf(b.did),
+    )[0]!;
+    seat?.taken.set(hit.did, seat.name);
+    return hit;
+  }
+
+  for (let look = 0; ; look++) {
+    const chosen = agent.isUp ? await choose() : undefined;
+    if (chosen !== undefined) {
+      const { did, can, isLoose } = chosen;
+      const { name = did.slice(-8), capabilities = [] } = (await agent.listAgents([did]))[0] ?? {};
+      if (isLoose)
+        journal.say(
+          `${run.key}/${did}`,
+          `takes ${name} ("${oneLine(can, 80)}") as the nearest to "${oneLine(who, 80)}"`,
+        );
+      return { did, name, can: [can, ...capabilities] };
+    }
+    const whom = `${seat?.taken.size || without?.length ? 'further ' : ''}agent ${isStrict && !isNamed(who) ? 'that says' : 'for'} "${oneLine(who, 100)}"`;
+    if (Date.now() >= untilMs)
+      throw stepFailure(
+        `No ${whom} was found. Start one, or say "who" in the words of one that \`ampmesh agents\` lists.`,
+      );
+    if (look === 2) {
+      journal.say(key, `finds no ${whom}, and waits up to ${Math.round((untilMs - Date.now()) / 1_000)} s`);
+      // Suppliers start agents for what is called out.
+      if (!isNamed(who)) await agent.broadcast(oneLine(who, 200).toWellFormed());
+    }
+    await restUnlessAborted(lookMs, run.signal);
+  }
+}

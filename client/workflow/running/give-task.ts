@@ -1,0 +1,190 @@
+/**
+ * The one way in which a flow gives work to an agent: past the rules, into the journal, and only then onto the mesh.
+ * After a crash the same award goes to the same agent, which goes on with it or repeats its answer.
+ */
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { limits } from '../../../protocol/limits.ts';
+import { asSigned } from '../../../protocol/long-content/index.ts';
+import { readWork } from '../../../protocol/work/index.ts';
+import { type DeliveredOf, makeId, reasonOf, type TeamContent } from '../../connection/index.ts';
+import { requestTask, watchPresence } from '../../work/index.ts';
+import { flowLimits } from '../definition/flow-fields.ts';
+import { fillIn, outputText } from '../definition/placeholders.ts';
+import { passRules } from './await-approval.ts';
+import { findWorker, type SoughtWorker } from './find-worker.ts';
+import { bookTask } from './flow-budget.ts';
+import type { FlowEntry } from './flow-journal.ts';
+import { restUnlessAborted, type StepRun, stepFailure } from './run-context.ts';
+
+export interface FlowTask<Value> extends SoughtWorker {
+  /** Names it within its step, the same each time that the step is gone through. */
+  readonly part: string;
+  readonly text: string;
+  readonly given: Readonly<Record<string, unknown>>;
+  /** The form of the answer, in words for a model. */
+  readonly answer?: string | undefined;
+  /** `undefined` for an answer that is not of the form: that costs a try. */
+  readonly read: (output: TeamContent) => Value | undefined;
+}
+
+export interface FlowAnswer<Value> {
+  readonly value: Value;
+  readonly from: Did;
+  readonly name: string;
+  readonly confidence: number | undefined;
+}
+
+const timeoutMs = 600_000;
+const triesDefault = 3;
+const pauseMs = 500;
+/** An agent that is attached nowhere for so long has lost its task, unless that changes the world. Judgement. */
+const awayMsMax = 30_000;
+
+/** A text of the flow's file, filled in, and what goes along with it: all that the step may see. */
+export function phraseTask({ scope, terms, withheld = [] }: StepRun, template: string) {
+  const isShown = (name: string) =>
+    name === 'item' || (terms.with?.includes(name) ?? !withheld.includes(name));
+  const shown = [...scope].filter(([name, value]) => value !== null && isShown(name));
+  return { text: fillIn(template, scope), given: Object.fromEntries(shown) };
+}
+
+/** @throws AmpError AMP-2602 after the last try, AMP-2603 when the rules or a person forbid it. */
+export async function giveTask<Value>(run: StepRun, task: FlowTask<Value>): Promise<FlowAnswer<Value>> {
+  const { journal, terms, hasEffect } = run;
+  const shunned = [...(run.shunned ?? [])];
+  let { answer } = task;
+  for (let attempt = 1; ; attempt++) {
+    const key = `${run.key}/${task.part}#${attempt}`;
+    if (attempt > 1 && journal.find('given', key) === undefined)
+      await restUnlessAborted(pauseMs * 2 ** (attempt - 2), run.signal);
+    const given = journal.find('given', key) ?? (await prepare(run, key, task, shunned));
+    const { to: from, name } = given;
+    task.seat?.taken.set(from, task.seat.name);
+    const end =
+      journal.find('answered', key) ??
+      journal.find('failed', key) ??
+      (await award(run, given, { ...task, answer }));
+    const value = end.type === 'answered' ? task.read(end.output) : undefined;
+    if (end.type === 'answered' && value !== undefined)
+      return { value, from, name, confidence: end.confidence };
+    const how = end.type === 'failed' ? end.how : undefined;
+    const reason =
+      end.type === 'failed'
+        ? end.reason
+        : `answered "${oneLine(outputText(end.output), 100)}", but was asked for: ${task.answer}`;
+    if (how === 'budget') throw new AmpError('AMP-2603', `${name} ${reason}`);
+    const mayHaveActed = hasEffect && (how === 'silent' || how === undefined);
+    const tries = terms.tries ?? (hasEffect && how !== 'declined' ? 1 : triesDefault);
+    if (mayHaveActed || attempt >= tries) throw stepFailure(`${name} ${reason}`);
+    shunned.push(from);
+    if (end.type === 'answered')
+      answer = `${task.answer} The answer "${oneLine(outputText(end.output), 200).toWellFormed()}" was refused: keep exactly to this form, and add nothing.`;
+  }
+}
+
+async function prepare(run: StepRun, key: string, task: FlowTask<unknown>, shunned: readonly string[]) {
+  const { text, part, given } = task;
+  run.signal.throwIfAborted();
+  if (run.files.length > limits.attachmentsMax)
+    throw stepFailure(
+      `A task takes ${limits.attachmentsMax} files, not ${run.files.length}: say by "with" whose files it needs.`,
+    );
+  run.seeking.add(key);
+  try {
+    const to = await findWorker(run, key, task, shunned);
+    const allowed = await passRules(run, part, text, to);
+    return await bookTask(run, key, {
+      to: to.did,
+      name: to.name,
+      task: makeId(),
+      text,
+      given: Object.keys(given),
+      item: run.scope.get('item'),
+      allowed,
+    });
+  } finally {
+    run.seeking.delete(key);
+  }
+}
+
+async function award(
+  run: StepRun,
+  { key, to, task, grant }: FlowEntry<'given'>,
+  { text, given, answer }: FlowTask<unknown>,
+) {
+  const { agent, journal, files } = run;
+  await journal.kept();
+  const away = new AbortController();
+  let result: DeliveredOf<'result'> | undefined;
+  const endings = [
+    agent.on('message', (message) => {
+      if (message.type === 'result' && message.task === task && message.from === to) result ??= message;
+    }),
+  ];
+  if (!run.hasEffect)
+    endings.push(
+      watchPresence(
+        agent,
+        to,
+        5_000,
+        (awayMs) => awayMs > awayMsMax && away.abort(stepFailure('has left the mesh')),
+      ),
+    );
+  try {
+    const isPlain =
+      run.terms.with?.length === 0 &&
+      Object.keys(given).every((name) => name === 'item') &&
+      answer === undefined;
+    await requestTask(agent, to, isPlain ? text : { task: text, given, ...(answer && { answer }) }, {
+      task,
+      isRepeatable: true,
+      deadlineMs: run.terms.timeout ?? timeoutMs,
+      // XXX is the code of ISO 4217 for no currency.
+      budget: {
+        ...(grant.tokens && { tokens: grant.tokens }),
+        ...(grant.cost && { money: { amount: grant.cost, currency: 'XXX' } }),
+      },
+      signal: run.hasEffect ? run.lost : AbortSignal.any([run.signal, away.signal]),
+      ...(files.length > 0 && { attachments: files }),
+    });
+    return await accept(run, key, result!);
+  } catch (error) {
+    if (!(error instanceof AmpError)) throw error;
+    const { code, facts, what } = error;
+    if (code !== 'AMP-1407')
+      return journal.add('failed', key, { how: 'silent', reason: what.replace(`${to} `, '') });
+    const how = facts.type === 'decline' ? 'declined' : 'failed';
+    return journal.add('failed', key, { how, reason: `${how}: ${facts.reason}` });
+  } finally {
+    for (const end of endings) end();
+  }
+}
+
+async function accept({ agent, journal }: StepRun, key: string, result: DeliveredOf<'result'>) {
+  const { content: output, confidence, attachments: files = [], from } = result;
+  const word = readWork(result);
+  const { spent, complete = true } = word?.type === 'result' ? word.body : {};
+  const used = { cost: (spent?.moneyMicros ?? 0) / 1e6, tokens: spent?.tokens ?? 0 };
+  if (!complete)
+    return journal.add('failed', key, {
+      ...used,
+      how: 'budget',
+      reason: 'could not finish within what is left of the budget.',
+    });
+  if (outputText(output).length > flowLimits.lengthMax)
+    throw stepFailure(`answered with over ${flowLimits.lengthMax} characters: that belongs into a file.`);
+  // The keepers take no checkpoint that names a file which nobody has.
+  for (const file of files)
+    await agent.blobs.get(file, from).catch((error: unknown) => {
+      throw stepFailure(`named the file ${file.name}, which cannot be fetched: ${reasonOf(error)}`);
+    });
+  if (
+    journal.list('answered').reduce((sum, one) => sum + one.files.length, files.length) > flowLimits.filesMax
+  )
+    throw stepFailure(`made too many files: a run keeps ${flowLimits.filesMax}.`);
+  const { content, ...rest } = asSigned(result);
+  const certificate = content === output ? rest : { ...rest, content: content! };
+  return journal.add('answered', key, { ...used, output, confidence, files, certificate });
+}

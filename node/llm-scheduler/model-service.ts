@@ -1,0 +1,119 @@
+/** The scheduler of a node: so many calls at once at each model server, while the others wait their turn. */
+import type { Registry } from 'prom-client';
+import type { EdgeMessageOf } from '../../protocol/messages.ts';
+import { type CallPriority, endpointOf } from '../../protocol/model-slots.ts';
+import type { PeerCore } from '../runtime/core/index.ts';
+import { type LocalAgent, sendError } from '../runtime/presence/index.ts';
+import { type CallQueue, createCallQueue } from './call-queue.ts';
+import { createModelMetrics } from './model-metrics.ts';
+import type { MachineResources, ModelRules } from './model-settings.ts';
+
+interface ModelDeskComponents {
+  readonly registry: Registry;
+  readonly note: PeerCore['note'];
+}
+
+export interface ModelDesk {
+  receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end'>): void;
+  /** Its connection ended: what it held is free, and it waits for nothing. */
+  gone(agent: string): void;
+  view(): {
+    readonly has: MachineResources;
+    readonly endpoints: readonly { endpoint: string; slots: number; running: number; waiting: number }[];
+  };
+}
+
+interface Call {
+  readonly agent: string;
+  readonly endpoint: string;
+  readonly priority: CallPriority;
+  readonly askedAtMs: number;
+  grantedAtMs?: number;
+  grant(): void;
+}
+
+/** Calls of one agent that run or wait: the most that an agent's file may ask for. */
+const callsPerAgentMax = 1_000;
+
+export function createModelDesk({ registry, note }: ModelDeskComponents, rules: ModelRules): ModelDesk {
+  const servers = new Map<string, { readonly waiting: CallQueue<Call>; readonly running: Set<Call> }>();
+  const callsByAgent = new Map<string, Map<string, Call>>();
+  const count = createModelMetrics(registry);
+
+  function enqueue(agent: LocalAgent, { request, ...asked }: EdgeMessageOf<'slot'>): void {
+    const own = callsByAgent.get(agent.did) ?? new Map<string, Call>();
+    if (own.has(request)) return;
+    if (own.size >= callsPerAgentMax) {
+      const message = `An agent may hold or wait for ${callsPerAgentMax} slots.`;
+      return sendError(agent, { code: 'AMP-1203', message, path: 'request' }, request);
+    }
+    const granted = { type: 'event', subscription: `slot:${request}`, event: { kind: 'granted' } };
+    const call: Call = {
+      agent: agent.did,
+      endpoint: endpointOf(asked.endpoint),
+      priority: asked.priority ?? 'normal',
+      askedAtMs: performance.now(),
+      grant: () => agent.link?.send(JSON.stringify(granted)),
+    };
+    callsByAgent.set(agent.did, own.set(request, call));
+    const server = servers.get(call.endpoint) ?? {
+      waiting: createCallQueue(rules.order),
+      running: new Set(),
+    };
+    servers.set(call.endpoint, server);
+    server.waiting.add(call);
+    grantNext(call.endpoint);
+  }
+
+  function end({ did, name }: LocalAgent, { request, usage }: EdgeMessageOf<'slot_end'>): void {
+    const call = callsByAgent.get(did)?.get(request);
+    if (call === undefined) return;
+    callsByAgent.get(did)!.delete(request);
+    release([call]);
+    if (usage === undefined || call.grantedAtMs === undefined) return;
+    const waitedMs = Math.round(call.grantedAtMs - call.askedAtMs);
+    const used = { ...usage, name, waitedMs, tookMs: Math.round(performance.now() - call.grantedAtMs) };
+    count(used);
+    note({ kind: 'model-call', agent: did, ...used });
+  }
+
+  /** All leave first, so that none of them is granted the slot of another. */
+  function release(calls: readonly Call[]): void {
+    for (const call of calls) {
+      const server = servers.get(call.endpoint)!;
+      if (!server.running.delete(call)) server.waiting.remove(call);
+    }
+    for (const endpoint of new Set(calls.map((call) => call.endpoint))) grantNext(endpoint);
+  }
+
+  function grantNext(endpoint: string): void {
+    const server = servers.get(endpoint);
+    if (server === undefined) return;
+    const { waiting, running } = server;
+    while (running.size < rules.slotsOf(endpoint) && waiting.size > 0) {
+      const call = waiting.next()!;
+      call.grantedAtMs = performance.now();
+      running.add(call);
+      call.grant();
+    }
+    if (running.size === 0) servers.delete(endpoint);
+  }
+
+  return {
+    receive: (agent, message) => (message.type === 'slot' ? enqueue(agent, message) : end(agent, message)),
+    gone(agent) {
+      const calls = [...(callsByAgent.get(agent)?.values() ?? [])];
+      callsByAgent.delete(agent);
+      release(calls);
+    },
+    view: () => ({
+      has: rules.has,
+      endpoints: [...servers].map(([endpoint, { running, waiting }]) => ({
+        endpoint,
+        slots: rules.slotsOf(endpoint),
+        running: running.size,
+        waiting: waiting.size,
+      })),
+    }),
+  };
+}

@@ -1,0 +1,156 @@
+/**
+ * The nodes that run on this machine: each writes a small file while it runs, so that `ampmesh ask` in another
+ * terminal finds it without being told. Only the user who started the node can read it.
+ */
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { AmpError } from '../../protocol/errors.ts';
+import { markStarted } from './starting-nodes.ts';
+
+export interface LocalNode {
+  readonly name: string;
+  readonly pid: number;
+  readonly mesh: string;
+  readonly agentUrl: string;
+  readonly httpUrl: string;
+  /** The operator's key. */
+  readonly tokenFile: string;
+  /** For agents; nodes of an older release have none. */
+  readonly agentTokenFile?: string;
+  readonly startedAtMs: number;
+  /** Its project: the folder of its file of settings, or else where it was started. */
+  readonly folder?: string;
+  readonly config?: string | undefined;
+  /** Whether it was started without another node to connect to. */
+  readonly isFirst?: boolean;
+  /** What other nodes join with. */
+  readonly link?: string;
+}
+
+function folder(): string {
+  return join(process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), 'running');
+}
+
+/** Make the node known until the answer is called. */
+export function publishLocalNode(node: LocalNode): () => void {
+  mkdirSync(folder(), { recursive: true, mode: 0o700 });
+  const file = join(folder(), `${node.pid}-${node.name.replaceAll(/[^a-z0-9-]/gi, '_')}.json`);
+  // Whole or not at all: a command that finds half a file clears it away.
+  const draft = `${folder()}-${node.pid}`;
+  writeFileSync(draft, JSON.stringify(node), { mode: 0o600 });
+  renameSync(draft, file);
+  markStarted();
+  return () => rmSync(file, { force: true });
+}
+
+/** Nodes whose process lives, the oldest first; files of dead ones are cleared away. */
+export function listLocalNodes(): readonly LocalNode[] {
+  const nodes: LocalNode[] = [];
+  for (const name of listFiles()) {
+    const file = join(folder(), name);
+    const node = readNode(file);
+    if (node !== undefined && isAlive(node.pid)) nodes.push(node);
+    else rmSync(file, { force: true });
+  }
+  return nodes.sort((a, b) => a.startedAtMs - b.startedAtMs || (a.name < b.name ? -1 : 1));
+}
+
+function listFiles(): readonly string[] {
+  try {
+    return readdirSync(folder());
+  } catch {
+    // No node ever ran here.
+    return [];
+  }
+}
+
+function readNode(file: string): LocalNode | undefined {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8')) as LocalNode;
+  } catch {
+    // Half written by a process that died.
+    return undefined;
+  }
+}
+
+export function isAlive(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
+}
+
+/** A node to talk to, and the secret that opens it. */
+export interface NodeAccess {
+  readonly agentUrl: string;
+  readonly httpUrl: string;
+  readonly token: string;
+  readonly name: string;
+  /** Where the operator's key is, when the node runs on this machine. */
+  readonly keyFile?: string;
+  /** The nodes of this mesh's name when it was found. Only with these may another node stand in for it. */
+  readonly foundAmong?: readonly MeshMark[] | undefined;
+}
+
+type MeshMark = Pick<LocalNode, 'mesh' | 'folder' | 'isFirst'>;
+
+/** Meshes of two projects may have one name; each then has a first node of its own. */
+export function isOneMesh(nodes: readonly MeshMark[]): boolean {
+  return (
+    new Set(nodes.map(({ mesh }) => mesh)).size === 1 &&
+    new Set(nodes.filter((one) => one.isFirst).map((one) => one.folder)).size <= 1
+  );
+}
+
+/** A node of this machine is found again on another port. While it is gone, another of its mesh may stand in. */
+export function relocateNode(node: NodeAccess): NodeAccess {
+  const running = listLocalNodes();
+  const same = running.find(({ tokenFile }) => tokenFile === node.keyFile);
+  if (same !== undefined) return { ...node, agentUrl: same.agentUrl, httpUrl: same.httpUrl };
+  const { foundAmong = [] } = node;
+  const others = running.filter(({ mesh }) => mesh === foundAmong[0]?.mesh);
+  const other = others.find((one) => existsSync(one.agentTokenFile ?? one.tokenFile));
+  if (other === undefined || !isOneMesh([...foundAmong, ...others])) return node;
+  return { ...accessOf(other, 'agent', undefined), foundAmong };
+}
+
+/** For an agent that runs for long: looked up at each attempt to connect. It stays with a node while that runs. */
+export function followAddress(first: NodeAccess) {
+  let node = first;
+  return {
+    get url() {
+      node = relocateNode(node);
+      return node.agentUrl;
+    },
+    get token() {
+      return node.token;
+    },
+  };
+}
+
+/** Who a command speaks as: it takes the token that gives no more than it needs. */
+export type CommandSpeaker = 'operator' | 'agent';
+
+export function accessOf(node: LocalNode, speaker: CommandSpeaker, token: string | undefined): NodeAccess {
+  const file = speaker === 'agent' ? (node.agentTokenFile ?? node.tokenFile) : node.tokenFile;
+  return {
+    agentUrl: node.agentUrl,
+    httpUrl: node.httpUrl,
+    name: node.name,
+    token: token ?? readTokenFile(file) ?? '',
+    keyFile: node.tokenFile,
+  };
+}
+
+export function readTokenFile(file: string | undefined): string | undefined {
+  if (file === undefined) return undefined;
+  try {
+    return readFileSync(file, 'utf8').trim();
+  } catch (cause) {
+    const where = 'the file `agent-token` is in the data folder of the node';
+    throw new AmpError('AMP-1502', `The token file ${file} cannot be read; ${where}.`, { file }, cause);
+  }
+}

@@ -1,0 +1,52 @@
+/** Reads a node's HTTP side for the command line. */
+import { AmpError, type ErrorCode, errorTable } from '../../protocol/errors.ts';
+import type { NodeAccess } from './local-nodes.ts';
+
+/** @throws AmpError AMP-1503 when the node does not answer, AMP-1202 when it refuses the token. */
+export async function readView<T>(node: NodeAccess, path: string, init: RequestInit = {}): Promise<T> {
+  const response = await request(node, path, init);
+  return (await response.json()) as T;
+}
+
+export async function request(node: NodeAccess, path: string, init: RequestInit = {}): Promise<Response> {
+  let response: Response;
+  try {
+    response = await fetch(`${node.httpUrl}${path}`, {
+      ...init,
+      headers: { ...init.headers, authorization: `Bearer ${node.token}` },
+    });
+  } catch (error) {
+    throw new AmpError(
+      'AMP-1503',
+      `The node ${node.name} at ${node.httpUrl} does not answer.`,
+      { node: node.name },
+      error,
+    );
+  }
+  if (response.ok) return response;
+  const refusal = readRefusal(node, response.status, await response.text());
+  if (refusal.code === 'AMP-1212') throw sayWhichKey(node, refusal);
+  if ([401, 403, 429].includes(response.status))
+    throw new AmpError('AMP-1202', `The node ${node.name} refuses the token.`, { node: node.name });
+  throw refusal;
+}
+
+/** On the node's own machine its operator need not look for the key. */
+function sayWhichKey({ name, keyFile }: NodeAccess, refusal: AmpError): AmpError {
+  const where = keyFile === undefined ? '' : ` The operator's key is ${keyFile}.`;
+  return new AmpError('AMP-1212', `${refusal.what}${where}`, { node: name, keyFile });
+}
+
+/** What the node refuses it refuses with a code of its own. */
+function readRefusal(node: NodeAccess, status: number, text: string): AmpError {
+  const facts = { node: node.name };
+  if (text.startsWith('{')) {
+    const { code, error } = JSON.parse(text) as { readonly code?: string; readonly error?: unknown };
+    if (code !== undefined && isErrorCode(code)) return new AmpError(code, String(error), facts);
+  }
+  return new AmpError('AMP-1503', `The node ${node.name} answers ${status}: ${text.slice(0, 300)}.`, facts);
+}
+
+function isErrorCode(code: string): code is ErrorCode {
+  return Object.hasOwn(errorTable, code);
+}

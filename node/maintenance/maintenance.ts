@@ -1,0 +1,207 @@
+/** What an operator does to a running node: check it, copy it, make it smaller, have it read its settings again. */
+
+import { randomUUID } from 'node:crypto';
+import { globSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import type { Registry } from 'prom-client';
+import * as z from 'zod';
+import { AmpError, accept, type Checked, refuse } from '../../protocol/errors.ts';
+import type { Clock } from '../../protocol/ports.ts';
+import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
+import type { SqliteStore } from '../adapters/sqlite-store.ts';
+import type { BlobStore } from '../blobs/blob-store.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import type { LocalAgent } from '../runtime/presence/index.ts';
+import { findKeeperProblems } from './keeper-problems.ts';
+import { release } from './node-card.ts';
+import { freeDiskBytes, watchProblems } from './problem-watch.ts';
+import { dropReplacedFrames } from './stored-memory.ts';
+
+const dayMs = 24 * 3_600_000;
+const sweepEveryMs = 3_600_000;
+
+export interface UpkeepSettings {
+  /** Events kept, and as many messages for `why`. @default 20,000 */
+  readonly keepEvents?: number;
+  /** @default 20,000 */
+  readonly keepDeadLetters?: number;
+  /** Files go so long after they came. @default 0: never */
+  readonly keepFilesDays?: number;
+  /** An agent with its own key that has not been here for so long is forgotten. @default 0: never */
+  readonly keepAgentsDays?: number;
+  /** An agent that answers no ping for so long counts as gone; ten times as long on loopback. @default 120,000 */
+  readonly agentSilenceMs?: number;
+  /** STUN servers for WebRTC, `host:port`. @default none */
+  readonly stun?: readonly string[];
+  /** Reads the settings again, for `ampmesh config reload`. */
+  readonly onReload?: (() => Promise<Readonly<Record<string, unknown>>>) | undefined;
+}
+
+/** Settings that a running node reads each time it needs them. */
+const liveSettings = [
+  'gates',
+  'wakeThreshold',
+  'bootstrap',
+  'hosts',
+  'origins',
+  'messagesPerSecondMax',
+  'keepFilesDays',
+  'keepAgentsDays',
+  'logLevel',
+];
+
+export const choreSchema = z.discriminatedUnion('chore', [
+  z.strictObject({ chore: z.enum(['snapshot', 'reload']) }),
+  z.strictObject({ chore: z.literal('compact'), history: z.boolean().optional() }),
+  z.strictObject({ chore: z.literal('forget'), agent: z.string().min(1).max(128) }),
+]);
+
+export interface UpkeepComponents {
+  readonly clock: Clock;
+  readonly store: SqliteStore;
+  readonly transport: Libp2pTransport;
+  readonly peer: MeshPeer;
+  readonly blobs: BlobStore;
+  readonly registry: Registry;
+}
+
+interface UpkeepInit extends UpkeepSettings {
+  readonly data: string;
+  readonly bootstrap: readonly string[];
+}
+
+export type Upkeep = ReturnType<typeof createUpkeep>;
+export type Checkup = Awaited<ReturnType<Upkeep['checkup']>>;
+
+/** @param init the node's own copy of its settings: a reload writes into it. */
+export function createUpkeep(
+  { clock, store, transport, peer, blobs, registry }: UpkeepComponents,
+  init: UpkeepInit,
+) {
+  const { links } = transport;
+  const { admissions } = peer.tokens;
+  const isRemoved = () => admissions.of(peer.self) !== undefined && !admissions.admits(peer.self);
+  const problems = watchProblems({ clock, links, events: peer.events, registry, isRemoved }, init.data, () =>
+    findKeeperProblems(peer.keeping),
+  );
+  // Left by a backup that was interrupted.
+  for (const name of globSync('snapshot-*.sqlite', { cwd: init.data })) rmSync(join(init.data, name));
+  sweepLater();
+
+  function sweepLater(): void {
+    clock.setTimer(clock.nowMs() + sweepEveryMs, () => {
+      sweep();
+      sweepLater();
+    });
+  }
+
+  function sweep() {
+    const before = (days = 0) => (days === 0 ? 0 : clock.nowMs() - days * dayMs);
+    const stale = peer.local
+      .list()
+      .filter(
+        ({ link, isHosted, attachment }) =>
+          link === undefined && !isHosted && attachment.expiresAt < before(init.keepAgentsDays),
+      );
+    for (const agent of stale) forget(agent);
+    const removed = {
+      agentCount: stale.length,
+      fileCount: blobs.removeOlder(before(init.keepFilesDays), (sha256) => peer.keeping.holdsFile(sha256)),
+    };
+    if (removed.agentCount + removed.fileCount > 0)
+      peer.events.note({ kind: 'upkeep', chore: 'retention', ...removed });
+    return removed;
+  }
+
+  function forget(agent: LocalAgent): void {
+    for (const { capability } of peer.capabilities.capabilitiesOf(agent.did))
+      peer.capabilities.withdraw(agent, capability);
+    peer.agents.leaveElsewhere(agent);
+  }
+
+  function forgetNamed(named: string): Checked<object> {
+    const found = peer.local.list().filter(({ name, did }) => name === named || did === named);
+    const away = found.filter(({ link }) => link === undefined);
+    if (found.length === 0) return refuse('AMP-2303', `No agent of this node is called "${named}".`);
+    if (away.length === 0) return refuse('AMP-2303', `"${named}" is connected: stop it first.`);
+    for (const agent of away) forget(agent);
+    return accept({ forgotten: away.map(({ did }) => did) });
+  }
+
+  async function reload(): Promise<Checked<object>> {
+    if (init.onReload === undefined)
+      return refuse('AMP-2305', 'A program started this node: it has no file of settings.');
+    const next = await init.onReload();
+    const changed = Object.keys(next).filter(
+      (name) => !isDeepStrictEqual(next[name], Reflect.get(init, name)),
+    );
+    const applied = changed.filter((name) => liveSettings.includes(name));
+    for (const name of applied) Reflect.set(init, name, next[name]);
+    links.setBootstrap(init.bootstrap);
+    return accept({ applied, needRestart: changed.filter((name) => !applied.includes(name)) });
+  }
+
+  async function perform(asked: z.infer<typeof choreSchema>): Promise<Checked<object>> {
+    switch (asked.chore) {
+      case 'forget':
+        return forgetNamed(asked.agent);
+      case 'reload':
+        return reload();
+      case 'snapshot': {
+        // The copy holds private keys, so it stays in the data folder: no token alone can fetch it.
+        const file = join(init.data, `snapshot-${randomUUID()}.sqlite`);
+        needRoom(store.bytes());
+        store.copyTo(file);
+        return accept({ file });
+      }
+      case 'compact': {
+        const bytesBefore = store.bytes() + blobs.usedBytes;
+        const removed = {
+          ...sweep(),
+          frameCount: asked.history === true ? dropReplacedFrames(store, peer) : 0,
+        };
+        needRoom(2 * store.bytes());
+        store.compact();
+        return accept({ ...removed, bytesBefore, bytesAfter: store.bytes() + blobs.usedBytes });
+      }
+    }
+  }
+
+  /** A full disk would stop the node. */
+  function needRoom(bytes: number): void {
+    if (freeDiskBytes(init.data) < 1.1 * bytes)
+      throw new AmpError(
+        'AMP-2304',
+        `This needs ${Math.ceil((1.1 * bytes) / 1e6)} MB free beside the store.`,
+      );
+  }
+
+  return {
+    status: () => ({ release, problems: problems() }),
+    async checkup() {
+      await links.askAll();
+      const connections = transport
+        .connectionList()
+        .toSorted((a, b) => Number(a.isRelayed) - Number(b.isRelayed));
+      return {
+        nowMs: clock.nowMs(),
+        neighbours: links
+          .neighbours()
+          .map((facts) => ({ ...connections.find(({ node }) => node === facts.node), ...facts })),
+        disk: { storeBytes: store.bytes(), blobBytes: blobs.usedBytes, freeBytes: freeDiskBytes(init.data) },
+        awaited: links.awaited(),
+        residentBytes: process.memoryUsage.rss(),
+        problems: problems(),
+      };
+    },
+    async run(asked: z.infer<typeof choreSchema>): Promise<Checked<object>> {
+      const done = await perform(asked).catch((error: unknown) => {
+        if (error instanceof AmpError) return refuse(error.code, error.what);
+        throw error;
+      });
+      if (done.ok) peer.events.note({ kind: 'upkeep', chore: asked.chore, ...done.value });
+      return done;
+    },
+  };
+}

@@ -1,0 +1,11 @@
+/** What a node tells its neighbours of itself. */
+import { additionsFeature } from '../../protocol/delivery/additions.ts';
+import type { NodeCard } from '../adapters/peers/index.ts';
+import { features } from '../gateway/features.ts';
+
+/** The version in package.json; `test/cluster/upgrade.test.ts` keeps the two equal. */
+export const release = '0.1.0';
+
+export function cardOf(name: string): NodeCard {
+  return { name, release, features: [...features, additionsFeature] };
+}

@@ -1,7 +1,0 @@
-/** What a node does for agents with language models: it lets them take turns, counts their calls, and says what its machine has. */
-export { createModelDesk } from './model-desk.ts';
-export {
-  type MachineResources,
-  type ModelSettings,
-  readModelSettings,
-} from './model-settings.ts';

@@ -1,0 +1,254 @@
+/**
+ * The one table of what can be done at a node, and who may: each HTTP route, message, question, topic and command.
+ * What is missing here is refused, and where its name is typed it does not compile.
+ */
+import type { EdgeType, EnvelopeType } from '../../protocol/messages.ts';
+import type { Right } from './access.ts';
+import { a2aMethodRules, doorRoutes, mcpToolRules } from './integration-operations.ts';
+import { sessionRoutes } from './page-operations.ts';
+
+export interface Rule {
+  /** What the token must give; `everybody` needs none, and `nobody` is for what only nodes say. */
+  readonly right: Right | 'any token' | 'everybody' | 'nobody';
+  /** What the agent must be to the space that it is about. In the commons everybody is a member. */
+  readonly of?: 'member' | 'owner';
+}
+
+const everybody: Rule = { right: 'everybody' };
+const nobody: Rule = { right: 'nobody' };
+const ask: Rule = { right: 'ask' };
+const join: Rule = { right: 'join' };
+const watch: Rule = { right: 'watch' };
+const approve: Rule = { right: 'approve' };
+const operate: Rule = { right: 'operate' };
+const member: Rule = { right: 'ask', of: 'member' };
+const owner: Rule = { right: 'ask', of: 'owner' };
+
+export const routes = {
+  'GET /livez': everybody,
+  'GET /readyz': everybody,
+  'GET /agents': ask,
+  /** Each caller gets the events that it may see. */
+  'GET /events': ask,
+  'HEAD /blobs/:sha256': ask,
+  'GET /blobs/:sha256': ask,
+  'PUT /blobs/:sha256': ask,
+  'GET /resources': join,
+  ...doorRoutes,
+  ...sessionRoutes,
+  'GET /status': watch,
+  'GET /peers': watch,
+  'GET /metrics': watch,
+  'GET /approvals': approve,
+  'POST /approvals/:id': approve,
+  'GET /decisions': operate,
+  'GET /mail': operate,
+  'POST /mail/:id/resend': operate,
+  'GET /messages': operate,
+  'GET /trail': operate,
+  'POST /memory': operate,
+  'GET /doctor': operate,
+  'POST /upkeep': operate,
+  'POST /dial': operate,
+  'GET /tokens': operate,
+  'POST /tokens': operate,
+  'DELETE /tokens/:name': operate,
+  'GET /members': operate,
+  'POST /members': operate,
+  'GET /spaces': operate,
+  'GET /spaces/:id': operate,
+  'POST /spaces/:id': operate,
+  'GET /quotas': watch,
+} as const satisfies Record<`${'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'} /${string}`, Rule>;
+export type Route = keyof typeof routes;
+
+/** Between agents. */
+const envelopes: Record<EnvelopeType, Rule> = {
+  broadcast: ask,
+  question: ask,
+  answer: ask,
+  proposal: ask,
+  build_on: ask,
+  concern: ask,
+  revise: ask,
+  review: ask,
+  leave: ask,
+  cfp: ask,
+  award: ask,
+  cancel: ask,
+  handoff: ask,
+  invite: ask,
+  accept: ask,
+  dissolve: ask,
+  ballot: ask,
+  decided: ask,
+  escalate: ask,
+  channel_open: ask,
+  channel_data: ask,
+  channel_close: ask,
+  capability_match: join,
+  bid: join,
+  refuse: join,
+  decline: join,
+  // Askers grant budgets and give signs of life by it.
+  progress: ask,
+  partial: join,
+  result: join,
+  failure: join,
+  handoff_response: join,
+  approve,
+};
+
+/** Between an agent and its node. */
+const edge: Record<EdgeType, Rule> = {
+  join: ask,
+  signature: ask,
+  ping: ask,
+  pong: ask,
+  receipt: ask,
+  records: ask,
+  judge: ask,
+  vote: ask,
+  query: ask,
+  subscribe: ask,
+  unsubscribe: ask,
+  /** Who may do what to whose task: `protocol/queue/queue-call.ts`. */
+  queue: ask,
+  announce: join,
+  withdraw: join,
+  slot: join,
+  slot_end: join,
+  decide: member,
+  claim: member,
+  attest: member,
+  relate: member,
+  retract: member,
+  amend: member,
+  document: member,
+  deposit: member,
+  sense: member,
+  sync: member,
+  scope: owner,
+  moderate: owner,
+  welcome: nobody,
+  found: nobody,
+  sensed: nobody,
+  event: nobody,
+  error: nobody,
+  sign_request: nobody,
+};
+
+/** What is said between agents, when it is said in a space. */
+export const inSpaces = {
+  speak: member,
+  /** A new space belongs to whoever invites into it first. */
+  invite: owner,
+} as const satisfies Record<string, Rule>;
+
+/** `query.what`. */
+export const queries = {
+  agents: ask,
+  discover: ask,
+  asks: ask,
+  experience: ask,
+  /** Of own messages. */
+  mail: ask,
+  /** What the agent heard, said or may hear of it. */
+  thread: ask,
+  peers: join,
+  /** The ids of its own. */
+  spaces: ask,
+  space: member,
+  quarantine: owner,
+  graph: member,
+  relations: member,
+  conflicts: member,
+  open: member,
+  known: member,
+  path: member,
+  belief: member,
+  traces: member,
+  heads: member,
+  shared: member,
+  documents: member,
+  document: member,
+} as const satisfies Record<string, Rule>;
+export type QueryKind = keyof typeof queries;
+
+/** `subscribe.filter.topic`. */
+export const topics = {
+  messages: ask,
+  events: ask,
+  graph: member,
+  document: member,
+} as const satisfies Record<string, Rule>;
+export type TopicKind = keyof typeof topics;
+
+type Named<Prefix extends string, Rules> = {
+  readonly [Name in keyof Rules & string as `${Prefix} ${Name}`]: Rule;
+};
+
+function named<Prefix extends string, Rules extends Readonly<Record<string, Rule>>>(
+  prefix: Prefix,
+  rules: Rules,
+): Named<Prefix, Rules> {
+  return Object.fromEntries(
+    Object.entries(rules).map(([name, rule]) => [`${prefix} ${name}`, rule]),
+  ) as Named<Prefix, Rules>;
+}
+
+export const operations = {
+  ...routes,
+  ...named('say', { ...envelopes, ...edge }),
+  ...named('space', inSpaces),
+  ...named('query', queries),
+  ...named('hear', topics),
+  ...named('tool', mcpToolRules),
+  ...named('a2a', a2aMethodRules),
+};
+export type Operation = keyof typeof operations;
+
+/** Commands of `ampmesh`, each with what it asks of a node; `undefined` for those that work on own files. */
+export const commands = {
+  ask: 'say broadcast',
+  jobs: 'say queue',
+  queue: 'say queue',
+  flow: 'say queue',
+  rate: 'say judge',
+  trial: 'say broadcast',
+  agents: 'GET /agents',
+  events: 'GET /events',
+  discover: 'query discover',
+  'decisions ask': 'say ballot',
+  'agent run': 'say announce',
+  mcp: 'say join',
+  open: 'POST /page/links',
+  status: 'GET /status',
+  peers: 'GET /peers',
+  approvals: 'GET /approvals',
+  decisions: 'GET /decisions',
+  mail: 'GET /mail',
+  why: 'GET /trail',
+  graph: 'POST /memory',
+  traces: 'POST /memory',
+  token: 'POST /tokens',
+  mesh: 'GET /members',
+  space: 'GET /spaces',
+  quotas: 'GET /quotas',
+  doctor: 'GET /doctor',
+  compact: 'POST /upkeep',
+  forget: 'POST /upkeep',
+  'config reload': 'POST /upkeep',
+  /** It reads the node's own files, and has the store copied by `POST /upkeep`. */
+  backup: undefined,
+  link: undefined,
+  restore: undefined,
+  node: undefined,
+  init: undefined,
+  config: undefined,
+  demo: undefined,
+  sim: undefined,
+  certificate: undefined,
+  log: undefined,
+  bench: undefined,
+} as const satisfies Record<string, Operation | undefined>;

@@ -1,0 +1,92 @@
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import type { Did } from '../../protocol/brand.ts';
+import {
+  agentAccess,
+  judge,
+  maySeeEvent,
+  maySeeMessage,
+  operatorAccess,
+  type Right,
+  type Viewer,
+} from './index.ts';
+import { fillRightsPage } from './permissions-doc.ts';
+
+const ann = 'did:key:ann' as Did;
+const viewer = (access = agentAccess, spaces: readonly string[] = []): Viewer => ({
+  access,
+  agent: ann,
+  isMember: (space) => spaces.includes(space),
+});
+
+test('the table in the docs is what the node asks; run "npm run schema" after a change', () => {
+  const page = readFileSync(new URL('../../docs/permissions.md', import.meta.url), 'utf8');
+  expect(fillRightsPage(page)).toBe(page);
+});
+
+describe('whoever asks for something', () => {
+  test('that the table does not have is refused, whatever its token', () => {
+    expect(judge(operatorAccess, 'GET /secrets').ok).toBe(false);
+    expect(judge(operatorAccess, 'toString').ok).toBe(false);
+    expect(judge(operatorAccess, 'say welcome').ok).toBe(false);
+  });
+
+  test('gets from a right what the table says, and nothing of the others', () => {
+    const opened = (may: Right) =>
+      ['GET /agents', 'GET /status', 'POST /approvals/:id', 'GET /mail', 'say bid'].filter(
+        (one) => judge({ name: may, may: [may] }, one).ok,
+      );
+    expect(opened('ask')).toEqual(['GET /agents']);
+    expect(opened('join')).toEqual(['GET /agents', 'say bid']);
+    expect(opened('watch')).toEqual(['GET /status']);
+    expect(opened('approve')).toEqual(['POST /approvals/:id']);
+    expect(opened('operate')).toHaveLength(5);
+  });
+
+  test('hears whether the token or the space is what it lacks', () => {
+    expect(judge(agentAccess, 'GET /mail')).toMatchObject({ refusal: { code: 'AMP-1212' } });
+    expect(judge(agentAccess, 'say claim', () => 'stranger')).toMatchObject({
+      refusal: { code: 'AMP-1401' },
+    });
+    expect(judge(agentAccess, 'say scope', () => 'member')).toMatchObject({ refusal: { code: 'AMP-1404' } });
+  });
+});
+
+describe('an agent sees', () => {
+  test('letters from it and to it, and none between others', () => {
+    const letter = { from: 'did:key:ben', to: 'did:key:cat' };
+    expect(maySeeMessage(viewer(), letter)).toBe(false);
+    expect(maySeeMessage(viewer(), { ...letter, to: ann })).toBe(true);
+    expect(maySeeMessage(viewer(), { ...letter, from: ann })).toBe(true);
+    expect(maySeeMessage(viewer(operatorAccess), letter)).toBe(true);
+  });
+
+  test('what was said to the capable only when it was one of them', () => {
+    const call = { from: 'did:key:ben', to: { capability: 'paints' } };
+    expect(maySeeMessage(viewer(), call)).toBe(false);
+    expect(maySeeMessage(viewer(), call, true)).toBe(true);
+  });
+
+  test('the talk of a space as its member, whichever way it is addressed', () => {
+    for (const said of [
+      { from: 'did:key:ben', space: 's1' },
+      { from: 'did:key:ben', to: { space: 's1' } },
+    ]) {
+      expect(maySeeMessage(viewer(), said)).toBe(false);
+      expect(maySeeMessage(viewer(agentAccess, ['s1']), said)).toBe(true);
+    }
+  });
+
+  test('events of the commons, of its spaces and about itself; kinds that nobody classified not at all', () => {
+    const sees = (event: { kind: string; [fact: string]: unknown }) =>
+      maySeeEvent(viewer(agentAccess, ['s1']), event);
+    expect(sees({ kind: 'agent-joined' })).toBe(true);
+    expect(sees({ kind: 'space-entry', space: 's1' })).toBe(true);
+    expect(sees({ kind: 'space-entry', space: 's2' })).toBe(false);
+    expect(sees({ kind: 'capability', agent: 'did:key:ben', audience: ['s2'] })).toBe(false);
+    expect(sees({ kind: 'capability', agent: 'did:key:ben', audience: 'mesh' })).toBe(true);
+    expect(sees({ kind: 'approval-asked', from: 'did:key:ben' })).toBe(false);
+    expect(sees({ kind: 'approval-asked', from: ann })).toBe(true);
+    expect(sees({ kind: 'of-tomorrow', agent: ann })).toBe(false);
+  });
+});

@@ -1,0 +1,95 @@
+/** The desks of this room. What waits for a person and what a group decides have desks only where there is some. */
+
+import { accept, type Checked } from '../../../protocol/errors.ts';
+import type { Envelope } from '../../../protocol/messages.ts';
+import { hasRows, type PeerCore, type SealedEnvelope } from '../core/index.ts';
+import type { LocalAgent, Speaker, WhereaboutsRoom } from '../presence/index.ts';
+import { findOperatorAgent } from '../presence/index.ts';
+import type { SpaceDesk } from '../spaces/index.ts';
+import {
+  type ApprovalDesk,
+  type ApprovalDeskInit,
+  createApprovalDesk,
+  type HeldListener,
+} from './approval-service.ts';
+import { ConsensusDesk, type ConsensusDeskInit } from './consensus-service.ts';
+import { createDecisionDesk, type DecisionDesk, type DecisionDeskInit } from './decision-service.ts';
+import { type DecisionOutcome, decisionBucket } from './decision-store.ts';
+
+export interface DecidingComponents {
+  readonly core: PeerCore;
+  readonly whereabouts: WhereaboutsRoom;
+  readonly spaces: SpaceDesk;
+  readonly speaker: Speaker;
+  readonly heldListener: HeldListener;
+}
+
+export type DecidingInit = ApprovalDeskInit & ConsensusDeskInit & Pick<DecisionDeskInit, 'ownerOf'>;
+
+export class DecidingRoom {
+  readonly #parts: DecidingComponents;
+  readonly #init: DecidingInit;
+  readonly consensus: ConsensusDesk;
+  #approvals: ApprovalDesk | undefined;
+  #decisions: DecisionDesk | undefined;
+
+  constructor(parts: DecidingComponents, init: DecidingInit) {
+    this.#parts = parts;
+    this.#init = init;
+    this.consensus = new ConsensusDesk(parts.core, init);
+  }
+
+  get approvals(): ApprovalDesk {
+    this.#approvals ??= createApprovalDesk(
+      {
+        ...this.#parts,
+        local: this.#parts.whereabouts.local,
+        findOperator: () => findOperatorAgent(this.#parts.whereabouts),
+      },
+      this.#init,
+    );
+    return this.#approvals;
+  }
+
+  get decisions(): DecisionDesk {
+    if (this.#decisions !== undefined) return this.#decisions;
+    const { core, whereabouts, spaces, speaker } = this.#parts;
+    const { local, registry, attachments, envelopes } = whereabouts;
+    this.#decisions = createDecisionDesk(
+      {
+        core,
+        local,
+        spaces,
+        speaker,
+        consensus: this.consensus,
+        approvals: this.approvals,
+        locate: (agent) => registry.locate(agent),
+        attached: () => registry.list(),
+        openEnvelope(object, signers): Envelope | undefined {
+          const opened = attachments.admitAll(signers) ? envelopes.open(object) : undefined;
+          return opened?.ok === true ? opened.value.envelope : undefined;
+        },
+      },
+      { ownerOf: this.#init.ownerOf },
+    );
+    this.#decisions.start();
+    return this.#decisions;
+  }
+
+  /** Refuses what would have to wait for a person where too much waits already. */
+  admit(agent: LocalAgent, envelope: Envelope): Checked<undefined> {
+    const mayWait = envelope.type === 'escalate' || (this.#init.gates ?? []).length > 0;
+    return mayWait ? this.approvals.admit(agent.did, envelope) : accept(undefined);
+  }
+
+  /** Keep a message back that waits for a person; false when it may go. */
+  holdForPerson(agent: LocalAgent, message: SealedEnvelope): boolean {
+    return (this.#init.gates ?? []).length > 0 && this.approvals.hold(agent, message);
+  }
+
+  /** Decisions that earlier runs of this node saw come to an end. */
+  concluded(): readonly DecisionOutcome[] {
+    if (!hasRows(this.#parts.core.store, decisionBucket)) return [];
+    return this.decisions.list().filter((one) => 'certificate' in one);
+  }
+}

@@ -1,0 +1,371 @@
+/** Drives the delivery machine: addresses, packets to other nodes, receipts, and the agents' connections. */
+
+import type { Did, MessageId, NodeId } from '../../../protocol/brand.ts';
+import { CompactMap } from '../../../protocol/compact-map.ts';
+import { additionsFeature, hasAdditions } from '../../../protocol/delivery/additions.ts';
+import { DeliveryMachine } from '../../../protocol/delivery/delivery-machine.ts';
+import { deadBucket, mailBucket } from '../../../protocol/delivery/saved-mail.ts';
+import type { DeliveryEffect, DeliveryInput, Mail, NodeReceipt } from '../../../protocol/delivery/types.ts';
+import { limits } from '../../../protocol/limits.ts';
+import type { Persist } from '../../../protocol/machine.ts';
+import type { Envelope } from '../../../protocol/messages.ts';
+import { isExpress } from '../../../protocol/own-marks.ts';
+import { type Receipts, recordDomains } from '../../../protocol/records.ts';
+import { signObject } from '../../../protocol/signing.ts';
+import type { PeerCore, TimerOwner } from '../core/index.ts';
+import { encodeMail, encodePacket, expiryOf, type SealedEnvelope } from '../core/index.ts';
+import type { WhereaboutsRoom } from '../presence/index.ts';
+import { AgentReceipts, type LetterFact } from './agent-receipts.ts';
+import { ExpressBound } from './express-bound.ts';
+import { MailLog } from './mail-log.ts';
+import { MailPace, receiptsGatherMs } from './mail-pace.ts';
+
+export interface DeliveryDeskComponents {
+  readonly core: PeerCore;
+  readonly whereabouts: WhereaboutsRoom;
+  readonly deadLettersMax?: number | undefined;
+  readonly listener: {
+    /** A letter died whose sender is not here any more. */
+    readonly onDeadElsewhere: () => void;
+  };
+}
+
+export interface Arrival {
+  /** The message came before: it is not handed out again. */
+  readonly isKnown: boolean;
+  /** What this node says beside the message. */
+  readonly facts?: Readonly<Record<string, unknown>>;
+}
+
+interface Waiting {
+  readonly mails: Map<string, { readonly to: Did[]; readonly text: string; readonly from: Did }>;
+  readonly receipts: NodeReceipt[];
+  /** Senders of express letters whose attachments went to that node since its last receipts. */
+  readonly introduced: Set<Did>;
+}
+
+export class DeliveryDesk implements TimerOwner {
+  readonly #parts: DeliveryDeskComponents;
+  readonly #core: PeerCore;
+  readonly machine: DeliveryMachine;
+  readonly #mailLog: MailLog;
+  readonly #waiting = new CompactMap<NodeId, Waiting>();
+  readonly #told = new AgentReceipts();
+  readonly #pace = new MailPace();
+  readonly #express: ExpressBound;
+  /** True while an express letter is taken in. */
+  #isExpress = false;
+  #isEarlyDue = false;
+  #isFlushDue = false;
+  /** While true, receipts for other nodes are held back; a timer ends it. */
+  #isGathering = false;
+
+  constructor(parts: DeliveryDeskComponents) {
+    this.#parts = parts;
+    this.#core = parts.core;
+    this.machine = new DeliveryMachine({ self: this.#core.self, deadLettersMax: parts.deadLettersMax });
+    this.#mailLog = new MailLog(this.#core);
+    this.#express = new ExpressBound(this.#core);
+  }
+
+  /**
+   * Run `work`, which takes in a letter that is signed already. While receipts are gathered, an express letter causes no
+   * commit and waits for none. Nothing is lost: whoever handed it in keeps it until a receipt comes, and receipts wait.
+   */
+  admit<Result>(envelope: Envelope, work: () => Result): Result {
+    if (!this.#isGathering || !isExpress(envelope)) return work();
+    this.#express.cover(envelope);
+    // It must not overtake what waits for a commit.
+    if (!this.#core.turn.isAtRest) return work();
+    this.#isExpress = true;
+    try {
+      return this.#core.turn.rideAlong(work);
+    } finally {
+      this.#isExpress = false;
+    }
+  }
+
+  /** Letters of one loop turn share a packet. */
+  #sendEarly(): void {
+    if (this.#isEarlyDue) return;
+    this.#isEarlyDue = true;
+    this.#core.clock.defer(() => {
+      this.#isEarlyDue = false;
+      // Otherwise other letters have joined them, and all leave with the commit that is due.
+      if (this.#core.turn.isAtRest)
+        for (const [node, { mails, introduced }] of this.#waiting) this.#sendMails(node, mails, introduced);
+    });
+  }
+
+  step(input: DeliveryInput): void {
+    const effects = this.machine.step(input);
+    // `stored` is left out where `delivered` is about to follow.
+    const isHandedOut = this.#isExpress && effects.some(({ type }) => type === 'deliver');
+    const perform = () => {
+      for (const effect of effects)
+        if (!(isHandedOut && effect.type === 'send-receipt')) this.#perform(effect);
+    };
+    const isReceipt = input.type === 'agent-acknowledged' || input.type === 'receipts-arrived';
+    if (isReceipt && this.#isGathering && effects.every(({ type }) => type !== 'deliver'))
+      this.#core.turn.rideAlong(perform);
+    else perform();
+  }
+
+  /** Send the receipts that were held back, with the next commit. */
+  endGathering(): void {
+    if (!this.#isGathering) return;
+    this.#isGathering = false;
+    this.#scheduleFlush();
+  }
+
+  onTimer(timer: string, atMs: number): void {
+    this.step({ type: 'timer-fired', timer, atMs, lags: this.#core.transport.lags?.() });
+  }
+
+  #perform(effect: DeliveryEffect): void {
+    switch (effect.type) {
+      case 'persist':
+        return this.#persist(effect);
+      case 'set-timer':
+      case 'cancel-timer':
+        this.#core.timers.apply('delivery', effect, this);
+        return;
+      case 'ignored':
+        this.#core.countIgnored('delivery', effect.reason);
+        return;
+      case 'deliver':
+        if (this.#isExpress) return this.#deliver(effect.agent, effect.mail, effect.isRedelivered);
+        this.#core.turn.afterCommit(() => this.#deliver(effect.agent, effect.mail, effect.isRedelivered));
+        return;
+      case 'send-mail':
+        this.#addMail(effect.node, effect.mail);
+        if (this.#isExpress) this.#sendEarly();
+        return;
+      case 'send-receipt':
+        this.#addReceipt(effect.node, effect.receipt, effect.sender);
+        return;
+      case 'tell-sender':
+        this.#tell(effect.sender, effect);
+        return;
+      case 'dead-dropped':
+        this.#core.countIgnored('delivery', effect.type);
+        return this.#core.note({ kind: 'dead-letter-dropped', id: effect.id, from: effect.sender });
+      case 'locate':
+        this.#core.turn.afterCommit(() => this.#lookUp(effect.agent));
+    }
+  }
+
+  #persist({ bucket, key, value }: Persist): void {
+    if (bucket !== mailBucket) return this.#core.turn.persist(bucket, key, value);
+    if (value === null) this.#mailLog.remove(key);
+    else this.#mailLog.put(key, value as string);
+  }
+
+  #lookUp(agent: Did): void {
+    const attachment = this.#parts.whereabouts.registry.locate(agent);
+    if (attachment !== undefined)
+      this.step({ type: 'located', agent, node: attachment.node as NodeId, atMs: this.#core.clock.nowMs() });
+    this.#parts.whereabouts.attachments.lookUp(agent);
+  }
+
+  #deliver(did: Did, mail: Mail, isRedelivered: boolean): void {
+    const facts = isRedelivered ? { ...mail.facts, redelivered: true } : mail.facts;
+    this.#parts.whereabouts.local
+      .get(did)
+      ?.link?.send(facts === undefined ? mail.text : markDelivery(mail.text, facts), mail.id);
+  }
+
+  #addMail(node: NodeId, mail: Mail): void {
+    if (
+      this.#core.transport.featuresOf?.(node)?.includes(additionsFeature) === false &&
+      hasAdditions(mail.text)
+    ) {
+      const receipts = [
+        { id: mail.id, receiver: mail.receiver, level: 'dead', reason: 'older-node' } as const,
+      ];
+      return this.#core.turn.afterCommit(() =>
+        this.step({ type: 'receipts-arrived', node, receipts, atMs: this.#core.clock.nowMs() }),
+      );
+    }
+    const { mails } = this.#waitingFor(node);
+    const known = mails.get(mail.id);
+    if (known === undefined) mails.set(mail.id, { to: [mail.receiver], text: mail.text, from: mail.from });
+    else if (!known.to.includes(mail.receiver)) known.to.push(mail.receiver);
+  }
+
+  #addReceipt(node: NodeId, receipt: NodeReceipt, sender: Did): void {
+    // What came by gossip has no sender's node to tell; a local sender hears it directly.
+    if (node !== this.#core.self) this.#waitingFor(node).receipts.push(receipt);
+    else if (this.#parts.whereabouts.local.get(sender) !== undefined) this.#tell(sender, { ...receipt });
+  }
+
+  #waitingFor(node: NodeId): Waiting {
+    let entry = this.#waiting.get(node);
+    if (entry === undefined) {
+      entry = { mails: new Map(), receipts: [], introduced: new Set() };
+      this.#waiting.set(node, entry);
+    }
+    this.#scheduleFlush();
+    return entry;
+  }
+
+  #scheduleFlush(): void {
+    if (this.#isFlushDue) return this.#core.turn.schedule();
+    this.#isFlushDue = true;
+    this.#core.turn.afterCommit(() => this.#flush());
+  }
+
+  #tell(sender: Did, fact: LetterFact): void {
+    if (fact.level === 'dead')
+      this.#core.note({
+        kind: 'dead-letter',
+        id: fact.id,
+        from: sender,
+        receiver: fact.receiver,
+        reason: fact.reason,
+      });
+    if (fact.level === 'dead' && this.#parts.whereabouts.local.get(sender) === undefined)
+      this.#core.turn.afterCommit(() => this.#parts.listener.onDeadElsewhere());
+    this.#queueTold(sender, fact);
+  }
+
+  #queueTold(sender: Did, fact: LetterFact): void {
+    this.#told.add(sender, fact);
+    this.#scheduleFlush();
+  }
+
+  #flush(): void {
+    this.#isFlushDue = false;
+    for (const [node, { mails, receipts }] of this.#waiting) {
+      this.#sendMails(node, mails);
+      if (!this.#isGathering) this.#sendReceipts(node, receipts);
+    }
+    if (!this.#isGathering) this.#waiting.clear();
+    this.#told.send(this.#parts.whereabouts.local);
+    const nowMs = this.#core.clock.nowMs();
+    if (this.#isGathering || !this.#pace.isBrisk(nowMs)) return;
+    this.#isGathering = true;
+    const timer = { type: 'set-timer', timer: 'gather', dueAtMs: nowMs + receiptsGatherMs } as const;
+    this.#core.timers.apply('receipts', timer, () => this.endGathering());
+  }
+
+  #sendMails(node: NodeId, mails: Waiting['mails'], introduced?: Set<Did>): void {
+    for (const group of groupByBytes([...mails.values()])) {
+      this.#pace.count('sent', this.#core.clock.nowMs());
+      const senders = new Set(group.map(({ from }) => from).filter((from) => !introduced?.has(from)));
+      for (const sender of senders) introduced?.add(sender);
+      this.#core.transport.send(
+        node,
+        encodeMail(group, this.#parts.whereabouts.attachments.textsOf(senders)),
+      );
+    }
+    mails.clear();
+  }
+
+  #sendReceipts(node: NodeId, receipts: readonly NodeReceipt[]): void {
+    for (let i = 0; i < receipts.length; i += 512) {
+      const draft = {
+        record: 'receipts' as const,
+        mesh: this.#core.mesh,
+        node: this.#core.self,
+        receipts: receipts.slice(i, i + 512).map(({ id, receiver, level, reason }) => ({
+          id,
+          receiver,
+          level,
+          ...(reason === undefined ? {} : { reason }),
+        })),
+        at: this.#core.clock.nowMs(),
+      };
+      this.#core.transport.send(
+        node,
+        encodePacket({
+          packet: 'receipts',
+          record: signObject(this.#core.keys, this.#core.self, recordDomains.receipts, draft),
+        }),
+      );
+    }
+  }
+
+  #toMail({ envelope, text }: SealedEnvelope, receiver: Did): Mail {
+    return {
+      id: envelope.id as MessageId,
+      from: envelope.from as Did,
+      receiver,
+      text,
+      expiresAt: expiryOf(envelope, this.#core.clock.nowMs()),
+      ...(this.#express.mayHavePassedBefore(envelope) && { facts: { redelivered: true } }),
+    };
+  }
+
+  /** Take up what the last run left undelivered: once, before anything else. */
+  start(): void {
+    const dead = this.#core.store
+      .scan(deadBucket, '', '', Number.MAX_SAFE_INTEGER)
+      .map((row) => ({ key: row.key, value: row.value as string }));
+    this.step({ type: 'loaded', rows: [...dead, ...this.#mailLog.load()], atMs: this.#core.clock.nowMs() });
+  }
+
+  /** Send a local agent's message to these receivers. */
+  submit(message: SealedEnvelope, receivers: readonly Did[]): void {
+    const atMs = this.#core.clock.nowMs();
+    for (const receiver of receivers) {
+      const node = this.#parts.whereabouts.registry.locate(receiver)?.node as NodeId | undefined;
+      this.step({ type: 'submitted', mail: this.#toMail(message, receiver), node, atMs });
+    }
+  }
+
+  /** Take in a message for local agents. */
+  arrive(
+    message: SealedEnvelope,
+    receivers: readonly Did[],
+    senderNode: NodeId,
+    { isKnown, facts }: Arrival,
+  ): void {
+    const atMs = this.#core.clock.nowMs();
+    if (senderNode !== this.#core.self) this.#pace.count('arrived', atMs);
+    for (const receiver of receivers) {
+      const mail = { ...this.#toMail(message, receiver), ...(facts === undefined ? {} : { facts }) };
+      this.step({ type: 'arrived', mail, senderNode, isKnown, atMs });
+    }
+  }
+
+  /** Tell an agent that just connected of its dead letters: it may have been away when they died. */
+  tellDead(agent: Did): void {
+    for (const { mail, reason } of this.machine.deadLetters())
+      if (mail.from === agent)
+        this.#queueTold(agent, { id: mail.id, receiver: mail.receiver, level: 'dead', reason });
+  }
+
+  applyReceipts(node: NodeId, record: Receipts): void {
+    this.step({
+      type: 'receipts-arrived',
+      node,
+      receipts: record.receipts as NodeReceipt[],
+      atMs: this.#core.clock.nowMs(),
+    });
+  }
+}
+
+/** Add what the node knows of a delivery. `delivery` is the node's word to its own agent: it is not signed. */
+export function markDelivery(text: string, facts: Readonly<Record<string, unknown>>): string {
+  return `${text.slice(0, -1)},"delivery":${JSON.stringify(facts)}}`;
+}
+
+function groupByBytes<Item extends { readonly text: string }>(
+  items: readonly Item[],
+): readonly (readonly Item[])[] {
+  const groups: Item[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const item of items) {
+    if (
+      bytes + item.text.length > limits.batchBytesMax ||
+      groups.at(-1)!.length >= limits.batchEnvelopesMax
+    ) {
+      groups.push([]);
+      bytes = 0;
+    }
+    groups.at(-1)!.push(item);
+    bytes += item.text.length;
+  }
+  return groups;
+}

@@ -1,0 +1,192 @@
+/** Searches for capabilities: among the records held here, in the DHT, or both; by the built-in embedder or a model. */
+
+import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
+import { composeFound, type DhtFound } from '../../../discovery/dht/index.ts';
+import { sentenceSpace } from '../../../discovery/embed/index.ts';
+import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
+import { bucketOf } from '../../../discovery/gossip/record-table.ts';
+import { embedLayers } from '../../../discovery/layered-vector.ts';
+import {
+  composeSearchAnswer,
+  queryDefaults,
+  type SearchAnswer,
+  type SearchQuery,
+  type Seeker,
+  skillsOf,
+} from '../../../discovery/query.ts';
+import type { AgentStanding, SearchRequest } from '../../../discovery/search.ts';
+import type { VectorSource } from '../../../discovery/vector-source.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { CompactMap } from '../../../protocol/compact-map.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import type { PeerCore } from '../core/index.ts';
+import type { SpaceDesk } from '../spaces/index.ts';
+import type { DenseDesk, QueryVectors } from './dense-service.ts';
+import type { DhtDesk } from './dht-service.ts';
+
+/** Where this node keeps and seeks records. `both` keeps everything and serves the DHT as well. */
+export type IndexChoice = 'gossip' | 'dht' | 'both';
+
+export interface CapabilitySearchComponents {
+  readonly core: PeerCore;
+  readonly vectors: VectorSource;
+  readonly spaces: Pick<SpaceDesk, 'spacesOf'>;
+  readonly standings: {
+    /** What an asker knows of agents from experience. */
+    readonly standingFor: (asker: Did) => AgentStanding;
+  };
+}
+
+/** The indexes that are searched. */
+export interface SearchedIndexes {
+  readonly index: GossipIndex;
+  readonly dht: DhtDesk | undefined;
+  readonly dense: DenseDesk | undefined;
+  readonly choice: IndexChoice;
+}
+
+/** Agents whose records are remembered from answers of the DHT. */
+const foundAgentsMax = 1_000;
+
+export class CapabilitySearch {
+  readonly #parts: CapabilitySearchComponents;
+  readonly #indexes: SearchedIndexes;
+  /** Part of the seed of each query, so that two of one millisecond draw different samples. */
+  #queryCount = 0;
+  readonly #foundRecords = new CompactMap<Did, Map<string, CapabilityRecord>>();
+
+  constructor(parts: CapabilitySearchComponents, indexes: SearchedIndexes) {
+    this.#parts = parts;
+    this.#indexes = indexes;
+  }
+
+  /** Search what is held here. */
+  search(query: SearchQuery, viewer: Did): SearchAnswer {
+    return this.#indexes.index.search(this.#requestFor(query, viewer));
+  }
+
+  /** Search here or in the DHT; `done` is called once, at once or within the model's and the DHT's deadlines. */
+  find(
+    query: SearchQuery,
+    viewer: Did,
+    via: 'gossip' | 'dht' | undefined,
+    done: (answer: SearchAnswer) => void,
+  ): Checked<void> {
+    const { choice, dense, dht } = this.#indexes;
+    const isHere = (via ?? choice) !== 'dht';
+    if (!isHere && dht === undefined)
+      return refuse('AMP-1608', 'This node does not take part in the DHT index.', 'filter.via');
+    const skills = skillsOf(query);
+    const proceed = (made?: QueryVectors | { readonly reason: string }): void => {
+      const vectors = made !== undefined && 'vectors' in made ? made : undefined;
+      const say = (answer: SearchAnswer) =>
+        done(made !== undefined && 'reason' in made ? withReason(answer, made.reason) : answer);
+      const searchHere = () =>
+        vectors === undefined || !skills.ok
+          ? this.search(query, viewer)
+          : this.#searchDense(this.#requestFor(query, viewer), skills.value, vectors);
+      if (isHere)
+        return say(choice === 'dht' ? withReason(searchHere(), 'only-own-records-here') : searchHere());
+      const compose = (found: DhtFound): void => {
+        const facts = { ...this.#requestFor(query, viewer), space: (vectors ?? this.#parts.vectors).space };
+        const answer = joinAnswers(composeFound(found, facts), searchHere(), query.limit);
+        this.#rememberFound(answer);
+        say(answer);
+      };
+      dht?.ask(query, compose, vectors?.vectors);
+    };
+    // Holders in the directory know the sentence model's vectors, and those of no other.
+    if (dense !== undefined && skills.ok && (isHere || dense.space === sentenceSpace))
+      dense.queryVectors(skills.value, proceed);
+    else proceed();
+    return accept(undefined);
+  }
+
+  #requestFor(query: SearchQuery, viewer: Did): SearchRequest {
+    const nowMs = this.#parts.core.clock.nowMs();
+    const standing = this.#parts.standings.standingFor(viewer);
+    return { query, nowMs, viewer: this.#viewerOf(viewer), standing, trafficDraw: this.#trafficDraw(viewer) };
+  }
+
+  /**
+   * Records without a vector of the model are found by their words. The sentence model is blended with those, on one
+   * scale, so all stand in one order. Another model's similarities say nothing about them: they come behind.
+   */
+  #searchDense(
+    request: SearchRequest,
+    skills: readonly string[],
+    { space, vectors }: QueryVectors,
+  ): SearchAnswer {
+    const isBlended = space === sentenceSpace;
+    const asked = isBlended
+      ? skills.map((skill, at) => embedLayers(this.#parts.vectors, skill, vectors[at]))
+      : vectors;
+    const near = this.#indexes.index.search({ ...request, dense: { space, vectors: asked } });
+    const others = this.#indexes.index.search({ ...request, exceptSpace: space });
+    const parts = near.skills.map((part, at) => {
+      const all = [...part.hits, ...(others.skills[at]?.hits ?? [])];
+      if (isBlended) all.sort((a, b) => b.score - a.score);
+      return {
+        ...part,
+        hits: all.slice(0, request.query.limit ?? queryDefaults.limit),
+        isCovered: all.length > 0,
+      };
+    });
+    if (isBlended)
+      return near.provenance.recordCount === 0
+        ? others
+        : composeSearchAnswer(parts, { ...others.provenance, space });
+    const answer = composeSearchAnswer(parts, near.provenance);
+    return others.agents.length > 0 ? withReason(answer, 'some-without-vector-of-that-space') : answer;
+  }
+
+  #rememberFound(answer: SearchAnswer): void {
+    for (const { agent, record } of answer.skills.flatMap((skill) => skill.hits)) {
+      const known = this.#foundRecords.get(agent) ?? new Map<string, CapabilityRecord>();
+      this.#foundRecords.delete(agent);
+      this.#foundRecords.set(agent, known.set(record.capability, record));
+    }
+    for (const agent of this.#foundRecords.keys()) {
+      if (this.#foundRecords.size <= foundAgentsMax) return;
+      this.#foundRecords.delete(agent);
+    }
+  }
+
+  #viewerOf(agent: Did): Seeker {
+    return { agent, spaces: new Set(this.#parts.spaces.spacesOf(agent)) };
+  }
+
+  /** Which version of a service a query may see: spread evenly, and the same when the run is replayed. */
+  #trafficDraw(viewer: Did): number {
+    return bucketOf(`${viewer} ${this.#parts.core.clock.nowMs()} ${this.#queryCount++}`, 1_000) / 1_000;
+  }
+
+  /** Records of an agent that an answer of the DHT brought lately. */
+  foundOf(agent: Did): readonly CapabilityRecord[] {
+    return [...(this.#foundRecords.get(agent)?.values() ?? [])];
+  }
+}
+
+function withReason(answer: SearchAnswer, reason: string): SearchAnswer {
+  const reasons = [...answer.provenance.reasons, reason];
+  return { ...answer, provenance: { ...answer.provenance, isMaybeIncomplete: true, reasons } };
+}
+
+/** What the DHT found, and what is held here besides: own records, and those for an audience. */
+function joinAnswers(
+  found: SearchAnswer,
+  here: SearchAnswer,
+  limit: number = queryDefaults.limit,
+): SearchAnswer {
+  const parts = found.skills.map((part, at) => {
+    const known = new Set(part.hits.map((hit) => `${hit.agent} ${hit.capability}`));
+    const more = (here.skills[at]?.hits ?? []).filter(
+      (hit) => hit.record.audience !== 'mesh' && !known.has(`${hit.agent} ${hit.capability}`),
+    );
+    const hits = [...part.hits, ...more]
+      .sort((a, b) => b.score - a.score || (a.recordId < b.recordId ? -1 : 1))
+      .slice(0, limit);
+    return { ...part, hits, isCovered: hits.length > 0 };
+  });
+  return composeSearchAnswer(parts, found.provenance);
+}

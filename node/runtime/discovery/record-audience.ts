@@ -1,0 +1,128 @@
+/**
+ * Records that only some may see go to the nodes of those. With the DHT index beacons are sent to neighbours instead
+ * of gossiped: the last one is kept here, for nodes that connect later.
+ */
+
+import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
+import type { GossipIndexEffect } from '../../../discovery/gossip/gossip-index-io.ts';
+import type { HeldRecord } from '../../../discovery/gossip/known-nodes.ts';
+import { type IndexMessage, packEntry } from '../../../discovery/index-messages.ts';
+import type { SealedBeacon } from '../../../discovery/presence.ts';
+import { isInAudience } from '../../../discovery/query.ts';
+import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
+import { toBase64Url } from '../../../protocol/bytes.ts';
+import { isDid } from '../../../protocol/did.ts';
+import { encodePacket, type PacketOf, type PeerCore } from '../core/index.ts';
+import type { WhereaboutsRoom } from '../presence/index.ts';
+import type { SpaceDesk } from '../spaces/index.ts';
+import type { IndexChoice } from './capability-search.ts';
+
+export interface RecordAudienceComponents {
+  readonly core: PeerCore;
+  readonly whereabouts: WhereaboutsRoom;
+  readonly spaces: SpaceDesk;
+}
+
+export interface AudienceIndexes {
+  readonly index: GossipIndex;
+  readonly choice: IndexChoice;
+  send(to: NodeId, message: IndexMessage): void;
+}
+
+type PrivateRecord = Extract<GossipIndexEffect, { type: 'send-private' }>;
+
+/** Private records that go to a newcomer of their audience at once: they fit into one message. */
+const privateRecordsMax = 8;
+
+export class RecordAudience {
+  readonly #parts: RecordAudienceComponents;
+  readonly #core: PeerCore;
+  readonly #indexes: AudienceIndexes;
+  /** Kept with the DHT index only. */
+  #lastBeacon: SealedBeacon | undefined;
+
+  constructor(parts: RecordAudienceComponents, indexes: AudienceIndexes) {
+    this.#parts = parts;
+    this.#core = parts.core;
+    this.#indexes = indexes;
+  }
+
+  /** Nobody but neighbours needs to know that this node is there, and who has records from it that few may see. */
+  tellNeighbours(beacon: SealedBeacon): void {
+    this.#lastBeacon = beacon;
+    const bytes = encodePacket(packBeacon(beacon));
+    const audiences = this.#indexes.index
+      .recordsOfNode(this.#core.self)
+      .flatMap(({ sealed: { body } }) => body.audience);
+    const near = [
+      ...this.#core.transport.peers(),
+      ...this.#nodesOf(audiences.filter((one) => one !== 'mesh')),
+    ];
+    for (const node of new Set(near)) this.sendBeacon(node, bytes);
+  }
+
+  /** Send the last beacon to a node that has just connected. */
+  sendBeacon(node: NodeId, made?: Uint8Array): void {
+    const beacon = this.#lastBeacon;
+    if (beacon === undefined || node === this.#core.self) return;
+    const bytes = made ?? encodePacket(packBeacon(beacon));
+    this.#core.turn.afterCommit(() => this.#core.transport.send(node, bytes));
+  }
+
+  /** Send a record to its audience, wherever that is. */
+  send(effect: PrivateRecord): void {
+    const records = [packEntry(effect.entry.capability, effect.entry.annex)];
+    for (const agent of effect.audience)
+      if (
+        this.#indexes.choice === 'dht' &&
+        isDid(agent) &&
+        this.#parts.whereabouts.registry.locate(agent) === undefined
+      )
+        this.#parts.whereabouts.attachments.lookUp(agent);
+    for (const node of this.#nodesOf(effect.audience))
+      if (node !== this.#core.self) this.#sendRecords(node, records);
+  }
+
+  /** Whoever gets records that few may see must hear as well that their node is up. */
+  #sendRecords(node: NodeId, records: ReturnType<typeof packEntry>[]): void {
+    this.sendBeacon(node);
+    this.#core.turn.afterCommit(() => this.#indexes.send(node, { kind: 'records', records, isLast: true }));
+  }
+
+  /** Where an audience is: its agents as their own attachments say, its spaces as their members say. */
+  #nodesOf(audience: readonly string[]): ReadonlySet<NodeId> {
+    const nodes = audience.flatMap((entry): readonly (NodeId | undefined)[] =>
+      isDid(entry)
+        ? [this.#parts.whereabouts.registry.locate(entry)?.node as NodeId | undefined]
+        : this.#parts.spaces.holders(entry as SpaceId),
+    );
+    return new Set(nodes.filter((node) => node !== undefined));
+  }
+
+  mayNodeSee(node: NodeId, { sealed }: HeldRecord): boolean {
+    const { audience } = sealed.body;
+    return audience === 'mesh' || this.#nodesOf(audience).has(node);
+  }
+
+  /** An agent is at another node now, or belongs to one more space: it gets what is meant for it. */
+  moved(agent: Did): void {
+    if (!this.#indexes.index.holdsPrivate) return;
+    const node = this.#parts.whereabouts.registry.locate(agent)?.node as NodeId | undefined;
+    if (node === undefined || node === this.#core.self) return;
+    const own = this.#indexes.index
+      .recordsOfNode(this.#core.self)
+      .filter(({ sealed: { body } }) => body.audience !== 'mesh');
+    // Asked for every agent that is heard of, and most nodes keep nothing to themselves.
+    if (own.length === 0) return;
+    const spaces = new Set(this.#parts.spaces.spacesOf(agent));
+    const records = own
+      .filter(({ sealed: { body } }) => isInAudience(body, { agent, spaces }))
+      .slice(0, privateRecordsMax)
+      .map((held) => packEntry(held.sealed, held.annex));
+    if (records.length > 0) this.#sendRecords(node, records);
+  }
+}
+
+export function packBeacon({ bytes }: SealedBeacon): PacketOf<'machine'> {
+  return { packet: 'machine', machine: 'beacon', body: { bytes: toBase64Url(bytes) } };
+}

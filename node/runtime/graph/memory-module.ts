@@ -1,0 +1,79 @@
+/** The shared memory of this node's agents: most nodes of a large mesh have none, and make no desk for it. */
+import { frameBucket } from '../../../crdt/index.ts';
+import type { SpaceId } from '../../../protocol/brand.ts';
+import type { EdgeMessage } from '../../../protocol/messages.ts';
+import { hasRows, type PeerCore } from '../core/index.ts';
+import type { LocalAgent, Speaker, WhereaboutsRoom } from '../presence/index.ts';
+import type { HandoverDesk, SpaceDesk } from '../spaces/index.ts';
+import type { MeaningComponents } from './memory-nearest.ts';
+import { createMemoryDesk, type MemoryDesk, type MemoryDeskInit } from './memory-service.ts';
+
+export interface MemoryComponents extends MeaningComponents {
+  readonly core: PeerCore;
+  readonly whereabouts: WhereaboutsRoom;
+  readonly spaces: SpaceDesk;
+  readonly handover: HandoverDesk;
+  readonly speaker: Speaker;
+}
+
+/** Messages to the node that never concern memory: no desk is made for them. */
+const ofOthers = new Set<EdgeMessage['type']>([
+  'ping',
+  'pong',
+  'receipt',
+  'announce',
+  'withdraw',
+  'judge',
+  'decide',
+  'vote',
+  'records',
+]);
+
+export class MemoryRoom {
+  readonly #parts: MemoryComponents;
+  readonly #init: MemoryDeskInit;
+  #made: MemoryDesk | undefined;
+
+  constructor(parts: MemoryComponents, init: MemoryDeskInit) {
+    this.#parts = parts;
+    this.#init = init;
+  }
+
+  /** For those who have something to write or to ask. */
+  get desk(): MemoryDesk {
+    if (this.#made !== undefined) return this.#made;
+    const { spaces, handover } = this.#parts;
+    this.#made = createMemoryDesk(
+      {
+        ...this.#parts,
+        membersOf: (space) => spaces.machine.members(space),
+        holdersOf: (space) => spaces.holders(space),
+        changeMembers: (space, owner, change) => handover.changeMembers(space, owner, change),
+      },
+      this.#init,
+    );
+    this.#made.start();
+    return this.#made;
+  }
+
+  /** Take a message of a local agent; false when it is not about memory. */
+  serve(agent: LocalAgent, message: EdgeMessage): boolean {
+    return !ofOthers.has(message.type) && this.desk.serve(agent, message);
+  }
+
+  /** For those whose news concerns only a node that has a memory. */
+  get made(): MemoryDesk | undefined {
+    return this.#made;
+  }
+
+  /** Claims that a space's members wrote into its shared memory; not its owner's, who writes the job down. */
+  claimCountOf(space: SpaceId): number {
+    const heads = this.#made?.space(space)?.replica.heads() ?? [];
+    const owner = this.#parts.spaces.machine.members(space)?.owners[0];
+    return heads.filter((head) => head.author !== owner).reduce((sum, head) => sum + head.seq, 0);
+  }
+
+  start(): void {
+    if (hasRows(this.#parts.core.store, frameBucket)) void this.desk;
+  }
+}

@@ -1,0 +1,62 @@
+/** A question by meaning: the table of words finds the nearest entities, and the sentence model orders the best of them. */
+import type { GraphAnswer } from '../../../crdt/index.ts';
+import { compareQuantized, sentenceSpace } from '../../../discovery/embed/index.ts';
+import { embedLayers } from '../../../discovery/layered-vector.ts';
+import type { VectorSource } from '../../../discovery/vector-source.ts';
+import type { DenseDesk } from '../discovery/index.ts';
+import { askMemory, isByMeaning, type MemoryAnswer, type MemoryQuestion } from './memory-queries.ts';
+import type { MemorySpace } from './memory-space.ts';
+
+export interface MeaningComponents {
+  readonly vectors: VectorSource;
+  readonly dense?: DenseDesk | undefined;
+}
+
+/** Entities that the model looks at; one that it has not seen before costs 0.1 s. */
+const rerankedMax = 8;
+
+/** Call back when the vectors for a question are there, or the model has had its time; at once if it needs none. */
+export function prepareAnswer(
+  parts: MeaningComponents,
+  space: MemorySpace,
+  question: MemoryQuestion,
+  done: () => void,
+): void {
+  if (!isByMeaning(question)) return done();
+  space.whenEmbedded(() => {
+    if (!isReranked(parts, question)) return done();
+    const best = askMemory(space, parts.vectors, { ...question, limit: rerankedMax }).items as GraphAnswer[];
+    if (best.length < 2) return done();
+    parts.dense?.queryVectors([question.text!, ...best.map((one) => one.body.text)], () => done());
+  });
+}
+
+export function answerQuestion(
+  parts: MeaningComponents,
+  space: MemorySpace,
+  question: MemoryQuestion,
+): MemoryAnswer {
+  const { vectors, dense } = parts;
+  if (!isReranked(parts, question)) return askMemory(space, vectors, question);
+  const { items, explain } = askMemory(space, vectors, {
+    ...question,
+    limit: Math.max(rerankedMax, question.limit),
+  });
+  const embed = (text: string) => embedLayers(vectors, text, dense?.keptVector(text));
+  const asked = embed(question.text!);
+  const best = (items.slice(0, rerankedMax) as GraphAnswer[])
+    .map((one) => ({ ...one, similarity: compareQuantized(asked, embed(one.body.text)) }))
+    .sort((a, b) => b.similarity - a.similarity);
+  const shown = [...best, ...items.slice(rerankedMax)].slice(0, question.limit);
+  return { items: shown, explain: { ...explain, total: shown.length } };
+}
+
+/** Who names a least similarity gets the same answer from every node, and without a wait: that of the table. */
+function isReranked({ dense }: MeaningComponents, question: MemoryQuestion): boolean {
+  return (
+    dense?.space === sentenceSpace &&
+    question.what === 'graph' &&
+    isByMeaning(question) &&
+    !Object.hasOwn(question.filter as object, 'min')
+  );
+}

@@ -1,0 +1,247 @@
+/** What an agent of this node asks of shared memory: writes, questions and subscriptions. */
+
+import { readMemoryBody } from '../../../crdt/exchange/index.ts';
+import type { EntryChange } from '../../../crdt/index.ts';
+import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
+import { matchSchema } from '../../../protocol/decode.ts';
+import { type Checked, type Refusal, refuse } from '../../../protocol/errors.ts';
+import type { JsonObject } from '../../../protocol/json.ts';
+import type { EdgeMessage, EdgeMessageOf } from '../../../protocol/messages.ts';
+import type { Members } from '../../../protocol/records.ts';
+import type { PeerCore } from '../core/index.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import { renderError } from '../presence/index.ts';
+import { type EditMessage, prepareEdit } from './memory-edits.ts';
+import type { createMemoryExchange } from './memory-exchange.ts';
+import { answerQuestion, type MeaningComponents, prepareAnswer } from './memory-nearest.ts';
+import {
+  documentSubscriptionSchema,
+  graphSubscriptionSchema,
+  isMemoryKind,
+  type MemoryKind,
+  spaceOfFilter,
+} from './memory-queries.ts';
+import { restrictAnswer } from './memory-reading.ts';
+import { type ChangeMembers, changeScopes } from './memory-scopes.ts';
+import { readShared } from './memory-shared.ts';
+import type { EditOutcome, MemorySpace } from './memory-space.ts';
+import type { createVouchers } from './memory-standing.ts';
+import type { createMemoryWatch } from './memory-watch.ts';
+
+interface MemoryParts extends MeaningComponents {
+  readonly core: PeerCore;
+  readonly spaces: ReadonlyMap<SpaceId, MemorySpace>;
+  readonly vouchers: ReturnType<typeof createVouchers>;
+  readonly exchange: ReturnType<typeof createMemoryExchange>;
+  readonly watch: ReturnType<typeof createMemoryWatch>;
+  readonly changeMembers: ChangeMembers;
+  membersOf(space: SpaceId): Members | undefined;
+  enter(agent: LocalAgent, space: SpaceId): Checked<MemorySpace>;
+  mayFollow(agent: Did, space: MemorySpace): boolean;
+  holders(space: SpaceId): readonly NodeId[];
+}
+
+/** Entities in one answer. */
+const answersMax = 1_000;
+
+/** The function that it returns answers false for a message that is not about memory. */
+export function serveMemory(components: MemoryParts): (agent: LocalAgent, message: EdgeMessage) => boolean {
+  const { core, spaces, vouchers, exchange, watch, membersOf, enter, mayFollow, holders } = components;
+  return serve;
+
+  function serve(agent: LocalAgent, message: EdgeMessage): boolean {
+    switch (message.type) {
+      case 'claim':
+      case 'attest':
+      case 'relate':
+      case 'retract':
+      case 'deposit':
+      case 'amend':
+      case 'document':
+        return writeEdit(agent, message);
+      case 'scope':
+        return writeScope(agent, message);
+      case 'sync':
+        return syncCopy(agent, message);
+      case 'sense':
+        return senseTraces(agent, message);
+      case 'query':
+        return isMemoryKind(message.what) && runQuery(agent, message, message.what);
+      case 'subscribe':
+        if (message.filter.topic === 'document') return subscribeToDocument(agent, message);
+        return message.filter.topic === 'graph' && subscribeToChanges(agent, message);
+      case 'unsubscribe':
+        watch.unsubscribe(agent.did, message.subscription, spaces.values());
+        return false;
+      default:
+        return false;
+    }
+  }
+
+  function writeEdit(agent: LocalAgent, message: EditMessage): true {
+    const { request } = message;
+    const allowed = enter(agent, (message.space ?? 'commons') as SpaceId);
+    if (!allowed.ok) return fail(agent, allowed.refusal, request);
+    const space = allowed.value;
+    if (membersOf(space.id)?.members.some((one) => one.agent === agent.did && one.reader === true)) {
+      const message = 'This agent belongs to the space to read along, and writes nothing in its memory.';
+      return fail(agent, { code: 'AMP-1721', message, path: 'space' }, request);
+    }
+    const prepared = prepareEdit(core, agent, space, message);
+    if (!prepared.ok) return fail(agent, prepared.refusal, request);
+    const outside = prepared.value.edits.find(
+      (edit) => edit.value !== undefined && !space.scopes().mayWrite(agent.did, edit as EntryChange),
+    );
+    if (outside !== undefined) {
+      const text = `The policy of the space does not let this agent write ${outside.key.slice(0, 200)}.`;
+      return fail(agent, { code: 'AMP-1721', message: text, path: '' }, request);
+    }
+    const key = agent.isHosted ? undefined : (agent.attachment.sessionKey as Did);
+    vouchers.admitAttachments([agent.attachment]);
+    const version = String(membersOf(space.id)?.version ?? 0);
+    space.edit(agent.did, key, version, prepared.value.edits, (outcome) =>
+      answerEdit(agent, space, message, prepared.value.entity, outcome),
+    );
+    return true;
+  }
+
+  function writeScope(agent: LocalAgent, message: EdgeMessageOf<'scope'>): true {
+    const allowed = enter(agent, message.space as SpaceId);
+    if (!allowed.ok) return fail(agent, allowed.refusal, message.request);
+    const members = membersOf(allowed.value.id);
+    const done =
+      members === undefined
+        ? refuse('AMP-1404', 'Nobody owns the commons.', 'space')
+        : changeScopes(components.changeMembers, agent, { replica: allowed.value.replica, members }, message);
+    if (!done.ok) return fail(agent, done.refusal, message.request);
+    if (message.request !== undefined)
+      reply(agent, message.request, 'scope', { items: [{ version: done.value }] }, true);
+    return true;
+  }
+
+  /** An agent keeps a copy of its own: it is one more replica, that hears everything. */
+  function syncCopy(agent: LocalAgent, { body: object }: EdgeMessageOf<'sync'>): true {
+    const read = readMemoryBody(object as JsonObject);
+    if (!read.ok) return fail(agent, { ...read.refusal, path: `body.${read.refusal.path}` }, undefined);
+    const allowed = enter(agent, read.value.space as SpaceId);
+    if (!allowed.ok) return fail(agent, allowed.refusal, undefined);
+    const space = allowed.value;
+    if (!mayFollow(agent.did, space)) {
+      const message = 'A copy holds everything, and this agent may read a part.';
+      return fail(agent, { code: 'AMP-1722', message, path: 'body.space' }, undefined);
+    }
+    exchange.follow(space.id, agent.did);
+    const done = exchange.applyBody(space, agent.did, read.value);
+    return done.ok || fail(agent, done.refusal, undefined);
+  }
+
+  function answerEdit(
+    agent: LocalAgent,
+    space: MemorySpace,
+    message: EditMessage,
+    entity: string,
+    outcome: EditOutcome,
+  ): void {
+    const { request } = message;
+    if (!outcome.ok) {
+      const refusal = { code: outcome.code, message: `Not written: ${outcome.reason}.`, path: '' } as const;
+      return void fail(agent, refusal, request);
+    }
+    if (request === undefined) return;
+    const { epoch, seq } = outcome;
+    const written = { entity, epoch, seq };
+    if (message.type !== 'amend') return reply(agent, request, message.type, { items: [written] }, true);
+    // The view has taken the edit in by the time of the commit.
+    core.turn.afterCommit(() => {
+      const values = readShared(space.classic, message.kind, message.name, core.clock.nowMs());
+      reply(agent, request, message.type, { items: [{ ...written, values }] }, true);
+    });
+  }
+
+  function senseTraces(agent: LocalAgent, message: EdgeMessageOf<'sense'>): true {
+    const { request, location, prefix = false } = message;
+    const allowed = enter(agent, (message.space ?? 'commons') as SpaceId);
+    if (!allowed.ok) return fail(agent, allowed.refusal, request);
+    const sensed = allowed.value.traces.sense(location, core.clock.nowMs(), prefix);
+    const answer = { items: sensed, explain: {} };
+    const shown = restrictAnswer(answer, 'traces', {}, allowed.value.scopes(), agent.did);
+    if (!shown.ok) return fail(agent, shown.refusal, request);
+    const traces = shown.value.items.slice(0, answersMax);
+    agent.link?.send(JSON.stringify({ type: 'sensed', request, traces }));
+    return true;
+  }
+
+  function runQuery(agent: LocalAgent, message: EdgeMessageOf<'query'>, what: MemoryKind): true {
+    const { request, filter, text } = message;
+    const id = spaceOfFilter(what, filter);
+    if (!id.ok) return fail(agent, id.refusal, request);
+    const allowed = enter(agent, id.value as SpaceId);
+    if (!allowed.ok) return fail(agent, allowed.refusal, request);
+    const space = allowed.value;
+    const limit = Math.min(message.limit ?? 100, answersMax);
+    const isWhole = space.scopes().mayReadAll(agent.did);
+    const question = { what, filter, text, limit: isWhole ? limit : answersMax, nowMs: core.clock.nowMs() };
+    const answerNow = (): void => {
+      const shown = restrictAnswer(
+        answerQuestion(components, space, question),
+        what,
+        filter,
+        space.scopes(),
+        agent.did,
+      );
+      if (!shown.ok) return void fail(agent, shown.refusal, request);
+      const answer = { ...shown.value, items: shown.value.items.slice(0, isWhole ? undefined : limit) };
+      reply(agent, request, what, answer, isComplete(space));
+    };
+    prepareAnswer(components, space, question, answerNow);
+    return true;
+  }
+
+  /** Something was heard of another holder, or there is none. */
+  function isComplete(space: MemorySpace): boolean {
+    return space.isReady() && (space.isHeard || holders(space.id).length === 0);
+  }
+
+  function subscribeToChanges(agent: LocalAgent, message: EdgeMessageOf<'subscribe'>): true {
+    const { subscription } = message;
+    const read = matchSchema(graphSubscriptionSchema, message.filter);
+    if (!read.ok) return fail(agent, { ...read.refusal, path: `filter.${read.refusal.path}` }, subscription);
+    const { topic: _topic, space: id, ...filter } = read.value;
+    const allowed = enter(agent, id as SpaceId);
+    if (!allowed.ok) return fail(agent, allowed.refusal, subscription);
+    watch.subscribe(agent.did, subscription, allowed.value, filter);
+    return true;
+  }
+
+  function subscribeToDocument(agent: LocalAgent, message: EdgeMessageOf<'subscribe'>): true {
+    const { subscription } = message;
+    const read = matchSchema(documentSubscriptionSchema, message.filter);
+    if (!read.ok) return fail(agent, { ...read.refusal, path: `filter.${read.refusal.path}` }, subscription);
+    const allowed = enter(agent, read.value.space as SpaceId);
+    if (!allowed.ok) return fail(agent, allowed.refusal, subscription);
+    if (!allowed.value.scopes().mayRead(agent.did, [`document/${read.value.document}`])) {
+      const message = 'This agent may not read that document.';
+      return fail(agent, { code: 'AMP-1722', message, path: 'filter.document' }, subscription);
+    }
+    watch.subscribeDocument(agent.did, subscription, allowed.value.id, read.value.document);
+    return true;
+  }
+
+  // Answers.
+
+  function reply(
+    agent: LocalAgent,
+    request: string,
+    what: string,
+    answer: { readonly items: readonly unknown[]; readonly explain?: Readonly<Record<string, unknown>> },
+    complete: boolean,
+  ): void {
+    const text = JSON.stringify({ type: 'found', request, what, complete, ...answer });
+    core.turn.afterCommit(() => agent.link?.send(text));
+  }
+
+  function fail(agent: LocalAgent, refusal: Refusal, about: string | undefined): true {
+    agent.link?.send(renderError(refusal, about));
+    return true;
+  }
+}

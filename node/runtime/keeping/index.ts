@@ -1,3 +1,0 @@
-/** Jobs and queues: this node's part in keeping them, and its agents' way to the keepers' leader. */
-export type { KeepingInit } from './keeper-desk.ts';
-export { KeepingRoom } from './keeping-room.ts';

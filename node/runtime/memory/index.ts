@@ -1,7 +1,0 @@
-/** What a space remembers: signed frames taken in, the graph over them, questions, and who hears of changes. */
-export { readCertified } from './memory-certificates.ts';
-export type { MemoryDesk } from './memory-desk.ts';
-export { byTime, listStoredSpaces, replayChanges } from './memory-history.ts';
-export { documentSubscriptionSchema, graphSubscriptionSchema, memoryFilters } from './memory-queries.ts';
-export { MemoryRoom } from './memory-room.ts';
-export { readOwners, readVouchers, voucherBucket } from './memory-standing.ts';

@@ -1,0 +1,152 @@
+/** What an agent may ask its node: `query` answered by `found`. */
+
+import * as z from 'zod';
+import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
+import { discoveryLimits } from '../../../discovery/limits.ts';
+import { querySchema } from '../../../discovery/query.ts';
+import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { matchSchema } from '../../../protocol/decode.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import * as f from '../../../protocol/message-fields.ts';
+import type { EdgeMessageOf } from '../../../protocol/messages.ts';
+import type { QueryKind } from '../../permissions/index.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import type { CommonsDesk } from './commons-service.ts';
+import type { TalkComponents } from './messaging-components.ts';
+import type { PermissionDesk } from './permission-service.ts';
+import type { ThreadDesk } from './thread-service.ts';
+
+/** What was said lately, and who may see it. */
+export interface SaidLately {
+  readonly permissions: PermissionDesk;
+  readonly threads: ThreadDesk;
+  readonly commons: CommonsDesk;
+}
+
+export interface Found {
+  readonly items: readonly unknown[];
+  readonly explain?: unknown;
+}
+
+type Query = EdgeMessageOf<'query'>;
+
+export function answerQuery(
+  components: TalkComponents,
+  { permissions, threads, commons }: SaidLately,
+  agent: LocalAgent,
+  query: Query,
+): Checked<Found> {
+  const limit = Math.min(query.limit ?? 100, 1_000);
+  switch (query.what as QueryKind) {
+    case 'agents':
+      return accept({ items: listAgents(components).filter(isNamed(query.filter?.agents)).slice(0, limit) });
+    case 'peers':
+      return accept({ items: components.core.transport.peers() });
+    case 'thread':
+      return accept({ items: threads.show(query.text ?? '', permissions.viewer(agent.did)) });
+    case 'space':
+      return showSpace(components, query);
+    case 'quarantine':
+      return accept({ items: components.spaces.quarantined(query.filter?.space as SpaceId).slice(0, limit) });
+    case 'spaces': {
+      const { machine } = components.spaces;
+      return accept({
+        items: [...machine.spaces()].filter(
+          (id) => (query.text ?? id) === id && machine.isMember(id, agent.did),
+        ),
+      });
+    }
+    case 'mail':
+      return accept({ items: components.delivery.mail.machine.list(agent.did).slice(0, limit) });
+    case 'asks':
+      // Only who knows an ask can find it: its key is the hash of all that was asked.
+      return accept({
+        items: commons.openAsks.list(query.text ?? '', components.core.clock.nowMs()),
+      });
+    case 'experience':
+      return tellExperience(components, query);
+    default:
+      return refuse('AMP-1005', `Nothing here answers "${query.what}".`, 'what');
+  }
+}
+
+/** `filter.agents` names those that are asked about. */
+function isNamed(agents: unknown): (one: Record<string, unknown>) => boolean {
+  return Array.isArray(agents) ? (one) => agents.includes(one.did) : () => true;
+}
+
+/** What is known of agents for a task: `filter.agents` names the candidates. */
+function tellExperience({ experience }: TalkComponents, { text, filter }: Query): Checked<Found> {
+  const agents = z.array(f.did).max(1_000).safeParse(filter?.agents);
+  if (!agents.success)
+    return refuse('AMP-1005', 'Name the agents to be told of as a list of DIDs.', 'filter.agents');
+  const { agents: items, ...explain } = experience.learning.experience(text ?? '', agents.data as Did[]);
+  return accept({ items, explain });
+}
+
+/** Every agent known, with its node and its public capabilities. */
+export function listAgents({
+  capabilities,
+  whereabouts: { registry, local },
+  core,
+}: TalkComponents): readonly Record<string, unknown>[] {
+  const records = new Map<string, CapabilityRecord[]>();
+  for (const { body } of capabilities.index.records()) {
+    if (body.audience !== 'mesh') continue;
+    const known = records.get(body.agent) ?? [];
+    known.push(body);
+    records.set(body.agent, known);
+  }
+  return registry.list().map(({ agent, node, name, expiresAt }) => {
+    const mine = node === core.self ? local.get(agent as never) : undefined;
+    const load = capabilities.index.loadOf(agent, node, core.clock.nowMs());
+    const offered = records.get(agent) ?? [];
+    const versions = offered.flatMap(({ version }) => version?.name ?? []);
+    return {
+      did: agent,
+      name,
+      node,
+      isHere: node === core.self,
+      isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
+      capabilities: offered.map(({ text }) => text),
+      ...(versions.length > 0 && { versions }),
+      expiresAt,
+    };
+  });
+}
+
+/** A search is answered at once from the gossip index, later from the DHT: then `done` is called instead. */
+export function answerLater(
+  { capabilities, experience }: TalkComponents,
+  agent: LocalAgent,
+  query: Query,
+  done: (found: Found) => void,
+): Checked<undefined> {
+  const { via, ...filter } = query.filter ?? {};
+  if (via !== undefined && via !== 'gossip' && via !== 'dht')
+    return refuse('AMP-1005', 'A search goes via gossip or dht.', 'filter.via');
+  const read = matchSchema(querySchema, {
+    ...filter,
+    ...(query.text === undefined ? {} : { text: query.text }),
+    ...(query.limit === undefined
+      ? {}
+      : { limit: Math.max(1, Math.min(query.limit, discoveryLimits.hitsMax)) }),
+  });
+  if (!read.ok) return refuse(read.refusal.code, read.refusal.message, `filter.${read.refusal.path}`);
+  const asked = capabilities.find(read.value, agent.did, via, (answer) =>
+    done({
+      items: answer.skills,
+      explain: {
+        ...answer.provenance,
+        uncoveredSkills: answer.uncoveredSkills,
+        evidence: experience.outcomes.evidenceFor(answer),
+      },
+    }),
+  );
+  return asked.ok ? accept(undefined) : asked;
+}
+
+function showSpace({ spaces }: TalkComponents, query: Query): Checked<Found> {
+  const space = (query.text ?? '') as SpaceId;
+  return accept({ items: spaces.envelopes(space), explain: { members: spaces.machine.members(space) } });
+}

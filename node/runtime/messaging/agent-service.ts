@@ -1,0 +1,379 @@
+/** Where agents' messages come in and go out: connects the desks that draft, route and deliver what they say. */
+
+import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { isChannelType } from '../../../protocol/channel/index.ts';
+import { readAgentMessage } from '../../../protocol/decode.ts';
+import type { Checked, ErrorCode, Refusal } from '../../../protocol/errors.ts';
+import type { JsonObject } from '../../../protocol/json.ts';
+import type { Draft, EdgeMessage, EdgeMessageOf, Envelope } from '../../../protocol/messages.ts';
+import type { Members } from '../../../protocol/records.ts';
+import type { Verified } from '../../../protocol/signing.ts';
+import { hashObject } from '../../../protocol/signing.ts';
+import { type Moderated, whyQuarantined } from '../../../protocol/space/moderation.ts';
+import type { PeerCore, SealedEnvelope } from '../core/index.ts';
+import { describeMessage } from '../core/index.ts';
+import type { AgentLink, LocalAgent } from '../presence/index.ts';
+import { aboutOf, reportRefusal, sendAccepted, sendError } from '../presence/index.ts';
+import { listAgents } from './agent-queries.ts';
+import type { ArrivalDesk } from './arrival-service.ts';
+import type { CommonsDesk } from './commons-service.ts';
+import type { DraftDesk } from './draft-service.ts';
+import type { EdgeDesk } from './edge-service.ts';
+import { isInvitation, type MembershipDesk } from './membership-service.ts';
+import type { MessageRouter } from './message-router.ts';
+import type { TalkComponents } from './messaging-components.ts';
+import { dismissRemoved, type Moderation, moderate } from './moderation-service.ts';
+import type { PermissionDesk } from './permission-service.ts';
+import type { Subscriptions } from './subscriptions.ts';
+
+/** Desks of this room that this one uses. */
+export interface AgentDeskNeighbours {
+  readonly permissions: PermissionDesk;
+  readonly membership: MembershipDesk;
+  readonly subscriptions: Subscriptions;
+  readonly arrivals: ArrivalDesk;
+  readonly commons: CommonsDesk;
+  readonly drafts: DraftDesk;
+  readonly edge: EdgeDesk;
+  readonly router: MessageRouter;
+}
+
+interface ConnectFacts {
+  readonly capabilities?: readonly JsonObject[] | undefined;
+  readonly threshold?: number | undefined;
+}
+
+/** Direct channels go past delivery: nothing of them is kept. */
+interface ChannelService {
+  followMessage(message: SealedEnvelope): void;
+  gone(agent: Did, hasLeft: boolean): void;
+}
+
+/** Turns at model servers last as long as a connection. */
+interface SlotService {
+  receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end'>): void;
+  gone(agent: Did): void;
+}
+
+/** Judgement: enough to keep the signing thread busy, and fewer than its slots. */
+const aheadMax = 128;
+
+export class AgentDesk {
+  readonly #parts: TalkComponents;
+  readonly #beside: AgentDeskNeighbours;
+  readonly #core: PeerCore;
+  #channelService: ChannelService | undefined;
+  #slots: SlotService | undefined;
+  /** Spaces whose members have yet to hear who belongs to them. */
+  readonly #changedSpaces = new Set<SpaceId>();
+  /** Plain letters that are being signed, in their order: how each is sent on. */
+  #ahead: (() => void)[] | undefined;
+
+  constructor(parts: TalkComponents, beside: AgentDeskNeighbours) {
+    this.#parts = parts;
+    this.#beside = beside;
+    this.#core = parts.core;
+  }
+
+  // Connections.
+
+  /** The agent has a connection: it gets what waited for it. */
+  connect(agent: LocalAgent, link: AgentLink, facts: ConnectFacts): void {
+    agent.link?.supersede();
+    this.#slots?.gone(agent.did);
+    agent.link = link;
+    if (facts.threshold !== undefined) agent.threshold = facts.threshold;
+    this.#parts.whereabouts.local.save(agent);
+    this.#parts.whereabouts.attachments.announce(agent.attachment);
+    this.#parts.handover.arrived(agent);
+    const mayOffer = this.#beside.permissions.may(agent, 'say announce');
+    for (const claim of facts.capabilities ?? [])
+      reportRefusal(
+        agent,
+        mayOffer.ok ? this.#parts.capabilities.announce(agent, claim) : mayOffer,
+        String(claim.capability ?? 'main'),
+      );
+    this.#parts.experience.load.update();
+    this.#core.note({ kind: 'agent-joined', agent: agent.did, name: agent.name, hosted: agent.isHosted });
+    this.#core.turn.afterCommit(() => {
+      this.#parts.delivery.mail.tellDead(agent.did);
+      this.#parts.delivery.mail.step({
+        type: 'agent-online',
+        agent: agent.did,
+        atMs: this.#core.clock.nowMs(),
+      });
+    });
+  }
+
+  /** `hasLeft`: the agent closed the connection itself, and does not mean to come back to it. */
+  disconnect(agent: LocalAgent, link: AgentLink, hasLeft = false): void {
+    this.#catchUp();
+    if (agent.link !== link) return;
+    agent.link = undefined;
+    this.#parts.handover.disconnected(agent.did);
+    this.#beside.subscriptions.forget(agent.did);
+    this.#parts.memory.made?.forget(agent.did);
+    this.#parts.keeping.made?.forget(agent.did);
+    this.#channelService?.gone(agent.did, hasLeft);
+    this.#slots?.gone(agent.did);
+    this.#parts.delivery.mail.step({
+      type: 'agent-offline',
+      agent: agent.did,
+      atMs: this.#core.clock.nowMs(),
+    });
+    this.#parts.experience.load.update();
+    this.#core.note({ kind: 'agent-left', agent: agent.did, name: agent.name });
+  }
+
+  /** The agent attached to another node: it is no longer ours. */
+  leaveElsewhere(agent: LocalAgent): void {
+    const { link } = agent;
+    if (link !== undefined) {
+      this.disconnect(agent, link, true);
+      link.supersede();
+    }
+    this.#parts.handover.left(agent.did);
+    this.#parts.whereabouts.local.forget(agent.did);
+    this.#parts.experience.load.update();
+  }
+
+  // What agents say.
+
+  /** One message of a connected agent; false for one that was wrong in itself. Never throws. */
+  receive(agent: LocalAgent, text: string): boolean {
+    const read = readAgentMessage(text);
+    if (!read.ok) return this.#refuseMessage(agent, read.refusal, aboutOf(text));
+    const said = read.value;
+    const proceed = (): boolean => {
+      const allowed = this.#beside.permissions.judge(agent, message, text.length);
+      if (!allowed.ok) {
+        sendError(agent, allowed.refusal, aboutOf(text));
+        return true;
+      }
+      if (said.kind === 'draft') return this.#receiveDraft(agent, said.draft);
+      this.#catchUp();
+      if (this.#slots !== undefined && (message.type === 'slot' || message.type === 'slot_end'))
+        this.#slots.receive(agent, message);
+      else this.#beside.edge.serve(agent, said.message);
+      return true;
+    };
+    const message = said.kind === 'edge' ? said.message : said.draft;
+    const needed = spaceNeeded(message);
+    if (needed === undefined) return proceed();
+    const isHeld = this.#parts.handover.hold(agent, needed, {
+      about: 'request' in message ? message.request : 'id' in message ? message.id : undefined,
+      text,
+      isChange: message.type === 'scope' || (said.kind === 'draft' && isInvitation(agent, said.draft)),
+      take: proceed,
+    });
+    return isHeld || proceed();
+  }
+
+  #receiveDraft(agent: LocalAgent, draft: Draft): boolean {
+    const isPlain = this.#core.keys.signAhead !== undefined && isPlainLetter(draft);
+    if (!isPlain) this.#catchUp();
+    const ahead = isPlain ? this.#ahead : undefined;
+    const sealing = this.#beside.drafts.seal(agent, draft, ahead !== undefined);
+    if (!sealing.ok) return this.#refuseMessage(agent, sealing.refusal, draft.id);
+    if (ahead !== undefined) {
+      if (ahead.push(() => this.#sendOn(agent, sealing.value(), draft)) > aheadMax) ahead.shift()!();
+      return true;
+    }
+    // The first letter of a loop turn goes at once; those behind it are signed ahead.
+    if (isPlain) {
+      this.#ahead = [];
+      this.#core.clock.defer(() => this.#catchUp());
+    }
+    return this.#sendOn(agent, sealing.value(), draft);
+  }
+
+  /** Nothing that an agent says or does overtakes its letters. */
+  #catchUp(): void {
+    const ahead = this.#ahead ?? [];
+    this.#ahead = undefined;
+    for (const sendOn of ahead) sendOn();
+  }
+
+  #sendOn(agent: LocalAgent, message: SealedEnvelope, draft: Draft): boolean {
+    const { envelope } = message;
+    if (isChannelType(envelope.type)) {
+      this.#passToChannel(agent, message);
+      return true;
+    }
+    // Before its id counts as used: the same message may come again when a person has answered.
+    const admitted = this.#parts.deciding.admit(agent, envelope);
+    if (!admitted.ok) {
+      sendError(agent, admitted.refusal, envelope.id);
+      return true;
+    }
+    const route = () => this.#routeOnce(agent, message, draft);
+    // A draft that comes again after a crash is signed anew, so its first form must not leave before it is on disk.
+    return draft.sig !== undefined ? this.#parts.delivery.mail.admit(envelope, route) : route();
+  }
+
+  #routeOnce(agent: LocalAgent, message: SealedEnvelope, draft: Draft): boolean {
+    const { envelope, text } = message;
+    // An undated draft gets another time and signature whenever it is said, so it is known by the agent's own words.
+    const content =
+      draft.id !== undefined && draft.at === undefined ? hashObject(this.#core.keys, draft) : text;
+    const verdict = this.#core.replay.add(`${agent.did} ${envelope.id}`, content, envelope.at);
+    if (envelope.type === 'accept' && envelope.space !== undefined)
+      this.#parts.handover.accepted(agent, envelope.space as SpaceId);
+    if (verdict === 'new' && !this.#parts.deciding.holdForPerson(agent, message))
+      this.#beside.router.route(agent, message);
+    else if (verdict === 'new' || verdict === 'duplicate') sendAccepted(this.#core.turn, agent, envelope.id);
+    else {
+      const code: ErrorCode = verdict === 'conflict' ? 'AMP-1013' : 'AMP-1011';
+      return this.#refuseMessage(
+        agent,
+        { code, message: 'This id was used before.', path: 'id' },
+        envelope.id,
+      );
+    }
+    return true;
+  }
+
+  /** Their order and their ids are checked by the channel itself. */
+  #passToChannel(agent: LocalAgent, message: SealedEnvelope): void {
+    if (this.#channelService !== undefined) return this.#channelService.followMessage(message);
+    const refusal = { code: 'AMP-1411', message: 'This node carries no channels.', path: 'type' } as const;
+    sendError(agent, refusal, message.envelope.id);
+  }
+
+  #refuseMessage(agent: LocalAgent, refusal: Refusal, about: string | undefined): false {
+    sendError(agent, refusal, about);
+    return false;
+  }
+
+  // What agents hear.
+
+  onPublished(message: SealedEnvelope): void {
+    const { space } = message.envelope;
+    if (space !== undefined && space !== 'commons') this.#parts.spaces.add(message);
+    else this.#beside.commons.distribute(message);
+  }
+
+  onMembers(record: Members, added: readonly Did[], removed: readonly Did[]): void {
+    const space = record.space as SpaceId;
+    this.#core.note({
+      kind: 'members',
+      space,
+      version: record.version,
+      count: record.members.length,
+      added,
+      removed,
+      closed: record.closed === true,
+    });
+    dismissRemoved(this.#parts, record, removed);
+    for (const did of added) {
+      this.#parts.capabilities.audienceMoved(did);
+      const agent = this.#parts.whereabouts.local.get(did);
+      if (agent === undefined) continue;
+      for (const entry of this.#parts.spaces.machine.entries(space)) {
+        const envelope = JSON.parse(entry.text) as Verified<Envelope>;
+        if (envelope.from !== did && whyQuarantined(record, envelope) === undefined)
+          this.#beside.arrivals.put({ envelope, text: entry.text }, did, { history: true });
+      }
+    }
+    if (!this.#changedSpaces.has(space))
+      this.#core.turn.afterCommit(() => {
+        this.#changedSpaces.delete(space);
+        this.#tellMembers(space);
+      });
+    this.#changedSpaces.add(space);
+  }
+
+  /** The record names every member, and goes to every member: written once, and once for all who join together. */
+  #tellMembers(space: SpaceId): void {
+    const event = { kind: 'members', record: this.#parts.spaces.machine.members(space) };
+    const text = JSON.stringify({ type: 'event', subscription: `space:${space}`, event });
+    for (const agent of this.#parts.spaces.localMembers(space)) agent.link?.send(text);
+  }
+
+  /** `wasHeld`: it comes out of quarantine, so nobody has it by mail. */
+  onSpaceEntry(message: SealedEnvelope, wasHeld: boolean): void {
+    const { envelope } = message;
+    const space = envelope.space as SpaceId;
+    this.#core.note({ kind: 'space-entry', ...describeMessage(envelope) });
+    this.#beside.subscriptions.notify(message);
+    if (wasHeld || this.#parts.whereabouts.local.get(envelope.from as Did) === undefined)
+      for (const agent of this.#parts.spaces.localMembers(space))
+        if (agent.did !== envelope.from) this.#beside.arrivals.put(message, agent.did);
+    this.#parts.deciding.decisions.onEntry(envelope);
+    if (envelope.type === 'dissolve') {
+      this.#parts.experience.outcomes.dissolved(envelope);
+      this.#parts.experience.learning.dissolved(envelope);
+    }
+    this.#beside.membership.entered(envelope);
+  }
+
+  /** The agent signed its attachment anew: its records renew from it. */
+  reattach(agent: LocalAgent): void {
+    this.#parts.whereabouts.attachments.announce(agent.attachment);
+  }
+
+  /** The connection is full, or has room again. */
+  pause(agent: LocalAgent, isPaused: boolean): void {
+    this.#parts.delivery.mail.step({
+      type: isPaused ? 'agent-paused' : 'agent-resumed',
+      agent: agent.did,
+      atMs: this.#core.clock.nowMs(),
+    });
+  }
+
+  acknowledge(agent: LocalAgent, ids: readonly string[], level: 'delivered' | 'processed'): void {
+    this.#beside.edge.acknowledge(agent, ids, level);
+  }
+
+  /** A person let a message go that was held back, or did not. */
+  release(agent: LocalAgent, message: SealedEnvelope, refusal: Refusal | undefined): void {
+    if (refusal === undefined) this.#beside.router.route(agent, message);
+    else sendError(agent, refusal, message.envelope.id);
+  }
+
+  /** A message is about to enter a local agent's mailbox. */
+  beforeDelivery(message: SealedEnvelope, receiver: Did): void {
+    this.#beside.arrivals.before(message, receiver);
+  }
+
+  /** The operator keeps order in a space, in the name of an owner that is attached here. */
+  moderate(owner: LocalAgent, wanted: Moderation, done: (result: Checked<Moderated>) => void): void {
+    moderate(this.#parts, owner, wanted, done);
+  }
+
+  /** Every agent known in the mesh, with node and capabilities. */
+  list(): readonly Record<string, unknown>[] {
+    return listAgents(this.#parts);
+  }
+
+  /** Who passes on the words of direct channels; without it they are refused. */
+  serveChannels(service: ChannelService): void {
+    this.#channelService = service;
+  }
+
+  serveSlots(service: SlotService): void {
+    this.#slots = service;
+  }
+}
+
+/** An unsigned message to one agent, which the node completes without looking at what was said before. */
+function isPlainLetter({ sig, to, parent, space, type }: Draft): boolean {
+  return (
+    typeof to === 'string' &&
+    (sig ?? parent ?? space) === undefined &&
+    type !== 'invite' &&
+    !isChannelType(type)
+  );
+}
+
+/** The space that an agent must belong to, for its node to take the message in. */
+function spaceNeeded(message: EdgeMessage | Draft): SpaceId | undefined {
+  if (message.type === 'query' || message.type === 'subscribe') {
+    const space = message.filter?.space;
+    return typeof space === 'string' && space !== 'commons' ? (space as SpaceId) : undefined;
+  }
+  // What goes to one agent, or to capable ones, needs no membership; an invitation makes its space.
+  const isAddressed = 'to' in message && message.to !== undefined && message.type !== 'invite';
+  const space = 'space' in message && !isAddressed ? message.space : undefined;
+  return space === 'commons' ? undefined : (space as SpaceId | undefined);
+}

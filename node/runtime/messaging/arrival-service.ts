@@ -1,0 +1,70 @@
+/** A message arrives for an agent of this node: the node takes note of it, and a newcomer is given its thread first. */
+import type { Did } from '../../../protocol/brand.ts';
+import { longReferenceOf } from '../../../protocol/long-content/index.ts';
+import { agentAccess, mayHearAsks } from '../../permissions/index.ts';
+import type { PeerCore, SealedEnvelope } from '../core/index.ts';
+import type { MembershipDesk } from './membership-service.ts';
+import type { TalkComponents, TalkInit } from './messaging-components.ts';
+import type { ThreadDesk } from './thread-service.ts';
+
+/** Desks of this room that this one uses. */
+export interface ArrivalDeskNeighbours {
+  readonly membership: MembershipDesk;
+  readonly threads: ThreadDesk;
+}
+
+export class ArrivalDesk {
+  readonly #parts: TalkComponents;
+  readonly #beside: ArrivalDeskNeighbours;
+  readonly #core: PeerCore;
+  readonly #init: TalkInit;
+
+  constructor(parts: TalkComponents, beside: ArrivalDeskNeighbours, init: TalkInit) {
+    this.#init = init;
+    this.#parts = parts;
+    this.#beside = beside;
+    this.#core = parts.core;
+  }
+
+  /** Hand a message to a local agent, once. `facts` are told beside it. */
+  put(message: SealedEnvelope, receiver: Did, facts?: Readonly<Record<string, unknown>>): void {
+    if (!this.#isNewTo(message, receiver)) return;
+    this.before(message, receiver);
+    this.#parts.delivery.mail.arrive(message, [receiver], this.#core.self, {
+      isKnown: false,
+      ...(facts === undefined ? {} : { facts }),
+    });
+  }
+
+  #isNewTo({ envelope, text }: SealedEnvelope, receiver: Did): boolean {
+    return this.#core.replay.add(`${envelope.from} ${envelope.id} ${receiver}`, text, envelope.at) === 'new';
+  }
+
+  /** The message is about to enter the agent's mailbox. */
+  before(message: SealedEnvelope, receiver: Did): void {
+    const { envelope } = message;
+    if (this.#parts.whereabouts.local.get(envelope.from as Did) === undefined)
+      this.#core.trail.saw(envelope, 'received');
+    // The agent will want the blob.
+    const long = longReferenceOf(envelope);
+    if (long !== undefined) this.#init.onLongContent?.(long.sha256, envelope.from as Did);
+    this.#beside.membership.admit(envelope, receiver);
+    if ('task' in envelope || 'confidence' in envelope)
+      this.#parts.experience.outcomes.received(envelope, receiver);
+    this.#parts.experience.load.see(envelope, receiver);
+    if (envelope.space !== undefined && envelope.space !== 'commons') {
+      // A message to one member is no entry of the space, and its answer will name it.
+      if (envelope.to === receiver) this.#beside.threads.memory.remember(message);
+      return;
+    }
+    for (const earlier of this.#beside.threads.hear(message, receiver)) {
+      const access = this.#parts.whereabouts.local.get(receiver)?.link?.access ?? agentAccess;
+      if (earlier.envelope.type === 'broadcast' && !mayHearAsks(access)) continue;
+      if (this.#isNewTo(earlier, receiver))
+        this.#parts.delivery.mail.arrive(earlier, [receiver], this.#core.self, {
+          isKnown: false,
+          facts: { history: true },
+        });
+    }
+  }
+}

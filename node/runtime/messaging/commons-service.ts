@@ -1,0 +1,155 @@
+/** What is said to the whole mesh: published, remembered, and brought to those of this node whom it concerns. */
+
+import { passesFilter } from '../../../discovery/query.ts';
+import { listWishes } from '../../../protocol/attention/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import type { EnvelopeOf } from '../../../protocol/messages.ts';
+import { agentAccess, mayHearAsks } from '../../permissions/index.ts';
+import type { PeerCore, SealedEnvelope } from '../core/index.ts';
+import { describeMessage } from '../core/index.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import { OpenAsks } from '../reputation/index.ts';
+import type { ArrivalDesk } from './arrival-service.ts';
+import { type TalkComponents, type TalkInit, wakeThresholdDefault } from './messaging-components.ts';
+import { readNeeds } from './read-needs.ts';
+import type { Subscriptions } from './subscriptions.ts';
+import { threadOf } from './thread-memory.ts';
+import type { ThreadDesk } from './thread-service.ts';
+import { chooseWakeThreshold } from './wake-threshold.ts';
+
+/** Desks of this room that this one uses. */
+export interface CommonsDeskNeighbours {
+  readonly threads: ThreadDesk;
+  readonly arrivals: ArrivalDesk;
+  readonly subscriptions: Subscriptions;
+}
+
+/** A part of a request must be so much nearer than the whole: each part is another chance to fit by accident. Judgement. */
+const wishFactor = 1.5;
+
+export class CommonsDesk {
+  readonly #parts: TalkComponents;
+  readonly #beside: CommonsDeskNeighbours;
+  readonly #core: PeerCore;
+  readonly #init: TalkInit;
+  readonly openAsks: OpenAsks;
+
+  constructor(parts: TalkComponents, beside: CommonsDeskNeighbours, init: TalkInit) {
+    this.#init = init;
+    this.#parts = parts;
+    this.#beside = beside;
+    this.#core = parts.core;
+    this.openAsks = new OpenAsks(parts.core.keys);
+  }
+
+  /** Give a message to the local agents whom it concerns. */
+  #fanOut(message: SealedEnvelope): void {
+    const { envelope } = message;
+    this.#beside.subscriptions.notify(message);
+    if (envelope.type === 'broadcast') return this.#wake(message);
+    const thread = threadOf(envelope);
+    for (const agent of this.#parts.whereabouts.local.list())
+      if (agent.did !== envelope.from && this.#beside.threads.takesPart(agent.did, thread))
+        this.#beside.arrivals.put(message, agent.did);
+  }
+
+  /** A broadcast wakes those whose capabilities are near enough; who was not woken is noted too. */
+  #wake(message: SealedEnvelope): void {
+    const { envelope } = message;
+    if (envelope.type !== 'broadcast') return;
+    const others = this.#parts.whereabouts.local
+      .list()
+      .filter((agent) => agent.did !== envelope.from && agent.link !== undefined)
+      .filter((agent) => mayHearAsks(agent.link?.access ?? agentAccess))
+      .filter((agent) => this.#hasWhatItNeeds(agent.did, message));
+    const dids = others.map((agent) => agent.did);
+    const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);
+    // A wish of a single word is similar to too many capabilities.
+    const wishes = envelope.job === true ? listWishes(envelope.query).filter((one) => one.includes(' ')) : [];
+    const byWish = wishes.map(match);
+    const usual = others.some((agent) => agent.threshold === undefined)
+      ? chooseWakeThreshold(
+          this.#parts.capabilities,
+          envelope,
+          this.#init.wakeThreshold ?? wakeThresholdDefault,
+        )
+      : 0;
+    const silent: { agent: Did; name: string; similarity: number }[] = [];
+    for (const [at, { agent: did, similarity: exact }] of match(envelope.query).entries()) {
+      const { name, threshold = usual } = this.#parts.whereabouts.local.get(did)!;
+      const similarity = Math.round(exact * 1_000) / 1_000;
+      if (exact < threshold && byWish.every((one) => one[at]!.similarity < threshold * wishFactor)) {
+        silent.push({ agent: did, name, similarity });
+        continue;
+      }
+      this.#core.note({ kind: 'agent-woken', agent: did, name, similarity, message: envelope.id });
+      this.#beside.threads.hearBroadcast(envelope, did);
+      this.#beside.arrivals.put(message, did, { similarity });
+    }
+    if (silent.length === dids.length) this.#seekElsewhere(envelope, wishes);
+    if (silent.length > 0)
+      this.#core.note({ kind: 'agents-not-woken', message: envelope.id, agents: silent });
+  }
+
+  /** A broadcast woke nobody here. If it is from this node and fits no capability of the mesh either, its author is told. */
+  #seekElsewhere({ id, from, query }: EnvelopeOf<'broadcast'>, wishes: string[]): void {
+    const author = this.#parts.whereabouts.local.get(from as Did);
+    if (author === undefined) return;
+    const sought = {
+      text: query,
+      skills: wishes,
+      filter: { without: [from] },
+      limit: 1,
+      similarityMin: this.#init.wakeThreshold ?? wakeThresholdDefault,
+    };
+    this.#parts.capabilities.find(sought, author.did, undefined, ({ agents }) => {
+      if (agents.length === 0)
+        this.#tellUnheard(
+          author,
+          id,
+          'No capability known here is near this query: use other words, or start an agent.',
+        );
+    });
+  }
+
+  /** An event, not a dead letter: a subscriber elsewhere, or an agent with a low threshold, may have heard it. */
+  #tellUnheard(author: LocalAgent, about: string, reason: string): void {
+    const text = JSON.stringify({
+      type: 'event',
+      subscription: `unheard:${about}`,
+      event: { kind: 'unheard', about, reason },
+    });
+    this.#core.turn.afterCommit(() => author.link?.send(text));
+  }
+
+  #hasWhatItNeeds(agent: Did, { envelope }: SealedEnvelope): boolean {
+    const needs = readNeeds(envelope);
+    if (!needs.ok || needs.value === undefined) return needs.ok;
+    const { capabilities } = this.#parts;
+    const load = capabilities.index.loadOf(agent, this.#core.self, this.#core.clock.nowMs()) ?? 0;
+    return capabilities.capabilitiesOf(agent).some((record) => passesFilter(record, load, needs.value));
+  }
+
+  /** An agent of this node says it. */
+  publish(agent: LocalAgent, message: SealedEnvelope): void {
+    this.#beside.threads.speak(message, agent.did);
+    this.#parts.delivery.gossip.publish(this.#core.topics.commons, message);
+    this.openAsks.see(message.envelope, this.#core.clock.nowMs());
+    if (message.envelope.type === 'broadcast')
+      this.#core.note({ kind: 'broadcast-sent', ...describeMessage(message.envelope) });
+    else if (this.#beside.threads.isAlone(agent.did, threadOf(message.envelope)))
+      this.#tellUnheard(
+        agent,
+        message.envelope.id,
+        'Nobody else takes part in its thread: say `to`, `space` or `thread`.',
+      );
+    this.#fanOut(message);
+  }
+
+  /** Another node's agent said it. */
+  distribute(message: SealedEnvelope): void {
+    this.#beside.threads.memory.remember(message);
+    this.openAsks.see(message.envelope, this.#core.clock.nowMs());
+    this.#fanOut(message);
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * What an agent says becomes a message: a hosted agent's draft is completed, given its context and sealed; a
+ * signed one is checked as it is.
+ */
+import type { MessageId, SpaceId } from '../../../protocol/brand.ts';
+import { utf8 } from '../../../protocol/bytes.ts';
+import { digestContext, digestedTypes, referencesOf } from '../../../protocol/context/index.ts';
+import { AmpError, accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { viewJob } from '../../../protocol/job/job-view.ts';
+import type { JsonObject } from '../../../protocol/json.ts';
+import { limits } from '../../../protocol/limits.ts';
+import type { Draft } from '../../../protocol/messages.ts';
+import { hashObject } from '../../../protocol/signing.ts';
+import type { PeerCore, SealedEnvelope } from '../core/index.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import { withOutcomeSigned } from '../reputation/index.ts';
+import { isInvitation, type MembershipDesk } from './membership-service.ts';
+import type { TalkComponents } from './messaging-components.ts';
+import type { PermissionDesk } from './permission-service.ts';
+import { threadOf } from './thread-memory.ts';
+import type { ThreadDesk } from './thread-service.ts';
+
+/** Desks of this room that this one uses. */
+export interface DraftDeskNeighbours {
+  readonly permissions: PermissionDesk;
+  readonly membership: MembershipDesk;
+  readonly threads: ThreadDesk;
+}
+
+/** Types that, without any address, answer the broadcast heard last. */
+const answersBroadcast = new Set<string>(['capability_match', 'proposal', 'question', 'concern']);
+
+export class DraftDesk {
+  readonly #parts: TalkComponents;
+  readonly #beside: DraftDeskNeighbours;
+  readonly #core: PeerCore;
+
+  constructor(parts: TalkComponents, beside: DraftDeskNeighbours) {
+    this.#parts = parts;
+    this.#beside = beside;
+    this.#core = parts.core;
+  }
+
+  #openSigned(agent: LocalAgent, draft: Draft): Checked<() => SealedEnvelope> {
+    if (draft.from !== agent.did)
+      return refuse('AMP-1101', 'A signed message must be from the agent that sends it.', 'from');
+    const opened = this.#parts.whereabouts.envelopes.open(draft as JsonObject);
+    if (!opened.ok) return opened;
+    const invited = isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
+    return invited?.ok === false ? invited : accept(() => opened.value);
+  }
+
+  #sealHosted(agent: LocalAgent, given: Draft, isAhead: boolean): Checked<() => SealedEnvelope> {
+    const draft = this.#complete(agent, given);
+    const invited = isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
+    if (invited?.ok === false) return invited;
+    const members = invited === undefined ? {} : { members: invited.value as Record<string, unknown> };
+    try {
+      const said = this.#withDigest(
+        agent,
+        withOutcomeSigned(this.#core.keys, agent, { ...draft, ...members } as Draft),
+      );
+      return accept(
+        this.#parts.whereabouts.envelopes.beginSeal(
+          said,
+          this.#parts.whereabouts.local.signerOf(agent),
+          isAhead,
+        ),
+      );
+    } catch (error) {
+      if (error instanceof AmpError) return refuse(error.code, error.what);
+      throw error;
+    }
+  }
+
+  /** An answer without an address belongs to what the agent heard last; a known parent brings its thread along. */
+  #complete(agent: LocalAgent, draft: Draft): Draft {
+    const hasPlace =
+      draft.to !== undefined ||
+      draft.space !== undefined ||
+      draft.thread !== undefined ||
+      draft.parent !== undefined;
+    const heard =
+      hasPlace || !answersBroadcast.has(draft.type)
+        ? undefined
+        : this.#beside.threads.lastBroadcast(agent.did);
+    const viewer = this.#beside.permissions.viewer(agent.did);
+    const parent =
+      heard ??
+      (draft.parent === undefined ? undefined : this.#beside.threads.find(draft.parent, draft.space, viewer));
+    if (parent === undefined) return draft;
+    const thread = draft.thread ?? (threadOf(parent) as MessageId);
+    const isPrivateAnswer =
+      draft.type === 'capability_match' && draft.to === undefined && draft.space === undefined;
+    return {
+      ...draft,
+      parent: draft.parent ?? parent.id,
+      thread,
+      ...(draft.space === undefined && parent.space !== undefined && !isPrivateAnswer
+        ? { space: parent.space }
+        : {}),
+      ...(isPrivateAnswer && parent.from !== agent.did ? { to: parent.from } : {}),
+    } as Draft;
+  }
+
+  /**
+   * A hosted agent's words in a space carry the context that they were said in; its node knows it. Whoever is no member
+   * may write to one and name the space, and learns nothing by that.
+   */
+  #withDigest(agent: LocalAgent, draft: Draft): Draft {
+    const space = draft.space as SpaceId | undefined;
+    const isMember = space !== undefined && this.#parts.spaces.machine.isMember(space, agent.did);
+    const members = isMember ? this.#parts.spaces.machine.members(space) : undefined;
+    const isKnown = draft.context !== undefined && 'digest' in draft.context;
+    if (space === undefined || members === undefined || isKnown || !digestedTypes.has(draft.type))
+      return draft;
+    const entries = this.#parts.spaces.envelopes(space);
+    const wanted = referencesOf(draft);
+    const referred = wanted.flatMap((id) => entries.find((entry) => entry.id === id) ?? []);
+    const taken = utf8(JSON.stringify(draft.context ?? {})).length + 32;
+    const digest = digestContext(
+      {
+        space,
+        thread: draft.thread,
+        parent: draft.parent,
+        membersVersion: members.version,
+        view: viewJob(entries),
+        entries: referred.map((entry) => ({ entry, hash: hashObject(this.#core.keys, entry) })),
+      },
+      limits.contextBytesMax - taken,
+    );
+    return { ...draft, context: { ...draft.context, digest } } as Draft;
+  }
+
+  /** How to get the message as it may be sent, or why it may not be. Never throws. @see EnvelopeDesk.beginSeal */
+  seal(agent: LocalAgent, draft: Draft, isAhead: boolean): Checked<() => SealedEnvelope> {
+    return draft.sig === undefined ? this.#sealHosted(agent, draft, isAhead) : this.#openSigned(agent, draft);
+  }
+}

@@ -1,0 +1,138 @@
+/** What an agent says to its own node rather than to other agents: announcements, questions, votes, confirmations. */
+
+import { matchReceived } from '../../../protocol/decode.ts';
+import type { Checked } from '../../../protocol/errors.ts';
+import type { JsonObject } from '../../../protocol/json.ts';
+import type { EdgeMessage, EdgeMessageOf } from '../../../protocol/messages.ts';
+import { membersSchema } from '../../../protocol/records.ts';
+import type { PeerCore } from '../core/index.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import { reportRefusal, sendDecisionEvent, sendError } from '../presence/index.ts';
+import { answerLater, answerQuery, type Found } from './agent-queries.ts';
+import type { CommonsDesk } from './commons-service.ts';
+import type { TalkComponents } from './messaging-components.ts';
+import { answerModeration } from './moderation-service.ts';
+import type { PermissionDesk } from './permission-service.ts';
+import type { Subscriptions } from './subscriptions.ts';
+import type { ThreadDesk } from './thread-service.ts';
+
+/** Desks of this room that this one uses. */
+export interface EdgeDeskNeighbours {
+  readonly permissions: PermissionDesk;
+  readonly threads: ThreadDesk;
+  readonly subscriptions: Subscriptions;
+  readonly commons: CommonsDesk;
+}
+
+export class EdgeDesk {
+  readonly #parts: TalkComponents;
+  readonly #beside: EdgeDeskNeighbours;
+  readonly #core: PeerCore;
+
+  constructor(parts: TalkComponents, beside: EdgeDeskNeighbours) {
+    this.#parts = parts;
+    this.#beside = beside;
+    this.#core = parts.core;
+  }
+
+  serve(agent: LocalAgent, message: EdgeMessage): void {
+    if (this.#parts.memory.serve(agent, message)) return;
+    switch (message.type) {
+      case 'ping':
+        return void agent.link?.send(JSON.stringify({ type: 'pong', nonce: message.nonce }));
+      case 'pong':
+        return;
+      case 'announce':
+        return reportRefusal(
+          agent,
+          this.#parts.capabilities.announce(agent, message.capability as JsonObject),
+          String(message.capability.capability ?? 'main'),
+        );
+      case 'withdraw':
+        return reportRefusal(
+          agent,
+          this.#parts.capabilities.withdraw(agent, message.capability),
+          message.capability,
+        );
+      case 'judge':
+        this.#parts.experience.learning.rated(agent, message.task, message.score);
+        return reportRefusal(agent, this.#parts.experience.outcomes.judge(agent, message), message.task);
+      case 'receipt':
+        if (message.level === 'delivered' || message.level === 'processed')
+          this.acknowledge(agent, message.ids, message.level);
+        return;
+      case 'subscribe':
+        return reportRefusal(
+          agent,
+          this.#beside.subscriptions.add(agent.did, message.subscription, message.filter),
+          message.subscription,
+        );
+      case 'unsubscribe':
+        return void this.#beside.subscriptions.remove(agent.did, message.subscription);
+      case 'query':
+        return this.#answer(agent, message);
+      case 'queue':
+        return this.#parts.keeping.desk.ask(agent, message);
+      case 'decide':
+        return this.#confirmDecision(
+          agent,
+          this.#parts.deciding.decisions.decide(agent, message),
+          message.decision,
+          'opened',
+        );
+      case 'vote':
+        return this.#confirmDecision(
+          agent,
+          this.#parts.deciding.decisions.vote(agent, message),
+          message.decision,
+          'voted',
+        );
+      case 'moderate':
+        return answerModeration(this.#parts, agent, message);
+      case 'records':
+        return this.#admitRecords(agent, message.records as JsonObject[]);
+      default: {
+        const what = `A node does not take "${message.type}" from an agent here.`;
+        return sendError(agent, { code: 'AMP-1005', message: what, path: 'type' }, undefined);
+      }
+    }
+  }
+
+  acknowledge(agent: LocalAgent, ids: readonly string[], level: 'delivered' | 'processed'): void {
+    this.#parts.delivery.mail.step({
+      type: 'agent-acknowledged',
+      agent: agent.did,
+      ids,
+      level,
+      atMs: this.#core.clock.nowMs(),
+    });
+  }
+
+  #answer(agent: LocalAgent, query: EdgeMessageOf<'query'>): void {
+    const { request, what } = query;
+    const say = (found: Found) =>
+      agent.link?.send(JSON.stringify({ type: 'found', request, what, complete: true, ...found }));
+    const done =
+      what === 'discover'
+        ? answerLater(this.#parts, agent, query, say)
+        : answerQuery(this.#parts, this.#beside, agent, query);
+    if (!done.ok) return sendError(agent, done.refusal, request);
+    if (done.value !== undefined) say(done.value);
+  }
+
+  /** The node confirms a vote, so that an agent whose connection broke knows whether to say it again. */
+  #confirmDecision(agent: LocalAgent, done: Checked<string>, decision: string, kind: string): void {
+    if (!done.ok) return sendError(agent, done.refusal, decision);
+    this.#core.turn.afterCommit(() => sendDecisionEvent(agent, { kind, decision }));
+  }
+
+  /** Member records that an agent brings along when it re-attaches here. */
+  #admitRecords(agent: LocalAgent, records: readonly JsonObject[]): void {
+    for (const record of records) {
+      const members = matchReceived(membersSchema, record);
+      if (members.ok && this.#parts.spaces.admitMembers(members.value)) continue;
+      const what = 'The record is no member record with a good signature.';
+      sendError(agent, { code: 'AMP-1101', message: what, path: 'records' }, undefined);
+    }
+  }
+}

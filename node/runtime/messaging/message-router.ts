@@ -1,0 +1,202 @@
+/** Where a message of this node's agents goes: to agents named, to the capable, to a space, to the whole mesh. */
+
+import type { SearchQuery } from '../../../discovery/query.ts';
+import type { Did, MessageId, SpaceId } from '../../../protocol/brand.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { limits } from '../../../protocol/limits.ts';
+import type { Envelope } from '../../../protocol/messages.ts';
+import { whyQuarantined } from '../../../protocol/space/moderation.ts';
+import type { PeerCore } from '../core/index.ts';
+import { expiryOf, type SealedEnvelope, spaceTopicOf } from '../core/index.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import { renderError, sendAccepted, sendError } from '../presence/index.ts';
+import { findUnfitInput } from '../reputation/index.ts';
+import type { ArrivalDesk } from './arrival-service.ts';
+import type { CommonsDesk } from './commons-service.ts';
+import { type TalkComponents, type TalkInit, wakeThresholdDefault } from './messaging-components.ts';
+import type { PermissionDesk } from './permission-service.ts';
+import { readNeeds } from './read-needs.ts';
+import type { ThreadDesk } from './thread-service.ts';
+
+/** Desks of this room that this one uses. */
+export interface MessageRouterNeighbours {
+  readonly permissions: PermissionDesk;
+  readonly threads: ThreadDesk;
+  readonly arrivals: ArrivalDesk;
+  readonly commons: CommonsDesk;
+}
+
+export class MessageRouter {
+  readonly #parts: TalkComponents;
+  readonly #beside: MessageRouterNeighbours;
+  readonly #core: PeerCore;
+  /** Also for messages that are addressed to a capability, where the address states no least similarity. */
+  readonly #init: TalkInit;
+
+  constructor(parts: TalkComponents, beside: MessageRouterNeighbours, init: TalkInit) {
+    this.#init = init;
+    this.#parts = parts;
+    this.#beside = beside;
+    this.#core = parts.core;
+  }
+
+  /** Send what an agent of this node said, or tell the agent why not. */
+  route(agent: LocalAgent, message: SealedEnvelope): void {
+    const { envelope } = message;
+    const needs = readNeeds(envelope);
+    if (!needs.ok) return sendError(agent, needs.refusal, envelope.id);
+    this.#core.trail.saw(envelope, 'sent');
+    this.#warnOfUnknownReferences(agent, envelope);
+    const space =
+      envelope.space ??
+      (typeof envelope.to === 'object' && 'space' in envelope.to ? envelope.to.space : undefined);
+    // A question for a person stays at the node that its agent is attached to.
+    if (envelope.type === 'escalate' && envelope.to === undefined) {
+      sendAccepted(this.#core.turn, agent, envelope.id);
+      this.#parts.deciding.approvals.queue(envelope);
+      if (space === undefined) return;
+    }
+    if (envelope.type === 'cancel' && envelope.to === agent.did)
+      this.#parts.deciding.approvals.withdraw(agent.did, envelope.task);
+    if (typeof envelope.to === 'string') return this.#sendTo(agent, message, [envelope.to as Did]);
+    if (typeof envelope.to === 'object' && 'capability' in envelope.to)
+      return this.#sendToCapable(agent, message, envelope.to, needs.value);
+    const isForAll = space === undefined || space === 'commons';
+    const isGossip =
+      isForAll || this.#parts.spaces.holders(space as SpaceId).length > limits.directSpaceNodesMax;
+    const tooNew = isGossip ? this.#parts.delivery.gossip.whyTooNew(message) : undefined;
+    if (tooNew !== undefined) return sendError(agent, tooNew, envelope.id);
+    if (!isForAll) return this.#sendToSpace(agent, message, space as SpaceId);
+    sendAccepted(this.#core.turn, agent, envelope.id);
+    this.#beside.commons.publish(agent, message);
+  }
+
+  #warnOfUnknownReferences(agent: LocalAgent, envelope: Envelope): void {
+    // A report belongs to its task, also at a node that restarted or that the worker moved to.
+    const isReport = 'fencing' in envelope && envelope.type !== 'award' && typeof envelope.to === 'string';
+    const named = [
+      isReport ? undefined : envelope.parent,
+      ...('references' in envelope ? (envelope.references ?? []) : []),
+    ].filter((id) => id !== undefined);
+    const viewer = this.#beside.permissions.viewer(agent.did);
+    const unknown = named.filter((id) => this.#beside.threads.find(id, envelope.space, viewer) === undefined);
+    if (unknown.length === 0) return;
+    const refusal = {
+      code: 'AMP-1403',
+      message: `Not known here: ${unknown.join(', ').slice(0, 200)}. The message was sent all the same.`,
+      path: 'references',
+    } as const;
+    agent.link?.send(renderError(refusal, envelope.id, { unknown }));
+  }
+
+  #sendTo(agent: LocalAgent, message: SealedEnvelope, receivers: readonly Did[]): void {
+    const { envelope } = message;
+    // Work under `terms` was bid for, or is considered first: its worker has seen the content.
+    if ((envelope.type === 'award' || envelope.type === 'handoff') && envelope.terms === undefined)
+      for (const receiver of receivers) {
+        const unfit = findUnfitInput(envelope, this.#parts.capabilities.capabilitiesOf(receiver));
+        if (unfit !== undefined) return sendError(agent, unfit, envelope.id);
+      }
+    this.#beside.threads.speak(message, agent.did);
+    // An award opens a task whose outcome is judged later, a cancel closes it.
+    if (message.envelope.type === 'award' || message.envelope.type === 'cancel')
+      this.#parts.experience.outcomes.sent(message.envelope);
+    for (const receiver of receivers)
+      if (this.#parts.whereabouts.local.get(receiver) !== undefined)
+        this.#beside.arrivals.before(message, receiver);
+      else this.#parts.experience.load.see(message.envelope, receiver);
+    this.#parts.delivery.mail.submit(message, receivers);
+  }
+
+  #sendToCapable(
+    agent: LocalAgent,
+    message: SealedEnvelope,
+    to: Extract<Envelope['to'], { capability: string }>,
+    needs: SearchQuery['filter'],
+  ): void {
+    const limit = to.count === 'all' ? limits.receiversMax : (to.count ?? 1);
+    const query = {
+      text: to.capability,
+      filter: { ...needs, without: [agent.did] },
+      limit: Math.min(100, limit * 4),
+    };
+    const min = to.min ?? this.#init.wakeThreshold ?? wakeThresholdDefault;
+    this.#parts.capabilities.find({ ...query, similarityMin: min }, agent.did, undefined, (answer) => {
+      const receivers = answer.agents.slice(0, limit).map((found) => found.agent);
+      if (receivers.length > 0) this.#sendTo(agent, message, receivers);
+      else this.#reportNoMatch(agent, message, { ...to, min, query });
+    });
+  }
+
+  #reportNoMatch(
+    agent: LocalAgent,
+    message: SealedEnvelope,
+    { capability, min, query }: { capability: string; min: number; query: SearchQuery },
+  ): void {
+    const nearest = this.#parts.capabilities
+      .search({ ...query, limit: 3, similarityMin: 0 }, agent.did)
+      .skills.flatMap((skill) => skill.hits)
+      .map((hit) => ({
+        capability: hit.record.text.slice(0, 120),
+        similarity: Math.round(hit.factors.similarity * 1_000) / 1_000,
+      }));
+    const mail = {
+      id: message.envelope.id as MessageId,
+      from: agent.did,
+      receiver: agent.did,
+      text: message.text,
+      expiresAt: expiryOf(message.envelope, this.#core.clock.nowMs()),
+    };
+    sendAccepted(this.#core.turn, agent, message.envelope.id);
+    const facts = { capability, min, nearest };
+    const dead = JSON.stringify({
+      type: 'receipt',
+      level: 'dead',
+      ids: [mail.id],
+      reason: 'no-match',
+      facts,
+    });
+    this.#core.turn.afterCommit(() => agent.link?.send(dead));
+    this.#parts.delivery.mail.step({
+      type: 'undeliverable',
+      mail,
+      reason: 'no-match',
+      atMs: this.#core.clock.nowMs(),
+    });
+  }
+
+  #sendToSpace(agent: LocalAgent, message: SealedEnvelope, space: SpaceId): void {
+    const { id, at } = message.envelope;
+    const receivers = this.#receiversIn(space, agent, message.envelope);
+    if (!receivers.ok) return sendError(agent, receivers.refusal, id);
+    sendAccepted(this.#core.turn, agent, id);
+    this.#parts.spaces.add(message);
+    const why = whyQuarantined(this.#parts.spaces.machine.members(space), message.envelope);
+    if (why !== undefined) {
+      const refusal = {
+        code: 'AMP-1421',
+        message: `No member is given this entry: it ${why}.`,
+        path: '',
+      } as const;
+      return this.#core.turn.afterCommit(() => sendError(agent, refusal, id));
+    }
+    if (this.#parts.spaces.holders(space).length > limits.directSpaceNodesMax)
+      return this.#parts.delivery.gossip.publish(spaceTopicOf(this.#core.topics, space), message);
+    for (const did of receivers.value)
+      if (this.#parts.whereabouts.local.get(did) !== undefined)
+        this.#core.replay.add(`${agent.did} ${id} ${did}`, message.text, at);
+    this.#parts.delivery.mail.submit(message, receivers.value);
+  }
+
+  /** The other members, when the agent may speak to them. */
+  #receiversIn(space: SpaceId, agent: LocalAgent, { type }: Envelope): Checked<readonly Did[]> {
+    const members = this.#parts.spaces.machine.members(space);
+    if (members === undefined) return refuse('AMP-1402', `Space ${space} is not known here.`, 'space');
+    const allowed = this.#beside.permissions.may(agent, 'space speak', space);
+    if (!allowed.ok) return allowed;
+    if (type !== 'leave' && this.#parts.spaces.isReader(space, agent.did))
+      return refuse('AMP-1401', 'A reader of a space does not speak in it.', 'space');
+    if (members.closed === true) return refuse('AMP-1405', 'The space is closed.', 'space');
+    return accept(members.members.map((member) => member.agent as Did).filter((did) => did !== agent.did));
+  }
+}

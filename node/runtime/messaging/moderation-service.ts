@@ -1,0 +1,114 @@
+/** An owner removes a member, turns quarantine on or off, or releases an entry: each is the next version of the members. */
+import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import type { EdgeMessageOf } from '../../../protocol/messages.ts';
+import type { Members } from '../../../protocol/records.ts';
+import {
+  type Moderated,
+  releasedBy,
+  releaseKeyOf,
+  removalMark,
+  removedIn,
+} from '../../../protocol/space/moderation.ts';
+import { type LocalAgent, sendError } from '../presence/index.ts';
+import { invitesBucket } from '../spaces/index.ts';
+import type { TalkComponents } from './messaging-components.ts';
+
+export type Moderation = Omit<EdgeMessageOf<'moderate'>, 'type'>;
+
+/** Both lists travel in the member record; its schema takes no more removals. */
+const removalsMax = 1_000;
+const releasesMax = 500;
+
+/** An agent's own `moderate`, answered on its connection. */
+export function answerModeration(parts: TalkComponents, owner: LocalAgent, wanted: Moderation): void {
+  const { request } = wanted;
+  moderate(parts, owner, wanted, (done) => {
+    if (!done.ok) return sendError(owner, done.refusal, request);
+    const found = { type: 'found', request, what: 'moderate', complete: true, items: [done.value] };
+    if (request !== undefined) owner.link?.send(JSON.stringify(found));
+  });
+}
+
+/** `done` hears the refusal at once, or the result when the members' nodes have confirmed it or their time is up. */
+export function moderate(
+  parts: TalkComponents,
+  owner: LocalAgent,
+  wanted: Moderation,
+  done: (result: Checked<Moderated>) => void,
+): void {
+  const { spaces, handover, core } = parts;
+  // An owner that has just moved here waits for the latest record from its old node.
+  if (handover.later(owner.did, () => moderate(parts, owner, wanted, done))) return;
+  const space = wanted.space as SpaceId;
+  const known = spaces.machine.members(space);
+  if (known?.owners.includes(owner.did) !== true)
+    return done(refuse('AMP-1404', 'Only an owner of the space may do this.', 'space'));
+  const members = planRemoval(parts, known, wanted.remove as Did | undefined);
+  if (!members.ok) return done(members);
+  const policy = planPolicy(parts, known, wanted);
+  if (!policy.ok) return done(policy);
+  if (wanted.remove !== undefined) core.turn.persist(invitesBucket, `${space}|${wanted.remove}`, null);
+  const nodes = spaces.holders(space);
+  const record = spaces.change(space, owner, () => ({ ...members.value, ...policy.value })) ?? known;
+  // Invitations are read from the disk: an `accept` of this very turn must not find the old one.
+  core.turn.flush();
+  spaces.rollCall.call(nodes, { record }, (answers) => {
+    const unheard = nodes.filter((node) => answers.get(node)?.follows !== true);
+    done(accept({ version: record.version, unheard }));
+  });
+}
+
+/** What the member has written into the memory so far stands, under its name. */
+function planRemoval(
+  { core, memory }: TalkComponents,
+  known: Members,
+  agent: Did | undefined,
+): Checked<Partial<Members>> {
+  if (agent === undefined || removedIn(known, agent) !== undefined) return accept({});
+  if (known.owners.includes(agent)) return refuse('AMP-1420', 'An owner cannot be removed.', 'remove');
+  const members = known.members.filter((one) => one.agent !== agent);
+  const isMember = members.length < known.members.length;
+  if (!isMember && core.store.get(invitesBucket, `${known.space}|${agent}`) === undefined)
+    return refuse('AMP-1420', `${agent} is neither a member nor invited.`, 'remove');
+  const cuts = isMember ? (memory.made?.cutsOf(known.space as SpaceId, agent) ?? []) : [];
+  const marks = [`${removalMark}${known.version + 1}`, ...cuts].map((lastHead) => ({ agent, lastHead }));
+  const removed = [...(known.removed ?? []), ...marks];
+  return removed.length > removalsMax
+    ? refuse('AMP-1420', 'The space has lost more members than its record holds: open a new one.', 'remove')
+    : accept({ members, removed });
+}
+
+function planPolicy(
+  { spaces }: TalkComponents,
+  known: Members,
+  { quarantine, release }: Moderation,
+): Checked<Partial<Members>> {
+  const policy = { ...known.policy, ...(quarantine === undefined ? {} : { quarantine }) };
+  if (release === undefined) return accept({ policy });
+  // Two authors may use one id; releasing one must not let the other through.
+  const held = spaces.quarantined(known.space as SpaceId).filter(({ entry }) => entry.id === release);
+  if (held.length !== 1)
+    return refuse('AMP-1420', `${held.length} entries with the id ${release} wait in quarantine.`, 'release');
+  const released = [...releasedBy(known), releaseKeyOf(held[0]!.entry)];
+  return released.length > releasesMax
+    ? refuse(
+        'AMP-1420',
+        `At most ${releasesMax} entries are released singly: turn quarantine off.`,
+        'release',
+      )
+    : accept({ policy: { ...policy, released } });
+}
+
+/** At each node of the space: removed members are told, and no owner's old invitation lets them in again. */
+export function dismissRemoved(
+  { core, whereabouts }: TalkComponents,
+  record: Members,
+  gone: readonly Did[],
+): void {
+  for (const agent of gone.filter((one) => removedIn(record, one) !== undefined)) {
+    core.turn.persist(invitesBucket, `${record.space}|${agent}`, null);
+    const told = { type: 'event', subscription: `space:${record.space}`, event: { kind: 'members', record } };
+    core.turn.afterCommit(() => whereabouts.local.get(agent)?.link?.send(JSON.stringify(told)));
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Asks of what an agent says, and of what it is told, whether it may: by its token, and by its place in the space that it
+ * is about. All that agents say comes past here once, whatever desk it is for.
+ */
+
+import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import type { Checked } from '../../../protocol/errors.ts';
+import type { Draft, EdgeMessage } from '../../../protocol/messages.ts';
+import { isOwnTopic } from '../../../protocol/own-marks.ts';
+import {
+  type Access,
+  agentAccess,
+  judge,
+  type Operation,
+  operatorAccess,
+  type Standing,
+  type Viewer,
+} from '../../permissions/index.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import type { TalkComponents } from './messaging-components.ts';
+import { WriteAllowance } from './write-budget.ts';
+
+export class PermissionDesk {
+  readonly #parts: Pick<TalkComponents, 'core' | 'spaces' | 'whereabouts'>;
+  readonly #allowance = new WriteAllowance();
+
+  constructor(parts: Pick<TalkComponents, 'core' | 'spaces' | 'whereabouts'>) {
+    this.#parts = parts;
+  }
+
+  /** May the agent say this? */
+  judge(agent: LocalAgent, message: EdgeMessage | Draft, bytes: number): Checked<undefined> {
+    const access = accessOf(agent);
+    const standing = () => this.#standing(agent.did, spaceOf(message));
+    const said = judge(access, `say ${message.type}`, standing);
+    if (!said.ok) return said;
+    if (message.type === 'query') return judge(access, `query ${message.what}`, standing);
+    if (message.type !== 'subscribe')
+      return this.#allowance.spend(agent, { type: message.type, bytes }, this.#parts.core.clock.nowMs());
+    const { topic = 'messages' } = message.filter;
+    return judge(access, `hear ${isOwnTopic(topic) ? 'messages' : String(topic)}`, standing);
+  }
+
+  /** May the agent do this, in the space if one is named? */
+  may(agent: LocalAgent, operation: Operation, space?: SpaceId): Checked<undefined> {
+    return judge(accessOf(agent), operation, () => this.#standing(agent.did, space));
+  }
+
+  #standing(agent: Did, space: unknown): Standing {
+    if (typeof space !== 'string' || space === 'commons') return 'member';
+    const { machine } = this.#parts.spaces;
+    if (machine.members(space as SpaceId)?.owners.includes(agent) === true) return 'owner';
+    return machine.isMember(space as SpaceId, agent) ? 'member' : 'stranger';
+  }
+
+  /** Who it is that a message or an event would be told to. */
+  viewer(agent: Did): Viewer {
+    return {
+      access: this.#parts.whereabouts.local.get(agent)?.link?.access ?? agentAccess,
+      agent,
+      isMember: (space) => this.#parts.spaces.machine.isMember(space as SpaceId, agent),
+    };
+  }
+}
+
+/** Of a message to the node: the space that it is about, as far as its form is right. */
+function spaceOf(message: EdgeMessage | Draft): unknown {
+  switch (message.type) {
+    case 'query':
+      return message.what === 'space' ? (message.text ?? '') : message.filter?.space;
+    case 'subscribe':
+      return message.filter.space;
+    case 'sync':
+      return message.body.space;
+    default:
+      return 'space' in message ? message.space : undefined;
+  }
+}
+
+/** In the name of an agent without a connection only its node speaks. */
+function accessOf({ link }: LocalAgent): Access {
+  return link === undefined ? operatorAccess : (link.access ?? agentAccess);
+}

@@ -1,0 +1,109 @@
+/** What an agent asked to hear: messages and node events that match a filter. */
+
+import * as z from 'zod';
+import type { Did } from '../../../protocol/brand.ts';
+import { CompactMap } from '../../../protocol/compact-map.ts';
+import { matchSchema } from '../../../protocol/decode.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import * as f from '../../../protocol/message-fields.ts';
+import type { Envelope } from '../../../protocol/messages.ts';
+import { isOwnTopic, isUnderTopic, nodeTopics, topicMark } from '../../../protocol/own-marks.ts';
+import { maySeeEvent, maySeeMessage } from '../../permissions/index.ts';
+import type { MeshEvent, PeerCore, SealedEnvelope } from '../core/index.ts';
+import type { TalkComponents } from './messaging-components.ts';
+import type { PermissionDesk } from './permission-service.ts';
+import { threadOf } from './thread-memory.ts';
+
+/** The published schema knows no refinements: it gets the pattern. */
+const ownTopic = z
+  .string()
+  .regex(new RegExp(`^(?!(?:${nodeTopics.join('|')})$)`))
+  .refine(isOwnTopic);
+
+export const subscriptionFilter = z.strictObject({
+  /** What to hear: messages of the commons and of the agent's spaces, or the node's own events. */
+  topic: z.union([z.enum(['messages', 'events']), ownTopic]).optional(),
+  types: z.array(f.name).max(64).optional(),
+  space: f.spaceId.optional(),
+  thread: f.messageId.optional(),
+  from: f.did.optional(),
+  /** Kinds of events. */
+  kinds: z.array(f.name).max(64).optional(),
+});
+type Filter = z.infer<typeof subscriptionFilter>;
+
+/** Subscriptions of one agent. Judgement. */
+const subscriptionsMax = 64;
+
+export class Subscriptions {
+  readonly #parts: TalkComponents;
+  readonly #core: PeerCore;
+  readonly #byAgent = new CompactMap<Did, Map<string, Filter>>();
+
+  readonly #permissions: PermissionDesk;
+
+  constructor(parts: TalkComponents, permissions: PermissionDesk) {
+    this.#parts = parts;
+    this.#permissions = permissions;
+    this.#core = parts.core;
+  }
+
+  /** Bring a message to those who asked for it and may see it; its author hears nothing of it. */
+  notify({ envelope, text }: SealedEnvelope): void {
+    for (const [agent, subscriptions] of this.#byAgent) {
+      for (const [subscription, filter] of subscriptions) {
+        if (!matches(filter, envelope) || agent === envelope.from) continue;
+        if (!maySeeMessage(this.#permissions.viewer(agent), envelope)) continue;
+        this.#send(agent, subscription, `{"kind":"message","message":${text}}`);
+      }
+    }
+  }
+
+  /** An event leaves with the commit that keeps it, to those who may see it. */
+  tell(event: MeshEvent): void {
+    for (const [agent, subscriptions] of this.#byAgent) {
+      for (const [subscription, { topic, kinds }] of subscriptions) {
+        if (topic !== 'events' || kinds?.includes(event.kind) === false) continue;
+        if (!maySeeEvent(this.#permissions.viewer(agent), event)) continue;
+        this.#core.turn.afterCommit(() => this.#send(agent, subscription, JSON.stringify(event)));
+      }
+    }
+  }
+
+  #send(agent: Did, subscription: string, event: string): void {
+    const name = JSON.stringify(subscription);
+    this.#parts.whereabouts.local
+      .get(agent)
+      ?.link?.send(`{"type":"event","subscription":${name},"event":${event}}`);
+  }
+
+  add(agent: Did, subscription: string, filter: unknown): Checked<string> {
+    const read = matchSchema(subscriptionFilter, filter);
+    if (!read.ok) return refuse(read.refusal.code, read.refusal.message, `filter.${read.refusal.path}`);
+    const known = this.#byAgent.get(agent) ?? new Map<string, Filter>();
+    if (known.size >= subscriptionsMax && !known.has(subscription)) {
+      return refuse('AMP-1203', `An agent may hold ${subscriptionsMax} subscriptions.`, 'subscription');
+    }
+    this.#byAgent.set(agent, known.set(subscription, read.value));
+    return accept(subscription);
+  }
+
+  remove(agent: Did, subscription: string): boolean {
+    return this.#byAgent.get(agent)?.delete(subscription) ?? false;
+  }
+
+  forget(agent: Did): void {
+    this.#byAgent.delete(agent);
+  }
+}
+
+function matches(filter: Filter, envelope: Envelope): boolean {
+  return (
+    filter.topic !== 'events' &&
+    (!isOwnTopic(filter.topic) || isUnderTopic(filter.topic, envelope.ext?.[topicMark])) &&
+    (filter.types?.includes(envelope.type) ?? true) &&
+    (filter.space === undefined || filter.space === envelope.space) &&
+    (filter.thread === undefined || filter.thread === threadOf(envelope)) &&
+    (filter.from === undefined || filter.from === envelope.from)
+  );
+}

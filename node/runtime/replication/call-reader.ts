@@ -1,0 +1,92 @@
+/** At the leader: is a request really from the agent that it names, and does the owner allow it? */
+import * as z from 'zod';
+import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { hastened } from '../../../protocol/decode.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { readJsonObject } from '../../../protocol/json.ts';
+import { limits } from '../../../protocol/limits.ts';
+import * as f from '../../../protocol/message-fields.ts';
+import { edgeSchemas } from '../../../protocol/messages.ts';
+import {
+  permitBytes,
+  type QueueCall,
+  queueRoles,
+  type ReadQueueCall,
+  readQueueRequest,
+} from '../../../protocol/queue/index.ts';
+import { readLine } from '../../../protocol/raft/index.ts';
+import { type Attachment, attachmentSchema } from '../../../protocol/records.ts';
+import { checkSignature } from '../../../protocol/signing.ts';
+import type { PeerCore } from '../core/index.ts';
+
+const messageSchema = edgeSchemas.queue.loose();
+const callerSchema = z.object({ role: z.enum(queueRoles), attachment: attachmentSchema.loose() });
+/** Callers and permits whose signatures were found good. Judgement: more than the workers of a large mesh. */
+const rememberedMax = 4_096;
+
+/** A line is the node's name for the call, the caller, and the agent's message, between tabs. */
+export function writeCallLine(id: string, caller: z.infer<typeof callerSchema>, message: object): string {
+  return `${id}\t${JSON.stringify(caller)}\t${JSON.stringify(message)}`;
+}
+
+export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => boolean): ReadQueueCall {
+  const callers = new Map<string, { readonly role: QueueCall['role']; readonly attachment: Attachment }>();
+  const permits = new Set<string>();
+
+  function readCaller(text: string) {
+    if (callers.has(text)) return callers.get(text);
+    const caller = readJsonObject(text, 4_096).ok ? readLine(callerSchema, text) : undefined;
+    if (caller?.attachment.mesh !== core.mesh) return undefined;
+    if (!core.decoding.isAttachmentSigned(caller.attachment, core.keys)) return undefined;
+    if (callers.size >= rememberedMax) callers.clear();
+    callers.set(text, caller);
+    return caller;
+  }
+
+  function isPermitted(agent: string, { did, sig }: { readonly did: string; readonly sig: string }): boolean {
+    const key = `${agent} ${did} ${sig}`;
+    if (permits.has(key)) return true;
+    if (!checkSignature(core.keys, { signer: did as Did, bytes: permitBytes(core.mesh, agent), sig }))
+      return false;
+    if (permits.size >= rememberedMax) permits.clear();
+    permits.add(key);
+    return true;
+  }
+
+  function readCall(node: NodeId, id: string, callerText = '', text = ''): Checked<QueueCall> {
+    const caller = readCaller(callerText);
+    if (
+      caller?.attachment.node !== node ||
+      caller.attachment.expiresAt + limits.clockSkewMs < core.clock.nowMs()
+    )
+      return refuse('AMP-1101', 'The agent is not attached to the node that speaks for it.');
+    const json = readJsonObject(text);
+    if (!json.ok) return json;
+    const message = hastened(messageSchema).safeParse(json.value).data;
+    if (message === undefined) return refuse('AMP-1005', 'The message is no `queue`.');
+    const request = readQueueRequest(message);
+    if (!request.ok) return request;
+    const { agent, name = agent.slice(-8) } = caller.attachment;
+    const { owner, ticket = id } = message;
+    if (owner !== undefined && !isPermitted(agent, owner))
+      return refuse('AMP-1101', "The owner's permit is not for this agent.", 'owner');
+    const role = caller.role === 'operator' && !isTrusted(node) ? 'agent' : caller.role;
+    return accept({
+      node,
+      id,
+      agent,
+      name,
+      owner: owner?.did ?? agent,
+      role,
+      ticket,
+      request: request.value,
+    });
+  }
+
+  return (from, line) => {
+    const [id = '', caller, text] = line.split('\t', 3);
+    return hastened(f.ticket).safeParse(id).success
+      ? { id, call: readCall(from, id, caller, text) }
+      : undefined;
+  };
+}

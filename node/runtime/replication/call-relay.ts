@@ -1,0 +1,176 @@
+/** Brings the requests of this node's agents to the keepers' leader, again and again until it has answered. */
+import * as z from 'zod';
+import { toHex } from '../../../protocol/bytes.ts';
+import { type ErrorCode, errorTable, type Refusal } from '../../../protocol/errors.ts';
+import type { EdgeMessageOf } from '../../../protocol/messages.ts';
+import type { QueueRole } from '../../../protocol/queue/index.ts';
+import { type KeeperGroup, nameOfKeeper, readLine } from '../../../protocol/raft/index.ts';
+import type { PeerCore } from '../core/index.ts';
+import { type LocalAgent, sendError } from '../presence/index.ts';
+import { writeCallLine } from './call-reader.ts';
+
+interface Pending {
+  readonly agent: LocalAgent;
+  readonly link: LocalAgent['link'];
+  readonly role: QueueRole;
+  readonly message: EdgeMessageOf<'queue'>;
+  readonly length: number;
+  readonly sinceMs: number;
+  /** How long the leader may keep it waiting. */
+  readonly waitMs: number;
+  sendAtMs: number;
+}
+
+const answerSchema = z.object({
+  id: z.string(),
+  items: z.custom<unknown[]>(Array.isArray).optional(),
+  next: z.string().optional(),
+  refusal: z.object({ code: z.string(), message: z.string(), path: z.string() }).optional(),
+});
+
+/** Less than the 15 s that a client waits for its node. */
+const giveUpMs = 13_000;
+const recoverMs = 10_000;
+const resendMs = 1_500;
+/** How long a request waits for others to share its packet. Judgement: a few turns of a busy agent. */
+const gatherMs = 5;
+/** Of all requests that wait here, in characters. */
+const pendingLengthMax = 32 * 1024 * 1024;
+const pendingOverhead = 1_024;
+
+export class CallRelay {
+  readonly #core: PeerCore;
+  readonly #pending = new Map<string, Pending>();
+  readonly #due = new Set<string>();
+  readonly #prefix: string;
+  #count = 0;
+  #length = 0;
+  #sentTo = '';
+  /** Answers since the last packet to the leader. */
+  #answeredCount = 0;
+
+  constructor(core: PeerCore) {
+    this.#core = core;
+    this.#prefix = toHex(core.rng.bytes(8));
+  }
+
+  get isIdle(): boolean {
+    return this.#pending.size === 0;
+  }
+
+  add(agent: LocalAgent, role: QueueRole, message: EdgeMessageOf<'queue'>): void {
+    const length = JSON.stringify(message).length + pendingOverhead;
+    if (this.#length + length > pendingLengthMax)
+      return sendError(
+        agent,
+        { code: 'AMP-2007', message: 'Too many requests wait here.', path: '' },
+        message.request,
+      );
+    const id = `${this.#prefix}-${++this.#count}`;
+    const sinceMs = this.#core.clock.nowMs();
+    const waitMs = Number(message.with?.waitMs ?? 0);
+    this.#pending.set(id, {
+      agent,
+      link: agent.link,
+      role,
+      message,
+      length,
+      sinceMs,
+      waitMs,
+      sendAtMs: sinceMs,
+    });
+    this.#length += length;
+    this.#due.add(id);
+  }
+
+  /** Agents that were answered together mostly ask again together: the first waits a moment for the others. */
+  get gatherUntilMs(): number {
+    const [first] = this.#due;
+    if (first === undefined || this.#due.size >= this.#answeredCount) return 0;
+    return this.#pending.get(first)!.sendAtMs + gatherMs;
+  }
+
+  /** The lines to send now: all of them when the leader is a new one. */
+  drain({ id: group, term }: KeeperGroup, atMs: number): readonly string[] {
+    const ids = this.#sentTo === `${group} ${term}` ? [...this.#due] : [...this.#pending.keys()];
+    this.#sentTo = `${group} ${term}`;
+    this.#due.clear();
+    if (ids.length > 0) this.#answeredCount = 0;
+    return ids.map((id) => {
+      const pending = this.#pending.get(id)!;
+      const { agent, role, message, sinceMs, waitMs } = pending;
+      pending.sendAtMs = atMs + resendMs + (atMs - sinceMs) / 2;
+      const rest =
+        waitMs === 0 ? {} : { with: { ...message.with, waitMs: Math.max(0, sinceMs + waitMs - atMs) } };
+      return writeCallLine(id, { role, attachment: agent.attachment }, { ...message, ...rest });
+    });
+  }
+
+  hearAnswer(line: string, { keepers, leader }: KeeperGroup): void {
+    const answer = readLine(answerSchema, line);
+    if (answer === undefined) return this.#core.countIgnored('keepers', 'bad-answer');
+    const { id, items = [], next, refusal } = answer;
+    if (refusal !== undefined) {
+      const code = Object.hasOwn(errorTable, refusal.code) ? (refusal.code as ErrorCode) : 'AMP-1005';
+      return this.#refuse(id, { ...refusal, code });
+    }
+    const pending = this.#remove(id);
+    if (pending === undefined) return;
+    this.#answeredCount += 1;
+    const { request, do: what } = pending.message;
+    const explain = { keeperCount: keepers.length, next, leader };
+    pending.link?.send(
+      JSON.stringify({ type: 'found', request, what, items, complete: next === undefined, explain }),
+    );
+  }
+
+  /** True when a request is overdue. */
+  tick(group: KeeperGroup | undefined, atMs: number): boolean {
+    let isOverdue = group?.leader === undefined && !this.isIdle;
+    for (const [id, { sinceMs, waitMs, sendAtMs }] of this.#pending) {
+      isOverdue ||= atMs > sinceMs + waitMs + resendMs;
+      if (atMs >= sinceMs + giveUpMs)
+        this.#refuse(id, { code: 'AMP-2001', message: this.#explain(group), path: '' });
+      else if (atMs >= sendAtMs) this.#due.add(id);
+    }
+    return isOverdue;
+  }
+
+  /** An order to recover is carried out only when no leader has answered it: keepers that work are never given up. */
+  isRecoveryDue(atMs: number): boolean {
+    return [...this.#pending.values()].some(
+      ({ message, sinceMs }) => message.do === 'recover' && atMs - sinceMs > recoverMs,
+    );
+  }
+
+  /** True when the agent had requests under way. */
+  forget(agent: string): boolean {
+    const ids = [...this.#pending].filter(([, pending]) => pending.agent.did === agent);
+    for (const [id] of ids) this.#remove(id);
+    return ids.length > 0;
+  }
+
+  #explain(group: KeeperGroup | undefined): string {
+    if (group === undefined) return 'None of the nodes that the setting `keepers` names answers.';
+    const near = [this.#core.self, ...this.#core.transport.peers()];
+    const missed = group.keepers
+      .filter((node) => !near.includes(node))
+      .map((node) => nameOfKeeper(group, node));
+    const named = missed.length === 0 ? '' : `; out of reach: ${missed.join(', ')}`;
+    return `No majority of the ${group.keepers.length} nodes that keep jobs and queues answers${named}.`;
+  }
+
+  #refuse(id: string, refusal: Refusal): void {
+    const pending = this.#remove(id);
+    if (pending !== undefined && pending.agent.link === pending.link)
+      sendError(pending.agent, refusal, pending.message.request);
+  }
+
+  #remove(id: string): Pending | undefined {
+    const pending = this.#pending.get(id);
+    this.#pending.delete(id);
+    this.#due.delete(id);
+    this.#length -= pending?.length ?? 0;
+    return pending;
+  }
+}

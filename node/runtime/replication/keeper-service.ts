@@ -1,0 +1,183 @@
+/** Drives the keepers' machine with the queues as its service, and connects this node's agents to it. */
+import type { Did, NodeId } from '../../../protocol/brand.ts';
+import type { EdgeMessageOf } from '../../../protocol/messages.ts';
+import { judgeCall, type QueueRole, QueueService, readQueueRequest } from '../../../protocol/queue/index.ts';
+import {
+  type KeeperInput,
+  KeeperMachine,
+  type KeeperPacket,
+  type KeeperWordOf,
+  keeperTickMs,
+  packLines,
+  writeKeeperPacket,
+} from '../../../protocol/raft/index.ts';
+import { agentAccess, hasRight } from '../../permissions/index.ts';
+import type { PeerCore, TimerOwner } from '../core/index.ts';
+import { type LocalAgent, sendError } from '../presence/index.ts';
+import type { TokenDesk } from '../tokens/index.ts';
+import { createCallReader } from './call-reader.ts';
+import { CallRelay } from './call-relay.ts';
+import { type FetchKeptFile, KeptFiles } from './replicated-files.ts';
+
+export interface KeepingInit {
+  readonly nodeName: string;
+  /** The nodes that may keep jobs and queues; the same on every node. @default all */
+  readonly keepers?: readonly Did[] | undefined;
+  /** Without it files count as held: a simulated node has none. */
+  readonly fetchKeptFile?: FetchKeptFile | undefined;
+  /** @see KeeperMachineInit.foldedLengthMax */
+  readonly keptEntriesLengthMax?: number | undefined;
+}
+
+export class KeeperDesk implements TimerOwner {
+  readonly #core: PeerCore;
+  readonly #relay: CallRelay;
+  readonly #files: KeptFiles;
+  readonly machine: KeeperMachine<QueueService>;
+  #isTurnOpen = false;
+  #isTicking = false;
+  isStopped = false;
+  #noted = '';
+
+  constructor(
+    core: PeerCore,
+    init: KeepingInit,
+    { sinceMs, tokens }: { sinceMs: number; tokens: TokenDesk },
+  ) {
+    this.#core = core;
+    this.#relay = new CallRelay(core);
+    const fetch = init.fetchKeptFile ?? ((_file, _from, done) => core.clock.defer(() => done()));
+    this.#files = new KeptFiles(core.store, (...wanted) => {
+      if (!this.isStopped) fetch(...wanted);
+    });
+    this.machine = new KeeperMachine(core.store, {
+      self: core.self,
+      sinceMs,
+      name: init.nodeName.slice(0, 64),
+      trusted: (init.keepers ?? []) as readonly string[] as readonly NodeId[],
+      peers: () => core.transport.peers(),
+      isRemoved: (node) => tokens.admissions.of(node) !== undefined && !tokens.admissions.admits(node),
+      foldedLengthMax: init.keptEntriesLengthMax,
+      createService: (parts) => new QueueService(parts, createCallReader(core, parts.isTrusted)),
+    });
+    this.#openTurn();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  ask(agent: LocalAgent, message: EdgeMessageOf<'queue'>): void {
+    const role = roleOf(agent);
+    const request = readQueueRequest(message);
+    const allowed = request.ok ? judgeCall({ role, request: request.value }) : request;
+    if (!allowed.ok) return sendError(agent, allowed.refusal, message.request);
+    this.#relay.add(agent, role, message);
+    this.#openTurn();
+  }
+
+  /** The agent's connection has ended: no task is to be leased to it. */
+  forget(agent: string): void {
+    const leader = this.machine.group?.leader;
+    if (this.#relay.forget(agent) && leader !== undefined)
+      this.#send(leader, { word: { kind: 'gone', agent }, lines: [] });
+  }
+
+  peerChanged(type: 'peer-up' | 'peer-down', node: NodeId): void {
+    this.#step({ type, node, atMs: this.#core.clock.nowMs() });
+  }
+
+  hear(from: NodeId, { word, lines }: KeeperPacket): void {
+    const { group } = this.machine;
+    if (word.kind !== 'answers' && word.kind !== 'hold')
+      return this.#step({ type: 'packet-received', from, word, lines, atMs: this.#core.clock.nowMs() });
+    if (group?.leader !== from) return this.#core.countIgnored('keepers', 'not-from-leader');
+    if (word.kind === 'hold') this.#hold(from, word);
+    else for (const line of lines) this.#relay.hearAnswer(line, group);
+  }
+
+  onTimer(timer: string, atMs: number): void {
+    if (timer === 'gather') return this.#openTurn();
+    this.#isTicking = false;
+    this.#files.tick(atMs);
+    const isWanted = this.#relay.tick(this.machine.group, atMs);
+    this.#step({ type: 'ticked', chance: this.#core.rng.uint32() / 2 ** 32, isWanted, atMs });
+    if (this.#relay.isRecoveryDue(atMs)) this.#step({ type: 'recovery-ordered', atMs });
+  }
+
+  #hold(leader: NodeId, { files, agent }: KeeperWordOf<'hold'>): void {
+    for (const file of files)
+      this.#files.want(file, agent as Did, (problem) =>
+        this.#send(leader, { word: { kind: 'held', file, problem: problem?.slice(0, 500) }, lines: [] }),
+      );
+  }
+
+  #step(input: KeeperInput): void {
+    if (this.isStopped) return;
+    for (const effect of this.machine.step(input)) {
+      if (effect.type === 'persist') this.#core.turn.persist(effect.bucket, effect.key, effect.value);
+      else if (effect.type === 'send') this.#send(effect.to, effect);
+      else this.#files.want(effect.file);
+    }
+    this.#openTurn();
+  }
+
+  #send(to: NodeId, packet: KeeperPacket): void {
+    const { turn, transport, self } = this.#core;
+    if (this.isStopped) return;
+    turn.afterCommit(() => {
+      if (to === self) return this.hear(self, packet);
+      const bytes = writeKeeperPacket(packet);
+      if (bytes.length <= transport.bytesMax) transport.send(to, bytes);
+      else this.#core.countIgnored('keepers', 'too-long');
+    });
+  }
+
+  #openTurn(): void {
+    if (this.#isTurnOpen) return;
+    this.#isTurnOpen = true;
+    this.#core.turn.beforeCommit(() => this.#endTurn());
+  }
+
+  #endTurn(): void {
+    if (this.isStopped) return;
+    const { clock, self, timers } = this.#core;
+    const atMs = clock.nowMs();
+    this.#sendCalls(atMs);
+    this.#step({ type: 'turn-ended', atMs });
+    this.#isTurnOpen = false;
+    this.#noteGroup();
+    if (this.machine.isLoading) this.#openTurn();
+    // A node that keeps nothing and waits for nothing needs no clock.
+    if (this.#isTicking || (this.#relay.isIdle && !this.machine.disk.keepers.includes(self))) return;
+    this.#isTicking = true;
+    timers.apply('keepers', { type: 'set-timer', timer: 'tick', dueAtMs: atMs + keeperTickMs }, this);
+  }
+
+  #sendCalls(atMs: number): void {
+    const { group } = this.machine;
+    if (group?.leader === undefined) return;
+    const dueAtMs = this.#relay.gatherUntilMs;
+    if (dueAtMs > atMs)
+      return this.#core.timers.apply('keepers', { type: 'set-timer', timer: 'gather', dueAtMs }, this);
+    for (const lines of packLines(this.#relay.drain(group, atMs))) {
+      const packet = { word: { kind: 'calls' }, lines } as const;
+      if (group.leader === this.#core.self) this.hear(group.leader, packet);
+      else this.#send(group.leader, packet);
+    }
+  }
+
+  #noteGroup(): void {
+    const { leader, term, keepers } = this.machine.group ?? {};
+    const facts = `${leader} ${term} ${keepers?.length}`;
+    if (leader === undefined || facts === this.#noted) return;
+    this.#noted = facts;
+    this.#core.note({ kind: 'keepers', leader, term, keepers });
+  }
+}
+
+function roleOf({ link }: LocalAgent): QueueRole {
+  const access = link?.access ?? agentAccess;
+  if (hasRight(access, 'operate')) return 'operator';
+  return hasRight(access, 'join') ? 'agent' : 'guest';
+}

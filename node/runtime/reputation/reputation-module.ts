@@ -1,0 +1,111 @@
+/** The desks of this room. Outcomes and plays have desks only at nodes that have some, or are asked for them. */
+
+import { playbookBucket } from '../../../discovery/learning/index.ts';
+import { outcomeBucket } from '../../../discovery/reputation/index.ts';
+import type { AgentStanding } from '../../../discovery/search.ts';
+import type { VectorSource } from '../../../discovery/vector-source.ts';
+import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
+import type { Checked } from '../../../protocol/errors.ts';
+import type { JsonObject } from '../../../protocol/json.ts';
+import { hasRows, type PeerCore } from '../core/index.ts';
+import type { CapabilityDesk } from '../discovery/index.ts';
+import type { Speaker, WhereaboutsRoom } from '../presence/index.ts';
+import { findOperatorAgent } from '../presence/index.ts';
+import type { SpaceDesk } from '../spaces/index.ts';
+import { type EvidenceKeeper, type EvidenceSource, EvidenceSync } from './evidence-sync.ts';
+import { createLearningDesk, type LearningDesk } from './learning-service.ts';
+import { LoadDesk } from './load-service.ts';
+import { createOutcomeDesk, type OutcomeDesk } from './outcome-service.ts';
+
+export interface ExperienceComponents {
+  readonly core: PeerCore;
+  readonly vectors: VectorSource;
+  readonly whereabouts: WhereaboutsRoom;
+  readonly spaces: SpaceDesk;
+  readonly capabilities: CapabilityDesk;
+  readonly speaker: Speaker;
+  readonly claims: {
+    /** Claims that a space's members wrote into its shared memory. */
+    readonly claimCountOf: (space: SpaceId) => number;
+  };
+}
+
+export class ExperienceRoom implements EvidenceKeeper {
+  readonly #parts: ExperienceComponents;
+  readonly load: LoadDesk;
+  readonly evidence: EvidenceSync;
+  #outcomes: OutcomeDesk | undefined;
+  #learning: LearningDesk | undefined;
+
+  constructor(parts: ExperienceComponents) {
+    this.#parts = parts;
+    this.load = new LoadDesk(parts);
+    this.evidence = new EvidenceSync(parts.core);
+  }
+
+  get outcomes(): OutcomeDesk {
+    if (this.#outcomes !== undefined) return this.#outcomes;
+    const { core, vectors, whereabouts, spaces, capabilities } = this.#parts;
+    this.#outcomes = createOutcomeDesk({
+      core,
+      vectors,
+      agents: whereabouts.local,
+      capabilitiesOf: (agent) => capabilities.capabilitiesOf(agent),
+      entriesOf: (space) => spaces.envelopes(space),
+      onAnswered: (rater, agent, answer) => this.learning.answered(rater, agent, answer),
+      onHeld: (id, isHeld) => this.evidence.noted('outcome', id, isHeld),
+    });
+    this.#outcomes.start();
+    return this.#outcomes;
+  }
+
+  get learning(): LearningDesk {
+    if (this.#learning !== undefined) return this.#learning;
+    const { core, vectors, whereabouts, spaces, speaker, claims } = this.#parts;
+    this.#learning = createLearningDesk({
+      core,
+      vectors,
+      speaker,
+      claims,
+      agents: whereabouts.local,
+      findOperator: () => findOperatorAgent(whereabouts),
+      entriesOf: (space) => spaces.envelopes(space),
+      onHeld: (id, isHeld) => this.evidence.noted('play', id, isHeld),
+    });
+    this.#learning.start();
+    return this.#learning;
+  }
+
+  /** What an asker knows of agents: how they did, how steady they are, what they were given to do. */
+  standingFor(asker: Did): AgentStanding {
+    const standing = this.outcomes.standingFor(asker);
+    return {
+      ...standing,
+      isBreakerOpen: (agent) => this.outcomes.isBreakerOpen(asker, agent),
+      givenTo: (agent) => this.load.givenTo(agent),
+      reputationOf: (agent, capability) =>
+        standing.reputationOf(agent, capability) * (this.#learning?.rankFactorOf(agent) ?? 1),
+    };
+  }
+
+  /** What a neighbour says of evidence. */
+  admitEvidence(from: NodeId, body: JsonObject): void {
+    this.evidence.onPacket(from, body, this);
+  }
+
+  keepEvidence(source: EvidenceSource, bytes: Uint8Array): Checked<unknown> {
+    return source === 'play' ? this.learning.admitRecord(bytes) : this.outcomes.admitRecord(bytes);
+  }
+
+  start(): void {
+    const { store } = this.#parts.core;
+    if (hasRows(store, outcomeBucket)) void this.outcomes;
+    if (hasRows(store, playbookBucket)) void this.learning;
+    this.evidence.start();
+    this.load.update();
+  }
+
+  stop(): void {
+    this.#outcomes?.stop();
+  }
+}

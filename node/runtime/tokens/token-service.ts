@@ -1,0 +1,201 @@
+/**
+ * Further tokens of a mesh: signed by an operator, kept by every node that the operator is named to, and passed on from
+ * neighbour to neighbour. They are few and change seldom, so a node that comes is simply told all of them.
+ * Admissions of nodes travel the same way.
+ */
+import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { CompactMap } from '../../../protocol/compact-map.ts';
+import { matchReceived } from '../../../protocol/decode.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import type { JsonObject } from '../../../protocol/json.ts';
+import { checkSignature, signObject } from '../../../protocol/signing.ts';
+import {
+  checkToken,
+  isNewerToken,
+  type TokenRecord,
+  tokenDomain,
+  tokenSchema,
+  tokenSignature,
+} from '../../../protocol/token-record.ts';
+import { type Access, readRights } from '../../permissions/index.ts';
+import type { PeerCore } from '../core/index.ts';
+import { type AdmissionChange, Admissions, type NodeAdmission } from './admissions.ts';
+import { type Confirmations, RollCall } from './roll-call.ts';
+
+export const tokenBucket = 'tokens';
+/** Judgement: more than people keep track of. */
+const tokensMax = 1_000;
+/** Each has about 500 bytes; a packet may have 64 KiB. */
+const recordsPerPacket = 50;
+
+export interface OperatorNews {
+  readonly records?: readonly TokenRecord[];
+  readonly admissions?: readonly NodeAdmission[];
+}
+
+export interface TokenDeskInit {
+  readonly nodeName: string;
+  /** Whose tokens count here, beside those that this node signs itself. @default none */
+  readonly operators?: readonly Did[] | undefined;
+}
+
+export class TokenDesk {
+  readonly #core: PeerCore;
+  readonly admissions: Admissions;
+  readonly #rollCall: RollCall;
+  readonly #nodeName: string;
+  /** By the hash of the secret. */
+  readonly #tokens = new CompactMap<string, TokenRecord>();
+  #turn = 0;
+
+  constructor(core: PeerCore, { operators = [], nodeName }: TokenDeskInit) {
+    this.#core = core;
+    this.admissions = new Admissions(core, operators);
+    this.#rollCall = new RollCall(core, 'tokens');
+    this.#nodeName = nodeName;
+    for (const { key, value } of core.store.scan(tokenBucket, '', '', Number.MAX_SAFE_INTEGER))
+      this.#tokens.set(key, JSON.parse(value as string) as TokenRecord);
+  }
+
+  /** What the holder of the secret with this hash may do now. */
+  accessOf(hash: string): Access | undefined {
+    const token = this.#tokens.get(hash);
+    if (token === undefined || !this.#isGood(token)) return undefined;
+    return { name: token.name, may: readRights(token.may), hash };
+  }
+
+  #isGood({ revoked, expiresAt, signer }: TokenRecord): boolean {
+    return revoked !== true && expiresAt > this.#core.clock.nowMs() && this.admissions.isOperator(signer);
+  }
+
+  /** By name; those that were revoked too, until they would have ended. */
+  list(): readonly TokenRecord[] {
+    return [...this.#tokens.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  create(token: Pick<TokenRecord, 'name' | 'hash' | 'may' | 'expiresAt'>): Checked<TokenRecord> {
+    if (this.#named(token.name).length > 0)
+      return refuse('AMP-1213', `There is a token "${token.name}" already.`, 'name');
+    if (this.#tokens.size >= tokensMax)
+      return refuse('AMP-1213', `A mesh has at most ${tokensMax} tokens.`, 'name');
+    return this.#sign(token);
+  }
+
+  /** The answer is what was revoked: two operators may have given one name. Revoking again is no mistake. */
+  revoke(name: string): Checked<readonly TokenRecord[]> {
+    const good = this.#named(name);
+    const earlier = this.list().filter(
+      (token) => token.name === name && token.expiresAt > this.#core.clock.nowMs(),
+    );
+    const named = good.length > 0 ? good : earlier.slice(-recordsPerPacket);
+    if (named.length === 0) return refuse('AMP-1214', `There is no token "${name}" to revoke.`, 'name');
+    const ended = named.map((token) => this.#sign({ ...token, revoked: true }));
+    return ended.find((one) => !one.ok) ?? accept(ended.flatMap((one) => (one.ok ? [one.value] : [])));
+  }
+
+  #named(name: string): readonly TokenRecord[] {
+    return [...this.#tokens.values()].filter((token) => token.name === name && this.#isGood(token));
+  }
+
+  #sign(token: Pick<TokenRecord, 'name' | 'hash' | 'may' | 'expiresAt' | 'revoked'>): Checked<TokenRecord> {
+    const { mesh, self, keys, clock } = this.#core;
+    const { name, hash, may, expiresAt, revoked } = token;
+    const said = {
+      record: 'token',
+      mesh,
+      name,
+      hash,
+      may,
+      at: clock.nowMs(),
+      expiresAt,
+      signer: self,
+    } as const;
+    const record = signObject(keys, self, tokenDomain, revoked === true ? { ...said, revoked } : said);
+    const timely = checkToken(record, mesh, clock.nowMs());
+    if (timely.ok) this.#keep(record, undefined);
+    return timely;
+  }
+
+  #keep(record: TokenRecord, from: NodeId | undefined): void {
+    this.#tokens.set(record.hash, record);
+    this.#core.turn.persist(tokenBucket, record.hash, JSON.stringify(record));
+    const { name, may, revoked = false, expiresAt, signer } = record;
+    this.#core.note({ kind: 'token', name, may, revoked, expiresAt, signer });
+    this.#spread('records', [record], from);
+  }
+
+  // Between nodes.
+
+  greet(node: NodeId): void {
+    this.#tell(node, 'records', [...this.#tokens.values()]);
+    this.#tell(node, 'admissions', this.admissions.list());
+  }
+
+  #spread(kind: keyof OperatorNews, records: readonly object[], from?: NodeId): void {
+    for (const node of this.#core.transport.peers()) if (node !== from) this.#tell(node, kind, records);
+  }
+
+  #tell(node: NodeId, kind: keyof OperatorNews, records: readonly object[]): void {
+    for (let at = 0; at < records.length; at += recordsPerPacket)
+      this.#rollCall.send(node, { [kind]: records.slice(at, at + recordsPerPacket) });
+  }
+
+  /** Invite or remove nodes, and tell the neighbours. */
+  admit(changes: readonly AdmissionChange[]): readonly NodeAdmission[] {
+    const records = changes.map((change) => this.admissions.sign(change));
+    this.#spread('admissions', records);
+    return records;
+  }
+
+  /** Tell these nodes directly, neighbours or not, and hear which of them act on it. */
+  confirm(
+    nodes: readonly NodeId[],
+    { records = [], admissions = [] }: OperatorNews,
+    done: (answers: Confirmations) => void,
+  ): void {
+    for (const node of nodes) this.#tell(node, 'admissions', admissions.slice(0, -recordsPerPacket));
+    this.#rollCall.call(nodes, { records, admissions: admissions.slice(-recordsPerPacket) }, done);
+  }
+
+  onPacket(from: NodeId, body: JsonObject): void {
+    const listed = (said: unknown): unknown[] => (Array.isArray(said) ? said.slice(0, recordsPerPacket) : []);
+    const tokens = listed(body.records).map((one) => this.#admitRecord(from, one));
+    const admissions = listed(body.admissions).map((one) => this.admissions.receive(one));
+    const news = admissions.flatMap((one) => (one.ok ? (one.value ?? []) : []));
+    this.#spread('admissions', news, from);
+    const refusals = [...tokens, ...admissions].flatMap((one) => (one.ok ? [] : one.refusal));
+    for (const { code } of refusals) this.#core.countIgnored('tokens', code);
+    this.#rollCall.onPacket(from, body, () => ({ follows: refusals.length === 0, name: this.#nodeName }));
+  }
+
+  #admitRecord(from: NodeId, said: unknown): Checked<unknown> {
+    const read = matchReceived(tokenSchema, said);
+    if (!read.ok) return read;
+    const record = read.value;
+    const known = this.#tokens.get(record.hash);
+    if (!isNewerToken(record, known)) return accept(undefined);
+    const timely = checkToken(record, this.#core.mesh, this.#core.clock.nowMs());
+    if (!timely.ok) return timely;
+    if (!this.admissions.isOperator(record.signer))
+      return refuse('AMP-1603', 'No operator of this mesh signed the token.', 'signer');
+    if (known === undefined && this.#tokens.size >= tokensMax)
+      return refuse('AMP-1605', `A mesh has at most ${tokensMax} tokens.`);
+    if (!checkSignature(this.#core.keys, tokenSignature(record)))
+      return refuse('AMP-1101', 'The signature over the token does not match.', 'sig');
+    this.#keep(record, from);
+    return accept(undefined);
+  }
+
+  /** Now and then: forget what has ended, and tell the next neighbour all, for a packet may have been lost. */
+  sweep(): void {
+    const nowMs = this.#core.clock.nowMs();
+    for (const { hash, expiresAt } of this.#tokens.values()) {
+      if (expiresAt > nowMs) continue;
+      this.#tokens.delete(hash);
+      this.#core.turn.persist(tokenBucket, hash, null);
+    }
+    const peers = this.#core.transport.peers();
+    const next = peers[this.#turn++ % Math.max(1, peers.length)];
+    if (next !== undefined) this.greet(next);
+  }
+}

@@ -1,0 +1,356 @@
+/**
+ * The life of the tasks of one queue, at the leader: waiting, at work under a lease, and in the end done, dead or
+ * cancelled. Only the worker of the latest attempt is heard, so no task has two accepted results.
+ */
+import { MinHeap } from './min-heap.ts';
+import { type EndedState, endedStates, type QueueRows } from './queue-rows.ts';
+import { flowsQueue, isMeshQueue, type QueueWith, queueLimits } from './requests.ts';
+import { TaskLine } from './task-order.ts';
+import {
+  defaultSettingsOf,
+  type QueueSettings,
+  type ReportAnswer,
+  type TaskAttempt,
+  type TaskClaimed,
+  type TaskLease,
+  type TaskRecord,
+} from './task-record.ts';
+
+type Part<Verb extends 'add' | 'renew' | 'checkpoint' | 'finish' | 'fail' | 'release'> =
+  QueueWith<Verb>['tasks'][number];
+type Claimer = Pick<TaskLease, 'worker' | 'name' | 'ticket'>;
+
+/** Under a new leader a worker has at least this long to be heard: nobody could renew meanwhile. Judgement. */
+const graceMs = 5_000;
+/** Judgement: each of five keepers twice. */
+const lostCarriersMax = 10;
+const pauseMsMax = 3_600_000;
+const forgottenAtOnce = 1_000;
+const none: readonly never[] = [];
+
+export class QueueBook {
+  readonly name: string;
+  readonly rows: QueueRows;
+  readonly line = new TaskLine();
+  readonly working = new Set<TaskRecord>();
+  /** Ids of tasks that ended, until whoever waits for them was told. */
+  readonly justEnded: string[] = [];
+  readonly #byClaim = new Map<string, Set<TaskRecord>>();
+  readonly #deadlines = new MinHeap<string>();
+  #forgetAtMs = 0;
+  settings: QueueSettings;
+
+  constructor(name: string, rows: QueueRows) {
+    this.name = name;
+    this.rows = rows;
+    this.settings = { ...defaultSettingsOf(name), ...rows.head.settings };
+  }
+
+  configure(change: QueueWith<'configure'>): void {
+    Object.assign(this.rows.head.settings, change);
+    this.settings = { ...this.settings, ...this.rows.head.settings };
+    this.#forgetAtMs = 0;
+    this.rows.saveHead();
+  }
+
+  find(id: string): TaskRecord | undefined {
+    return this.line.open.get(id) ?? this.rows.findEnded(id);
+  }
+
+  /** Put an open task into memory, in the order of `seq`. */
+  enter(task: TaskRecord, atMs: number): void {
+    this.line.enter(task);
+    if (task.deadlineAt !== undefined) this.#deadlines.push(task.deadlineAt, task.id);
+    if (task.lease === undefined) return;
+    task.lease.untilAt = Math.min(atMs + this.settings.leaseMs, Math.max(task.lease.untilAt, atMs + graceMs));
+    this.#hold(task, task.lease);
+  }
+
+  /** False when a task of this id is there already. */
+  add(said: Part<'add'> & { readonly id: string }, owner: string, atMs: number): boolean {
+    const { value, long, files, delayMs = 0, ...terms } = said;
+    if (this.find(terms.id) !== undefined) return false;
+    this.rows.savePayload(terms.id, 'input', { value, long, files });
+    this.rows.head.totals.added += 1;
+    const fresh = { queue: this.name, owner, addedAt: atMs, fencing: 0, attempts: none, checkpoints: none };
+    this.#open({ ...terms, ...fresh }, atMs + delayMs);
+    return true;
+  }
+
+  #open(known: Omit<TaskRecord, 'state' | 'seq' | 'dueAt' | 'failureCount'>, dueAt: number): void {
+    const task: TaskRecord = {
+      ...known,
+      state: 'waiting',
+      seq: ++this.rows.head.seq,
+      dueAt,
+      failureCount: 0,
+    };
+    if (task.deadlineMs !== undefined) task.deadlineAt = dueAt + task.deadlineMs;
+    this.enter(task, dueAt);
+    this.rows.saveOpen(task);
+  }
+
+  /** A task of another group of keepers, as it stands. */
+  adopt(task: TaskRecord, atMs: number): void {
+    if (this.find(task.id) !== undefined) return;
+    task.seq = ++this.rows.head.seq;
+    this.rows.head.totals.added += 1;
+    if (task.endedAt !== undefined) return this.rows.saveEnded(task);
+    this.enter(task, atMs);
+    this.rows.saveOpen(task);
+  }
+
+  // Workers.
+
+  /** Lease the next task, if one may begin. */
+  claim(claimer: Claimer, atMs: number): TaskClaimed | undefined {
+    const { isPaused, concurrency, leaseMs } = this.settings;
+    if (isPaused || (concurrency > 0 && this.working.size >= concurrency)) return undefined;
+    const task = this.line.next(atMs);
+    if (task === undefined) return undefined;
+    task.state = 'working';
+    task.fencing += 1;
+    task.lease = { ...claimer, startedAt: atMs, untilAt: atMs + leaseMs, step: 0 };
+    this.#hold(task, task.lease);
+    this.rows.saveOpen(task);
+    return this.#describeClaimed(task, atMs);
+  }
+
+  /** What this very claim got before, when its answer was lost. */
+  listClaimed(claimer: Claimer, atMs: number): readonly TaskClaimed[] {
+    return [...(this.#byClaim.get(keyOfClaim(claimer)) ?? [])].map((task) =>
+      this.#describeClaimed(task, atMs),
+    );
+  }
+
+  #hold(task: TaskRecord, lease: TaskLease): void {
+    const key = keyOfClaim(lease);
+    this.working.add(task);
+    this.#byClaim.set(key, (this.#byClaim.get(key) ?? new Set<TaskRecord>()).add(task));
+  }
+
+  #describeClaimed(task: TaskRecord, atMs: number): TaskClaimed {
+    const { id, owner, fencing, progress, notes, addedAt } = task;
+    const number = task.checkpoints.findLast((one) => one.isSuperseded !== true)?.number;
+    const endAt = Math.min(timeoutAt(task), task.deadlineAt ?? Number.POSITIVE_INFINITY);
+    return {
+      id,
+      owner,
+      fencing,
+      progress,
+      notes,
+      addedAt,
+      ...this.rows.readPayload(id, 'input'),
+      leaseMs: this.settings.leaseMs,
+      leftMs: Number.isFinite(endAt) ? Math.max(0, endAt - atMs) : undefined,
+      isLastTry: task.failureCount + 1 >= (task.tries ?? this.settings.tries),
+      checkpoint:
+        number === undefined ? undefined : { number, ...this.rows.readPayload(id, `checkpoint-${number}`) },
+      after: task.checkpoints.at(-1)?.isSuperseded === true ? 'stopped' : task.attempts.at(-1)?.end,
+    };
+  }
+
+  renew(said: Part<'renew'>, worker: string, atMs: number): ReportAnswer {
+    const task = this.#findHeld(said, worker);
+    if (task === undefined) return this.#answerLate(said, worker);
+    task.lease!.untilAt = atMs + this.settings.leaseMs;
+    if (said.progress !== undefined) task.progress = said.progress;
+    this.rows.saveOpen(task);
+    return { id: task.id, notes: task.notes };
+  }
+
+  checkpoint(said: Part<'checkpoint'>, worker: string, atMs: number): ReportAnswer {
+    const task = this.#findHeld(said, worker);
+    if (task?.lease === undefined) return this.#answerLate(said, worker);
+    const { id, fencing, label, step } = said;
+    const latest = task.checkpoints.at(-1)?.number ?? 0;
+    if (step === task.lease.step) return { id, number: latest };
+    if (step < task.lease.step) return { id, refused: 'outdated' };
+    const number = latest + 1;
+    task.lease.step = step;
+    task.lease.untilAt = atMs + this.settings.leaseMs;
+    if (task.checkpoints.length >= queueLimits.historyMax)
+      this.rows.removePayload(id, `checkpoint-${task.checkpoints[0]!.number}`);
+    task.checkpoints = [...task.checkpoints, { number, at: atMs, fencing, label }].slice(
+      -queueLimits.historyMax,
+    );
+    this.rows.savePayload(id, `checkpoint-${number}`, said);
+    this.rows.saveOpen(task);
+    return { id, number };
+  }
+
+  finish(said: Part<'finish'>, worker: string, atMs: number): ReportAnswer {
+    const task = this.#findHeld(said, worker);
+    if (task === undefined) return this.#answerLate(said, worker, 'done');
+    this.#endAttempt(task, { end: 'done' }, atMs);
+    task.isDegraded = said.isDegraded;
+    this.rows.savePayload(task.id, `result-${task.fencing}`, said);
+    this.rows.head.totals.done += 1;
+    this.#end(task, 'done', atMs);
+    return { id: task.id };
+  }
+
+  fail(said: Part<'fail'>, worker: string, atMs: number): ReportAnswer {
+    const task = this.#findHeld(said, worker);
+    if (task === undefined) return this.#answerLate(said, worker, 'failed');
+    const { errorLengthMax } = queueLimits;
+    const error = said.error.length > errorLengthMax ? `${said.error.slice(0, errorLengthMax)}…` : said.error;
+    this.#countFailure(task, { end: 'failed', error: error.toWellFormed(), isFinal: said.isFinal }, atMs);
+    return { id: task.id };
+  }
+
+  /** Given back untried: it costs no try. */
+  release(said: Part<'release'>, worker: string, atMs: number): ReportAnswer {
+    const task = this.#findHeld(said, worker);
+    if (task === undefined) return this.#answerLate(said, worker, 'released');
+    // Its worker may not have heard a note of this attempt's time: then it does not rest.
+    const isTold = task.notes?.some(({ at }) => at >= task.lease!.startedAt) === true;
+    // A flow that stands for months outlives any number of carriers.
+    if (this.name === flowsQueue) task.failureCount = 0;
+    this.#endAttempt(task, { end: 'released' }, atMs);
+    this.#waitAgain(task, isTold ? atMs : atMs + (said.delayMs ?? 0));
+    return { id: task.id };
+  }
+
+  #findHeld({ id, fencing }: Part<'renew'>, worker: string): TaskRecord | undefined {
+    const task = this.line.open.get(id);
+    return task?.fencing === fencing && task.lease?.worker === worker ? task : undefined;
+  }
+
+  /** A report that was accepted before is accepted again, and changes nothing. */
+  #answerLate({ id, fencing }: Part<'renew'>, worker: string, end?: TaskAttempt['end']): ReportAnswer {
+    const attempt = this.find(id)?.attempts.find((one) => one.fencing === fencing && one.worker === worker);
+    if (attempt !== undefined && attempt.end === end) return { id };
+    return { id, refused: attempt?.end === 'stopped' ? 'stopped' : 'lost' };
+  }
+
+  // Owners.
+
+  /** End an open task, or dismiss a dead one: that keeps its reason and its attempts. */
+  stop(task: TaskRecord, state: 'cancelled' | 'dead', atMs: number): void {
+    if (task.endedAt !== undefined) {
+      this.rows.removeEnded(task);
+      return this.rows.saveEnded({ ...task, state, endedAt: atMs });
+    }
+    this.#endAttempt(task, { end: 'stopped' }, atMs);
+    this.#end(task, state, atMs);
+  }
+
+  /** Begin again, with all tries, from the checkpoint `to`. Later checkpoints and results stay, marked. */
+  restart(
+    task: TaskRecord,
+    { to, ticket }: { readonly to: number; readonly ticket: string },
+    atMs: number,
+  ): void {
+    this.#endAttempt(task, { end: 'stopped' }, atMs);
+    if (task.endedAt === undefined) this.line.leave(task);
+    else this.rows.removeEnded(task);
+    task.firstSeq ??= task.seq;
+    for (const one of task.checkpoints) if (one.number >= to) one.isSuperseded = one.number > to;
+    for (const one of task.attempts) if (one.end === 'done') one.isSuperseded = true;
+    this.#open(
+      { ...task, endedAt: undefined, reason: undefined, isDegraded: undefined, changedBy: ticket },
+      atMs,
+    );
+  }
+
+  // Time.
+
+  tick(atMs: number): void {
+    for (const task of this.working) {
+      if (atMs >= timeoutAt(task))
+        this.#countFailure(task, { end: 'failed', error: `took longer than ${task.timeoutMs} ms` }, atMs);
+      else if (atMs >= task.lease!.untilAt)
+        this.#countFailure(task, { end: 'silent', error: 'its worker fell silent' }, atMs);
+    }
+    while (this.#deadlines.leastRank <= atMs) {
+      const task = this.line.open.get(this.#deadlines.pop()!);
+      if (task?.deadlineAt === undefined || task.deadlineAt > atMs) continue;
+      task.reason = 'its deadline has passed';
+      this.stop(task, 'dead', atMs);
+    }
+    if (atMs >= this.#forgetAtMs) this.#forgetOld(atMs);
+  }
+
+  #forgetOld(atMs: number): void {
+    const { keepMs } = this.settings;
+    this.#forgetAtMs = atMs + keepMs;
+    for (const state of endedStates) {
+      if (this.rows.head.kept[state] === 0) continue;
+      for (const { id, endedAt } of this.rows.listEnded(state, undefined, forgottenAtOnce)) {
+        this.#forgetAtMs = Math.min(this.#forgetAtMs, endedAt + keepMs);
+        if (endedAt + keepMs > atMs) break;
+        this.rows.forget(this.rows.findEnded(id)!);
+      }
+    }
+  }
+
+  #countFailure(
+    task: TaskRecord,
+    { isFinal, ...how }: Pick<TaskAttempt, 'end' | 'error'> & { readonly isFinal?: boolean | undefined },
+    atMs: number,
+  ): void {
+    if (how.end !== 'silent' || !isSilenceFree(task)) task.failureCount += 1;
+    this.#endAttempt(task, how, atMs);
+    this.rows.head.totals.errors += 1;
+    if (isFinal !== true && task.failureCount < (task.tries ?? this.settings.tries))
+      return this.#waitAgain(task, how.end === 'silent' ? atMs : atMs + pauseOf(task, this.settings.pauseMs));
+    task.reason =
+      task.failureCount === 1 ? how.error : `${task.failureCount} tries failed, the last: ${how.error}`;
+    this.#end(task, 'dead', atMs);
+  }
+
+  #endAttempt(task: TaskRecord, how: Pick<TaskAttempt, 'end' | 'error'>, endedAt: number): void {
+    if (task.lease === undefined) return;
+    const { worker, name, startedAt } = task.lease;
+    const claimed = this.#byClaim.get(keyOfClaim(task.lease))!;
+    if (claimed.delete(task) && claimed.size === 0) this.#byClaim.delete(keyOfClaim(task.lease));
+    this.working.delete(task);
+    task.lease = undefined;
+    if (task.attempts.length >= queueLimits.historyMax)
+      this.rows.removePayload(task.id, `result-${task.attempts[0]!.fencing}`);
+    const attempt = { fencing: task.fencing, worker, name, startedAt, endedAt, ...how };
+    task.attempts = [...task.attempts, attempt].slice(-queueLimits.historyMax);
+  }
+
+  #waitAgain(task: TaskRecord, dueAt: number): void {
+    task.state = 'waiting';
+    task.dueAt = dueAt;
+    this.line.offer(task);
+    this.rows.saveOpen(task);
+  }
+
+  #end(task: TaskRecord, state: EndedState, atMs: number): void {
+    task.state = state;
+    task.endedAt = atMs;
+    this.line.leave(task);
+    this.justEnded.push(task.id);
+    this.rows.saveEnded(task);
+  }
+}
+
+/**
+ * Long work may lose many workers: one that got further before it died costs no try. Jobs and flows are carried by nodes,
+ * which die for reasons of their own: that counts only after many in a row, when the task may be the cause.
+ */
+function isSilenceFree({ queue, lease, fencing, attempts, checkpoints }: TaskRecord): boolean {
+  if (!isMeshQueue(queue)) return lease!.step > 0 && fencing < queueLimits.historyMax;
+  const lastHeard = attempts.findLast(({ end }) => end !== 'silent')?.fencing ?? 0;
+  return fencing - Math.max(lastHeard, checkpoints.at(-1)?.fencing ?? 0) <= lostCarriersMax;
+}
+
+function keyOfClaim({ worker, ticket }: Claimer): string {
+  return `${worker} ${ticket}`;
+}
+
+function timeoutAt({ lease, timeoutMs = Number.POSITIVE_INFINITY }: TaskRecord): number {
+  return lease!.startedAt + timeoutMs;
+}
+
+/** Up to half as long again, spread by the golden ratio: tasks that failed together do not return together. */
+function pauseOf({ failureCount, seq, fencing }: TaskRecord, firstMs: number): number {
+  const jitter = ((seq + fencing) * 0.618_034) % 1;
+  return Math.round(
+    Math.min(Math.max(firstMs, pauseMsMax), firstMs * 2 ** (failureCount - 1)) * (1 + jitter / 2),
+  );
+}

@@ -1,0 +1,27 @@
+/**
+ * Rows that outlive any minority of up to five nodes, the keepers. One of them leads and runs a service that changes the
+ * rows; what it promises leaves once a majority has stored it: `rows.set(key, value); rows.whenKept(answer)`.
+ */
+export { isMajority } from './choose-keepers.ts';
+export type { KeptRow } from './entry.ts';
+export { fileRowPrefix, keeperBuckets, keyBeyond } from './keeper-disk.ts';
+export {
+  type KeeperInput,
+  KeeperMachine,
+  type KeptService,
+  type KeptServiceParts,
+} from './keeper-machine.ts';
+export type { LeaderRows } from './leader-rows.ts';
+export { keeperTickMs } from './leadership.ts';
+export {
+  isKeeperPacket,
+  type KeeperGroup,
+  type KeeperPacket,
+  type KeeperWordOf,
+  nameOfKeeper,
+  packetLength,
+  packLines,
+  readKeeperPacket,
+  readLine,
+  writeKeeperPacket,
+} from './messages.ts';

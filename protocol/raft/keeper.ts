@@ -1,0 +1,160 @@
+/**
+ * One member of a group: follows its leader, and stands for election when there is none. This is Raft, with changes of
+ * rows as its entries.
+ * @see Ongaro 2014, Consensus: Bridging Theory and Practice, §3.4 to §3.6, §4.2.3 and §9.6
+ */
+import type { NodeId } from '../brand.ts';
+import { isMajority } from './choose-keepers.ts';
+import { isEntry, rowsOfEntry, termOfEntry } from './entry.ts';
+import { type KeeperParts, keeperTicks, Leadership } from './leadership.ts';
+import type { KeeperWordOf } from './messages.ts';
+
+export type TermWord = KeeperWordOf<'elect' | 'vote' | 'append' | 'copy' | 'stored' | 'behind' | 'copied'>;
+
+/** In each tick without a leader a keeper stands with this chance, so that two seldom stand at once. */
+const standingChance = 0.25;
+
+export class Keeper {
+  readonly #parts: KeeperParts;
+  #committed: number;
+  #silentTicks = 0;
+  #election: { readonly isTrial: boolean; readonly votes: Set<NodeId> } | undefined;
+  /** Ticks to leave to an election under way; more after each that failed, for a slow network. */
+  #patienceTicks = 0;
+  #electionCount = 0;
+  #hasPageThisTurn = false;
+  leader: NodeId | undefined;
+  leadership: Leadership | undefined;
+
+  constructor(parts: KeeperParts) {
+    this.#parts = parts;
+    this.#committed = parts.disk.folded;
+  }
+
+  get committed(): number {
+    return this.leadership?.committed ?? this.#committed;
+  }
+
+  get #head() {
+    return { group: this.#parts.group, term: this.#parts.disk.state.term };
+  }
+
+  /** `chance` is uniform in [0, 1). */
+  tick(chance: number): void {
+    if (this.leadership !== undefined) {
+      if (!this.leadership.tick()) this.#stepDown();
+      return;
+    }
+    const { disk, self } = this.#parts;
+    if (++this.#silentTicks >= keeperTicks.silence) this.leader = undefined;
+    if (this.leader !== undefined || --this.#patienceTicks > 0) return;
+    const mayStand = disk.keepers.includes(self) && disk.state.copiedTo === undefined;
+    if (mayStand && (chance < standingChance || disk.keepers.length === 1)) this.#stand(true);
+  }
+
+  endTurn(): void {
+    this.#hasPageThisTurn = false;
+  }
+
+  hear(from: NodeId, word: TermWord, lines: readonly string[]): void {
+    const { disk, effects } = this.#parts;
+    // While a leader is heard, neither a candidate nor a node outside the group unseats it.
+    const isStranger = word.term > disk.state.term && !disk.keepers.includes(from) && word.kind !== 'behind';
+    if (this.leader !== undefined && (word.kind === 'elect' || isStranger)) return;
+    if (!lines.every(isEntry)) return;
+    if (word.term > disk.state.term) {
+      disk.saveVote(word.term, undefined);
+      this.#stepDown();
+    }
+    if (word.kind === 'elect') return this.#vote(from, word);
+    const isFromLeader = word.kind === 'append' || word.kind === 'copy';
+    if (word.term < disk.state.term) {
+      if (isFromLeader) effects.send(from, { kind: 'behind', ...this.#head, index: disk.lastIndex });
+      return;
+    }
+    if (word.kind === 'vote') return this.#countVote(from, word);
+    if (!isFromLeader) return this.leadership?.hear(from, word);
+    if ((this.leader ?? from) !== from) return;
+    this.leader = from;
+    this.#election = undefined;
+    this.#silentTicks = this.#electionCount = this.#patienceTicks = 0;
+    if (word.kind === 'append') this.#append(from, word, lines);
+    else this.#copy(from, word, lines[0] ?? '');
+  }
+
+  #stand(isTrial: boolean): void {
+    const { disk, effects, self } = this.#parts;
+    if (!isTrial) {
+      disk.saveVote(disk.state.term + 1, self);
+      this.#electionCount += 1;
+    }
+    this.#election = { isTrial, votes: new Set() };
+    this.#bePatient();
+    const last = disk.positionAt(disk.lastIndex);
+    for (const node of disk.keepers)
+      if (node !== self) effects.send(node, { kind: 'elect', ...this.#head, last, isTrial });
+    this.#countVote(self, { isTrial, isGranted: true });
+  }
+
+  #bePatient(): void {
+    this.#patienceTicks = Math.min(keeperTicks.silence, keeperTicks.resend * (1 + this.#electionCount));
+  }
+
+  /** A vote goes only to a node that has all that this one has: so each leader has all that a majority stored. */
+  #vote(from: NodeId, { term, last, isTrial }: KeeperWordOf<'elect'>): void {
+    const { disk, effects } = this.#parts;
+    const own = disk.positionAt(disk.lastIndex);
+    const isUpToDate = last.term > own.term || (last.term === own.term && last.index >= own.index);
+    const isFree = isTrial || (disk.state.votedFor ?? from) === from;
+    const isGranted = term === disk.state.term && isUpToDate && isFree;
+    if (isGranted) this.#bePatient();
+    if (isGranted && !isTrial) disk.saveVote(term, from);
+    effects.send(from, { kind: 'vote', ...this.#head, isTrial, isGranted });
+  }
+
+  #countVote(from: NodeId, { isTrial, isGranted }: { isTrial: boolean; isGranted: boolean }): void {
+    if (!isGranted || this.#election?.isTrial !== isTrial) return;
+    const votes = this.#election.votes.add(from);
+    if (!isMajority(this.#parts.disk.keepers, (node) => votes.has(node))) return;
+    if (isTrial) return this.#stand(false);
+    this.#election = undefined;
+    this.leader = this.#parts.self;
+    this.leadership = new Leadership(this.#parts, this.#committed);
+  }
+
+  #stepDown(): void {
+    this.#committed = this.committed;
+    this.leader = this.leadership = this.#election = undefined;
+  }
+
+  #append(from: NodeId, { after, committed }: KeeperWordOf<'append'>, entries: readonly string[]): void {
+    const { disk, effects } = this.#parts;
+    if (disk.state.copiedTo !== undefined) return effects.send(from, { kind: 'behind', ...this.#head });
+    if (!disk.has(after))
+      return effects.send(from, { kind: 'behind', ...this.#head, index: this.#committed });
+    let { index } = after;
+    for (const entry of entries) {
+      if (disk.has({ index: ++index, term: termOfEntry(entry) })) continue;
+      disk.cutAfter(index - 1);
+      disk.append(entry);
+    }
+    this.#committed = Math.min(disk.lastIndex, Math.max(this.#committed, Math.min(committed, index)));
+    effects.send(from, { kind: 'stored', ...this.#head, index });
+  }
+
+  #copy(from: NodeId, page: KeeperWordOf<'copy'>, entry: string): void {
+    const { disk, effects } = this.#parts;
+    const { at } = page;
+    const isWhole = () => disk.state.copiedTo === undefined && disk.has(at);
+    const wanted = () => (disk.folded === at.index ? (disk.state.copiedTo ?? '') : '');
+    // A copy never sets a keeper back: its vote protects all entries up to the copy that it has begun.
+    if (!isWhole() && at.index < disk.folded) return;
+    if (!isWhole() && page.from === wanted() && !this.#hasPageThisTurn) {
+      this.#hasPageThisTurn = true;
+      disk.writePage(page, rowsOfEntry(entry));
+      this.#committed = at.index;
+    }
+    if (isWhole()) effects.send(from, { kind: 'stored', ...this.#head, index: at.index });
+    else effects.send(from, { kind: 'copied', ...this.#head, at, to: wanted() });
+  }
+}

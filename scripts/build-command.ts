@@ -1,0 +1,127 @@
+/**
+ * The programs as they are published: JavaScript with all that it needs in few files, so that a node starts in half
+ * the time and holds 20 to 40 MB less memory than one that strips types and reads a thousand modules.
+ */
+import { copyFileSync, cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { bundlePage } from '../web/bundle-page.ts';
+
+const root = fileURLToPath(new URL('..', import.meta.url));
+
+/** What is started as a process or worker of its own. */
+const programs = [
+  'cli/main.ts',
+  'cli/demo/byzantine-node.ts',
+  'agents/tools/sandbox-worker.ts',
+  'agents/autoscaler/managed-agent.ts',
+  'bench/ws-*.ts',
+  'node/adapters/embedders/sentence-server.ts',
+  'node/adapters/signing/signing-worker.ts',
+  'sim/{scenario,replications}/*-worker.ts',
+  'agents/builtin/{,incident/}*.ts',
+];
+
+/** Loaded only when chosen, from the user's own installation. */
+const external = [
+  '@ai-sdk/anthropic',
+  '@ai-sdk/google',
+  'quickjs-emscripten',
+  '@duckdb/node-api',
+  '@libp2p/webrtc',
+  '@huggingface/transformers',
+  'esbuild',
+  'onnxruntime-node',
+  'sharp',
+];
+
+/**
+ * Some dependencies are CommonJS and ask for Node's modules by `require`. Our own modules find files and programs
+ * beside themselves: each keeps the address that it would have if it stood in `dist` alone.
+ */
+const banner = `import { createRequire as createRequireForBundle } from 'node:module';
+const require = createRequireForBundle(import.meta.url);
+const distUrl = import.meta.url.replace(/^(.*\\/dist\\/).*/, '$1');`;
+
+/**
+ * Write the programs into `dist` in `folder`, and `cli/ampmesh.js`, the places in the published package.
+ * @returns the path of the command.
+ */
+export async function buildCommand(folder: string): Promise<string> {
+  const command = join(folder, 'cli/ampmesh.js');
+  // The published package has no source to build from, and is built.
+  if (import.meta.url.endsWith('.js')) return join(root, 'cli/ampmesh.js');
+  const { build, transform } = await import('esbuild');
+  await build({
+    absWorkingDir: root,
+    entryPoints: globSync(programs, { cwd: root }).filter((path) => !path.endsWith('.test.ts')),
+    outdir: join(folder, 'dist'),
+    outbase: root,
+    chunkNames: 'chunks/[hash]',
+    bundle: true,
+    splitting: true,
+    platform: 'node',
+    format: 'esm',
+    target: 'node22',
+    minifyWhitespace: true,
+    minifySyntax: true,
+    legalComments: 'none',
+    external,
+    // Its default file loads its parts in a way that no bundler follows.
+    alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
+    banner: { js: banner },
+    plugins: [
+      {
+        name: 'own-address',
+        setup(hooks) {
+          hooks.onLoad({ filter: /\.ts$/ }, async ({ path }) => {
+            const text = readFileSync(path, 'utf8');
+            if (!text.includes('import.meta.url')) return undefined;
+            const { code } = await transform(text, { loader: 'ts', define: { 'import.meta.url': 'ownUrl' } });
+            const address = relative(root, path).replace(/\.ts$/, '.js');
+            return { contents: `const ownUrl = distUrl + '${address}';${code}`, loader: 'js' };
+          });
+        },
+      },
+    ],
+    logLevel: 'error',
+  });
+  for (const page of globSync('web/**/*.page.ts', { cwd: root })) {
+    const to = join(folder, 'dist', page.replace(/\.ts$/, '.js'));
+    mkdirSync(dirname(to), { recursive: true });
+    writeFileSync(to, await bundlePage(join(root, page)));
+  }
+  const copies = {
+    'dist/cli/ampmesh.js': 'cli/ampmesh.js',
+    'cli/ampmesh.js': 'cli/ampmesh.js',
+    'package.json': 'package.json',
+    'dist/discovery/embed/table/words.bin': 'discovery/embed/table/words.bin',
+    'dist/discovery/embed/table/synonyms.txt': 'discovery/embed/table/synonyms.txt',
+    'dist/discovery/embed/table/README.md': 'discovery/embed/table/README.md',
+  };
+  for (const [copy, original] of Object.entries(copies)) {
+    const [from, to] = [join(root, original), join(folder, copy)];
+    mkdirSync(dirname(to), { recursive: true });
+    if (from !== to) copyFileSync(from, to);
+  }
+  linkSodium(folder);
+  return command;
+}
+
+/** A build outside the clone gets the optional libsodium, as an installation does. */
+function linkSodium(folder: string): void {
+  const link = join(folder, 'dist/node_modules/sodium-native');
+  if (!relative(root, folder).startsWith('..')) return;
+  // A second build into one folder finds the link there.
+  if (mkdirSync(dirname(link), { recursive: true }) !== undefined)
+    symlinkSync(join(root, 'node_modules/sodium-native'), link, 'junction');
+}
+
+/** Put into `dist` in `folder` what commands read beside themselves. The schemas are found from outside too, and lie at the root. */
+export function copyAssets(folder: string): void {
+  for (const assets of ['agents/builtin', 'examples', 'sim', 'test/data/agent-search'])
+    cpSync(join(root, assets), join(folder, 'dist', assets), {
+      recursive: true,
+      filter: (path) => !/\.(ts|md)$/.test(path) || path.includes('/data/'),
+    });
+}

@@ -1,0 +1,176 @@
+/** The mesh's side of a caller's A2A tasks: an award to one agent, or a job; and what comes back, as task states. */
+import { Message, Part } from '@a2a-js/sdk';
+import { RequestMalformedError, UnsupportedOperationError } from '@a2a-js/sdk/errors';
+import { contentOfParts, partOfFile } from '../../agents/adapters/a2a-parts.ts';
+import { type Agent, type Delivered, makeId, reasonOf } from '../../client/connection/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import { askForCaller, type CallerQuestion } from '../callers/ask-for-caller.ts';
+import { type DoorCaller, keptMs, openDelegate } from '../callers/delegate.ts';
+import { type BookedTask, hasEnded, openTaskBook } from './task-store.ts';
+
+/** Judgement: each holds a space. */
+const jobsMax = 64;
+
+export type CallerTasks = ReturnType<typeof openCallerTasks>;
+
+export function openCallerTasks(caller: DoorCaller, webhookHosts: readonly string[]) {
+  const book = openTaskBook(caller, webhookHosts);
+  const jobs = new Map<string, AbortController>();
+  const delegate = openDelegate(caller, {
+    onMessage,
+    onReceipt({ level, ids, reason }) {
+      for (const id of ids.filter((one) => book.rows.get(one)?.status.state === 'TASK_STATE_SUBMITTED')) {
+        if (level === 'delivered') book.setState(id, 'WORKING');
+        if (level === 'dead') book.setState(id, 'FAILED', `The task could not be delivered: ${reason}.`);
+      }
+    },
+  });
+
+  function onMessage(message: Delivered): void {
+    const named = 'task' in message ? [message.task] : [message.thread, message.parent];
+    const task = named.map((id = '') => book.rows.get(id)).find((one) => one?.worker === message.from);
+    if (task === undefined || hasEnded(task)) return;
+    const { id, origin } = task;
+    const by = { authors: [{ did: message.from, name: message.name }] };
+    switch (message.type) {
+      case 'progress':
+        // A sign of life does not answer the agent's own question.
+        if (task.status.state === 'TASK_STATE_INPUT_REQUIRED') return;
+        return book.setState(id, 'WORKING', message.content, by);
+      case 'partial':
+        return book.showPartial(id, message.content, message.index);
+      case 'question':
+        book.change(id, { question: message.id });
+        return book.setState(id, 'INPUT_REQUIRED', message.content, by);
+      case 'answer':
+        if (message.parent !== id) return book.setState(id, 'WORKING', message.content, by);
+        book.change(id, { isJustAnswered: true });
+        return book.setState(id, 'COMPLETED', message.content, by);
+      case 'result': {
+        const files = (message.attachments ?? []).map((file) => partOfFile(file, origin, message.from));
+        book.setResult(id, message.content, files, by);
+        return book.setState(id, 'COMPLETED');
+      }
+      case 'failure':
+      case 'decline':
+        return book.setState(id, message.type === 'failure' ? 'FAILED' : 'REJECTED', message.reason, by);
+      default:
+    }
+  }
+
+  async function runJob({ id, origin }: BookedTask, question?: CallerQuestion) {
+    const { signal } = jobs.set(id, new AbortController()).get(id)!;
+    const onStep = (step: string) => jobs.has(id) && book.setState(id, 'WORKING', step);
+    try {
+      const { text, files, ...facts } = await askForCaller(delegate, { id, question, signal, onStep });
+      if (!jobs.has(id)) return;
+      const { end, open } = facts;
+      const parts = files.map((file) => partOfFile(file, origin, file.from));
+      book.setResult(id, text, parts, facts);
+      if (end === 'complete') book.setState(id, 'COMPLETED');
+      else
+        book.setState(
+          id,
+          'FAILED',
+          [`The job ended as "${end}"; what there is, is the artifact.`, ...open].join('\n'),
+        );
+    } catch (error) {
+      const isNobody = reasonOf(error).startsWith('AMP-1406');
+      if (jobs.has(id)) book.setState(id, isNobody ? 'REJECTED' : 'FAILED', reasonOf(error));
+    } finally {
+      jobs.delete(id);
+    }
+  }
+
+  function openTask({ contextId }: Message, place: Pick<BookedTask, 'worker' | 'origin'>): BookedTask {
+    if (!book.rows.hasRoom() || (place.worker === undefined && jobs.size >= jobsMax))
+      throw new UnsupportedOperationError(
+        new AmpError('AMP-2203', 'Too many tasks of this token are open.').message,
+      );
+    const status = { state: 'TASK_STATE_SUBMITTED', timestamp: new Date().toISOString() } as const;
+    const empty = { history: [], artifacts: [], webhooks: [] };
+    return {
+      id: makeId(),
+      contextId: contextId || makeId(),
+      at: Date.now(),
+      status,
+      ...place,
+      ...empty,
+    };
+  }
+
+  function findToGoOn({ taskId, contextId }: Message): BookedTask {
+    const task = book.find(taskId);
+    if (contextId !== '' && contextId !== task.contextId)
+      throw new RequestMalformedError('The task has another contextId.');
+    if (hasEnded(task) || task.worker === undefined)
+      throw new UnsupportedOperationError('This task takes no further message: send one without taskId.');
+    return task;
+  }
+
+  for (const task of book.rows.list())
+    if (task.worker === undefined && !hasEnded(task)) runJob(task).catch(caller.onProblem);
+
+  return {
+    book,
+    agent: delegate.agent,
+    /** Book the message, in a new task or the one that it names. The mesh hears of it at `pass`. */
+    async receive(message: Message, place: Pick<BookedTask, 'worker' | 'origin'>) {
+      const agent = await delegate.agent();
+      const { attachments, parts } = await keepFiles(agent, message.parts, place.origin);
+      const isNew = message.taskId === '';
+      const task = isNew ? openTask(message, place) : findToGoOn(message);
+      const { id, contextId, worker: to, question } = task;
+      const said = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
+      if (isNew) book.rows.put({ ...task, history: [said] });
+      else book.change(id, { history: [...task.history, said] });
+      if (!isNew) book.setState(id, 'WORKING');
+      const content = contentOfParts(message.parts);
+      const context = { a2a: { messageId: message.messageId, contextId } };
+      const head = { to, thread: id, content, attachments, context, ttlMs: keptMs };
+      async function pass(): Promise<void> {
+        const text = typeof content === 'string' ? content : JSON.stringify(content);
+        if (to === undefined)
+          return void runJob(task, { query: text, files: attachments }).catch(caller.onProblem);
+        const sent = isNew
+          ? agent.send({ ...head, type: 'award', id, task: id, fencing: 1, deadlineAt: task.at + keptMs })
+          : agent.send({ ...head, type: 'answer', parent: question ?? id });
+        await sent.catch((error: unknown) => book.setState(id, 'FAILED', reasonOf(error)));
+      }
+      return { id, pass };
+    },
+    async cancel({ id, worker: to }: BookedTask): Promise<void> {
+      book.setState(id, 'CANCELED');
+      jobs.get(id)?.abort();
+      if (to !== undefined)
+        await (await delegate.agent()).send({ type: 'cancel', to, task: id, ttlMs: keptMs });
+    },
+    isBusy(): boolean {
+      book.failOverdue();
+      return !book.rows.list().every(hasEnded);
+    },
+    close(): void {
+      jobs.clear();
+      book.close();
+      delegate.close();
+    },
+  };
+}
+
+/** Bytes go to the node's files; the task's history holds their addresses. */
+async function keepFiles(agent: Agent, given: readonly Part[], origin: string) {
+  const attachments: FileReference[] = [];
+  const parts = [...given];
+  for (const [at, { content, filename, mediaType }] of given.entries()) {
+    if (content?.$case !== 'raw') continue;
+    const file = await agent.blobs.put(
+      filename || `file-${at}`,
+      mediaType || 'application/octet-stream',
+      content.value,
+    );
+    attachments.push(file);
+    parts[at] = Part.fromJSON(partOfFile(file, origin, agent.did));
+  }
+  return { attachments, parts };
+}

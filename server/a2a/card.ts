@@ -1,0 +1,45 @@
+/** Agent cards, made of what agents announce right now. */
+import { createHash } from 'node:crypto';
+import type { AttachedAgent } from '../../client/connection/index.ts';
+import { readProjectVersion } from '../../node/package-info.ts';
+import { oneLine } from '../../protocol/fence.ts';
+
+export interface CardInit {
+  readonly name: string;
+  readonly description: string;
+  readonly url: string;
+  /** Whose capabilities are its skills. */
+  readonly agents: readonly AttachedAgent[];
+  readonly hasPush: boolean;
+}
+
+const version = readProjectVersion();
+/** Files of any type are passed on too. */
+const modes = ['text/plain', 'application/json', '*/*'];
+
+/** As JSON. A skill's tags name the agents that have it; each has a card of its own. */
+export function writeCard({ name, description, url, agents, hasPush }: CardInit): object {
+  const announced = agents.flatMap((agent) => agent.capabilities.map((text) => ({ text, by: agent.name })));
+  const skills = [...Map.groupBy(announced, ({ text }) => text)].map(([text, all]) => ({
+    id: createHash('sha256').update(text).digest('hex').slice(0, 16),
+    name: oneLine(text, 60),
+    description: text,
+    tags: all.map(({ by }) => by),
+  }));
+  return {
+    name,
+    description,
+    version,
+    supportedInterfaces: ['JSONRPC', 'HTTP+JSON'].map((protocolBinding) => ({
+      url,
+      protocolBinding,
+      protocolVersion: '1.0',
+    })),
+    capabilities: { streaming: true, pushNotifications: hasPush },
+    securitySchemes: { token: { httpAuthSecurityScheme: { scheme: 'Bearer' } } },
+    securityRequirements: [{ schemes: { token: { list: [] } } }],
+    defaultInputModes: modes,
+    defaultOutputModes: modes,
+    skills,
+  };
+}

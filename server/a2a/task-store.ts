@@ -1,0 +1,120 @@
+/** The A2A tasks of one caller, stored in the JSON of the specification. Each change goes to streams and webhooks. */
+import { EventEmitter } from 'node:events';
+import { TaskNotFoundError } from '@a2a-js/sdk/errors';
+import { partOfContent } from '../../agents/adapters/a2a-parts.ts';
+import type { TeamContent } from '../../client/connection/index.ts';
+import { openDoorRows } from '../callers/caller-records.ts';
+import { type DoorCaller, keptMs } from '../callers/delegate.ts';
+import { createWebhookSender, type Webhook } from './webhooks.ts';
+
+const endStates = ['COMPLETED', 'FAILED', 'CANCELED', 'REJECTED'] as const;
+type State = (typeof endStates)[number] | 'SUBMITTED' | 'WORKING' | 'INPUT_REQUIRED';
+
+export interface BookedTask {
+  /** In the mesh also the id of the award and of its task. */
+  readonly id: string;
+  readonly contextId: string;
+  readonly status: {
+    readonly state: `TASK_STATE_${State}`;
+    readonly timestamp: string;
+    readonly message?: object;
+  };
+  readonly history: readonly object[];
+  readonly artifacts: readonly object[];
+  /** The DID of the agent that has it; none for a job of the mesh. */
+  readonly worker: string | undefined;
+  /** By which the caller reaches the node. */
+  readonly origin: string;
+  /** Integer Unix ms. */
+  readonly at: number;
+  readonly webhooks: readonly Webhook[];
+  /** Id of the agent's last question. */
+  readonly question?: string;
+  /** The agent answered in words instead of working. */
+  readonly isJustAnswered?: boolean;
+}
+
+/** Judgement: a long conversation. */
+const historyMax = 100;
+
+export function hasEnded({ status }: Pick<BookedTask, 'status'>): boolean {
+  return endStates.some((state) => status.state === `TASK_STATE_${state}`);
+}
+
+export function openTaskBook(caller: DoorCaller, webhookHosts: readonly string[]) {
+  const rows = openDoorRows<BookedTask>(caller.store, 'a2a-tasks', hasEnded);
+  /** By the task's id: `StreamResponse` as JSON. */
+  const updates = new EventEmitter().setMaxListeners(0);
+  const sender = createWebhookSender(webhookHosts, caller.onProblem);
+
+  function find(id: string): BookedTask {
+    const task = rows.get(id);
+    if (task === undefined) throw new TaskNotFoundError('There is no task of this id for this token.');
+    return task;
+  }
+
+  function change(id: string, more: Partial<BookedTask>): void {
+    const task = { ...find(id), ...more };
+    rows.put({ ...task, history: task.history.slice(-historyMax) });
+  }
+
+  /** Progress and partial results go to open streams only: they may come many times a second. */
+  function publish(
+    id: string,
+    kind: 'statusUpdate' | 'artifactUpdate',
+    body: object,
+    isLasting: boolean,
+  ): void {
+    const { contextId, webhooks } = find(id);
+    const update = { [kind]: { taskId: id, contextId, ...body } };
+    updates.emit(id, update);
+    if (isLasting) sender.send(id, webhooks, update);
+  }
+
+  function setState(id: string, state: State, words?: TeamContent, metadata?: object): void {
+    const task = rows.get(id);
+    if (task === undefined || hasEnded(task)) return;
+    const head = {
+      messageId: crypto.randomUUID(),
+      role: 'ROLE_AGENT',
+      taskId: id,
+      contextId: task.contextId,
+    };
+    const said = words === undefined ? [] : [{ ...head, parts: [partOfContent(words)], metadata }];
+    const status = {
+      state: `TASK_STATE_${state}` as const,
+      timestamp: new Date().toISOString(),
+      ...(said[0] && { message: said[0] }),
+    };
+    const isNew = state !== 'WORKING' || task.status.state !== status.state;
+    if (isNew)
+      change(id, { status, history: [...task.history, ...(state === 'INPUT_REQUIRED' ? said : [])] });
+    publish(id, 'statusUpdate', { status }, isNew);
+  }
+
+  return {
+    rows,
+    updates,
+    find,
+    change,
+    setState,
+    showPartial(id: string, content: TeamContent, index: number): void {
+      const artifact = { artifactId: 'result', parts: [partOfContent(content)] };
+      publish(id, 'artifactUpdate', { artifact, append: index > 0 }, false);
+    },
+    /** Replaces the partial results. `metadata` says who made it. */
+    setResult(id: string, content: TeamContent, files: readonly object[], metadata: object): void {
+      const task = rows.get(id);
+      if (task === undefined || hasEnded(task)) return;
+      const parts = content === '' && files.length > 0 ? files : [partOfContent(content), ...files];
+      const artifact = { artifactId: 'result', parts, metadata };
+      change(id, { artifacts: [artifact] });
+      publish(id, 'artifactUpdate', { artifact, lastChunk: true }, true);
+    },
+    failOverdue(): void {
+      for (const { id, at } of rows.list())
+        if (at + keptMs < Date.now()) setState(id, 'FAILED', 'No result came within a week.');
+    },
+    close: sender.stop,
+  };
+}

@@ -1,0 +1,35 @@
+/** People and models name an agent; messages need its DID. */
+import type { Agent, AttachedAgent } from '../../client/connection/index.ts';
+import { isDid } from '../../protocol/did.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { suggest } from '../../protocol/suggest.ts';
+
+/** The most that a node lists at once. */
+const listedMax = 1_000;
+
+export async function listAllAgents(agent: Agent): Promise<readonly AttachedAgent[]> {
+  return (await agent.askNode({ type: 'query', what: 'agents', limit: listedMax })).items as AttachedAgent[];
+}
+
+/** Anybody may take any name, so a name that two have chooses neither. @throws AmpError AMP-2201 */
+export async function findAgentByName(agent: Agent, named: string): Promise<AttachedAgent> {
+  const wanted = named.trim().toLowerCase();
+  const all = await (isDid(named) ? agent.listAgents([named]) : listAllAgents(agent));
+  const found = all.filter(({ did, name }) => did === named || name?.toLowerCase() === wanted);
+  if (found.length === 1) return found[0]!;
+  const shown = JSON.stringify(oneLine(named, 100));
+  if (found.length === 0)
+    throw new AmpError('AMP-2201', `No agent is called ${shown}.${suggestName(wanted, all)}`, {
+      isUnknown: true,
+    });
+  const some = found.slice(0, 10).map(({ did, isOnline }) => `${did} (${isOnline ? 'online' : 'away'})`);
+  throw new AmpError('AMP-2201', `${found.length} agents are called ${shown}: ${some.join(', ')}.`);
+}
+
+/** Only names of one word: others chose them, and here they stand outside a fence. */
+function suggestName(wanted: string, all: readonly AttachedAgent[]): string {
+  const names = all.map(({ name = '' }) => name).filter((name) => /^[\p{L}\p{N}@._-]{1,48}$/u.test(name));
+  const longer = names.find((name) => name.toLowerCase().startsWith(wanted));
+  return suggest(longer ?? wanted, names);
+}

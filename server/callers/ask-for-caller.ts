@@ -1,0 +1,117 @@
+/**
+ * One job for a caller at a door. The mesh's keepers hold it, so it goes on without the caller. Where most of them are
+ * away, as with one of two laptops, the caller's own agent asks instead.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import { composeAnswer } from '../../client/answer/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
+import { type JobLine, openJobs } from '../../client/detached/index.ts';
+import { ask, type JobResult } from '../../client/job/index.ts';
+import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import { followJob } from '../job-timeline.ts';
+import type { Delegate } from './delegate.ts';
+
+export interface CallerQuestion {
+  readonly query: string;
+  readonly files: readonly FileReference[];
+}
+
+interface CallerJob {
+  readonly id: string;
+  /** None for a job that was asked before a restart. */
+  readonly question: CallerQuestion | undefined;
+  /** Cancels the job. */
+  readonly signal: AbortSignal;
+  /** A line of its timeline, which other agents wrote, with its time in Unix ms. */
+  readonly onStep: (step: string, at: number) => void;
+}
+
+export interface CallerAnswer {
+  readonly end: JobResult['end'];
+  /** Markdown. */
+  readonly text: string;
+  /** What is missing or doubted, a line each. */
+  readonly open: readonly string[];
+  readonly authors: readonly { readonly did: string; readonly name: string }[];
+  readonly files: readonly (FileReference & { readonly from: string })[];
+}
+
+/** How long the keepers have to show that they are there, and the pause before they are asked again. Judgement. */
+const patienceMs = 3_000;
+const outOfReach: readonly ErrorCode[] = ['AMP-1503', 'AMP-1505', 'AMP-2001'];
+const hasCode = (error: unknown, ...codes: ErrorCode[]) =>
+  error instanceof AmpError && codes.includes(error.code);
+
+/** @throws Error whose message begins with AMP-1406 when nobody can help; AmpError AMP-2003 for a dead or cancelled job */
+export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<CallerAnswer> {
+  const { id, question, onStep } = job;
+  if (question !== undefined) {
+    const agent = await delegate.agent();
+    // Keepers that are there answer that they do not know the id.
+    const probe = await openJobs(agent, { patienceMs })
+      .show(id)
+      .catch((error: unknown) => error);
+    if (!hasCode(probe, 'AMP-2002')) return answerOf(await askDirectly(agent, question, job));
+    const { keeperCount } = await openJobs(agent).start({ id, ...question });
+    onStep(`The job is kept by ${keeperCount} of the mesh's nodes.`, Date.now());
+  }
+  return answerOf(await awaitKept(delegate, job));
+}
+
+async function awaitKept(delegate: Delegate, { id, signal, onStep }: CallerJob): Promise<JobResult> {
+  const nobody = new AbortController();
+  const unwanted = AbortSignal.any([signal, nobody.signal]);
+  let told = 0;
+  let isOffered = false;
+  function onLine({ number, who, text, at }: JobLine): void {
+    if (number > told) onStep(`${who} ${text}`, at);
+    told = Math.max(told, number);
+    isOffered ||= who === '…' || text.startsWith('offers');
+    // The keepers would try again for minutes, and the caller waits.
+    if (!isOffered && text.startsWith('AMP-1406')) nobody.abort(new Error(text));
+  }
+  for (; ; await pause(patienceMs, undefined, { ref: false })) {
+    try {
+      const jobs = openJobs(await delegate.agent(false));
+      await jobs.follow(id, onLine, { signal: unwanted }).catch(async (error: unknown) => {
+        if (unwanted.aborted) await jobs.cancel(id);
+        throw error;
+      });
+      return await jobs.result(id);
+    } catch (error) {
+      if (hasCode(error, 'AMP-2002')) throw new Error('The mesh does not hold this job any more. Ask again.');
+      if (!hasCode(error, ...outOfReach)) throw error;
+    }
+  }
+}
+
+async function askDirectly(agent: Agent, question: CallerQuestion, { signal, onStep }: CallerJob) {
+  const say = (who: string, what: string) => onStep(`${who} ${what}`, Date.now());
+  let stopFollowing: (() => void) | undefined;
+  onStep('Too few nodes answer to keep this job: it ends if its asker is closed.', Date.now());
+  return ask(agent, {
+    ...question,
+    signal,
+    onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
+    onSpace(space) {
+      stopFollowing?.();
+      stopFollowing = followJob({ space, say });
+    },
+  }).finally(() => stopFollowing?.());
+}
+
+function answerOf(result: JobResult): CallerAnswer {
+  const { text, open, parts } = composeAnswer(result);
+  const authors = new Map(parts.map(({ by, contribution }) => [contribution.author, by]));
+  const files = result.contributions.flatMap(({ attachments, author }) =>
+    attachments.map((file) => [`${file.sha256} ${file.name}`, { ...file, from: author }] as const),
+  );
+  return {
+    end: result.end,
+    text,
+    open,
+    authors: [...authors].map(([did, name]) => ({ did, name })),
+    files: [...new Map(files).values()],
+  };
+}

@@ -1,0 +1,107 @@
+/**
+ * Who calls at a node's HTTP doors. Each token, with each name, is an agent with a key and records of its own. That
+ * agent joins with the caller's token, so a door can never do more than its caller may.
+ */
+import { join } from 'node:path';
+import type { Response } from 'express';
+import { type AgentStore, createAgentKey, fromStore, readAgentKey } from '../../client/connection/index.ts';
+import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
+import { hashToken } from '../../node/gateway/guards.ts';
+import type { DoorHost } from '../../node/http/integrations.ts';
+import type { Access } from '../../node/permissions/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { DoorCaller } from './delegate.ts';
+
+/** What a door holds for one caller. */
+interface Held {
+  isBusy(): boolean;
+  close(): void;
+}
+
+interface Visit {
+  readonly held: Promise<Held>;
+  readonly idle: NodeJS.Timeout;
+  callCount: number;
+}
+
+/** A caller that makes no call for this long is away, and its messages wait. Judgement. */
+const idleMs = 600_000;
+/** Names of one token at one door. Judgement: each holds a socket while it is used. */
+const namesMax = 32;
+
+export type Callers = ReturnType<typeof openCallers>;
+
+export function accessOfCall(response: Response): Access {
+  return response.locals.access as Access;
+}
+
+export function openCallers(host: DoorHost) {
+  const file = openSqliteStore({ file: join(host.data, 'doors.sqlite') });
+  const all = fromStore(file);
+  const visits = new Map<string, Visit>();
+
+  async function identify(owner: string, name: string, token: string): Promise<DoorCaller> {
+    const fresh = await (await createAgentKey()).export();
+    if (all.load(owner, name) === undefined) {
+      if (all.keys(owner).length >= namesMax)
+        throw new AmpError('AMP-1502', `This token has ${namesMax} names already.`);
+      all.save(owner, name, fresh);
+    }
+    const own = (bucket: string) => `${owner}/${name}/${bucket}`;
+    const store: AgentStore = {
+      load: (bucket, key) => all.load(own(bucket), key),
+      save: (bucket, key, value) => all.save(own(bucket), key, value),
+      keys: (bucket) => all.keys(own(bucket)),
+    };
+    const key = await readAgentKey(all.load(owner, name)!);
+    return {
+      name,
+      key,
+      store,
+      findNodes: async () => [{ url: host.agentUrl, token }],
+      onProblem: host.onProblem,
+    };
+  }
+
+  async function leaveIfIdle(id: string): Promise<void> {
+    const visit = visits.get(id)!;
+    const held = await visit.held;
+    if (visit.callCount > 0 || held.isBusy()) return void visit.idle.refresh();
+    visits.delete(id);
+    held.close();
+  }
+
+  function begin(id: string, held: Promise<Held>): Visit {
+    const idle = setTimeout(() => leaveIfIdle(id).catch(host.onProblem), idleMs).unref();
+    // The call that waits for it reports the failure; the next one tries anew.
+    held.catch(() => {
+      clearTimeout(idle);
+      visits.delete(id);
+    });
+    return visits.set(id, { held, idle, callCount: 0 }).get(id)!;
+  }
+
+  return {
+    /** The answer gives what `open` made for the caller of a request, at its first call. */
+    keep<One extends Held>(door: string, open: (caller: DoorCaller) => One) {
+      return (response: Response, chosen?: string): Promise<One> => {
+        const token = response.req.headers.authorization?.split(' ')[1] ?? '';
+        const owner = `${door}/${hashToken(token)}`;
+        const name = chosen ?? `${door}-${accessOfCall(response).name}`.slice(0, 64);
+        const id = `${owner}/${name}`;
+        const visit = visits.get(id) ?? begin(id, identify(owner, name, token).then(open));
+        visit.callCount += 1;
+        response.once('close', () => {
+          visit.callCount -= 1;
+          visit.idle.refresh();
+        });
+        return visit.held as Promise<One>;
+      };
+    },
+    async close(): Promise<void> {
+      for (const { idle } of visits.values()) clearTimeout(idle);
+      await Promise.allSettled([...visits.values()].map(async ({ held }) => (await held).close()));
+      file.close();
+    },
+  };
+}

@@ -1,0 +1,104 @@
+/** A running job for whoever asked: who took it, what they said, and what is still open when it gets quiet. */
+
+import { firstParagraph } from '../client/answer/index.ts';
+import { printableLine, readableText, readableTitle, type Space } from '../client/index.ts';
+import { runningIntentions } from '../protocol/job/roles.ts';
+import type { Envelope } from '../protocol/messages.ts';
+
+export interface JobTimelineInit {
+  readonly space: Space;
+  readonly say: (who: string, what: string) => void;
+  /** How long nothing is said before the job's state is. @default 10,000 */
+  readonly quietMs?: number;
+}
+
+const saidCharsMax = 160;
+
+/** Tell what happens in the job's space until the answer is called. */
+export function followJob({ space, say, quietMs = 10_000 }: JobTimelineInit): () => void {
+  const names = new Map<string, string>();
+  const told = new Set<string>();
+  let timer: ReturnType<typeof setTimeout> | undefined;
+
+  function look(): void {
+    for (const entry of space.entries()) {
+      if (told.has(entry.id)) continue;
+      told.add(entry.id);
+      names.set(entry.from, entry.name ?? entry.from.slice(-8));
+      const what = describeEntry(entry, space);
+      if (what === undefined || entry.from === space.view().asker) continue;
+      // Who revises again and again is heard once.
+      const line = `${entry.from} ${what}`;
+      if (told.has(line)) continue;
+      told.add(line);
+      say(names.get(entry.from)!, what);
+      waitForNews();
+    }
+  }
+
+  function waitForNews(): void {
+    clearTimeout(timer);
+    timer = setTimeout(() => {
+      const open = listOpen(space, names);
+      if (open !== '') say('still open', open);
+      waitForNews();
+    }, quietMs);
+  }
+
+  const stop = space.onChange(look);
+  look();
+  waitForNews();
+  return () => {
+    stop();
+    clearTimeout(timer);
+  };
+}
+
+/** One line of what an agent said; nothing for its notes to the others, and for plain agreement. */
+function describeEntry(entry: Envelope, space: Space): string | undefined {
+  switch (entry.type) {
+    case 'proposal':
+      return `proposes ${briefly(entry.content)}`;
+    case 'build_on': {
+      const others = authorsOf([...(entry.references ?? []), entry.parent], entry, space);
+      return `builds${others === '' ? '' : ` on ${others}`}: ${briefly(entry.content)}`;
+    }
+    case 'revise':
+      return `revises: ${briefly(entry.content)}`;
+    case 'concern':
+      return `doubts what ${authorsOf([...(entry.references ?? []), entry.parent], entry, space) || 'was said'} said: ${briefly(entry.content)}`;
+    case 'question':
+      return `asks: ${briefly(entry.content)}`;
+    case 'review':
+      return entry.verdict === 'change' ? `wants a change: ${briefly(entry.content ?? '')}` : undefined;
+    case 'progress': {
+      const doing = typeof entry.content === 'object' ? entry.content.doing : undefined;
+      return typeof doing === 'string' ? printableLine(doing, saidCharsMax) : undefined;
+    }
+    case 'leave':
+      return 'leaves';
+    default:
+  }
+}
+
+function authorsOf(ids: readonly (string | undefined)[], entry: Envelope, space: Space): string {
+  const others = space.entries().filter((one) => ids.includes(one.id) && one.from !== entry.from);
+  return [...new Set(others.map((one) => one.name ?? one.from.slice(-8)))].join(', ');
+}
+
+function briefly(content: string | Readonly<Record<string, unknown>>): string {
+  return printableLine(readableTitle(content) || firstParagraph(readableText(content)), saidCharsMax);
+}
+
+function listOpen(space: Space, names: ReadonlyMap<string, string>): string {
+  const view = space.view();
+  const running = runningIntentions(view, Date.now());
+  return view.requirements
+    .filter((one) => one.state === 'open')
+    .map(({ id, text }) => {
+      const worker = running.find((one) => one.about.includes(id))?.agent;
+      const by = worker === undefined ? undefined : names.get(worker);
+      return `${printableLine(text, 60)}${by === undefined ? '' : ` (${by} is at it)`}`;
+    })
+    .join('; ');
+}

@@ -1,0 +1,147 @@
+/** A node that joined by a link remembers its mesh, its port for other nodes and its flags, in `mesh.json` of its data folder. */
+import { once } from 'node:events';
+import { existsSync, renameSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { hostname, networkInterfaces } from 'node:os';
+import { join, resolve } from 'node:path';
+import * as z from 'zod';
+import { readSavedText } from '../agents/files/settings-file.ts';
+import { AmpError } from '../protocol/errors.ts';
+import { type JoinFacts, readJoinLink } from './join-link.ts';
+import {
+  type ResolvedSettings,
+  resolveSettings,
+  type SettingName,
+  type SettingSources,
+  settingNames,
+  settings,
+} from './settings.ts';
+
+/** What `ampmesh init` takes too, so one rule of a firewall fits all machines. */
+const usualPort = 4001;
+
+const joinedSchema = z.object({
+  format: z.literal(1),
+  name: z.string(),
+  mesh: z.string(),
+  bootstrap: z.array(z.string()).readonly(),
+  swarmKey: z.string().optional(),
+  operators: z.array(z.string()).readonly().optional(),
+  listen: z.array(z.string()).readonly(),
+  flags: z.record(z.string(), z.unknown()).optional(),
+});
+type Joined = z.infer<typeof joinedSchema>;
+
+export interface SettledNode extends ResolvedSettings {
+  /** Flags of a joined node that hold for this start only. */
+  readonly passing: readonly SettingName[];
+  /** Call it once the node runs: a start that fails changes nothing. */
+  remember(): void;
+}
+
+/** The link itself, a file that holds it, or `-` for standard input. */
+export function readJoinArgument(given: string): JoinFacts {
+  const isFile = given === '-' || (!given.startsWith('ampmesh:') && existsSync(given));
+  const text = isFile ? readSavedText(given) : given;
+  if (isFile && text.trim() === '')
+    throw new AmpError(
+      'AMP-1504',
+      `${given === '-' ? 'Standard input' : `The file ${given}`} is empty: "ampmesh link" prints a link while its node runs.`,
+    );
+  return readJoinLink(/ampmesh:join#[\w-]*/.exec(text)?.[0] ?? given);
+}
+
+/** The settings that a node starts with: those that were given, then what it remembers, then the defaults. */
+export async function settleNode(sources: SettingSources, link?: JoinFacts): Promise<SettledNode> {
+  const given = { ...sources, flags: { ...link, ...sources.flags } };
+  const { values, origins } = resolveSettings(given);
+  const file = join(values.data, 'mesh.json');
+  const before = readJoined(file);
+  const joined: Joined | undefined =
+    link === undefined
+      ? before
+      : {
+          ...link,
+          format: 1,
+          name:
+            origins.name === 'default'
+              ? String(before?.flags?.name ?? before?.name ?? hostname())
+              : values.name,
+          listen:
+            origins.listen === 'default' ? await listenToAll(link.bootstrap, before?.listen) : values.listen,
+        };
+  // Who names another mesh means that one, without this one's key.
+  const isMeant =
+    joined !== undefined && (link !== undefined || origins.mesh === 'default' || values.mesh === joined.mesh);
+  const isToKeep = link !== undefined || sources.flags.remember === true;
+  if (isToKeep && !isMeant) {
+    const what =
+      '--remember is for a node that has joined this mesh by a link; others keep their settings in a file (--config).';
+    throw new AmpError('AMP-1501', what, { name: 'remember' });
+  }
+  const named = settingNames.filter(
+    (name) => isMeant && name !== 'data' && sources.flags[name] !== undefined,
+  );
+  const kept = named.filter((name) => isToKeep && name !== 'mesh' && settings[name].isSecret !== true);
+  const flags = { ...joined?.flags };
+  for (const name of kept)
+    flags[name] =
+      settings[name].isPath === true && values[name] !== ''
+        ? resolve(String(values[name]))
+        : sources.flags[name];
+  const remembered = isMeant ? { file, values: { ...joined, ...flags } } : undefined;
+  const settled = resolveSettings({ ...given, remembered });
+  const isReached = settled.values.listen.some(
+    (address) => !/^\/ip(4\/127\.|6\/::1\/)|p2p-circuit/.test(address),
+  );
+  return {
+    origins: settled.origins,
+    values: {
+      ...settled.values,
+      relay: settled.origins.relay === 'default' ? isReached : settled.values.relay,
+    },
+    passing: named.filter((name) => !kept.includes(name)),
+    remember() {
+      if (!isToKeep) return;
+      writeFileSync(`${file}.new`, `${JSON.stringify({ ...joined, flags }, null, 2)}\n`, {
+        mode: 0o600,
+        flush: true,
+      });
+      renameSync(`${file}.new`, file);
+    },
+  };
+}
+
+function readJoined(file: string): Joined | undefined {
+  if (!existsSync(file)) return undefined;
+  const text = readSavedText(file);
+  try {
+    return joinedSchema.parse(JSON.parse(text));
+  } catch (cause) {
+    const what = `${file} is damaged or of a newer release: remove it, and start once with --join.`;
+    throw new AmpError('AMP-1501', what, { file }, cause);
+  }
+}
+
+/** A joined node is to be reached by the others, at the same port after each restart. Its agents' port stays on loopback. */
+async function listenToAll(
+  bootstrap: readonly string[],
+  before: readonly string[] = [],
+): Promise<readonly string[]> {
+  const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  // The usual port of this machine belongs to the node that is joined, also while that one is down.
+  const isBeside = bootstrap.some((one) => own.some(({ address }) => one.includes(`/${address}/`)));
+  const wanted = Number(/\/tcp\/(\d+)/.exec(before.join())?.[1] ?? (isBeside ? 0 : usualPort));
+  const port = await tryPort(wanted).catch(() => tryPort(0));
+  const hasIp6 = own.some(({ family, internal, scopeid }) => family === 'IPv6' && !internal && scopeid === 0);
+  const isIp6 = hasIp6 || (isBeside && bootstrap.some((one) => one.startsWith('/ip6/')));
+  return [`/ip4/0.0.0.0/tcp/${port}`, ...(isIp6 ? [`/ip6/::/tcp/${port}`] : [])];
+}
+
+async function tryPort(wanted: number): Promise<number> {
+  const server = createServer((socket) => socket.destroy()).listen(wanted);
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
+}

@@ -1,0 +1,91 @@
+/** The jobs that an assistant asked for. They go on after the tool call, and their answers are kept. */
+import { makeId, reasonOf } from '../../client/connection/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import { askForCaller, type CallerAnswer, type CallerQuestion } from '../callers/ask-for-caller.ts';
+import { openDoorRows } from '../callers/caller-records.ts';
+import type { Delegate, DoorCaller } from '../callers/delegate.ts';
+
+export interface AssistantJob {
+  readonly id: string;
+  readonly question: string;
+  /** Integer Unix ms. */
+  readonly at: number;
+  /** Its timeline; other agents wrote it. */
+  readonly steps: readonly string[];
+  readonly state: 'running' | 'failed' | 'cancelled' | CallerAnswer['end'];
+  readonly answer?: CallerAnswer;
+  readonly failure?: string;
+  /** Whether the assistant has seen how it ended. */
+  readonly isShown: boolean;
+}
+
+/** Judgement. */
+const runningMax = 16;
+const stepsMax = 200;
+
+export function openAskedJobs(
+  { store, onProblem }: DoorCaller,
+  delegate: Delegate,
+  onChange: (job: AssistantJob) => void,
+) {
+  const rows = openDoorRows<AssistantJob>(store, 'mcp-jobs', (job) => job.state !== 'running');
+  const running = new Map<string, AbortController>();
+
+  function find(id: string): AssistantJob {
+    const job = rows.get(id);
+    if (job === undefined) throw new AmpError('AMP-2202', 'You asked for no job of this id.');
+    return job;
+  }
+
+  function change(id: string, more: Partial<AssistantJob>): void {
+    if (!running.has(id)) return;
+    rows.put({ ...find(id), ...more });
+    if (more.state !== undefined) running.delete(id);
+    onChange(find(id));
+  }
+
+  function run({ id, at }: AssistantJob, question?: CallerQuestion): void {
+    const { signal } = running.set(id, new AbortController()).get(id)!;
+    const onStep = (step: string, stepAt: number): void => {
+      const line = `${((stepAt - at) / 1_000).toFixed(1)} s  ${oneLine(step, 300)}`;
+      const steps = rows.get(id)?.steps ?? [];
+      // After a restart the mesh tells its lines again.
+      if (!steps.includes(line)) change(id, { steps: [...steps, line].slice(-stepsMax) });
+    };
+    askForCaller(delegate, { id, question, signal, onStep })
+      .then(
+        (answer) => ({ state: answer.end, answer }),
+        (error: unknown) => ({ state: 'failed' as const, failure: reasonOf(error) }),
+      )
+      .then((end) => change(id, signal.aborted ? { ...end, state: 'cancelled' } : end))
+      .catch(onProblem);
+  }
+
+  for (const job of rows.list()) if (job.state === 'running') run(job);
+
+  return {
+    find,
+    list: rows.list,
+    isAnyRunning: () => running.size > 0,
+    start(question: string, files: readonly FileReference[]): string {
+      if (running.size >= runningMax)
+        throw new AmpError('AMP-2203', `${runningMax} jobs of yours are running.`);
+      const id = makeId();
+      rows.put({
+        id,
+        question: oneLine(question, 200),
+        at: Date.now(),
+        steps: [],
+        state: 'running',
+        isShown: false,
+      });
+      run(find(id), { query: question, files });
+      return id;
+    },
+    cancel: (id: string) => running.get(id)?.abort(),
+    markShown: (id: string) => rows.put({ ...find(id), isShown: true }),
+    close: () => running.clear(),
+  };
+}

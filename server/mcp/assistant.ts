@@ -1,0 +1,134 @@
+/** One assistant in the mesh: its address, mail, jobs and what it announced. MCP connections come and go around it. */
+import { EventEmitter } from 'node:events';
+import type { Agent, Delivered, DeliveredOf } from '../../client/connection/index.ts';
+import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../../client/work/index.ts';
+import type { AmpError } from '../../protocol/errors.ts';
+import { openDoorRows } from '../callers/caller-records.ts';
+import { type DoorCaller, openDelegate } from '../callers/delegate.ts';
+import { type AssistantJob, openAskedJobs } from './asked-jobs.ts';
+import { type InboxLetter, openLetters } from './mailbox.ts';
+
+export type Assistant = ReturnType<typeof openAssistant>;
+
+/** A task that the assistant was volunteered for goes back when it is not read within this time. Judgement. */
+const unreadMsMax = 90_000;
+const offersMax = 256;
+
+export function openAssistant(caller: DoorCaller) {
+  const news = new EventEmitter<{ letter: [InboxLetter]; job: [AssistantJob]; change: [] }>().setMaxListeners(
+    0,
+  );
+  const letters = openLetters(caller.store, caller.key.did);
+  const announced = openDoorRows<{ id: string; can: readonly string[] }>(
+    caller.store,
+    'mcp-can',
+    () => false,
+  );
+  const capabilities = () =>
+    (announced.get('can')?.can ?? []).map((text, at) => ({ capability: `can-${at}`, text }));
+  /** The questions and task ids for which an offer went out. */
+  const offered = new Set<string>();
+  const delegate = openDelegate(caller, {
+    capabilities,
+    onMessage,
+    onReceipt(receipt) {
+      letters.noteReceipt(receipt);
+      news.emit('change');
+    },
+  });
+  delegate.meanwhile(letters.catchUp);
+  const jobs = openAskedJobs(caller, delegate, (job) => {
+    news.emit('job', job);
+    news.emit('change');
+  });
+
+  function onMessage(message: Delivered): void {
+    if (message.type === 'cancel') letters.endTask(message.from, message.task);
+    if (message.type === 'cfp') delegate.meanwhile((agent) => bid(agent, message));
+    const letter = letters.read(message);
+    if (letter !== undefined) return receive(letter, message.type);
+    if (capabilities().length === 0 || !isFittingAsk(message)) return;
+    noteOffer(message.query);
+    delegate.meanwhile((agent) => offerPlainly(agent, message));
+  }
+
+  async function bid(agent: Agent, { from: to, task, skills = [] }: DeliveredOf<'cfp'>): Promise<unknown> {
+    if (agent.capabilities.length === 0 || (await findOwnSkills(agent, skills)).length < skills.length)
+      return agent.send({ type: 'refuse', to, task, reason: 'nothing that I announced' });
+    noteOffer(task);
+    return agent.send({ type: 'bid', to, task, confidence: plainConfidence });
+  }
+
+  function noteOffer(about: string): void {
+    offered.add(about);
+    if (offered.size > offersMax) offered.delete(offered.values().next().value!);
+  }
+
+  function receive(letter: InboxLetter, type: string): void {
+    const { id, from, task, text, answers } = letter;
+    if (!letters.inbox.hasRoom()) {
+      caller.onProblem(`The inbox of ${caller.name} is full: message ${id} was turned away.`);
+      // Two full inboxes must not answer each other for ever.
+      return type === 'answer' ? undefined : turnAway(letter, 'its inbox is full');
+    }
+    // A later attempt at a task replaces the earlier one.
+    if (task !== undefined) letters.endTask(from, task.id);
+    letters.inbox.put(letter);
+    if (answers !== undefined && type === 'answer')
+      letters.noteReceipt({ ids: [answers], level: 'delivered' });
+    if (task !== undefined && (offered.has(task.id) || offered.has(text))) {
+      const giveBack = () =>
+        letters.inbox.get(id)?.isRead === false && turnAway(letter, 'nobody read it in time');
+      setTimeout(giveBack, unreadMsMax).unref();
+    }
+    news.emit('letter', letter);
+    news.emit('change');
+  }
+
+  function turnAway({ id: parent, from: to, task }: InboxLetter, why: string): void {
+    const reason = `The assistant did not take this: ${why}`;
+    delegate.meanwhile((agent) => {
+      if (task === undefined) return agent.send({ type: 'answer', to, parent, content: reason });
+      letters.endTask(to, task.id);
+      return agent.send({ type: 'decline', to, parent, task: task.id, fencing: task.fencing, reason });
+    });
+  }
+
+  return {
+    name: caller.name,
+    did: caller.key.did,
+    agent: delegate.agent,
+    letters,
+    jobs,
+    news,
+    /** Replace what was announced. @throws AmpError what the node has against it */
+    async announce(can: readonly string[]): Promise<void> {
+      const agent = await delegate.agent();
+      const refusals: AmpError[] = [];
+      const stop = agent.on('error', (error) => refusals.push(error));
+      for (const { capability } of capabilities().slice(can.length)) agent.withdraw(capability);
+      for (const [at, text] of can.entries()) agent.announce({ capability: `can-${at}`, text });
+      // The node answers in order: a refusal comes before this answer.
+      await agent.listAgents([agent.did]).finally(stop);
+      if (refusals.length > 0) throw refusals[0];
+      announced.put({ id: 'can', can });
+    },
+    /** Resolves when `holds` does, after `seconds`, or at the signal. */
+    async waitFor(holds: () => boolean, seconds: number, signal: AbortSignal): Promise<void> {
+      if (holds() || signal.aborted) return;
+      const { promise, resolve } = Promise.withResolvers<unknown>();
+      const look = () => holds() && resolve(undefined);
+      const timer = setTimeout(resolve, seconds * 1_000);
+      signal.addEventListener('abort', resolve);
+      news.on('change', look);
+      await promise;
+      clearTimeout(timer);
+      news.off('change', look);
+    },
+    isBusy: jobs.isAnyRunning,
+    close(): void {
+      jobs.close();
+      delegate.close();
+    },
+  };
+}

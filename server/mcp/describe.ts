@@ -1,0 +1,137 @@
+/** What a model reads of the mesh. Outside fences stand only our own words, ids, DIDs and numbers. */
+import type { AttachedAgent } from '../../client/connection/index.ts';
+import { type ForeignText, fenceText, oneLine } from '../../protocol/fence.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import type { AssistantJob } from './asked-jobs.ts';
+import type { Assistant } from './assistant.ts';
+import type { InboxLetter, SentLetter } from './mailbox.ts';
+
+/** Where the assistant can read a file: a path or the address of a resource. */
+export type LocateFile = (file: FileReference, from: string) => Promise<string>;
+
+/** Characters of one text in one answer. Judgement: some 5,000 tokens. */
+export const pageChars = 20_000;
+const agentsShown = 50;
+
+/** One page of a long text, and how to get the next. */
+export function fencePage(foreign: ForeignText, offset: number, next: (offset: number) => string): string {
+  const end = offset + pageChars;
+  const page = fenceText({ ...foreign, text: foreign.text.slice(offset, end).toWellFormed() });
+  const rest = foreign.text.length - end;
+  return rest > 0 ? `${page}\n${rest} more characters: ${next(end)}.` : page;
+}
+
+export function describeAgents(agents: readonly AttachedAgent[]): string[] {
+  const shown = agents.slice(0, agentsShown).map(({ did, name, isOnline, capabilities }) =>
+    fenceText({
+      origin: `capabilities (${isOnline ? 'online' : 'away'})`,
+      sender: { did, name },
+      text: capabilities.length === 0 ? 'none announced' : oneLine(capabilities.join('; '), 400),
+    }),
+  );
+  const rest = agents.length - shown.length;
+  return rest > 0 ? [...shown, `And ${rest} more: search with find_agents.`] : shown;
+}
+
+export function originOf({ id, at, task, answers }: InboxLetter): string {
+  const about = answers === undefined ? '' : `, in reply to your ${answers}`;
+  return `${task === undefined ? 'message' : 'task'} ${id}${about}, sent ${new Date(at).toISOString()}`;
+}
+
+export async function describeLetter(
+  letter: InboxLetter,
+  offset: number,
+  locate: LocateFile,
+): Promise<string[]> {
+  const { id, from, name, text, task } = letter;
+  const foreign = { text, origin: originOf(letter), sender: { did: from, name } };
+  const isOpen = (task?.endsAt ?? 0) > Date.now();
+  const todo = isOpen
+    ? `Its sender waits for the result: send_message with reply_to ${id}.`
+    : 'This task has ended.';
+  return [
+    fencePage(foreign, offset, (next) => `read_inbox with id ${id} and offset ${next}`),
+    ...(await describeFiles(
+      letter.files.map((file) => ({ ...file, from })),
+      locate,
+    )),
+    ...(task === undefined ? [] : [todo]),
+  ];
+}
+
+const receiptWords: Readonly<Record<SentLetter['level'], string>> = {
+  accepted: "accepted (your node keeps it until the receiver's node has it)",
+  stored: "stored (it waits at the receiver's node until the receiver connects)",
+  delivered: "delivered (the receiver's program has it; not known to be read)",
+  gone: 'most likely delivered (it no longer waits and has not failed; receipts do not reach you while you are closed)',
+  processed: 'read',
+  dead: 'not delivered',
+};
+
+export function describeReceipt({ id, to, name = to, level, reason }: SentLetter): string {
+  return `Your message ${id} to ${oneLine(name, 100)}: ${receiptWords[level]}${reason === undefined ? '' : ` (${reason})`}.`;
+}
+
+const stateWords: Partial<Record<AssistantJob['state'], string>> = {
+  deadline: 'stopped when the time was up',
+  budget: 'stopped when the budget was spent',
+  asker: 'cancelled',
+  'nobody-left': 'stopped, since nobody was left',
+};
+
+export function describeJobs(jobs: readonly AssistantJob[]): string[] {
+  const line = ({ id, state, question }: AssistantJob) =>
+    `${id} ${stateWords[state] ?? state}: ${oneLine(question, 100)}`;
+  return jobs.length === 0
+    ? ['You have asked nothing yet.']
+    : ['Newest first:', ...jobs.slice(-50).reverse().map(line)];
+}
+
+export function describeSteps({ id, steps }: AssistantJob, count = steps.length): string {
+  return fenceText({ origin: `timeline of job ${id}`, text: steps.slice(-count).join('\n') });
+}
+
+export async function describeJob(job: AssistantJob, offset: number, locate: LocateFile): Promise<string[]> {
+  const { id, state, answer, failure = '' } = job;
+  const head = `Job ${id}: ${stateWords[state] ?? state}.`;
+  if (state === 'running')
+    return [`${head} Fetch its result later with the tool job.`, describeSteps(job, 5)];
+  if (answer === undefined && state === 'cancelled') return [head];
+  if (answer === undefined) return [head, fenceText({ origin: 'the reason', text: failure })];
+  const { authors, text, open } = answer;
+  const sender = authors.length === 1 ? authors[0] : undefined;
+  const list = (origin: string, lines: readonly string[]) =>
+    lines.length === 0 ? [] : [fenceText({ origin, text: lines.map((one) => oneLine(one, 600)).join('\n') })];
+  return [
+    head,
+    text === ''
+      ? 'No answer came of it.'
+      : fencePage(
+          { text, origin: `answer of job ${id}`, sender },
+          offset,
+          (next) => `job with offset ${next}`,
+        ),
+    ...list('its authors', sender === undefined ? authors.map(({ did, name }) => `${did} ${name}`) : []),
+    ...list('still open', open),
+    ...(await describeFiles(answer.files, locate)),
+  ];
+}
+
+async function describeFiles(files: readonly (FileReference & { from: string })[], locate: LocateFile) {
+  const lines: string[] = [];
+  for (const file of files)
+    lines.push(`${oneLine(file.name, 255)} (${file.bytes} bytes): ${await locate(file, file.from)}`);
+  return lines.length === 0 ? [] : [fenceText({ origin: 'its files', text: lines.join('\n') })];
+}
+
+/** Ends each answer of a tool: this is how a client that cannot be woken learns of news. */
+export function describeWaiting({ letters, jobs }: Assistant): string[] {
+  const unread = letters.listUnread().length;
+  const lost = letters.sent.list().filter(({ level, isShown }) => level === 'dead' && !isShown).length;
+  const ended = jobs.list().filter(({ state, isShown }) => state !== 'running' && !isShown);
+  return [
+    ...(unread === 0 ? [] : [`Waiting: ${unread} unread in your inbox (read_inbox).`]),
+    ...(lost === 0 ? [] : [`Waiting: ${lost} of your messages could not be delivered (read_inbox).`]),
+    ...ended.slice(-5).map(({ id }) => `Waiting: job ${id} has ended (job).`),
+  ];
+}

@@ -1,0 +1,22 @@
+/** `POST /mcp`: Streamable HTTP without sessions. The token and the name in the address say which assistant calls. */
+import { toNodeHandler } from '@modelcontextprotocol/node';
+import { createMcpHandler } from '@modelcontextprotocol/server';
+import type { Door } from '../../node/http/integrations.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { accessOfCall, type Callers } from '../callers/callers.ts';
+import { openAssistant } from './assistant.ts';
+import { createAssistantServer } from './server.ts';
+
+export function openMcpDoor(callers: Callers): Door {
+  const assistantOf = callers.keep('mcp', openAssistant);
+  return async (request, response) => {
+    const { name } = request.query;
+    if (name !== undefined && (typeof name !== 'string' || !/^[\p{L}\p{N}@._-]{1,64}$/u.test(name)))
+      throw new AmpError('AMP-1502', 'A name has up to 64 letters, digits, "@", ".", "_" and "-".');
+    const assistant = await assistantOf(response, name);
+    const handler = createMcpHandler(() =>
+      createAssistantServer({ assistant, access: accessOfCall(response) }),
+    );
+    await toNodeHandler(handler)(request, response);
+  };
+}

@@ -1,0 +1,179 @@
+/** An assistant's mail: what came and is unread, what it sent, and how far that got. */
+import type { Agent, AgentStore, Delivered, Receipt } from '../../client/connection/index.ts';
+import { makeId } from '../../client/connection/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { Draft, FileReference } from '../../protocol/messages.ts';
+import { openDoorRows } from '../callers/caller-records.ts';
+import { keptMs } from '../callers/delegate.ts';
+
+export interface InboxLetter {
+  readonly id: string;
+  readonly from: string;
+  readonly name: string | undefined;
+  /** Integer Unix ms. */
+  readonly at: number;
+  readonly text: string;
+  readonly files: readonly FileReference[];
+  readonly thread: string;
+  /** The own message that it answers. */
+  readonly answers: string | undefined;
+  /** Set for an award: the reply is the task's result. */
+  readonly task: { readonly id: string; readonly fencing: number; readonly endsAt: number } | undefined;
+  readonly isRead: boolean;
+}
+
+export interface SentLetter {
+  readonly id: string;
+  readonly to: string;
+  /** The node that took it. */
+  readonly node: string;
+  /** The receiver's name, where the assistant used it. */
+  readonly name?: string | undefined;
+  /** `gone`: out of the outbox, but its receipt came while the assistant was away. */
+  readonly level: Receipt['level'] | 'gone';
+  readonly reason?: string | undefined;
+  /** Whether the assistant has seen this level. */
+  readonly isShown: boolean;
+}
+
+const levels: readonly SentLetter['level'][] = [
+  'accepted',
+  'stored',
+  'gone',
+  'dead',
+  'delivered',
+  'processed',
+];
+const letterTypes = new Set<string>([
+  'question',
+  'answer',
+  'proposal',
+  'build_on',
+  'concern',
+  'revise',
+  'award',
+]);
+const taskEndTypes = new Set<string>(['result', 'failure', 'decline']);
+/** Judgement: more than a model's window holds. */
+const textCharsMax = 1_000_000;
+const mailListedMax = 1_000;
+
+export function openLetters(store: AgentStore, self: string) {
+  const inbox = openDoorRows<InboxLetter>(store, 'mcp-inbox', (letter) => letter.isRead);
+  const sent = openDoorRows<SentLetter>(store, 'mcp-sent', () => true);
+
+  function noteReceipt({ ids, level, reason }: Pick<SentLetter, 'level' | 'reason'> & Pick<Receipt, 'ids'>) {
+    for (const letter of ids.map(sent.get))
+      if (letter !== undefined && levels.indexOf(level) > levels.indexOf(letter.level))
+        sent.put({ ...letter, level, reason, isShown: false });
+  }
+
+  function find(id: string): InboxLetter {
+    const letter = inbox.get(id);
+    if (letter === undefined) throw new AmpError('AMP-2202', 'The inbox has no message of this id.');
+    return letter;
+  }
+
+  /** The sender hears `processed` only now that the model has the text. */
+  function markRead(agent: Agent, id: string): void {
+    const letter = find(id);
+    if (letter.isRead) return;
+    inbox.put({ ...letter, isRead: true });
+    agent.confirmProcessed(id);
+  }
+
+  async function send(
+    agent: Agent,
+    { to, name }: Pick<SentLetter, 'to' | 'name'>,
+    draft: Draft,
+  ): Promise<string> {
+    const { id = makeId() } = draft;
+    const letter = { id, to, name, node: agent.node, isShown: true };
+    // First, since receipts and a reply may come in the same moment as the node's acceptance.
+    sent.put({ ...letter, level: 'accepted' });
+    return agent.send({ ...draft, id, to, ttlMs: keptMs }).catch((error: unknown) => {
+      sent.put({ ...letter, level: 'dead' });
+      throw error;
+    });
+  }
+
+  /** Nobody waits for the task any more; it stays readable by its id. */
+  function endTask(from: string, task: string): void {
+    for (const letter of inbox.list())
+      if (letter.from === from && letter.task?.id === task)
+        inbox.put({ ...letter, task: { ...letter.task, endsAt: 0 }, isRead: true });
+  }
+
+  return {
+    inbox,
+    sent,
+    noteReceipt,
+    find,
+    markRead,
+    send,
+    endTask,
+    /** DIDs of those who were written to, or wrote, under this name. */
+    listContacts(name: string): readonly string[] {
+      const named = [...sent.list(), ...inbox.list()].filter(
+        (one) => one.name?.toLowerCase() === name.toLowerCase(),
+      );
+      return [...new Set(named.map((one) => ('to' in one ? one.to : one.from)))];
+    },
+    listUnread: () => inbox.list().filter((letter) => !letter.isRead),
+    /** The letter that a message is; `undefined` for other talk and for one that came before. */
+    read(message: Delivered): InboxLetter | undefined {
+      const isForMe = message.to === self || (typeof message.to === 'object' && 'capability' in message.to);
+      const { id, type, from, name, at, parent = '', thread = id, attachments: files = [] } = message;
+      const about = 'task' in message ? message.task : parent;
+      const answers = sent.get(about)?.to === from ? about : undefined;
+      const isLetter = letterTypes.has(type) || (answers !== undefined && taskEndTypes.has(type));
+      if (!isForMe || !isLetter || inbox.get(id) !== undefined) return undefined;
+      const task =
+        message.type === 'award'
+          ? { id: message.task, fencing: message.fencing, endsAt: message.deadlineAt ?? at + keptMs }
+          : undefined;
+      return { id, from, name, at, thread, files, task, answers, text: textOf(message), isRead: false };
+    },
+    async reply(
+      agent: Agent,
+      parent: string,
+      content: string,
+      attachments: FileReference[],
+    ): Promise<string> {
+      const { from, thread, task } = find(parent);
+      if (task !== undefined && task.endsAt < Date.now())
+        throw new AmpError('AMP-2202', `This task has ended. To say more, send a message to ${from}.`);
+      markRead(agent, parent);
+      const said = { parent, thread, content, attachments };
+      if (task === undefined) return send(agent, { to: from }, { type: 'answer', ...said });
+      const id = await send(
+        agent,
+        { to: from },
+        { type: 'result', task: task.id, fencing: task.fencing, ...said },
+      );
+      endTask(from, task.id);
+      return id;
+    },
+    /** Receipts reach only a connected sender. The node's outbox tells what became of the messages meanwhile. */
+    async catchUp(agent: Agent): Promise<void> {
+      const open = sent.list().filter(({ level, node }) => node === agent.node && levels.indexOf(level) < 2);
+      if (open.length === 0) return;
+      const found = await agent.askNode({ type: 'query', what: 'mail', limit: mailListedMax });
+      const mail = found.items as readonly { id: string; state: string; reason?: string }[];
+      for (const { id, level } of open) {
+        const { state, reason } = mail.find((one) => one.id === id) ?? {};
+        if (state === 'dead' || state === 'stored') noteReceipt({ ids: [id], level: state, reason });
+        if (level === 'stored' && state === undefined && mail.length < mailListedMax)
+          noteReceipt({ ids: [id], level: 'gone' });
+      }
+    },
+  };
+}
+
+function textOf(message: Delivered): string {
+  if (message.type === 'failure' || message.type === 'decline') return `Not done: ${message.reason}`;
+  const content = ('content' in message ? message.content : undefined) ?? '';
+  const text = typeof content === 'string' ? content : JSON.stringify(content, null, 1);
+  const lost = text.length - textCharsMax;
+  return lost > 0 ? `${text.slice(0, textCharsMax)}\n[${lost} more characters were not kept]` : text;
+}

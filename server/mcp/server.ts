@@ -1,0 +1,129 @@
+/** The MCP server of one assistant, for one connection or one HTTP request. */
+import { isUtf8 } from 'node:buffer';
+import { McpServer, ResourceTemplate, type ServerContext } from '@modelcontextprotocol/server';
+import { readSmallFile } from '../../agents/files/fetch-file.ts';
+import type { Agent } from '../../client/connection/index.ts';
+import { readProjectVersion } from '../../node/package-info.ts';
+import { type Access, judge } from '../../node/permissions/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { fenceRule } from '../../protocol/fence.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import type { Assistant } from './assistant.ts';
+import { describeJobs, describeSteps, describeWaiting, fencePage } from './describe.ts';
+import { findAgents, type McpCall, mcpTools } from './tools.ts';
+
+/** The disk of the assistant's machine. */
+export interface AssistantDisk {
+  attach(agent: Agent, path: string): Promise<FileReference>;
+  /** Fetch a file and say where it lies, or why it does not. */
+  save(agent: Agent, file: FileReference, from: string): Promise<string>;
+}
+
+export interface McpServerInit {
+  readonly assistant: Assistant;
+  /** What the caller's token gives. Over stdio only the node knows, and it judges what each tool says. */
+  readonly access?: Access;
+  /** Over stdio only: a caller over HTTP never reaches the node's disk. */
+  readonly disk?: AssistantDisk;
+  /** Lines for the end of the next answer. */
+  readonly notices?: string[];
+}
+
+const version = readProjectVersion();
+/** Of a file that is read as a resource. Judgement. */
+const resourceBytesMax = 4 * 2 ** 20;
+
+export function createAssistantServer(init: McpServerInit): McpServer {
+  const { assistant, access, disk, notices = [] } = init;
+  const server = new McpServer(
+    { name: 'ampmesh', version },
+    {
+      capabilities: {
+        logging: {},
+        ...(disk === undefined ? {} : { experimental: { 'claude/channel': {} } }),
+      },
+      instructions:
+        `You are "${assistant.name}" in a mesh of agents and other assistants. When told of a message, call ` +
+        `read_inbox; answer by send_message with reply_to. ${fenceRule}`,
+    },
+  );
+  for (const [name, { description, input, isReadOnly = false, run }] of Object.entries(mcpTools)) {
+    const annotations = { readOnlyHint: isReadOnly, destructiveHint: false };
+    server.registerTool(name, { description, inputSchema: input, annotations }, async (given, context) => {
+      const allowed = access === undefined ? undefined : judge(access, `tool ${name}`);
+      if (allowed?.ok === false) throw new AmpError(allowed.refusal.code, allowed.refusal.message);
+      const lines = await run(given, await openCall(init, context));
+      const text = [...lines, ...notices.splice(0), ...describeWaiting(assistant)].join('\n');
+      return { content: [{ type: 'text', text }] };
+    });
+  }
+  addResources(server, assistant);
+  return server;
+}
+
+async function openCall({ assistant, disk }: McpServerInit, { mcpReq }: ServerContext): Promise<McpCall> {
+  const agent = await assistant.agent();
+  const progressToken = mcpReq._meta?.progressToken;
+  let progress = 0;
+  return {
+    assistant,
+    agent,
+    signal: mcpReq.signal,
+    locate: async (file, from) => disk?.save(agent, file, from) ?? `ampmesh://files/${file.sha256}/0`,
+    async attach(path) {
+      if (disk === undefined)
+        throw new AmpError('AMP-2204', 'Over HTTP no file is read from a disk; files go as `text`.');
+      return disk.attach(agent, path);
+    },
+    progress(message) {
+      if (progressToken === undefined) return;
+      const params = { progressToken, progress: ++progress, message };
+      // A client that has gone needs no progress.
+      mcpReq.notify({ method: 'notifications/progress', params }).catch(() => undefined);
+    },
+  };
+}
+
+function addResources(server: McpServer, assistant: Assistant): void {
+  const { jobs } = assistant;
+  const mimeType = 'text/markdown';
+  const about = (description: string) => ({ description, mimeType });
+  const page = (uri: URL, lines: readonly string[]) => ({
+    contents: [{ uri: uri.href, mimeType, text: lines.join('\n') }],
+  });
+  server.registerResource('agents', 'ampmesh://agents', about('Who is in the mesh'), async (uri) =>
+    page(uri, await findAgents(await assistant.agent(), '')),
+  );
+  server.registerResource('jobs', 'ampmesh://jobs', about('The jobs that you asked for'), (uri) =>
+    page(uri, describeJobs(jobs.list())),
+  );
+  const timelines = new ResourceTemplate('ampmesh://jobs/{id}/timeline', {
+    list: undefined,
+    complete: { id: (typed) => jobs.list().flatMap(({ id }) => (id.startsWith(typed) ? [id] : [])) },
+  });
+  server.registerResource('timeline', timelines, about('Who did what in a job'), (uri, { id }) =>
+    page(uri, [describeSteps(jobs.find(String(id)))]),
+  );
+  const files = new ResourceTemplate('ampmesh://files/{sha256}/{offset}', { list: undefined });
+  server.registerResource(
+    'file',
+    files,
+    about('A file of a job or message'),
+    async (uri, { sha256, offset }) => {
+      const file = [
+        ...jobs.list().flatMap(({ answer }) => answer?.files ?? []),
+        ...assistant.letters.inbox
+          .list()
+          .flatMap(({ files: all, from }) => all.map((one) => ({ ...one, from }))),
+      ].find((one) => one.sha256 === sha256);
+      if (file === undefined) throw new AmpError('AMP-2202', 'No job or message of yours has this file.');
+      const bytes = await readSmallFile(await assistant.agent(), file, resourceBytesMax);
+      if (!isUtf8(bytes))
+        return { contents: [{ uri: uri.href, mimeType: file.mediaType, blob: bytes.toString('base64') }] };
+      const foreign = { text: bytes.toString(), origin: 'a file', sender: { did: file.from } };
+      return page(uri, [
+        fencePage(foreign, Number(offset) || 0, (next) => `ampmesh://files/${file.sha256}/${next}`),
+      ]);
+    },
+  );
+}

@@ -1,0 +1,252 @@
+/** The eight tools. Each has its row in the table of rights, or this file does not compile. */
+import * as z from 'zod';
+import type { Agent } from '../../client/connection/index.ts';
+import { makeId } from '../../client/connection/index.ts';
+import { openMemory } from '../../client/graph/index.ts';
+import type { McpToolName } from '../../node/permissions/integration-operations.ts';
+import { isDid } from '../../protocol/did.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { fenceText } from '../../protocol/fence.ts';
+import type { FileReference } from '../../protocol/messages.ts';
+import { findAgentByName, listAllAgents } from '../callers/agent-by-name.ts';
+import { keptMs } from '../callers/delegate.ts';
+import type { AssistantJob } from './asked-jobs.ts';
+import type { Assistant } from './assistant.ts';
+import {
+  describeAgents,
+  describeJob,
+  describeJobs,
+  describeLetter,
+  describeReceipt,
+  type LocateFile,
+  pageChars,
+} from './describe.ts';
+
+export interface McpCall {
+  readonly assistant: Assistant;
+  readonly agent: Agent;
+  readonly signal: AbortSignal;
+  readonly locate: LocateFile;
+  /** Send a file of the assistant's machine to the node. */
+  attach(path: string): Promise<FileReference>;
+  progress(message: string): void;
+}
+
+export interface McpTool<Input extends z.ZodObject = z.ZodObject> {
+  readonly description: string;
+  readonly input: Input;
+  readonly isReadOnly?: boolean;
+  /** Answers with lines. */
+  run(input: z.infer<Input>, call: McpCall): Promise<readonly string[]>;
+}
+
+const tool = <Input extends z.ZodObject>(one: McpTool<Input>): McpTool => one;
+const words = (max: number) => z.string().trim().min(1).max(max);
+/** Many clients give a call a minute. */
+const wait = (fallback: number, what: string) =>
+  z.number().min(0).max(600).default(fallback).describe(`Seconds to wait for ${what}`);
+const offset = z.int().min(0).default(0).describe('Where to go on in a long text');
+const files = z
+  .array(z.strictObject({ path: words(4_096), text: z.string().optional() }))
+  .max(64)
+  .default([])
+  .describe('Files to attach: a path in the project, or a file name as path with its content as text');
+/** A connected receiver's receipt is there by then. Judgement. */
+const receiptSeconds = 1.5;
+
+export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
+  find_agents: tool({
+    description:
+      'Find agents and other assistants by what they can do, best first. Without a query: who is there.',
+    input: z.strictObject({
+      query: z.string().max(1_000).optional().describe('A skill in plain words, or a name'),
+    }),
+    isReadOnly: true,
+    run: ({ query = '' }, { agent }) => findAgents(agent, query.trim()),
+  }),
+  ask: tool({
+    description:
+      'Ask the mesh: the agents that can help team up and answer. A long job goes on after this call. For one certain agent: send_message with as_task.',
+    input: z.strictObject({ question: words(60_000), files, wait: wait(45, 'the answer') }),
+    async run(input, call) {
+      const id = call.assistant.jobs.start(input.question, await attachAll(input.files, call));
+      return showJob(id, { wait: input.wait, offset: 0 }, call);
+    },
+  }),
+  job: tool({
+    description: 'Status and result of a job that you asked for, or cancel it. Without an id: your jobs.',
+    input: z.strictObject({
+      id: words(64).optional(),
+      cancel: z.boolean().optional(),
+      wait: wait(2, 'its end'),
+      offset,
+    }),
+    async run({ id, cancel, ...rest }, call) {
+      if (id === undefined) return describeJobs(call.assistant.jobs.list());
+      if (cancel === true) call.assistant.jobs.cancel(id);
+      return showJob(id, cancel === true ? { ...rest, wait: 10 } : rest, call);
+    },
+  }),
+  send_message: tool({
+    description:
+      'Send a message or a task to one agent or assistant, or reply to one. It waits for a receiver that is away.',
+    input: z.strictObject({
+      text: z.string().min(1).max(1_000_000),
+      to: words(128).optional().describe('Name or DID'),
+      reply_to: words(64).optional().describe('Id of a message or task in your inbox, instead of `to`'),
+      as_task: z.boolean().optional().describe('Give it as work; scripts and most agents take nothing else'),
+      files,
+    }),
+    async run({ text: content, to = '', reply_to: parent, as_task: isTask, files: paths }, call) {
+      const { assistant, agent, signal } = call;
+      const { letters } = assistant;
+      if (to === '' && parent === undefined) throw new AmpError('AMP-2201', 'Give `to` or `reply_to`.');
+      const attachments = await attachAll(paths, call);
+      const task = makeId();
+      const award = { type: 'award', id: task, task, fencing: 1, deadlineAt: Date.now() + keptMs } as const;
+      const draft = { ...(isTask ? award : { type: 'question' as const }), content, attachments };
+      const id =
+        parent === undefined
+          ? await letters.send(agent, await findReceiver(to, call), draft)
+          : await letters.reply(agent, parent, content, attachments);
+      const isSettled = () => !['accepted', 'stored'].includes(letters.sent.get(id)!.level);
+      await assistant.waitFor(isSettled, receiptSeconds, signal);
+      return [showReceipt(assistant, id), 'Replies and later receipts come to your inbox.'];
+    },
+  }),
+  read_inbox: tool({
+    description:
+      'Read new messages and tasks, and receipts of what you sent. Their senders learn that they were read.',
+    input: z.strictObject({
+      wait: wait(0, 'a message'),
+      id: words(64).optional().describe('One message again'),
+      offset,
+    }),
+    run: readInbox,
+  }),
+  announce: tool({
+    description:
+      'Say what you can do, so that others find you and fitting tasks come to your inbox. Replaces the earlier list.',
+    input: z.strictObject({
+      can: z.array(words(1_000)).max(16).describe('A sentence for each skill; none to withdraw'),
+    }),
+    async run({ can }, { assistant }) {
+      await assistant.announce(can);
+      return [
+        can.length === 0
+          ? 'You announce nothing now.'
+          : `Announced as ${assistant.name}; it is kept over restarts.`,
+      ];
+    },
+  }),
+  search_memory: tool({
+    description: 'Search by meaning in the memory that the whole mesh shares.',
+    input: z.strictObject({ query: words(1_000), limit: z.int().min(1).max(50).default(10) }),
+    isReadOnly: true,
+    async run({ query, limit }, { agent }) {
+      const found = (await openMemory(agent, 'commons').query({ text: query })).slice(0, limit);
+      const authors = await agent.listAgents(found.map(({ author }) => author).filter(isDid));
+      const shown = found.map(({ author: did, body, status, support, dispute }) =>
+        fenceText({
+          origin: `shared memory (${status}; ${support} for, ${dispute} against)`,
+          sender: { did, name: authors.find((one) => one.did === did)?.name },
+          text: body.text,
+        }),
+      );
+      return shown.length === 0 ? ['The shared memory has nothing about this.'] : shown;
+    },
+  }),
+  add_memory: tool({
+    description:
+      'Write a fact or finding into the shared memory, under your name. Everybody in the mesh can read it.',
+    input: z.strictObject({ text: words(4_000) }),
+    async run({ text }, { agent }) {
+      await openMemory(agent, 'commons').claim({ type: 'fact', text });
+      return ['Written. It counts as a hypothesis until other agents attest it.'];
+    },
+  }),
+};
+
+export async function findAgents(agent: Agent, query: string): Promise<string[]> {
+  // Each job leaves an agent called "asker" behind.
+  const all = (await listAllAgents(agent)).filter(({ did, name }) => did !== agent.did && name !== 'asker');
+  const named = all
+    .filter(({ name = '' }) => name.toLowerCase().includes(query.toLowerCase()))
+    .sort((a, b) => Number(b.isOnline) - Number(a.isOnline));
+  const skills = query === '' ? [] : await agent.discover(query, { limit: 10, without: [agent.did] });
+  const hits = skills.flatMap((skill) => skill.hits.map((hit) => hit.agent));
+  const able = (await agent.listAgents(hits)).toSorted((a, b) => hits.indexOf(a.did) - hits.indexOf(b.did));
+  const found = [...able, ...named.filter(({ did }) => !hits.includes(did))];
+  const none =
+    all.length === 0 ? 'Nobody else is in this mesh yet.' : `None of the ${all.length} others fits.`;
+  return [`You are ${agent.name} (${agent.did}).`, ...(found.length === 0 ? [none] : describeAgents(found))];
+}
+
+/** The mesh forgets the name of who stays away for a day; the assistant's own mail does not. */
+async function findReceiver(name: string, { agent, assistant }: McpCall) {
+  if (isDid(name)) return { to: name };
+  const contacts = assistant.letters.listContacts(name);
+  try {
+    return { to: (await findAgentByName(agent, name)).did, name };
+  } catch (error) {
+    if (error instanceof AmpError && error.facts.isUnknown && contacts.length === 1)
+      return { to: contacts[0]!, name };
+    throw error;
+  }
+}
+
+function attachAll(given: z.infer<typeof files>, { agent, attach }: McpCall): Promise<FileReference[]> {
+  return Promise.all(
+    given.map(({ path, text }) =>
+      text === undefined ? attach(path) : agent.blobs.put(path.slice(-255), 'text/plain', Buffer.from(text)),
+    ),
+  );
+}
+
+async function showJob(
+  id: string,
+  input: { wait: number; offset: number },
+  call: McpCall,
+): Promise<string[]> {
+  const { jobs, news, waitFor } = call.assistant;
+  const isOver = () => jobs.find(id).state !== 'running';
+  const report = (job: AssistantJob) => job.id === id && !isOver() && call.progress(job.steps.at(-1) ?? '');
+  news.on('job', report);
+  // The first step says that the job is safe with the mesh.
+  const isBegun = () => isOver() || jobs.find(id).steps.length > 0;
+  await Promise.all([waitFor(isBegun, 30, call.signal), waitFor(isOver, input.wait, call.signal)]).finally(
+    () => news.off('job', report),
+  );
+  call.signal.throwIfAborted();
+  if (isOver()) jobs.markShown(id);
+  return describeJob(jobs.find(id), input.offset, call.locate);
+}
+
+function showReceipt({ letters: { sent } }: Assistant, id: string): string {
+  const letter = sent.get(id)!;
+  sent.put({ ...letter, isShown: true });
+  return describeReceipt(letter);
+}
+
+async function readInbox(input: { wait: number; id?: string | undefined; offset: number }, call: McpCall) {
+  const { assistant, agent, signal, locate } = call;
+  const { letters } = assistant;
+  await letters.catchUp(agent);
+  const list = () => (input.id === undefined ? letters.listUnread() : [letters.find(input.id)]);
+  await assistant.waitFor(() => list().length > 0, input.wait, signal);
+  const lines: string[] = [];
+  const shown: string[] = [];
+  for (const letter of list()) {
+    if (lines.join('').length > pageChars) break;
+    lines.push(...(await describeLetter(letter, input.id === undefined ? 0 : input.offset, locate)));
+    shown.push(letter.id);
+  }
+  // The answer of a cancelled call reaches no model.
+  signal.throwIfAborted();
+  for (const id of shown) letters.markRead(agent, id);
+  const receipts = letters.sent.list().filter(({ isShown }) => !isShown);
+  return [
+    ...(shown.length === 0 ? ['No new messages.'] : lines),
+    ...receipts.slice(0, 50).map(({ id }) => showReceipt(assistant, id)),
+  ];
+}

@@ -1,0 +1,392 @@
+/**
+ * The settings of a node, in one table: each is a flag, an `AMPMESH_*` variable and a key of the YAML file.
+ * Flag beats environment beats file beats what a joined node remembers beats default.
+ */
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { multiaddr } from '@multiformats/multiaddr';
+import { type FileValue, readSavedText, readSettingsFile } from '../agents/files/settings-file.ts';
+import type { NodeInit } from '../node/node-init.ts';
+import { AmpError } from '../protocol/errors.ts';
+import { suggest } from '../protocol/suggest.ts';
+
+/** What a node is started with, as far as people set it. */
+export interface NodeSettings
+  extends Required<
+    Omit<
+      NodeInit,
+      | 'attachmentLifetimeMs'
+      | 'voteDelayMs'
+      | 'voteFault'
+      | 'onFatal'
+      | 'onEvent'
+      | 'onReload'
+      | 'openDoors'
+      | 'time'
+    >
+  > {
+  readonly voteDelayMs: number;
+  readonly logLevel: string;
+}
+
+export type SettingName = keyof NodeSettings;
+type SettingKind = 'text' | 'choice' | 'list' | 'count' | 'share' | 'switch';
+
+export interface Setting {
+  readonly kind: SettingKind;
+  readonly fallback: string | number | boolean | readonly string[];
+  readonly about: string;
+  /** The words that a `choice` takes. */
+  readonly choices?: readonly string[];
+  /** Never shown or logged. */
+  readonly isSecret?: boolean;
+  /** `~` at its beginning is the home folder. */
+  readonly isPath?: boolean;
+  /** What the value, or each item of a list, must be beyond its kind. */
+  readonly must?: { readonly be: string; readonly fits: (text: string) => boolean };
+}
+
+const beMultiaddr = { be: 'addresses like /ip4/192.0.2.1/tcp/4001', fits: isMultiaddr };
+const beFilled = { be: 'a text that is not empty', fits: (text: string) => text.trim() !== '' };
+const beSome = { be: '1 or more', fits: (text: string) => Number(text) > 0 };
+
+export const settings: Readonly<Record<SettingName, Setting>> = {
+  name: { kind: 'text', fallback: 'node', about: 'display name of this node' },
+  data: {
+    kind: 'text',
+    fallback: join(homedir(), '.ampmesh', 'node'),
+    about: 'folder of its identity, messages and files',
+    isPath: true,
+    must: beFilled,
+  },
+  mesh: { kind: 'text', fallback: 'default', about: 'name of the mesh to belong to' },
+  host: {
+    kind: 'list',
+    fallback: ['127.0.0.1', '::1'],
+    about: 'addresses for agents and HTTP to connect to',
+  },
+  port: {
+    kind: 'count',
+    fallback: 7700,
+    about: 'port for agents and HTTP; 0 takes a free one',
+    must: { be: 'at most 65535', fits: (text) => Number(text) <= 65_535 },
+  },
+  listen: {
+    kind: 'list',
+    fallback: ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
+    about: 'multiaddrs for other nodes; loopback without --join',
+    must: beMultiaddr,
+  },
+  announce: {
+    kind: 'list',
+    fallback: [],
+    about: 'multiaddrs to tell others instead, behind a port forward',
+    must: beMultiaddr,
+  },
+  bootstrap: { kind: 'list', fallback: [], about: 'multiaddrs of nodes to start from', must: beMultiaddr },
+  mdns: { kind: 'switch', fallback: false, about: 'find nodes of this mesh on the local network' },
+  relay: {
+    kind: 'switch',
+    fallback: false,
+    about:
+      'carry connections for nodes that cannot be reached; on by itself at a node that listens beyond loopback',
+  },
+  stun: {
+    kind: 'list',
+    fallback: [],
+    about: 'STUN servers, host:port: nodes behind NATs then connect directly by WebRTC; needs @libp2p/webrtc',
+    must: { be: 'host:port', fits: (text) => /^[\w.-]+:\d+$/.test(text) },
+  },
+  swarmKey: {
+    kind: 'text',
+    fallback: '',
+    about: 'pre-shared key of a closed mesh, 64 hexadecimal digits',
+    isSecret: true,
+    must: { be: '64 hexadecimal digits', fits: (text) => /^([0-9a-f]{64})?$/i.test(text) },
+  },
+  operators: {
+    kind: 'list',
+    fallback: [],
+    about: 'DIDs of nodes whose tokens (ampmesh token) are good here too',
+  },
+  keepers: {
+    kind: 'list',
+    fallback: [],
+    about: 'DIDs of the nodes that may keep jobs and queues, the same on every node; none: any node',
+  },
+  hosts: { kind: 'list', fallback: [], about: 'host names that agents may use in the URL, beside loopback' },
+  origins: { kind: 'list', fallback: [], about: 'origins of web pages that may connect' },
+  webhooks: {
+    kind: 'list',
+    fallback: [],
+    about: 'hosts, or host:port, that A2A push notifications may go to',
+  },
+  otlpUrl: {
+    kind: 'text',
+    fallback: '',
+    about: 'OpenTelemetry collector for traces, such as http://127.0.0.1:4318',
+  },
+  otlpHeaders: { kind: 'list', fallback: [], about: 'headers for it, each name=value', isSecret: true },
+  notifyUrl: {
+    kind: 'text',
+    fallback: '',
+    about: 'webhook that is told when something waits for a person',
+    isSecret: true,
+  },
+  notifyCommand: { kind: 'text', fallback: '', about: 'command that is told so on its standard input' },
+  agentFolder: {
+    kind: 'text',
+    fallback: '',
+    about: "folder of agents' files that the operator may edit and start on the page",
+    isPath: true,
+  },
+  blobBytesMax: { kind: 'count', fallback: 2 * 2 ** 30, about: 'largest file, in bytes' },
+  blobStoreBytesMax: { kind: 'count', fallback: 8 * 2 ** 30, about: 'all files together, in bytes' },
+  messagesPerSecondMax: {
+    kind: 'count',
+    fallback: 20_000,
+    about: 'messages a second that one agent may send',
+    must: beSome,
+  },
+  voteDelayMs: {
+    kind: 'count',
+    fallback: 250,
+    about: 'longest time in ms that a vote takes between nodes; timeouts of agreements grow from it',
+  },
+  wakeThreshold: {
+    kind: 'share',
+    fallback: 0.2,
+    about: 'similarity at which a broadcast wakes an agent that states none',
+  },
+  gates: {
+    kind: 'list',
+    fallback: [],
+    about: 'message types, and actions named in `context.action`, that wait for a person (ampmesh approvals)',
+  },
+  modelSlots: {
+    kind: 'list',
+    fallback: ['4'],
+    about: 'calls at once at a model server: N for each, URL=N for one',
+  },
+  modelOrder: {
+    kind: 'choice',
+    fallback: 'priority',
+    choices: ['priority', 'round-robin', 'fifo'],
+    about: 'whose call to a model is next',
+  },
+  has: {
+    kind: 'list',
+    fallback: [],
+    about: 'what this machine has for agents: gpu-memory=24GB, model=NAME, tool=NAME',
+  },
+  index: {
+    kind: 'choice',
+    fallback: 'gossip',
+    choices: ['gossip', 'dht', 'both'],
+    about:
+      'who is told of capabilities, agents and nodes: everybody (gossip), or the directory and neighbours (dht, for thousands of nodes); both: everybody, and capabilities in the directory too',
+  },
+  independence: {
+    kind: 'choice',
+    fallback: 'owner',
+    choices: ['owner', 'model', 'evidence'],
+    about:
+      'in what the supporters of a claim must differ to make it a fact, where a space does not say; owner: in node and model',
+  },
+  embedder: {
+    kind: 'choice',
+    fallback: 'auto',
+    choices: ['auto', 'builtin', 'remote', 'transformers'],
+    about:
+      'what turns texts into vectors (auto: the sentence model, where it is installed); when it fails the built-in one answers, and says so',
+  },
+  embedderUrl: {
+    kind: 'text',
+    fallback: 'http://127.0.0.1:11434',
+    about: 'base of an OpenAI-compatible embeddings service',
+  },
+  embedderModel: { kind: 'text', fallback: '', about: 'its model, or the local one' },
+  embedderKey: { kind: 'text', fallback: '', about: 'key of the service', isSecret: true },
+  embedderModelsFolder: {
+    kind: 'text',
+    fallback: '',
+    about: 'folder of local models; empty: the hub',
+    isPath: true,
+  },
+  keepEvents: {
+    kind: 'count',
+    fallback: 20_000,
+    about: 'events kept, and messages for ampmesh why',
+    must: beSome,
+  },
+  keepDeadLetters: { kind: 'count', fallback: 20_000, about: 'undelivered messages kept', must: beSome },
+  keepFilesDays: { kind: 'count', fallback: 0, about: 'days after which files are removed; 0: never' },
+  keepAgentsDays: {
+    kind: 'count',
+    fallback: 0,
+    about: 'days after which an absent agent with its own key is forgotten; 0: never',
+  },
+  agentSilenceMs: {
+    kind: 'count',
+    fallback: 120_000,
+    about: 'ms without an answer to a ping after which an agent is gone; ten times as long on loopback',
+    must: { be: '1000 or more', fits: (text) => Number(text) >= 1_000 },
+  },
+  logLevel: {
+    kind: 'text',
+    fallback: 'info',
+    about: 'trace, debug, info, warn, error or silent',
+    must: {
+      be: 'trace, debug, info, warn, error or silent',
+      fits: (text) => /^(trace|debug|info|warn|error|fatal|silent)$/i.test(text),
+    },
+  },
+};
+
+export const settingNames = Object.keys(settings) as SettingName[];
+
+/** Where a value came from. */
+export type Origin = 'flag' | `environment ${string}` | `file ${string}` | 'default';
+
+export interface ResolvedSettings {
+  readonly values: NodeSettings;
+  readonly origins: Readonly<Record<SettingName, Origin>>;
+}
+
+export interface SettingSources {
+  readonly flags: Readonly<Record<string, unknown>>;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Path of a YAML file, if one was named. */
+  readonly file?: string | undefined;
+  /** What the node wrote down when it joined. */
+  readonly remembered?:
+    | { readonly file: string; readonly values: Readonly<Record<string, unknown>> }
+    | undefined;
+}
+
+/** @throws AmpError AMP-1501 with file, line, column and a suggestion for whatever is wrong. */
+export function resolveSettings({ flags, environment, file, remembered }: SettingSources): ResolvedSettings {
+  const fromFile = file === undefined ? new Map<string, FileValue>() : readSettingsFile(file, settingNames);
+  refuseUnknownVariables(environment);
+  const values: Record<string, unknown> = {};
+  const origins: Record<string, Origin> = {};
+  for (const name of settingNames) {
+    const found = findValue(name, flags, environment, fromFile, file);
+    const kept = found.origin === 'default' ? remembered?.values[name] : undefined;
+    values[name] = kept === undefined ? found.value : convert(name, kept, remembered!.file);
+    origins[name] = kept === undefined ? found.origin : `file ${remembered!.file}`;
+  }
+  values.data = resolve(values.data as string);
+  return { values: values as unknown as NodeSettings, origins: origins as Record<SettingName, Origin> };
+}
+
+function findValue(
+  name: SettingName,
+  flags: SettingSources['flags'],
+  environment: SettingSources['environment'],
+  fromFile: ReadonlyMap<string, FileValue>,
+  file: string | undefined,
+): { value: unknown; origin: Origin } {
+  const variable = toVariable(name);
+  if (flags[name] !== undefined)
+    return { value: convert(name, flags[name], `--${toFlag(name)}`), origin: 'flag' };
+  if (environment[variable] !== undefined)
+    return { value: convert(name, environment[variable], variable), origin: `environment ${variable}` };
+  const secretFile = environment[`${variable}_FILE`];
+  if (secretFile !== undefined)
+    return {
+      value: convert(name, readSavedText(secretFile).trim(), `${variable}_FILE`),
+      origin: `environment ${variable}_FILE`,
+    };
+  const inFile = fromFile.get(name);
+  if (inFile !== undefined)
+    return { value: convert(name, inFile.value, inFile.place), origin: `file ${file}` };
+  return { value: settings[name].fallback, origin: 'default' };
+}
+
+export function toFlag(name: string): string {
+  return name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+}
+
+export function toVariable(name: string): string {
+  return `AMPMESH_${toFlag(name).replaceAll('-', '_').toUpperCase()}`;
+}
+
+/** Variables that other commands read. */
+const otherVariables = new Set([
+  'AMPMESH_NODE',
+  'AMPMESH_TOKEN',
+  'AMPMESH_TOKEN_FILE',
+  'AMPMESH_CONFIG',
+  'AMPMESH_HOME',
+  'AMPMESH_MAX_AGE',
+  'AMPMESH_MODEL_URLS',
+  'AMPMESH_SEEDS',
+  'AMPMESH_MUTANTS',
+]);
+
+function refuseUnknownVariables(environment: SettingSources['environment']): void {
+  const known = new Set(settingNames.flatMap((name) => [toVariable(name), `${toVariable(name)}_FILE`]));
+  for (const variable of Object.keys(environment)) {
+    if (!variable.startsWith('AMPMESH_') || known.has(variable) || otherVariables.has(variable)) continue;
+    if (/^AMPMESH_(TEST|BENCH|EMBED|CONSENSUS|CRDT|SIM)_/.test(variable)) continue;
+    throw new AmpError(
+      'AMP-1501',
+      `The environment variable ${variable} is no setting.${suggest(variable, [...known])}`,
+      { variable },
+    );
+  }
+}
+
+function convert(name: SettingName, given: unknown, place: string): unknown {
+  const { isSecret, isPath, must } = settings[name];
+  const fail = (wanted: string, found = given): never => {
+    const shown = isSecret === true ? '' : `, not ${JSON.stringify(found)}`;
+    throw new AmpError('AMP-1501', `${place}: ${name} must be ${wanted}${shown}.`, { name });
+  };
+  const value = convertKind(settings[name], typeof given === 'number' ? String(given) : given, fail);
+  for (const item of [value].flat()) if (must?.fits(String(item)) === false) fail(must.be, item);
+  if (isPath !== true || typeof value !== 'string' || !/^~([/\\]|$)/.test(value)) return value;
+  // The first release made a folder called "~": a node that lives there must not start with a new identity.
+  if (existsSync(resolve(value)))
+    fail(`"./${value}" for the folder ${resolve(value)} that is there, or a full path`);
+  return join(homedir(), value.slice(1));
+}
+
+function convertKind(
+  { kind, choices = [] }: Setting,
+  given: unknown,
+  fail: (wanted: string) => never,
+): unknown {
+  const number = typeof given === 'string' && given.trim() !== '' ? Number(given) : Number.NaN;
+  switch (kind) {
+    case 'text':
+      return typeof given === 'string' ? given : fail('a text');
+    case 'choice':
+      return choices.includes(given as string) ? given : fail(`one of ${choices.join(', ')}`);
+    case 'list': {
+      const parts = typeof given === 'string' ? given.split(',') : given;
+      if (!Array.isArray(parts) || !parts.every((part) => typeof part === 'string'))
+        return fail('a list of texts');
+      const items = parts.flatMap((part) => part.split('\n')).map((item) => item.trim());
+      if (items.some((item) => /^- |(^|\s)#/.test(item)))
+        return fail('a list: leave out the "|" before its items');
+      return items.filter((item) => item !== '');
+    }
+    case 'switch':
+      return /^(true|false|1|0)$/.test(String(given)) ? /true|1/.test(String(given)) : fail('true or false');
+    case 'count':
+      return Number.isSafeInteger(number) && number >= 0 ? number : fail('a whole number, 0 or more');
+    case 'share':
+      return number >= 0 && number <= 1 ? number : fail('a number from 0 to 1');
+  }
+}
+
+function isMultiaddr(text: string): boolean {
+  try {
+    return multiaddr(text).getComponents().length > 0;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,95 @@
+/** The agents' files of the setting `agentFolder`: read, written, started and stopped by the operator. */
+import { existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import * as z from 'zod';
+import { KindPool } from '../../agents/autoscaler/agent-pool.ts';
+import { readSupplyFile } from '../../agents/autoscaler/scaling-file.ts';
+import { readSaved } from '../../agents/yaml/read-agent-file.ts';
+import { reasonOf } from '../../client/connection/index.ts';
+import type { DoorHost } from '../../node/http/integrations.ts';
+import { openOwnTokens } from '../../node/own-tokens.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { ShownFile, ShownFiles } from '../../web/api-types.ts';
+
+export const fileOrderSchema = z.discriminatedUnion('do', [
+  z.object({ do: z.enum(['start', 'stop']) }),
+  /** `before` is the text that was edited; none for a new file. */
+  z.object({ do: z.literal('save'), text: z.string().max(200_000), before: z.string().optional() }),
+]);
+
+const fileName = /^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,63}\.ya?ml$/iu;
+const logLinesMax = 20;
+const lookMs = 500;
+
+export function openAgentFolder({ agentFolder, agentUrl, data }: DoorHost) {
+  const folder = agentFolder ? resolve(agentFolder) : undefined;
+  const pools = new Map<string, KindPool>();
+  const logs = new Map<string, readonly string[]>();
+  const textOf = (path: string) => readSaved(path, 'The agent’s file');
+  const timer = setInterval(() => {
+    for (const pool of pools.values()) {
+      pool.look();
+      if (pool.count().running === 0 && !pool.isBackingOff) pool.start();
+    }
+  }, lookMs).unref();
+
+  function show(name: string): ShownFile {
+    const pool = pools.get(name);
+    const state = pool === undefined ? 'stopped' : pool.isReady ? 'running' : 'starting';
+    try {
+      return { name, state, text: textOf(join(folder!, name)), log: logs.get(name) ?? [] };
+    } catch (error) {
+      return { name, state, text: '', log: [reasonOf(error)] };
+    }
+  }
+
+  function start(name: string, path: string): void {
+    const httpUrl = new URL(agentUrl).origin.replace('ws', 'http');
+    const pool = new KindPool(readSupplyFile(path, textOf(path)), {
+      nodes: [{ name: 'this node', agentUrl, httpUrl, token: openOwnTokens(data).agentToken }],
+      note: (line) => logs.set(name, [...(logs.get(name) ?? []), line.slice(0, 1_000)].slice(-logLinesMax)),
+      onVersion: () => undefined,
+      hasRoom: () => true,
+    });
+    pools.set(name, pool);
+  }
+
+  return {
+    list(): ShownFiles {
+      const names = folder !== undefined && existsSync(folder) ? readdirSync(folder) : [];
+      return {
+        folder,
+        files: [...new Set([...names, ...pools.keys()])].filter((name) => fileName.test(name)).map(show),
+      };
+    },
+    async change(name: string, order: z.infer<typeof fileOrderSchema>): Promise<void> {
+      if (folder === undefined)
+        throw new AmpError('AMP-1502', 'Start the node with --agent-folder to manage agents here.');
+      if (!fileName.test(name))
+        throw new AmpError(
+          'AMP-1502',
+          'Name the file like writer.yaml: letters, digits, spaces and ._- only.',
+        );
+      const [path, pool] = [join(folder, name), pools.get(name)];
+      if (order.do === 'start' && pool === undefined) start(name, path);
+      if (order.do === 'stop' && pools.delete(name)) await pool?.stop();
+      if (order.do !== 'save') return;
+      const file = readSupplyFile(path, order.text);
+      if ((existsSync(path) ? textOf(path) : undefined) !== order.before) {
+        const what =
+          order.before === undefined
+            ? 'exists already'
+            : 'was changed by somebody else: copy your text, and open it again';
+        throw new AmpError('AMP-2503', `Not saved. ${name} ${what}.`);
+      }
+      mkdirSync(folder, { recursive: true });
+      writeFileSync(`${path}.new`, order.text, { flush: true, mode: 0o600 });
+      renameSync(`${path}.new`, path);
+      pool?.update(file);
+    },
+    async close(): Promise<void> {
+      clearInterval(timer);
+      await Promise.all([...pools.values()].map((pool) => pool.stop()));
+    },
+  };
+}

@@ -1,0 +1,68 @@
+/** Agents with what they announce to the whole mesh, their record and their costs. */
+import { type Insight, type Spent, sumSpent } from '../../node/observability/index.ts';
+import { judge } from '../../node/permissions/index.ts';
+import type { Did } from '../../protocol/brand.ts';
+import type { AgentDetail, ShownAgents } from '../../web/api-types.ts';
+import { type JobViews, maySeeLetters } from './jobs.ts';
+import { loadOfAgent } from './nodes.ts';
+import type { PageViewer } from './person.ts';
+import type { Traffic } from './traffic.ts';
+
+const listPublic = ({ peer }: Insight) =>
+  [...peer.capabilities.index.records()]
+    .map(({ body }) => body)
+    .filter(({ audience }) => audience === 'mesh');
+
+export function showAgents(
+  insight: Insight,
+  viewer: PageViewer,
+  { traffic, people }: { readonly traffic: Traffic; readonly people: ReadonlySet<string> },
+): ShownAgents {
+  const { peer, journal } = insight;
+  const skills = Map.groupBy(listPublic(insight), ({ agent }) => agent);
+  const spent = new Map<string, Spent>();
+  for (const head of journal.list().filter((one) => maySeeLetters(viewer, one)))
+    for (const [agent, used] of Object.entries(head.spent))
+      spent.set(agent, sumSpent([spent.get(agent), used]));
+  const agents = peer.attachments().map(({ agent: did, name = did.slice(-8), node }) => {
+    const own = skills.get(did);
+    const main = own?.find(({ capability }) => capability === 'main') ?? own?.[0];
+    const load = loadOfAgent(peer, did, node);
+    return {
+      did,
+      name,
+      node,
+      load,
+      isPerson: people.has(did) || main?.tags?.includes('person') === true,
+      skill: main?.text.slice(0, 120),
+      version: main?.version,
+      spent: spent.get(did),
+    };
+  });
+  const places = new Map<string | undefined, number>(agents.map(({ did }, at) => [did, at]));
+  const pairs = judge(viewer.access, 'GET /trail').ok ? traffic.pairs() : [];
+  const talk = pairs
+    .filter((pair) => pair.every((did) => places.has(did)))
+    .map(([a, b]) => [places.get(a)!, places.get(b)!] as const);
+  return { agents, talk };
+}
+
+export function showAgent(insight: Insight, viewer: PageViewer, jobs: JobViews, did: string): AgentDetail {
+  const { peer, modelUse } = insight;
+  return {
+    skills: listPublic(insight)
+      .filter(({ agent }) => agent === did)
+      .map(({ text, resources, capability }) => ({
+        text,
+        models: resources?.models ?? [],
+        record: peer.outcomes.book.reputationOf(did as Did, capability, peer.nowMs()),
+      })),
+    rankFactor: peer.learning.rankFactorOf(did as Did),
+    modelUse: judge(viewer.access, 'GET /metrics').ok ? modelUse.get(did) : undefined,
+    jobs: jobs
+      .list(viewer)
+      .filter((head) => jobs.membersOf(head).some(({ agent }) => agent === did))
+      .slice(0, 20)
+      .map((head) => jobs.summarise(viewer, head)),
+  };
+}

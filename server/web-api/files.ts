@@ -1,0 +1,53 @@
+/** The page itself, its script, and the frame in which agents' files are shown. They hold nothing of the mesh. */
+import { hash } from 'node:crypto';
+import { fileURLToPath } from 'node:url';
+import type { Door } from '../../node/http/integrations.ts';
+import { bundlePage } from '../../web/bundle-page.ts';
+import { nodePageStyle } from '../../web/ui/style.ts';
+import { pageStyle } from '../../web/widgets/page-style.ts';
+
+const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 24 24" fill="#3455db"><path d="M12 5 5 18h14z" fill="none" stroke="#3455db"/><circle cx="12" cy="5" r="4"/><circle cx="5" cy="18" r="4"/><circle cx="19" cy="18" r="4"/></svg>`;
+
+const page = `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>ampmesh</title>
+<link rel="icon" href="data:image/svg+xml,${encodeURIComponent(icon)}">
+<style>${pageStyle}${nodePageStyle}</style>
+<script type="module" src="page/script.js"></script>
+<body><noscript>This page needs JavaScript.</noscript><div id="page"></div></body>
+</html>`;
+
+/** It becomes the document that the page hands it. */
+const frame = `<!doctype html><html lang="en"><title>A file of an agent</title><script>
+addEventListener('message', ({ source, data }) => {
+  if (source !== parent || typeof data?.html !== 'string') return;
+  document.open();
+  document.write(data.html);
+  document.close();
+});
+</script></html>`;
+
+const closed =
+  "default-src 'none'; style-src 'unsafe-inline' data:; img-src data:; base-uri 'none'; form-action 'none'";
+const pagePolicy = `${closed}; script-src 'self'; connect-src 'self'; frame-src 'self'; frame-ancestors 'none'`;
+/** Without `allow-same-origin` it has no origin: no storage, no cookie, no way into the page. */
+const framePolicy = `${closed}; script-src 'unsafe-inline' data:; font-src data:; sandbox allow-scripts; frame-ancestors 'self'`;
+
+export async function openPageFiles(): Promise<Door> {
+  const script = await bundlePage(fileURLToPath(new URL('../../web/ui/mesh.page.ts', import.meta.url)));
+  const etag = `"${hash('sha256', script, 'base64url')}"`;
+  return async ({ route }, response) => {
+    const isFrame = route.path === '/page/frame';
+    response.set({
+      'content-security-policy': isFrame ? framePolicy : pagePolicy,
+      'x-content-type-options': 'nosniff',
+      'x-dns-prefetch-control': 'off',
+      'referrer-policy': 'same-origin',
+      'cache-control': 'no-cache',
+    });
+    if (route.path === '/page/script.js') response.set({ etag }).type('js').send(script);
+    else response.type('html').send(isFrame ? frame : page);
+  };
+}

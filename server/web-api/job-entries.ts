@@ -1,0 +1,31 @@
+/** The entries of a job that its page needs. A team that waits writes a sign of life each second, for hours. */
+import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
+import type { SpaceId } from '../../protocol/brand.ts';
+import { intentionMsMax } from '../../protocol/job/job-notes.ts';
+import { compareEntries } from '../../protocol/job/job-view.ts';
+import type { Envelope } from '../../protocol/messages.ts';
+import { whyQuarantined } from '../../protocol/space/moderation.ts';
+
+/** Notes that count beyond their moment. */
+const lasting = ['doing', 'blocked', 'closing', 'gaveUp', 'confirmed'];
+
+/** The answer lists a space's entries in order, without signs of life that have run out. */
+export function createEntryReader({ spaces: { machine } }: MeshPeer) {
+  const runOut = new WeakSet<object>();
+  return (space: string | undefined): readonly Envelope[] => {
+    if (space === undefined) return [];
+    const record = machine.members(space as SpaceId);
+    const entries: Envelope[] = [];
+    for (const stored of machine.entries(space as SpaceId)) {
+      if (runOut.has(stored)) continue;
+      const entry = JSON.parse(stored.text) as Envelope;
+      const note = entry.type === 'progress' && typeof entry.content === 'object' && entry.content;
+      if (note && !lasting.some((key) => key in note) && entry.at + intentionMsMax < Date.now())
+        runOut.add(stored);
+      // But for the goal's, a context only repeats other entries.
+      else if (whyQuarantined(record, entry) === undefined)
+        entries.push(entry.type === 'broadcast' ? entry : { ...entry, context: {} });
+    }
+    return entries.sort(compareEntries);
+  };
+}

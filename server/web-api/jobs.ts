@@ -1,0 +1,191 @@
+/** Jobs as a viewer may see them: the operator all of this node, others those that they asked or belong to. */
+import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
+import { createSecureRng } from '../../node/adapters/secure-rng.ts';
+import { type Insight, type JobHead, sumSpent } from '../../node/observability/index.ts';
+import { hasRight } from '../../node/permissions/index.ts';
+import type { Did, SpaceId } from '../../protocol/brand.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { viewJob } from '../../protocol/job/job-view.ts';
+import type { JsonObject } from '../../protocol/json.ts';
+import { longReferenceOf, unpackLong } from '../../protocol/long-content/index.ts';
+import type { Envelope } from '../../protocol/messages.ts';
+import type { JobStory, ShownJob } from '../../web/api-types.ts';
+import { findHoldUps } from '../../web/ui/job/blockers.ts';
+import { verifyCertificateFile } from '../verify-certificate.ts';
+import { createEntryReader } from './job-entries.ts';
+import { loadOfAgent, nameOfNode } from './nodes.ts';
+import type { PageViewer } from './person.ts';
+
+export type JobViews = ReturnType<typeof openJobViews>;
+
+const nearMax = 20;
+/** Whom a job waits for is worked out so often, for lists. */
+const standMs = 2_000;
+
+/** Offers and costs are letters to the asker. */
+export function maySeeLetters(viewer: PageViewer, head: JobHead): boolean {
+  return hasRight(viewer.access, 'operate') || viewer.agent === head.asker;
+}
+
+/** Having asked is not enough: an ask may name any space. */
+function maySeeSpace(viewer: PageViewer, { space }: JobHead): boolean {
+  return space !== undefined && (hasRight(viewer.access, 'operate') || viewer.isMember(space));
+}
+
+function maySeeJob(viewer: PageViewer, head: JobHead): boolean {
+  return maySeeSpace(viewer, head) || (head.isAskedHere && maySeeLetters(viewer, head));
+}
+
+/** @throws AmpError AMP-2502, the same for a job that is not there and one that is not the viewer's. */
+export function findVisibleJob({ journal }: Insight, viewer: PageViewer, id: string): JobHead {
+  const head = journal.find(id);
+  if (head !== undefined && maySeeJob(viewer, head)) return head;
+  throw new AmpError(
+    'AMP-2502',
+    'This node has no such job for you. It may be somebody else’s, asked at another node, or too old.',
+  );
+}
+
+export function openJobViews(insight: Insight) {
+  const { peer, journal, store } = insight;
+  const keys = createEd25519Keys({ store, rng: createSecureRng() });
+  const stands = new WeakMap<JobHead, { atMs: number; progressAt: number; waitsFor: readonly string[] }>();
+  const nearest = new WeakMap<JobHead, JobStory['near']>();
+  const verified = new WeakMap<JobHead, Record<string, JobStory['certificates'][string]>>();
+  const readEntries = createEntryReader(peer);
+  const entriesOf = ({ space }: JobHead) => readEntries(space);
+  const membersOf = ({ space = '' }: JobHead) => peer.spaces.machine.members(space as SpaceId)?.members ?? [];
+
+  function standOf(head: JobHead) {
+    const atMs = peer.nowMs();
+    const known = stands.get(head);
+    if (known !== undefined && atMs - known.atMs < standMs) return known;
+    const entries = entriesOf(head);
+    const view = viewJob(entries);
+    const waitsFor = [...new Set(findHoldUps(view, entries, atMs).map(({ agent }) => agent))].map(
+      (did) =>
+        [...membersOf(head), ...peer.attachments()].find(({ agent }) => agent === did)?.name ?? did.slice(-8),
+    );
+    return stands.set(head, { atMs, progressAt: view.lastEntryAt, waitsFor }).get(head)!;
+  }
+
+  /** Other nodes do not tell whom they woke: this node's index says who is near. */
+  function findNear(head: JobHead): JobStory['near'] {
+    if (!nearest.has(head)) {
+      nearest.set(head, []);
+      peer.capabilities.find(
+        { text: head.query, limit: nearMax, similarityMin: 0 },
+        head.asker as Did,
+        undefined,
+        ({ skills }) =>
+          nearest.set(
+            head,
+            skills
+              .flatMap(({ hits }) => hits)
+              .map(({ agent, factors }) => ({ agent, similarity: factors.similarity })),
+          ),
+      );
+    }
+    return nearest.get(head)!;
+  }
+
+  function checkCertificates(head: JobHead, entries: readonly Envelope[]): JobStory['certificates'] {
+    const known = verified.get(head) ?? {};
+    verified.set(head, known);
+    for (const entry of entries) {
+      if (entry.type !== 'decided' || entry.id in known) continue;
+      const checked = verifyCertificateFile(JSON.stringify(entry.certificate ?? {}), keys);
+      known[entry.id] = {
+        isValid: checked.ok,
+        text: checked.ok ? checked.value.text : checked.refusal.message,
+      };
+    }
+    return entries.length === 0 ? {} : known;
+  }
+
+  function tell(viewer: PageViewer, id: string): JobStory | { readonly isPending: true } {
+    if (journal.find(id) === undefined && viewer.person?.asks.has(id)) return { isPending: true };
+    const head = findVisibleJob(insight, viewer, id);
+    const seesAll = maySeeLetters(viewer, head);
+    const notes = journal.notesOf(head).filter(({ agent }) => seesAll || agent === viewer.agent);
+    const entries = maySeeSpace(viewer, head) ? entriesOf(head) : [];
+    const who: Record<string, JobStory['who'][string]> = {};
+    function introduce(agent: string, name: string | undefined): void {
+      if (name === undefined || agent in who) return;
+      const node = peer.nodeOf(agent as Did);
+      const isAway = node === undefined || loadOfAgent(peer, agent, node) === undefined;
+      who[agent] = {
+        name,
+        node: node === undefined ? 'an unknown node' : nameOfNode(insight, viewer, node),
+        isAway,
+      };
+    }
+    introduce(head.asker, head.askerName);
+    for (const { agent, name } of [...notes, ...(entries.length === 0 ? [] : membersOf(head))])
+      introduce(agent, name);
+    for (const { from, name } of entries) introduce(from, name);
+    const near = seesAll && head.isAskedHere ? findNear(head).filter(({ agent }) => !(agent in who)) : [];
+    for (const { agent, name } of peer.attachments())
+      if (near.some((one) => one.agent === agent)) introduce(agent, name);
+    const gaps = [
+      head.detached !== undefined &&
+        `This is what this node saw of a detached job. “ampmesh jobs show ${head.detached}” has its state and costs.`,
+      !seesAll && 'Offers and costs of others are for the asker: you see your own.',
+      seesAll &&
+        !head.isAskedHere &&
+        `Asked at ${who[head.asker]?.node ?? 'another node'}, whose page has all offers and costs. Here are those of this node’s agents.`,
+      journal.isFull(head) && `Only the first ${head.noteCount} offers and reports of costs are counted.`,
+    ].filter((gap) => gap !== false);
+    return {
+      head: { ...head, spent: {} },
+      notes,
+      entries,
+      longIds: entries.filter(longReferenceOf).map((entry) => entry.id),
+      who,
+      approvals: hasRight(viewer.access, 'approve')
+        ? peer.approvals
+            .list()
+            .filter(
+              ({ space, work = space, from }) => work !== undefined && work === head.space && from in who,
+            )
+        : [],
+      near,
+      gaps,
+      certificates: checkCertificates(head, entries),
+      isMember: head.space !== undefined && viewer.isMember(head.space),
+      mayStop: viewer.person?.asks.has(head.id) === true,
+    };
+  }
+
+  return {
+    tell,
+    async readWhole(viewer: PageViewer, job: string, id: string) {
+      const head = findVisibleJob(insight, viewer, job);
+      const entry = maySeeSpace(viewer, head) ? entriesOf(head).find((one) => one.id === id) : undefined;
+      if (entry === undefined) throw new AmpError('AMP-2502', 'The job has no such entry.');
+      const { blobs } = await viewer.person!.agent();
+      return unpackLong(
+        { ...(entry as JsonObject), from: entry.from },
+        { fetch: (sha256, from) => blobs.get({ sha256 }, from) },
+      );
+    },
+    standOf,
+    membersOf,
+    // A node whose agent was invited and never came in does not learn how the job goes on.
+    list: (viewer: PageViewer) =>
+      journal
+        .list()
+        .filter(
+          (head) =>
+            maySeeJob(viewer, head) &&
+            (head.isAskedHere ||
+              membersOf(head).some(({ agent }) => peer.nodeOf(agent as Did) === peer.self)),
+        ),
+    summarise(viewer: PageViewer, head: JobHead): ShownJob {
+      const { id, query, askerName, detached, at, end, isAskedHere } = head;
+      const spent = sumSpent(maySeeLetters(viewer, head) ? Object.values(head.spent) : []);
+      const waitsFor = end === undefined && maySeeSpace(viewer, head) ? standOf(head).waitsFor : [];
+      return { id, query: query.slice(0, 200), askerName, detached, at, end, isAskedHere, spent, waitsFor };
+    },
+  };
+}

@@ -1,0 +1,92 @@
+/** Shared memory for the page. The operator reads all that the node holds; anybody else asks through their own agent. */
+import * as z from 'zod';
+import type { Known } from '../../client/graph/index.ts';
+import type { Insight } from '../../node/observability/index.ts';
+import { judge } from '../../node/permissions/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { JsonObject } from '../../protocol/json.ts';
+import * as f from '../../protocol/message-fields.ts';
+import type { PageViewer } from './person.ts';
+
+export const memoryLookSchema = z.object({
+  what: z.enum(['graph', 'around', 'conflicts', 'traces', 'history', 'in-jobs']),
+  filter: z.looseObject({ space: f.spaceId, entity: z.string().max(384).optional() }),
+  text: z.string().max(2_000).optional(),
+});
+export type MemoryLookAsked = z.infer<typeof memoryLookSchema>;
+
+const itemsMax = 100;
+/** The latest spaces that a search goes through beside the commons. */
+const searchedMax = 30;
+const relationsMax = 100_000;
+
+export function listMemories({ peer, journal }: Insight, viewer: PageViewer) {
+  const spaces = peer.spaces.machine
+    .spaces()
+    .filter((id) => judge(viewer.access, 'POST /memory').ok || viewer.isMember(id));
+  return spaces
+    .toSorted()
+    .reverse()
+    .map((id) => ({ id, name: journal.find(id)?.query.slice(0, 80) ?? id, at: journal.find(id)?.at }));
+}
+
+export async function lookIntoMemory(
+  insight: Insight,
+  viewer: PageViewer,
+  asked: MemoryLookAsked,
+): Promise<readonly unknown[]> {
+  const { peer } = insight;
+  const { space, entity = '' } = asked.filter;
+  const isOperator = judge(viewer.access, 'POST /memory').ok;
+
+  async function readAll(what: string, filter: JsonObject, text?: string, limit = itemsMax) {
+    await new Promise<void>((resolve) => peer.memory.prepare(what, filter, text, resolve));
+    const found = peer.memory.look(what, filter, text, limit);
+    if (found.ok) return found.value.items;
+    // A space has no memory before somebody writes there.
+    if (found.refusal.code === 'AMP-1401') return [];
+    throw new AmpError(found.refusal.code, found.refusal.message);
+  }
+
+  async function read(what: string, filter: JsonObject, text?: string, limit = itemsMax) {
+    if (isOperator) return readAll(what, filter, text, limit);
+    const agent = await viewer.person!.agent();
+    const found = await agent.askNode({ type: 'query', what, filter, text, limit: Math.min(limit, 1_000) });
+    return found.items as readonly unknown[];
+  }
+
+  if (asked.what === 'in-jobs') {
+    const found: Known[] = [];
+    for (const { id } of listMemories(insight, viewer).slice(0, searchedMax)) {
+      const near = (await read(
+        'graph',
+        { ...(asked.filter as JsonObject), space: id, types: ['fact', 'hypothesis'] },
+        asked.text,
+        10,
+      )) as Known[];
+      found.push(
+        ...near.filter(({ body }) => !body.tags?.includes('known')).map((one) => ({ ...one, space: id })),
+      );
+    }
+    return found;
+  }
+  if (asked.what === 'history') {
+    if ((await read('graph', { space, ids: [entity] })).length === 0) return [];
+    const changes = (await readAll('history', { space, entity }, undefined, 1_000)) as readonly {
+      key: string;
+    }[];
+    // A relation names another entry, which the viewer may be kept from reading.
+    return changes.filter(({ key }) => isOperator || !key.startsWith('r/'));
+  }
+  if (asked.what !== 'around') return read(asked.what, asked.filter as JsonObject, asked.text);
+  const all = (await read('relations', { space }, undefined, relationsMax)) as readonly {
+    from: string;
+    to: string;
+  }[];
+  const touching = (ids: ReadonlySet<string>) => all.filter(({ from, to }) => ids.has(from) || ids.has(to));
+  const first = touching(new Set([entity]));
+  return [...new Set([...first, ...touching(new Set(first.flatMap(({ from, to }) => [from, to])))])].slice(
+    0,
+    itemsMax,
+  );
+}

@@ -1,0 +1,34 @@
+/** The nodes of the mesh as this one knows them, without asking them. */
+import type { Insight } from '../../node/observability/index.ts';
+import { hasRight, type Viewer } from '../../node/permissions/index.ts';
+import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
+import type { Did } from '../../protocol/brand.ts';
+import type { ShownNode } from '../../web/api-types.ts';
+
+export function listNodes(insight: Insight, viewer: Viewer): readonly ShownNode[] {
+  const { peer, nodeNames } = insight;
+  const up = new Set<string>([peer.self, ...peer.peers(), ...peer.capabilities.index.nodesUp()]);
+  const known = new Set([...up, ...nodeNames.keys(), ...peer.attachments().map(({ node }) => node)]);
+  return [...known]
+    .filter((did) => did === peer.self || peer.tokens.admissions.admits(did))
+    .map((did) => ({
+      did,
+      name: nameOfNode(insight, viewer, did),
+      isHere: did === peer.self,
+      isUp: up.has(did),
+    }))
+    .sort((a, b) => Number(b.isHere) - Number(a.isHere) || a.name.localeCompare(b.name));
+}
+
+/** Names of other machines are for those who may `watch`. */
+export function nameOfNode({ peer, nodeNames, mesh }: Insight, { access }: Viewer, node: string): string {
+  const isTold = node === peer.self || hasRight(access, 'watch');
+  return (isTold ? (nodeNames.get(node) ?? mesh.nameOf(node)) : undefined) ?? `…${node.slice(-8)}`;
+}
+
+/** 0 to 1; `undefined` while the agent is away. */
+export function loadOfAgent(peer: MeshPeer, agent: string, node: string): number | undefined {
+  const load = peer.capabilities.index.loadOf(agent, node, peer.nowMs());
+  if (node !== peer.self) return load;
+  return peer.local.get(agent as Did)?.link === undefined ? undefined : (load ?? 0);
+}

@@ -1,0 +1,231 @@
+/** The state of the mesh in one answer, with what needs attention first. */
+import { QueueLink } from '../../client/queue/index.ts';
+import type { DoorHost } from '../../node/http/integrations.ts';
+import { hasRight, judge, maySeeEvent, type Route, rightNames } from '../../node/permissions/index.ts';
+import type { MeshEvent } from '../../node/runtime/core/index.ts';
+import type { QueueStats } from '../../protocol/queue/index.ts';
+import type { Attention, ShownJob, ShownNode, ShownNow } from '../../web/api-types.ts';
+import type { JobViews } from './jobs.ts';
+import { listNodes, nameOfNode } from './nodes.ts';
+import type { PageViewer } from './person.ts';
+import type { Traffic } from './traffic.ts';
+
+const shownMax = { events: 30, jobs: 6, heldUp: 20, approvals: 50, inbox: 50, answered: 8 } as const;
+/** A job without a contribution, and a task without a worker, need attention after so long. Judgement. */
+const stalledMs = 20_000;
+const alarmMs = 3_600_000;
+const everyMs = { queues: 10_000, names: 600_000 } as const;
+const recentMax = 300;
+
+export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, traffic: Traffic) {
+  const { peer } = insight;
+  const recent = peer.events
+    .since(peer.events.lastSeq - 10 * recentMax, 10 * recentMax)
+    .filter(isNews)
+    .slice(-recentMax);
+  peer.events.watch((event) => isNews(event) && recent.push(event) > recentMax && recent.shift());
+  const askedAtMs = { queues: 0, names: 0 };
+  let queues: readonly (QueueStats & { readonly isGrowing: boolean })[] = [];
+
+  /** What takes a question to other nodes is asked seldom, and shown at a later look. */
+  function refresh(what: keyof typeof everyMs, ask: () => Promise<unknown>): void {
+    if (Date.now() - askedAtMs[what] < everyMs[what]) return;
+    askedAtMs[what] = Date.now();
+    ask().catch(onProblem);
+  }
+
+  async function readQueues({ person }: PageViewer): Promise<void> {
+    const link = new QueueLink(await person!.agent(), undefined, { patienceMs: everyMs.queues });
+    const all = await Array.fromAsync(link.page<QueueStats>('stats', {}));
+    queues = all.map((one) => ({
+      ...one,
+      isGrowing: queues.some((old) => old.queue === one.queue && old.waiting < one.waiting),
+    }));
+  }
+
+  function* findNodeFaults(nodes: readonly ShownNode[]): Generator<Attention> {
+    const problems = insight.problems();
+    const down = nodes.filter(({ isUp }) => !isUp);
+    const away = Map.groupBy(down.length === 0 ? [] : peer.attachments(), ({ node }) => node);
+    for (const { did, name } of down) {
+      const names = (away.get(did) ?? []).map((one) => one.name);
+      const cutOff =
+        names.length === 0
+          ? ''
+          : `Cut off: ${names.slice(0, 5).join(', ')}${names.length > 5 ? ' and more' : ''}. `;
+      const known = problems.find((one) => one.peer === did);
+      const todo =
+        known === undefined
+          ? 'See that its machine is on and its node runs.'
+          : `${known.what.replace(/^.*? is not connected: /, 'Its address ')} ${known.todo.replace(/If it is gone for good.*/, 'The other nodes work on without it.')}`;
+      yield {
+        level: 'fault',
+        what: `Node ${name} is unreachable`,
+        todo: `${cutOff}${todo}`,
+        to: `agents?node=${did}`,
+      };
+    }
+    for (const { peer: node, level, what, todo } of problems)
+      if (!down.some(({ did }) => did === node))
+        yield { level: level === 'fault' ? level : 'warning', what, todo };
+    const { deadCount } = peer.delivery.machine.gauges;
+    if (deadCount > 0)
+      yield warn(
+        `Messages that could not be delivered: ${deadCount}`,
+        '“ampmesh mail” lists them with their reasons.',
+      );
+  }
+
+  function* findWorkFaults(viewer: PageViewer): Generator<Attention> {
+    for (const { queue, waiting, delayed, oldestMs, workers, isGrowing, settings, dead } of queues) {
+      if (dead > 0)
+        yield warn(
+          `Queue ${queue} has dead tasks: ${dead}`,
+          `“ampmesh queue tasks ${queue} --state dead” says why. Retry or cancel them.`,
+        );
+      if (settings.isPaused || oldestMs < (isGrowing ? everyMs.queues : stalledMs)) continue;
+      const facts = `Tasks waiting: ${waiting - delayed}, the oldest for ${Math.round(oldestMs / 1_000)} s. Workers: ${workers}.`;
+      yield warn(
+        `Queue ${queue} is ${isGrowing ? 'growing' : 'behind'}`,
+        `${facts} “ampmesh queue serve” adds one.`,
+      );
+    }
+    for (const event of insight.alarms.values()) {
+      if (peer.nowMs() - event.atMs > alarmMs) continue;
+      const name = peer.attachments().find(({ agent }) => agent === event.agent)?.name ?? 'An agent';
+      yield event.kind === 'drift'
+        ? {
+            ...warn(`${name} drifts`, 'Its latest answers are unlike its first ones.'),
+            to: `agents/${event.agent}`,
+          }
+        : warn(
+            describe(viewer, event),
+            String(event.todo ?? 'Within the last hour; “ampmesh events” has more.'),
+          );
+    }
+  }
+
+  function describe(viewer: PageViewer, event: MeshEvent): string {
+    const who =
+      event.by ??
+      event.name ??
+      (typeof event.peer === 'string' ? nameOfNode(insight, viewer, event.peer) : undefined);
+    const what = String(event.type ?? (event.verdict === 'deny' ? 'approval denied' : event.kind)).replaceAll(
+      /[-_]/g,
+      ' ',
+    );
+    const detail =
+      event.excerpt ??
+      event.question ??
+      event.what ??
+      event.reason ??
+      event.text ??
+      event.model ??
+      event.verdict;
+    return [who, what, /^\{.*?"title":"([^"]+)/.exec(String(detail))?.[1] ?? detail]
+      .filter((part) => typeof part === 'string')
+      .join(' · ')
+      .slice(0, 160);
+  }
+
+  return (viewer: PageViewer): ShownNow => {
+    const { access, person, name } = viewer;
+    const may = (route: Route) => judge(access, route).ok;
+    const nowMs = peer.nowMs();
+    const nodes = may('GET /peers') || may('GET /agents') ? listNodes(insight, viewer) : [];
+    if (may('GET /members') && nodes.some(({ did, isUp }) => isUp && insight.mesh.nameOf(did) === undefined))
+      refresh('names', () => insight.mesh.list());
+    // Asking for queues in a mesh that has none would make its nodes choose keepers.
+    if (may('GET /doctor') && peer.keeping.made !== undefined) refresh('queues', () => readQueues(viewer));
+    const known = jobs.list(viewer);
+    const running = known.filter(({ end }) => end === undefined);
+    const stalled = running
+      .slice(-shownMax.heldUp)
+      .filter((head) => nowMs - jobs.standOf(head).progressAt > stalledMs);
+    const attention = [
+      ...(may('GET /status') ? findNodeFaults(nodes) : []),
+      ...stalled.flatMap((head) =>
+        warnOfHoldUp(
+          jobs.summarise(viewer, head),
+          may('GET /approvals') &&
+            peer.approvals.list().some(({ work, answer }) => !answer && work === head.space),
+        ),
+      ),
+      ...(may('GET /doctor') ? findWorkFaults(viewer) : []),
+    ];
+    const events = may('GET /events') ? recent.filter((event) => maySeeEvent(viewer, event)) : [];
+    function jobOf(space: string | undefined) {
+      const head = known.find((one) => space !== undefined && one.space === space);
+      return head && { id: head.id, query: head.query.slice(0, 200) };
+    }
+    const asked = may('GET /approvals') ? peer.approvals.list() : [];
+    const approvals = asked.filter(({ answer }) => answer === undefined);
+    const answered = asked.flatMap(({ answer, question: text, space, work = space }) =>
+      answer === undefined
+        ? []
+        : {
+            at: answer.at,
+            job: jobOf(work),
+            how: [
+              `${answer.verdict === 'approve' ? 'Approved' : 'Denied'}${answer.by ? ` by ${answer.by}` : ''}`,
+              answer.option,
+              answer.reason,
+            ]
+              .filter(Boolean)
+              .join(': '),
+            text,
+          },
+    );
+    return {
+      nowMs,
+      node: nameOfNode(insight, viewer, peer.self),
+      mesh,
+      me: {
+        name,
+        did: person?.did,
+        may: rightNames.filter((right) => hasRight(access, right)),
+        skill: person?.skill() ?? '',
+      },
+      attention: attention.sort((a, b) => Number(b.level === 'fault') - Number(a.level === 'fault')),
+      nodes,
+      waitingCount: approvals.length + (person?.inbox().length ?? 0),
+      approvals: approvals.reverse().slice(0, shownMax.approvals),
+      inbox: person?.inbox().slice(0, shownMax.inbox) ?? [],
+      jobs: [...new Set([...running, ...known])]
+        .slice(0, shownMax.jobs)
+        .map((head) => jobs.summarise(viewer, head)),
+      answered: [...answered, ...(person?.answered() ?? [])]
+        .sort((a, b) => b.at - a.at)
+        .slice(0, shownMax.answered)
+        .map((one) => ({ ...one, text: one.text.slice(0, 200) })),
+      runningCount: running.length,
+      events: events
+        .slice(-shownMax.events)
+        .map((event) => ({ atMs: event.atMs, text: describe(viewer, event) })),
+      rates: may('GET /metrics') ? traffic.rates() : [],
+    };
+  };
+}
+
+const warn = (what: string, todo: string): Attention => ({ level: 'warning', what, todo });
+
+function warnOfHoldUp({ id, query, waitsFor }: ShownJob, needsApproval: boolean): readonly Attention[] {
+  return waitsFor.length === 0
+    ? []
+    : [
+        {
+          ...warn(
+            `A job is held up by ${waitsFor.join(', ')}${needsApproval ? ' and waits for your approval' : ''}`,
+            query,
+          ),
+          to: `jobs/${id}`,
+        },
+      ];
+}
+
+/** Signs of life and bookkeeping would drown the rest. */
+function isNews({ kind, type }: MeshEvent): boolean {
+  return (
+    type !== 'progress' && !['members', 'agents-not-woken', 'outcome', 'play', 'blob-fetched'].includes(kind)
+  );
+}

@@ -1,0 +1,166 @@
+/** A person at the page as a member of the mesh: an agent with their name, key and token, and what waits for them. */
+import { readableText } from '../../client/answer/index.ts';
+import type { Delivered } from '../../client/connection/index.ts';
+import type { Insight } from '../../node/observability/index.ts';
+import type { Viewer } from '../../node/permissions/index.ts';
+import type { SpaceId } from '../../protocol/brand.ts';
+import type { InboxItem } from '../../web/api-types.ts';
+import { openDoorRows } from '../callers/caller-records.ts';
+import { type DoorCaller, openDelegate } from '../callers/delegate.ts';
+
+export interface PageViewer extends Viewer {
+  readonly name: string;
+  /** None for a token that may not `ask`. */
+  readonly person: Person | undefined;
+}
+
+export type Person = ReturnType<typeof openPerson>;
+
+/** A page in the background may ask only once a minute. */
+const presentMs = 90_000;
+/** How long an asker is told to wait for a person's offer: less than its patience, so that no job ends incomplete by it. */
+const judgingMs = 25_000;
+const signMs = 10_000;
+const textCharsMax = 20_000;
+
+export function openPerson(caller: DoorCaller, { peer, journal, notify }: Insight) {
+  const { store, name } = caller;
+  const { did } = caller.key;
+  const isOver = ({ done, untilMs, kind, about }: InboxItem) =>
+    done !== undefined ||
+    untilMs < Date.now() ||
+    (kind === 'ballot' ? peer.decisions.find(about) : journal.find(about)?.end) !== undefined;
+  const rows = openDoorRows<InboxItem>(store, 'inbox', isOver);
+  const inbox = () => rows.list().filter((item) => !isOver(item));
+  const settle = (item: InboxItem, how: string) => rows.put({ ...item, done: { at: Date.now(), how } });
+  /** The jobs that the person has asked and that still run, by id. */
+  const asks = new Map<string, AbortController>();
+  /** The parts that the person has offered, by job. */
+  const promised = new Map<string, string>();
+  const partId = `by-${did.slice(-8)}`;
+  let skill = store.load('person', 'skill') ?? '';
+  let seenAtMs = 0;
+  const isPresent = () => Date.now() - seenAtMs < presentMs;
+  const delegate = openDelegate(caller, {
+    capabilities: () => (skill === '' ? [] : [{ text: skill, tags: ['person'] }]),
+    onMessage: hear,
+    onReceipt: ({ level, reason }) =>
+      level === 'dead' && caller.onProblem(`A message of ${name} was not delivered: ${reason}`),
+  });
+  delegate.meanwhile(() => undefined);
+
+  function hear(message: Delivered): void {
+    const { id, from: to, space, thread } = message;
+    if (message.type === 'invite' && space !== undefined)
+      delegate.meanwhile((agent) =>
+        agent.send({ type: 'accept', to, space, invitation: id, ...(thread && { thread }) }),
+      );
+    if (message.type === 'cancel')
+      for (const item of inbox())
+        if (item.about === message.task && item.from === to) settle(item, 'Withdrawn by its asker');
+    const wanted = readWanted(message);
+    if (wanted === undefined || rows.get(id) !== undefined) return;
+    if (wanted.kind === 'ask' && rows.list().some(({ about }) => about === wanted.about)) return;
+    if (!rows.hasRoom()) return caller.onProblem(`The inbox of ${name} is full: ${id} is left out.`);
+    const { text } = wanted;
+    const item = {
+      id,
+      from: to,
+      fromName: message.name ?? to.slice(-8),
+      untilMs: ('deadlineAt' in message && message.deadlineAt) || message.at + message.ttlMs,
+      space,
+      files: message.attachments,
+      ...wanted,
+      text:
+        text.length > textCharsMax
+          ? `${text.slice(0, textCharsMax)}… (cut: ${text.length} characters in all)`
+          : text,
+    };
+    if (isOver(item)) return;
+    rows.put(item);
+    notify({ id, kind: item.kind, for: name, text });
+    if (item.kind === 'ask' && isPresent()) sayJudging(item, judgingMs);
+  }
+
+  function readWanted(
+    message: Delivered,
+  ): Omit<InboxItem, 'id' | 'from' | 'fromName' | 'untilMs'> | undefined {
+    switch (message.type) {
+      case 'broadcast': {
+        const isAsk = skill !== '' && message.job === true && message.space === undefined;
+        return isAsk ? { kind: 'ask', text: message.query, about: message.thread ?? message.id } : undefined;
+      }
+      case 'invite': {
+        const about = message.thread ?? '';
+        const part = promised.get(about);
+        promised.delete(about);
+        return part === undefined
+          ? undefined
+          : { kind: 'part', text: `${part}\n\nFor: ${message.goal}`, about };
+      }
+      case 'cfp':
+        return { kind: 'call', text: readableText(message.content), about: message.task };
+      case 'award':
+        return {
+          kind: 'task',
+          text: readableText(message.content ?? ''),
+          about: message.task,
+          fencing: message.fencing,
+        };
+      case 'ballot': {
+        const { question: text, decision: about, options, rule } = message;
+        // All members hear a ballot; its record names those who vote.
+        const isVoter = JSON.stringify(message.record ?? {}).includes(did);
+        return isVoter ? { kind: 'ballot', text, about, options, rule } : undefined;
+      }
+      default:
+        return undefined;
+    }
+  }
+
+  function sayJudging({ from: to, about }: InboxItem, forMs: number): void {
+    const content = { judging: { forMs } };
+    delegate.meanwhile((agent) =>
+      agent.send({ type: 'progress', to, thread: about, task: about, fencing: 0, content }),
+    );
+  }
+
+  /** A team waits for a person's part for as long as their page is open. */
+  const signs = setInterval(() => {
+    for (const { kind, space, about: task } of isPresent() ? inbox() : []) {
+      if (kind !== 'part' || space === undefined || !peer.spaces.machine.isMember(space as SpaceId, did))
+        continue;
+      const content = { intention: { about: [partId], forMs: 3 * signMs } };
+      delegate.meanwhile((agent) => agent.send({ type: 'progress', space, task, fencing: 0, content }));
+    }
+  }, signMs).unref();
+
+  return {
+    did,
+    partId,
+    asks,
+    promised,
+    inbox,
+    settle,
+    answered: () => rows.list().flatMap(({ done, text }) => (done === undefined ? [] : { ...done, text })),
+    sayJudging,
+    agent: () => delegate.agent(),
+    onProblem: caller.onProblem,
+    skill: () => skill,
+    async setSkill(text: string): Promise<void> {
+      const agent = await delegate.agent();
+      if (text === '') agent.withdraw('main');
+      else agent.announce({ text, tags: ['person'] });
+      skill = text;
+      store.save('person', 'skill', text);
+    },
+    noteVisit(): void {
+      seenAtMs = Date.now();
+    },
+    isBusy: () => asks.size > 0 || skill !== '',
+    close(): void {
+      clearInterval(signs);
+      delegate.close();
+    },
+  };
+}

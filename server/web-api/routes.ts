@@ -1,0 +1,88 @@
+/** The routes behind the page. Each answers with what the table of rights lets the viewer see elsewhere. */
+import { hash } from 'node:crypto';
+import { promisify } from 'node:util';
+import express, { type Request } from 'express';
+import type * as z from 'zod';
+import type { Door, DoorHost } from '../../node/http/integrations.ts';
+import { defaultPersonName } from '../../node/http/page-sessions.ts';
+import { hasRight } from '../../node/permissions/index.ts';
+import type { pageRoutes } from '../../node/permissions/page-operations.ts';
+import type { SpaceId } from '../../protocol/brand.ts';
+import { matchSchema } from '../../protocol/decode.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { accessOfCall, type Callers } from '../callers/callers.ts';
+import { fileOrderSchema, openAgentFolder } from './agent-folder.ts';
+import { showAgent, showAgents } from './agents.ts';
+import { listFlowRuns, showFlowRun } from './flows.ts';
+import { openJobViews } from './jobs.ts';
+import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
+import { openNow } from './overview.ts';
+import { openPerson, type PageViewer } from './person.ts';
+import { watchTraffic } from './traffic.ts';
+import { actSchema, perform } from './user-actions.ts';
+
+const readJson = promisify(express.json({ limit: '1mb' }));
+
+/** @param atEnd takes what is to be done when the node stops */
+export function openPageDoor(callers: Callers, host: DoorHost, atEnd: (end: () => unknown) => void): Door {
+  const { insight } = host;
+  const personOf = callers.keep('page', (caller) => openPerson(caller, insight));
+  const people = new Set<string>();
+  const traffic = watchTraffic(insight);
+  const jobs = openJobViews(insight);
+  const showNow = openNow(host, jobs, traffic);
+  const folder = openAgentFolder(host);
+  atEnd(folder.close);
+
+  const answers: Record<keyof typeof pageRoutes, (viewer: PageViewer, request: Request) => unknown> = {
+    'GET /page/now': showNow,
+    'GET /page/agents': (viewer) => showAgents(insight, viewer, { traffic, people }),
+    'GET /page/agents/:id': (viewer, { params }) => showAgent(insight, viewer, jobs, String(params.id)),
+    'GET /page/jobs': (viewer) => jobs.list(viewer).map((head) => jobs.summarise(viewer, head)),
+    'GET /page/jobs/:id': (viewer, { params, query: { entry } }) =>
+      typeof entry === 'string'
+        ? jobs.readWhole(viewer, String(params.id), entry)
+        : jobs.tell(viewer, String(params.id)),
+    'GET /page/flows': (viewer) => listFlowRuns(insight, viewer),
+    'GET /page/flows/:id': (viewer, { params }) => showFlowRun(insight, viewer, String(params.id)),
+    'GET /page/spaces': (viewer) => listMemories(insight, viewer),
+    'POST /page/memory': async (viewer, request) =>
+      lookIntoMemory(insight, viewer, await read(request, memoryLookSchema)),
+    'POST /page/acts': async (viewer, request) => perform(insight, viewer, await read(request, actSchema)),
+    'GET /page/files': folder.list,
+    'POST /page/files/:name': async (_viewer, request) =>
+      folder.change(String(request.params.name), await read(request, fileOrderSchema)),
+  };
+
+  return async (request, response) => {
+    const access = accessOfCall(response);
+    const name: string = response.locals.person ?? defaultPersonName(access);
+    try {
+      const person = hasRight(access, 'ask') ? await personOf(response, name) : undefined;
+      person?.noteVisit();
+      if (person !== undefined) people.add(person.did);
+      const isMember = (space: string) =>
+        person !== undefined && insight.peer.spaces.machine.isMember(space as SpaceId, person.did);
+      const route =
+        `${request.method.replace('HEAD', 'GET')} ${request.route.path}` as keyof typeof pageRoutes;
+      const answer = await answers[route]({ access, name, person, agent: person?.did, isMember }, request);
+      const text = JSON.stringify(answer ?? {});
+      // What has not changed is neither sent nor drawn again.
+      const version = hash('sha1', text, 'base64url');
+      if (request.headers['x-version'] === version) response.status(204).end();
+      else response.set('x-version', version).type('json').end(text);
+    } catch (error) {
+      if (!(error instanceof AmpError)) throw error;
+      response.status(error.code === 'AMP-2502' ? 404 : 400).json({ code: error.code, error: error.what });
+    }
+  };
+}
+
+async function read<Value>(request: Request, schema: z.ZodType<Value>): Promise<Value> {
+  await readJson(request, request.res!).catch((error: Error) => {
+    throw new AmpError('AMP-1502', `Send JSON of at most 1 MB, and longer texts as files: ${error.message}.`);
+  });
+  const found = matchSchema(schema, request.body ?? {});
+  if (found.ok) return found.value;
+  throw new AmpError('AMP-1502', `${found.refusal.path}: ${found.refusal.message}`);
+}

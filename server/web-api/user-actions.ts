@@ -1,0 +1,243 @@
+/** What a person does on the page. Their own agent says it, so the node allows no more than their token does. */
+import * as z from 'zod';
+import { mediaTypeOfName } from '../../agents/files/attachments.ts';
+import { askOrRecall } from '../../client/answer-cache/index.ts';
+import { type Agent, reasonOf, type Saying } from '../../client/connection/index.ts';
+import { openMemory } from '../../client/graph/index.ts';
+import type { Insight } from '../../node/observability/index.ts';
+import { hasRight } from '../../node/permissions/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import * as f from '../../protocol/message-fields.ts';
+import type { InboxItem } from '../../web/api-types.ts';
+import { flowsOfViewer } from './flows.ts';
+import { findVisibleJob } from './jobs.ts';
+import type { PageViewer, Person } from './person.ts';
+
+const text = z.string().trim().min(1).max(20_000);
+const askAct = z.object({
+  act: z.literal('ask'),
+  query: text,
+  files: z.array(f.fileReference.omit({ mediaType: true })).max(64),
+  cost: z.number().positive().optional(),
+  tokens: z.int().positive().optional(),
+  review: z.boolean(),
+});
+const answerAct = z.object({
+  act: z.literal('answer'),
+  item: f.messageId,
+  text: text.optional(),
+  choice: z.array(z.string()).max(32).optional(),
+  cost: z.number().min(0).optional(),
+  minutes: z.number().positive().optional(),
+});
+const inJob = { space: f.spaceId, of: f.messageId };
+
+export const actSchema = z.discriminatedUnion('act', [
+  askAct,
+  answerAct,
+  z.object({ act: z.enum(['approve', 'deny']), run: f.line, question: f.line, text: text.optional() }),
+  z.object({ act: z.literal('pass'), item: f.messageId }),
+  z.object({ act: z.enum(['stop', 'join']), job: f.messageId }),
+  z.object({ act: z.enum(['concern', 'change', 'revise']), ...inJob, text, concern: f.messageId.optional() }),
+  z.object({ act: z.literal('accept'), ...inJob }),
+  z.object({
+    act: z.enum(['support', 'dispute', 'abstain']),
+    evidence: z.string().max(256).optional(),
+    space: f.spaceId,
+    claim: z.string().max(384),
+  }),
+  z.object({ act: z.literal('skill'), text: z.string().trim().max(2_000) }),
+]);
+export type PageAct = z.infer<typeof actSchema>;
+
+/** Jobs of one person at once: the node's own process watches each. Judgement. */
+const asksMax = 16;
+const receipts = {
+  ask: 'You offered; if you are chosen, your part appears here',
+  call: 'You bid; if you win, the task appears here when bidding ends',
+  part: 'You contributed',
+  task: 'You delivered',
+  ballot: 'You voted',
+};
+const voteMs = 10_000;
+/** People are not asked how sure they are. */
+const confidence = 0.9;
+
+export async function perform(insight: Insight, viewer: PageViewer, wanted: PageAct): Promise<unknown> {
+  const person = viewer.person!;
+  const agent = await person.agent();
+  switch (wanted.act) {
+    case 'ask':
+      return startAsk(insight, person, agent, wanted);
+    case 'stop': {
+      const running = person.asks.get(wanted.job);
+      if (running === undefined) throw new AmpError('AMP-2503', 'This job has ended, or is not yours.');
+      return running.abort();
+    }
+    case 'join': {
+      const { asker: to, id: thread } = findVisibleJob(insight, viewer, wanted.job);
+      return agent.send({
+        type: 'capability_match',
+        to,
+        thread,
+        confidence,
+        offer: 'I read and review',
+        provides: [],
+      });
+    }
+    case 'concern':
+      return agent.send({
+        type: 'concern',
+        space: wanted.space,
+        parent: wanted.of,
+        content: wanted.text,
+        severity: 'must',
+      });
+    case 'accept':
+    case 'change': {
+      const { act: verdict, space, of } = wanted;
+      const why = 'text' in wanted && { content: wanted.text };
+      return agent.send({ type: 'review', space, of, parent: of, verdict, ...why, ext: { judged: true } });
+    }
+    case 'revise': {
+      const { space, of: supersedes, text: content, concern } = wanted;
+      return agent.send({
+        type: 'revise',
+        space,
+        supersedes,
+        content,
+        meets: [person.partId],
+        ...(concern && { concern }),
+      });
+    }
+    case 'support':
+    case 'dispute':
+    case 'abstain':
+      return openMemory(agent, wanted.space).attest(wanted.claim, {
+        stance: wanted.act,
+        ...(wanted.evidence && { evidence: [wanted.evidence] }),
+      });
+    case 'approve':
+    case 'deny':
+      return (await flowsOfViewer(viewer)).answer(wanted.run, wanted.question, wanted.act, wanted.text);
+    case 'skill':
+      if (!hasRight(viewer.access, 'join'))
+        throw new AmpError('AMP-1212', 'This token does not give the right to join.');
+      return person.setSkill(wanted.text);
+    case 'answer':
+    case 'pass': {
+      const item = person.inbox().find(({ id }) => id === wanted.item);
+      if (item === undefined)
+        throw new AmpError('AMP-2503', 'This waits no longer: it was answered, or its time is up.');
+      const answer = wanted.act === 'answer' ? wanted : undefined;
+      if (item.kind === 'ballot') await vote(agent, item.about, answer?.choice ?? []);
+      else if (answer !== undefined) await agent.send(writeAnswer(person, item, answer));
+      else if (item.kind === 'ask') person.sayJudging(item, 0);
+      else if (hasRight(viewer.access, 'join')) await agent.send(writePass(person, item));
+      return person.settle(item, answer === undefined ? 'You passed' : receipts[item.kind]);
+    }
+  }
+}
+
+/** Resolves once the mesh is asked; the job goes on at the node, also when the page is closed. */
+function startAsk({ journal }: Insight, person: Person, agent: Agent, wanted: z.infer<typeof askAct>) {
+  if (person.asks.size >= asksMax)
+    throw new AmpError('AMP-1203', `${asksMax} of your jobs run already: wait for one, or stop it.`);
+  const { query, cost, tokens, review } = wanted;
+  const asked = Promise.withResolvers<{ readonly id: string }>();
+  const stop = new AbortController();
+  // Counts against the limit under this name, until the ask has its id.
+  let id: string = crypto.randomUUID();
+  person.asks.set(id, stop);
+  const stopListening = agent.on('sent', (said) => {
+    if (said.type !== 'broadcast' || said.thread !== undefined || person.asks.has(said.id)) return;
+    if (said.query.slice(0, 100) !== query.slice(0, 100)) return;
+    stopListening();
+    person.asks.delete(id);
+    id = said.id;
+    person.asks.set(id, stop);
+    asked.resolve({ id });
+  });
+  void askOrRecall(agent, {
+    query,
+    review,
+    files: wanted.files.map((file) => ({ ...file, mediaType: mediaTypeOfName(file.name) })),
+    ...((cost ?? tokens) === undefined
+      ? {}
+      : { budget: { ...(cost && { cost }), ...(tokens && { tokens }) } }),
+    isFresh: true,
+    isPrivate: true,
+    signal: stop.signal,
+    onProblem: person.onProblem,
+  })
+    .catch((error: unknown) => {
+      asked.reject(error);
+      const head = journal.find(id);
+      if (head === undefined) return person.onProblem(error);
+      const how = stop.signal.aborted ? 'asker' : head.space === undefined ? 'no-team' : 'abandoned';
+      journal.end(head, {
+        at: Date.now(),
+        how,
+        why: error instanceof AmpError ? error.what : reasonOf(error),
+      });
+    })
+    .finally(() => {
+      stopListening();
+      person.asks.delete(id);
+    });
+  return asked.promise;
+}
+
+function writeAnswer(
+  person: Person,
+  item: InboxItem,
+  { text, cost = 0, minutes = 10 }: z.infer<typeof answerAct>,
+): Saying {
+  const { from: to, id: parent, about: task, space = '', fencing = 0 } = item;
+  if (item.kind === 'call')
+    return { type: 'bid', to, task, confidence, cost, timeMs: Math.ceil(minutes * 60_000) };
+  if (text === undefined) throw new AmpError('AMP-1502', 'Write your answer first.');
+  if (item.kind === 'task') return { type: 'result', to, task, fencing, content: text };
+  if (item.kind === 'part') return { type: 'proposal', space, content: text, meets: [person.partId] };
+  person.promised.set(task, text);
+  return {
+    type: 'capability_match',
+    to,
+    parent,
+    thread: task,
+    confidence,
+    offer: text,
+    provides: [{ id: person.partId, text }],
+  };
+}
+
+function writePass(
+  { partId }: Person,
+  { kind, from: to, about: task, space = '', fencing = 0 }: InboxItem,
+): Saying {
+  const reason = 'the person passed';
+  if (kind === 'call') return { type: 'refuse', to, task, reason };
+  if (kind === 'task') return { type: 'decline', to, task, fencing, reason };
+  return { type: 'progress', space, task, fencing, content: { gaveUp: { about: [partId], reason } } };
+}
+
+/** Resolves once the node has signed the ballot. */
+async function vote(agent: Agent, decision: string, choice: readonly string[]): Promise<void> {
+  const counted = Promise.withResolvers<void>();
+  const timer = setTimeout(
+    () => counted.reject(new AmpError('AMP-1505', 'The vote was not confirmed: try again.')),
+    voteMs,
+  );
+  const endings = [
+    () => clearTimeout(timer),
+    agent.on(
+      'event',
+      (_, event) => event.kind === 'voted' && event.decision === decision && counted.resolve(),
+    ),
+    agent.on('error', (error) => error.facts.about === decision && counted.reject(error)),
+  ];
+  agent.tellNode({ type: 'vote', decision, choice });
+  await counted.promise.finally(() => {
+    for (const end of endings) end();
+  });
+}

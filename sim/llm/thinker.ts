@@ -1,0 +1,107 @@
+/** The language models of one run: what its agents ask, and answers that are the same whenever the run is made again. */
+import { AmpError } from '../../protocol/errors.ts';
+import { idOf, type SimModelSettings, type ThinkingAnswer, type ThinkingQuestion } from './question.ts';
+import { readAnswers } from './recorded-answers.ts';
+import { type Asked, ownLine, type ThinkingLine } from './thread-channel.ts';
+
+export interface ThinkerInit {
+  readonly models: Readonly<Record<string, SimModelSettings>>;
+  /** Where answers are kept. */
+  readonly path: string;
+  readonly seed: number;
+  /** Default that of this thread. */
+  readonly line?: ThinkingLine | undefined;
+}
+
+/** A question under way. */
+export interface SimThought {
+  /** By which the agent knows the answer as that to its question. */
+  readonly request: string;
+  /** Virtual time until it is heard. */
+  readonly answerMs: number;
+  /** Waits for the model, in real time. @throws Error when there is no answer */
+  finish(): ThinkingAnswer;
+}
+
+const answerMsDefault = 2_000;
+
+export class Thinker {
+  readonly #init: ThinkerInit;
+  readonly #line: ThinkingLine | undefined;
+  readonly #asked = new Set<string>();
+  readonly #used = new Set<string>();
+  #count = 0;
+
+  constructor(init: ThinkerInit) {
+    this.#init = init;
+    this.#line = init.line ?? ownLine;
+  }
+
+  /** Ids of the answers that the run rests on. */
+  get used(): readonly string[] {
+    return [...this.#used];
+  }
+
+  /** @throws AmpError AMP-1907 for a model that nobody named */
+  checkModel(model: string): void {
+    if (!Object.hasOwn(this.#init.models, model)) throw unknownModel(model, this.#init.models);
+  }
+
+  /** The call begins now; the run goes on meanwhile. @throws AmpError AMP-1907 for a model that nobody named */
+  ask(model: string, prompt: string, system?: string): SimThought {
+    const asked = prepareQuestion(this.#init, model, prompt, system);
+    const { id, path, settings } = asked;
+    const { name, answerMs = answerMsDefault } = settings;
+    const kept = readAnswers(path).get(id);
+    if (kept === undefined && !this.#asked.has(id)) {
+      this.#asked.add(id);
+      this.#line?.ask(asked);
+    }
+    return {
+      request: `thought-${++this.#count}`,
+      answerMs,
+      finish: () => {
+        this.#used.add(id);
+        const { text, tokenCount } = kept ?? this.#await(id, name);
+        return { text, tokenCount };
+      },
+    };
+  }
+
+  #await(id: string, name: string): ThinkingAnswer {
+    if (this.#line === undefined) {
+      const what = `${this.#init.path} has no answer of the model ${name} to this question; \`ampmesh sim run\` asks for it.`;
+      throw new AmpError('AMP-1507', what, { id });
+    }
+    const answer = this.#line.await(id);
+    // The words of another thread's error, with its code and advice.
+    if ('failure' in answer) throw new Error(answer.failure);
+    return answer;
+  }
+}
+
+/** @throws AmpError AMP-1907 for a model that nobody named */
+export function prepareQuestion(
+  { models, path, seed }: Pick<ThinkerInit, 'models' | 'path' | 'seed'>,
+  model: string,
+  prompt: string,
+  system = '',
+): Asked {
+  const settings = Object.hasOwn(models, model) ? models[model] : undefined;
+  if (settings === undefined) throw unknownModel(model, models);
+  const { name, temperature = 0 } = settings;
+  const question: ThinkingQuestion = {
+    model: name,
+    temperature,
+    ...(temperature > 0 ? { seed } : {}),
+    ...(system === '' ? {} : { system }),
+    prompt,
+  };
+  return { id: idOf(question), path, settings, question };
+}
+
+function unknownModel(model: string, models: ThinkerInit['models']): AmpError {
+  const known = Object.keys(models).join(', ') || 'none';
+  const what = `An agent asked the language model "${model}"; \`languageModels:\` of the scenario names ${known}.`;
+  return new AmpError('AMP-1907', what, { model });
+}

@@ -1,0 +1,14 @@
+name: kademlia-malicious
+question: How many peers may name only their friends before lookups miss the closest ones?
+extends: ./kademlia-hops.yaml
+parameters:
+  peers: 1000
+  liars: 0
+sweep:
+  peers: [1000]
+  liars: 0..0.8 step 0.2
+bucketSize: 20
+liarShare: $liars
+metrics: [success, recall, requests, hops]
+thresholds:
+  - { metric: recall, statistic: mean, atLeast: 0.5 }

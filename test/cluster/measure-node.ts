@@ -1,0 +1,18 @@
+/** Memory after a full collection, disk and processor time of a node that was started with `probeFlags`. */
+import { existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
+import type { NodeProcess } from '../../bench/spawn-node.ts';
+import { until } from '../harness/nodes.ts';
+
+export type Figure = 'liveBytes' | 'residentBytes' | 'diskBytes' | 'processorMs';
+
+export const probeFlags = ['--expose-gc', '--import', new URL('memory-probe.ts', import.meta.url).href];
+
+export async function measureNode(node: NodeProcess, data: string): Promise<Record<Figure, number>> {
+  const file = `${data}.memory`;
+  rmSync(file, { force: true });
+  process.kill(node.pid, 'SIGUSR2');
+  await until(() => existsSync(file));
+  const sizes = globSync(`${data}/**`).map((path) => statSync(path, { throwIfNoEntry: false })?.size ?? 0);
+  const diskBytes = sizes.reduce((sum, size) => sum + size, 0);
+  return { ...JSON.parse(readFileSync(file, 'utf8')), diskBytes };
+}

@@ -1,0 +1,151 @@
+/**
+ * The first mesh of docs/operating.md, by its own commands, on three hosts: a public one, one behind a NAT and one with
+ * IPv6 only. The tests are one story; `AMPMESH_TEST_MACHINES=all` adds those that wait for real time to pass.
+ */
+import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { buildCommand } from '../../scripts/build-command.ts';
+import { until } from '../harness/nodes.ts';
+import { Machine, untilAllMeet } from './hosts/machine.ts';
+import { type Lan, publicIp4, publicIp6, setAddress, TestNetwork, whyNoHosts } from './hosts/network.ts';
+
+const whyNot = whyNoHosts();
+if (whyNot !== undefined) console.log(`SKIPPED three hosts: ${whyNot}`);
+const long = test.runIf(process.env.AMPMESH_TEST_MACHINES === 'all');
+const page = readFileSync(new URL('../../docs/operating.md', import.meta.url), 'utf8');
+/** The words after `ampmesh` of the page's first command that begins so. */
+const typed = (start: string) =>
+  new RegExp(`^ampmesh (${start}[^>#\\n]*)`, 'm').exec(page)![1]!.trim().split(' ');
+
+describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () => {
+  let network: TestNetwork;
+  let command: string;
+  let [open, home]: Lan[] = [];
+  let alpha: Machine;
+  let beta: Machine;
+  let gamma: Machine;
+
+  async function addMachine(name: string, lan: Lan, number: number, isIp6Only = false): Promise<Machine> {
+    const machine = new Machine(await network.addHost(lan, name), network.folder, command);
+    setAddress(machine.host, lan, number, isIp6Only);
+    network.checkClosed();
+    return machine;
+  }
+
+  beforeAll(async () => {
+    network = new TestNetwork();
+    command = await buildCommand(join(network.folder, 'package'));
+    open = await network.addPublicLan();
+    home = await network.addNatLan(open, 1);
+    alpha = await addMachine('alpha', open, 10);
+    beta = await addMachine('beta', home, 11);
+    gamma = await addMachine('gamma', open, 12, true);
+    gamma.setClock(0);
+  }, 180_000);
+  afterAll(() => network.stop());
+
+  test('the page leads from nothing to a mesh in which all reach each other', async () => {
+    await alpha.run(
+      ...typed('init').map((word) => (word.startsWith(publicIp4) ? `${word},${publicIp6}10` : word)),
+    );
+    const starting = alpha.start(...typed('node --config').slice(1));
+    await until(() => existsSync(join(alpha.home, '.ampmesh/starting')));
+    const [link] = await Promise.all([alpha.run(...typed('link')), starting]);
+    for (const machine of [beta, gamma]) writeFileSync(join(machine.home, 'lab.link'), link.out);
+    await Promise.all([beta, gamma].map((machine) => machine.start(...typed('node --join').slice(1))));
+    await untilAllMeet([alpha, beta, gamma]);
+    const { code, said } = await beta.run(...typed('doctor'));
+    expect(said).toMatch(/gamma .*through a relay .*\d+ ms/);
+    expect(said).toMatch(/"alpha" .* cannot dial this node: it sees it as 198\.51\.100\.251/);
+    expect(said).toContain('Node "beta" of mesh "lab"');
+    expect(code).toBe(0);
+  });
+
+  test('a killed node remembers its mesh', async () => {
+    await beta.kill();
+    await beta.start();
+    await untilAllMeet([alpha, beta]);
+  });
+
+  long('it is found on a new address', async () => {
+    setAddress(beta.host, home!, 21);
+    await beta.kill();
+    await beta.start();
+    expect(await untilAllMeet([alpha, beta, gamma])).toBeLessThan(30);
+  });
+
+  long('a clock that is three days ahead is named, and all is well seconds after it is set', async () => {
+    gamma.setClock(3 * 86_400);
+    await until(() => alpha.log.some((line) => /gamma.* is 3 days ahead/.test(line)));
+    expect(await gamma.run('doctor')).toMatchObject({
+      code: 1,
+      out: expect.stringContaining('this machine is 3 days ahead'),
+    });
+    gamma.setClock(0);
+    await until(() => gamma.log.some((line) => line.includes('clock-set-back')));
+    await until(() => alpha.log.some((line) => /3 days ahead.*problem-over/.test(line)));
+    expect(await untilAllMeet([alpha, beta, gamma])).toBeLessThan(30);
+  });
+
+  long('a wrong swarm key is said within 10 s', async () => {
+    const delta = await addMachine('delta', open!, 13);
+    await delta.start('--join', join(beta.home, 'lab.link'), '--swarm-key', 'ab'.repeat(32));
+    const timeOf = (words: string) => JSON.parse(delta.log.find((line) => line.includes(words)) ?? '{}').time;
+    await until(() => timeOf('not with this swarm key') !== undefined);
+    expect(timeOf('not with this swarm key') - timeOf('"ready"')).toBeLessThan(10_000);
+  });
+
+  long('nodes find those of their own mesh on the local network, and no others', async () => {
+    const machines = [];
+    for (const [at, mesh] of ['other', 'near', 'near'].entries()) {
+      machines.push(await addMachine(`local${at}`, home!, 30 + at));
+      await machines[at]!.start('--mesh', mesh, '--mdns', '--listen', '/ip4/0.0.0.0/tcp/4001');
+    }
+    await untilAllMeet(machines.slice(1));
+    expect(await machines[0]!.agent('get', '/peers')).toBe('[]');
+  });
+
+  long('nodes behind different NATs go on by WebRTC when their relay is gone', async () => {
+    const relay = await addMachine('relay', open!, 40);
+    const office = await network.addNatLan(open!, 2);
+    const [left, right] = [await addMachine('left', home!, 41), await addMachine('right', office, 42)];
+    const without = await addMachine('without', office, 43);
+    relay.host.spawn([process.execPath, resolve('test/cluster/hosts/stun-server.ts')]);
+    const stun = ['--stun', `${publicIp4}.40:3478`];
+    expect((await without.run('node', ...stun)).said).toContain('npm install @libp2p/webrtc');
+
+    const installed = resolve('.scratch/webrtc');
+    if (!existsSync(installed))
+      execFileSync('npm', ['install', '--prefix', installed, '--legacy-peer-deps', '@libp2p/webrtc@6.0.33']);
+    symlinkSync(join(installed, 'node_modules'), join(network.folder, 'node_modules'));
+    const { link } = JSON.parse(
+      (await relay.run('init', '--closed', '--address', `${publicIp4}.40`, '--json')).out,
+    );
+    await relay.start('--config', 'ampmesh.yaml');
+    for (const one of [left, right, without])
+      await one.start('--join', link, ...(one === without ? [] : stun));
+    const expectWebRtc = (one: Machine) =>
+      expect.poll(() => one.agent('get', '/peers'), { timeout: 30_000, interval: 500 }).toContain('/webrtc');
+    await expectWebRtc(left);
+    await untilAllMeet([left, right, without]);
+    const { out } = await left.run('doctor');
+    expect(out).toMatch(/right .*by WebRTC/);
+    expect(out).toMatch(/without .*through a relay/);
+
+    await right.kill();
+    await right.start();
+    await expectWebRtc(right);
+    await relay.kill();
+    // Longer than a connection may be silent.
+    await sleep(30_000);
+    expect(await untilAllMeet([left, right])).toBeLessThan(30);
+    const ids = await Promise.all(
+      Array.from({ length: 200 }, () => left.agent('send', right.did, 30_000, 60_000)),
+    );
+    await until(() => ids.every((id) => right.heard.has(id)));
+    expect(await left.kill('SIGTERM')).toBe(0);
+  });
+});

@@ -1,0 +1,36 @@
+/** Calls one row of the table of rights at its door. */
+import type { McpToolName } from '../../node/permissions/integration-operations.ts';
+
+/** Valid, so that only the right can be missing. */
+const toolArguments: Record<McpToolName, object> = {
+  find_agents: {},
+  ask: { question: 'Anybody?', wait: 0 },
+  job: {},
+  send_message: { to: 'nobody', text: 'Hello' },
+  read_inbox: {},
+  announce: { can: [] },
+  search_memory: { query: 'tea' },
+  add_memory: { text: 'Tea is hot' },
+};
+
+/** For `tool NAME` and `a2a METHOD`. */
+export async function isOpenAtDoor(httpUrl: string, token: string | undefined, operation: string) {
+  const [door, name] = operation.split(' ');
+  const call =
+    door === 'tool'
+      ? { method: 'tools/call', params: { name, arguments: toolArguments[name as McpToolName] } }
+      : { method: name, params: { id: 'x', taskId: 'x' } };
+  const response = await fetch(`${httpUrl}/${door === 'tool' ? 'mcp' : 'a2a'}`, {
+    method: 'POST',
+    headers: {
+      'content-type': 'application/json',
+      accept: 'application/json, text/event-stream',
+      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+    },
+    body: JSON.stringify({ jsonrpc: '2.0', id: 1, ...call }),
+  });
+  const text = await response.text();
+  if (/-32601|-32603|validation error|Tool \w+ not found/i.test(text))
+    throw new Error(`${operation}: ${text}`);
+  return response.ok && !text.includes('AMP-1212');
+}

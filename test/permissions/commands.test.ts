@@ -1,0 +1,68 @@
+/** Each command of the table of rights, run against a node with each kind of token. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { exitCodes } from '../../cli/exit.ts';
+import { commands, mayRole } from '../../node/permissions/index.ts';
+import { nodesInProcess } from '../harness/nodes.ts';
+import { runCommand } from './scene.ts';
+
+const mesh = nodesInProcess();
+const behaviour = join(mesh.folder, 'idle.mjs');
+const someId = '01890a5d-ac96-774b-bcce-b302099a8057';
+/** What a command needs beside its name to get as far as the node, and to end by itself. */
+const needs: Readonly<Record<string, readonly string[]>> = {
+  ask: ['Anybody?', '--timeout', '1', '--out', join(mesh.folder, 'out')],
+  queue: ['add', 'pictures', 'a.png'],
+  discover: ['paints'],
+  'decisions ask': ['Now?', '--option', 'yes', 'no', '--who', 'paints'],
+  'agent run': [behaviour, '--for', '0.3'],
+  rate: ['good'],
+  trial: ['a', 'b', '--cases', join(mesh.folder, 'cases.yaml')],
+  why: [someId],
+  forget: ['nobody'],
+  graph: ['query', '--space', 'commons'],
+  traces: ['--space', 'commons'],
+};
+/** Members and owners hold an agent's token, and a command is no member of anything. */
+const tokens = new Map<'nobody' | 'guest' | 'agent' | 'operator', string>();
+
+beforeAll(async () => {
+  vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
+  writeFileSync(behaviour, "export default () => ({ capability: 'Waits', on() {} });");
+  writeFileSync(join(mesh.folder, 'cases.yaml'), '- { ask: Why, expect: because }');
+  const node = await mesh.start();
+  const made = await runCommand(node, ...'token create --name guests --may ask --until 1h --json'.split(' '));
+  tokens
+    .set('nobody', 'wrong')
+    .set('guest', JSON.parse(made.text).token)
+    .set('agent', node.agentToken)
+    .set('operator', node.token);
+}, 60_000);
+afterAll(() => mesh.stop());
+
+// `mcp` serves its stdin with any token and refuses tool by tool; `table.test.ts` asks for each tool.
+const talking = Object.entries(commands).flatMap(([name, operation]) =>
+  operation === undefined || name === 'mcp' ? [] : [{ name, operation }],
+);
+
+test.each(talking)(
+  'ampmesh $name works for those whom the table names, and tells the others so',
+  async ({ name, operation }) => {
+    for (const [role, token] of tokens) {
+      const { code, text } = await runCommand(
+        { ...mesh.nodes[0]!, token },
+        ...name.split(' '),
+        ...(needs[name] ?? []),
+      );
+      // Who may ask can still find nothing, or nobody in time.
+      const wanted = mayRole(role, operation)
+        ? [exitCodes.ok, exitCodes.failure, exitCodes.timeout]
+        : [exitCodes.denied];
+      expect
+        .soft(wanted, `${role}: ${text}`)
+        .toContain(text.includes('Nobody was found') ? exitCodes.failure : code);
+    }
+  },
+  40_000,
+);

@@ -1,0 +1,145 @@
+/** What the node tells its page. `server/` writes it and `browser/` reads it; both are always of one release. */
+import type { JobHead, JobNote, Spent } from '../node/observability/index.ts';
+import type { Right } from '../node/permissions/index.ts';
+import type { PendingApproval } from '../node/runtime/decisions/index.ts';
+import type { Envelope, FileReference } from '../protocol/messages.ts';
+
+export interface ShownNow {
+  readonly nowMs: number;
+  readonly node: string;
+  readonly mesh: string;
+  readonly me: {
+    readonly name: string;
+    readonly did: string | undefined;
+    readonly may: readonly Right[];
+    readonly skill: string;
+  };
+  /** The most pressing first. */
+  readonly attention: readonly Attention[];
+  readonly nodes: readonly ShownNode[];
+  /** Of `approvals` and `inbox` together, which hold only the oldest. */
+  readonly waitingCount: number;
+  readonly approvals: readonly PendingApproval[];
+  readonly inbox: readonly InboxItem[];
+  readonly answered: readonly {
+    readonly at: number;
+    readonly how: string;
+    readonly text: string;
+    readonly job?: Pick<JobHead, 'id' | 'query'> | undefined;
+  }[];
+  /** The latest. */
+  readonly jobs: readonly ShownJob[];
+  readonly runningCount: number;
+  readonly events: readonly { readonly atMs: number; readonly text: string }[];
+  /** Messages a second over the last two minutes, oldest first. */
+  readonly rates: readonly number[];
+}
+
+export interface Attention {
+  readonly level: 'fault' | 'warning';
+  readonly what: string;
+  readonly todo: string;
+  /** A place of the page. */
+  readonly to?: string;
+}
+
+export interface ShownNode {
+  readonly did: string;
+  readonly name: string;
+  readonly isHere: boolean;
+  readonly isUp: boolean;
+}
+
+export interface ShownAgents {
+  readonly agents: readonly ShownAgent[];
+  /** Who spoke to whom lately, as places in `agents`. */
+  readonly talk: readonly (readonly [number, number])[];
+}
+
+export interface ShownAgent {
+  readonly did: string;
+  readonly name: string;
+  readonly node: string;
+  readonly isPerson: boolean;
+  /** 0 to 1; none while it is away. */
+  readonly load: number | undefined;
+  /** Its first, cut short. */
+  readonly skill: string | undefined;
+  readonly version: { readonly name: string; readonly trafficShare: number } | undefined;
+  /** In the jobs that the viewer may see. */
+  readonly spent: Spent | undefined;
+}
+
+export interface AgentDetail {
+  readonly skills: readonly {
+    readonly text: string;
+    readonly models: readonly string[];
+    readonly record: { readonly mean: number; readonly weight: number; readonly raterCount: number };
+  }[];
+  /** Below 1 when its answers have drifted. */
+  readonly rankFactor: number;
+  readonly modelUse: Spent | undefined;
+  readonly jobs: readonly ShownJob[];
+}
+
+export interface ShownJob
+  extends Pick<JobHead, 'id' | 'query' | 'askerName' | 'detached' | 'at' | 'isAskedHere'> {
+  readonly end: JobHead['end'];
+  readonly spent: Spent;
+  /** Names of those whom a running job waits for. */
+  readonly waitsFor: readonly string[];
+}
+
+export interface JobStory {
+  readonly head: JobHead;
+  readonly notes: readonly JobNote[];
+  readonly entries: readonly Envelope[];
+  /** Entries that hold only the beginning of their content. */
+  readonly longIds: readonly string[];
+  /** What its members put to a person at this node, answered or not. */
+  readonly approvals: readonly PendingApproval[];
+  /** Of all who appear in it, by DID. */
+  readonly who: Readonly<
+    Record<string, { readonly name: string; readonly node: string; readonly isAway: boolean }>
+  >;
+  /** Agents near the question of whom nothing was heard here. */
+  readonly near: readonly { readonly agent: string; readonly similarity: number }[];
+  /** What the node found of the certificate in each `decided` entry. */
+  readonly certificates: Readonly<Record<string, { readonly isValid: boolean; readonly text: string }>>;
+  /** What this account of the job lacks, a sentence each. */
+  readonly gaps: readonly string[];
+  readonly isMember: boolean;
+  readonly mayStop: boolean;
+}
+
+/** Something that waits for one person. */
+export interface InboxItem {
+  readonly id: string;
+  readonly kind: 'ask' | 'part' | 'call' | 'task' | 'ballot';
+  readonly from: string;
+  readonly fromName: string;
+  readonly text: string;
+  readonly untilMs: number;
+  /** The job, the task or the decision. */
+  readonly about: string;
+  readonly space?: string | undefined;
+  readonly files?: readonly FileReference[] | undefined;
+  readonly fencing?: number;
+  readonly options?: readonly string[];
+  readonly rule?: string;
+  /** What became of it, in words. */
+  readonly done?: { readonly at: number; readonly how: string };
+}
+
+export interface ShownFiles {
+  /** None while the setting `agentFolder` is empty. */
+  readonly folder: string | undefined;
+  readonly files: readonly ShownFile[];
+}
+
+export interface ShownFile {
+  readonly name: string;
+  readonly text: string;
+  readonly state: 'stopped' | 'starting' | 'running';
+  readonly log: readonly string[];
+}

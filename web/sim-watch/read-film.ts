@@ -1,0 +1,36 @@
+/** The parts of a film that have arrived, in the form in which the page looks things up. */
+import type { FilmPart } from '../../sim/watch/index.ts';
+
+export type Film = ReturnType<typeof readFilm>;
+
+export function readFilm(parts: readonly FilmPart[]) {
+  const frames = parts.filter((part) => part.type === 'frame');
+  const totals = frames.flatMap(({ atMs, totals }) =>
+    Object.entries(totals).map(([name, value]) => ({ name, atMs, value })),
+  );
+  /** Of each figure that single agents have, over the whole film: a colour means the same at any moment. */
+  const ranges = new Map<string, { readonly low: number; readonly high: number }>();
+  for (const [name, values] of frames.flatMap((frame) => Object.entries(frame.values))) {
+    const known = [...values.filter((value) => value !== null), ...Object.values(ranges.get(name) ?? {})];
+    ranges.set(name, { low: Math.min(...known), high: Math.max(...known) });
+  }
+  const valuesAt = (name: string, atMs: number) =>
+    frames.findLast((frame) => frame.atMs <= atMs && Object.hasOwn(frame.values, name))?.values[name] ?? [];
+  return {
+    head: parts.find((part) => part.type === 'head'),
+    end: parts.find((part) => part.type === 'end'),
+    knownMs: frames.at(-1)?.atMs ?? 0,
+    events: frames.flatMap((frame) => frame.events),
+    leftOutCount: frames.reduce((sum, frame) => sum + frame.leftOutCount, 0),
+    curves: Map.groupBy(totals, ({ name }) => name),
+    ranges,
+    valuesAt,
+    downAt: (atMs: number) => frames.findLast((frame) => frame.atMs <= atMs)?.down ?? [],
+    /** Each agent's value from 0, the lowest of the film, to 1. */
+    sharesAt(name: string, atMs: number): readonly (number | undefined)[] {
+      const { low = 0, high = 0 } = ranges.get(name) ?? {};
+      const shareOf = (value: number) => (high === low ? 1 : (value - low) / (high - low));
+      return valuesAt(name, atMs).map((value) => (value === null ? undefined : shareOf(value)));
+    },
+  };
+}

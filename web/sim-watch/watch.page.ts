@@ -1,0 +1,143 @@
+/** The page of `ampmesh sim watch`, in the browser. Its film lies in the page, or comes from the command while it is made. */
+import { h, render } from 'preact';
+import { useMemo, useState } from 'preact/hooks';
+import { showNumber } from '../../sim/scenario/plot.ts';
+import type { FilmHead, FilmPart } from '../../sim/watch/index.ts';
+import { CurveView, EventList, layOutDots, MeshView, TimeBar, usePlayer } from '../widgets/index.ts';
+import { type Film, readFilm } from './read-film.ts';
+
+/** A message is drawn for so long before it arrives, in ms of the viewer's time. */
+const passMs = 250;
+const passesMax = 300;
+const askEveryMs = 300;
+
+function Player({ film, head }: { readonly film: Film; readonly head: FilmHead }) {
+  const player = usePlayer(film.knownMs, film.end === undefined);
+  const { atMs } = player;
+  const [chosen, choose] = useState<number | undefined>(undefined);
+  const lengthMs = Math.max(head.lengthMs, film.knownMs);
+  const events = useMemo(
+    () => film.events.filter(({ from, to }) => chosen === undefined || from === chosen || to === chosen),
+    [film, chosen],
+  );
+  const pastCount = events.findLastIndex((event) => event.atMs <= atMs) + 1;
+  const previous = events.findLastIndex((event) => event.atMs < atMs);
+  const passes = events.slice(previous + 1, previous + 1 + passesMax).flatMap(({ from, to, atMs: dueMs }) => {
+    const share = 1 - (dueMs - atMs) / (passMs * Math.max(0.4, player.speed));
+    return from === undefined || to === undefined || share < 0 ? [] : [{ from, to, share }];
+  });
+  const figures = [...film.ranges.keys()];
+  const [picked, pick] = useState<number | undefined>(undefined);
+  const coloured =
+    picked ??
+    Math.max(
+      0,
+      figures.findIndex((name) => name !== 'x' && name !== 'y'),
+    );
+  const figure = figures[coloured] ?? '';
+  const range = film.ranges.get(figure);
+  const describeValue = (name: string, agent: number) => {
+    const value = film.valuesAt(name, atMs)[agent];
+    return ` ${name} ${typeof value === 'number' ? showNumber(value) : '–'}`;
+  };
+  const picture = [
+    h(MeshView, {
+      dots: placeDots(film, head, figure, atMs),
+      edges: head.edges,
+      passes,
+      chosen,
+      onChoose: choose,
+    }),
+    range !== undefined &&
+      h(
+        'p',
+        null,
+        h(Choice, { label: 'Colour', options: figures, at: coloured, onPick: pick }),
+        range.low === range.high
+          ? ` blue: ${showNumber(range.high)}`
+          : [` ${showNumber(range.low)}`, h('span', { class: 'shades' }), showNumber(range.high)],
+        '; white: none yet',
+      ),
+    h(
+      'small',
+      null,
+      head.about,
+      film.leftOutCount > 0 && ` ${film.leftOutCount} events of crowded moments are left out.`,
+    ),
+  ];
+  const curves = [...film.curves].map(([name, points]) =>
+    h(CurveView, { name, points, lengthMs, atMs, format: showNumber }),
+  );
+  const details = [
+    h('div', { class: 'curves' }, curves),
+    h(
+      'p',
+      null,
+      h(Choice, {
+        label: 'Events of',
+        options: ['all', ...head.names],
+        at: (chosen ?? -1) + 1,
+        onPick: (at) => choose(at === 0 ? undefined : at - 1),
+      }),
+      chosen !== undefined && figures.map((name) => describeValue(name, chosen)).join(','),
+    ),
+    h(EventList, { events: events.slice(0, pastCount) }),
+  ];
+  return h(
+    'div',
+    null,
+    h(TimeBar, {
+      player,
+      lengthMs,
+      previousMs: events[previous]?.atMs ?? 0,
+      nextMs: events[pastCount]?.atMs ?? lengthMs,
+    }),
+    h('div', { class: 'columns' }, h('section', null, picture), h('section', null, details)),
+  );
+}
+
+/** Agents that measure `x` and `y` stand there. */
+function placeDots(film: Film, { names, columnCount }: FilmHead, figure: string, atMs: number) {
+  const [xs, ys, shades] = [film.sharesAt('x', atMs), film.sharesAt('y', atMs), film.sharesAt(figure, atMs)];
+  const down = film.downAt(atMs);
+  return layOutDots(names.length, columnCount).map((spot, i) => {
+    const [x, y] = [xs[i], ys[i]];
+    const at = x === undefined || y === undefined ? spot : { x, y: 1 - y };
+    return { ...at, name: names[i]!, shade: shades[i], isDown: down.includes(i) };
+  });
+}
+
+function Choice(props: { label: string; options: readonly string[]; at: number; onPick(at: number): void }) {
+  const onChange = ({ currentTarget }: Event) =>
+    props.onPick((currentTarget as HTMLSelectElement).selectedIndex);
+  const options = props.options.map((words, value) => h('option', { value }, words));
+  return h('label', null, `${props.label} `, h('select', { value: props.at, onChange }, options));
+}
+
+function draw(parts: readonly FilmPart[]): void {
+  const film = readFilm(parts);
+  const { head, end, knownMs } = film;
+  const words = end?.words ?? `Running: ${(knownMs / 1_000).toFixed(1)} virtual seconds so far.`;
+  const state = h('p', { id: 'state', class: end?.isFailed ? 'failed' : '' }, words);
+  const isEmpty = end !== undefined && knownMs === 0;
+  render(
+    [state, head && (isEmpty ? head.about : h(Player, { film, head }))],
+    document.querySelector('main')!,
+  );
+}
+
+async function fetchParts(from: number): Promise<FilmPart[]> {
+  try {
+    return await (await fetch(`film?from=${from}`)).json();
+  } catch {
+    return [{ type: 'end', isFailed: true, words: 'The command ended before the run did.' }];
+  }
+}
+
+const parts: FilmPart[] = JSON.parse(document.querySelector('#film')!.textContent);
+draw(parts);
+while (parts.at(-1)?.type !== 'end') {
+  await new Promise((resolve) => setTimeout(resolve, askEveryMs));
+  parts.push(...(await fetchParts(parts.length)));
+  draw(parts);
+}

@@ -1,0 +1,236 @@
+/** One claim: its history, the graph around it, and what stands against it. */
+import { forceLink, forceManyBody, forceSimulation, type SimulationNodeDatum } from 'd3-force';
+import { h } from 'preact';
+import { useMemo } from 'preact/hooks';
+import type { Known } from '../../client/graph/index.ts';
+import type { ClaimConflict } from '../../crdt/index.ts';
+import { printableLine } from '../../protocol/printable.ts';
+import { MeshView } from '../widgets/index.ts';
+import { claimPlace, statusBadge, useClaims, useMemory, useNames } from './claims.ts';
+import { ConflictSides } from './memory-view.ts';
+import { momentText, shortly } from './parts/format.ts';
+import { doAct } from './parts/node-calls.ts';
+import {
+  card,
+  div,
+  h1,
+  labelled,
+  li,
+  loading,
+  pageLink,
+  para,
+  pre,
+  small,
+  strong,
+  ul,
+} from './parts/tags.ts';
+import { ActForm, AtWidth, textIn } from './parts/widgets.ts';
+
+interface ClaimChange {
+  readonly at: number;
+  readonly author: string;
+  readonly key: string;
+  readonly value?: Readonly<Record<string, unknown>>;
+}
+
+interface Relation {
+  readonly kind: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+const drawnMax = 24;
+const stances: Readonly<Record<string, string>> = {
+  support: 'supports it',
+  dispute: 'disputes it',
+  abstain: 'abstains',
+};
+
+export function ClaimView({
+  space,
+  id,
+  me,
+}: {
+  readonly me: string | undefined;
+  readonly space: string;
+  readonly id: string;
+}) {
+  const nameOf = useNames();
+  const { value: found, error } = useMemory<Known>({ what: 'graph', filter: { space, ids: [id] } });
+  const claim = found?.[0];
+  // The node replays its log for a history: asked again when the claim has changed.
+  const seen =
+    claim && [claim.status, claim.provenance.seq, ...claim.attestations.map(({ stance }) => stance)].join();
+  const history = useMemory<ClaimChange>(
+    claim !== undefined && { what: 'history', filter: { space, entity: id, seen } },
+    600_000,
+  );
+  const relations =
+    useMemory<Relation>({ what: 'around', filter: { space, entity: id } }, 15_000).value ?? [];
+  const conflicts = useMemory<ClaimConflict>(
+    Boolean(claim?.conflicts.length) && { what: 'conflicts', filter: { space } },
+  ).value;
+  const ids = [...new Set([id, ...relations.flatMap(({ from, to }) => [from, to])])];
+  const others = useClaims(space, ids);
+  const textOf = (one: string) => others.find((other) => other.id === one)?.body.text ?? `…${one.slice(-12)}`;
+  const picture = useMemo(
+    () =>
+      h(AtWidth, { draw: (width) => drawAround(space, ids.slice(0, drawnMax), relations, textOf, width) }),
+    [relations, others],
+  );
+  if (claim === undefined)
+    return found === undefined ? loading(error) : h1('', 'This node holds no such claim for you.');
+  const { body, status, lacks } = claim;
+  const own = claim.attestations.find(({ author }) => author === me)?.stance ?? 'abstain';
+  const [pro, contra] = ['support', 'dispute'].map(
+    (said) => claim.attestations.filter(({ stance }) => stance === said).length,
+  );
+  const end = (one: string) =>
+    one === id ? 'this claim' : pageLink(claimPlace(space, one), shortly(textOf(one), 100));
+  return [
+    div(
+      '',
+      pageLink(`memory/${space}`, '← Memory'),
+      h1('', shortly(body.text, 200)),
+      para(
+        'row',
+        statusBadge(status),
+        small(`by ${nameOf(claim.author)}, ${momentText(claim.at)} · ${pro} for, ${contra} against`),
+      ),
+    ),
+    div(
+      'split',
+      div(
+        'stack',
+        card(
+          'History',
+          history.value === undefined && loading(history.error),
+          ul(
+            'list',
+            history.value?.map((change) =>
+              li(
+                '',
+                small(momentText(change.at)),
+                ' ',
+                strong(nameOf(change.author)),
+                ' ',
+                tellChange(change, (one) => (one === id ? 'this claim' : `“${shortly(textOf(one), 80)}”`)),
+              ),
+            ),
+          ),
+        ),
+        card(
+          'Around it',
+          relations.length === 0 ? para('quiet', 'Nothing is related to it.') : picture,
+          relations
+            .filter(({ from, to }) => from === id || to === id)
+            .map(({ from, kind, to }) => para('', end(from), ' ', strong(kind), ' ', end(to))),
+        ),
+      ),
+      div(
+        'stack',
+        card(
+          'What it stands on',
+          body.text.length > 200 && para('said', body.text),
+          body.value !== undefined &&
+            pre(
+              '',
+              shortly([body.subject, body.predicate, JSON.stringify(body.value)].join(' ').trim(), 2_000),
+            ),
+          para('', `Evidence: ${body.evidence?.join('; ') || 'none named'}`),
+          (pro !== claim.support || contra !== claim.dispute) &&
+            para(
+              '',
+              `Toward its status count ${claim.support} for and ${claim.dispute} against. Only independent voices count: as a rule one for each node, and none from the author’s own node.`,
+            ),
+          lacks !== undefined && para('quiet', `Not yet a fact: ${lacks}`),
+          h(
+            ActForm,
+            {
+              isQuiet: true,
+              buttons: {
+                support: 'Support',
+                dispute: 'Dispute',
+                ...(own !== 'abstain' && { abstain: 'Take it back' }),
+              },
+              onSend: (act, fields) =>
+                doAct({
+                  act: act as 'support' | 'dispute' | 'abstain',
+                  space,
+                  claim: id,
+                  evidence: textIn(fields, 'evidence'),
+                }),
+            },
+            own !== 'abstain' && para('', strong(`You ${own} it.`)),
+            labelled('Your reason or evidence', { name: 'evidence', rows: 2, maxLength: 256 }),
+          ),
+        ),
+        conflicts &&
+          card(
+            'Conflicts',
+            ul(
+              'list',
+              conflicts
+                .filter(({ sides }) => sides.includes(id))
+                .map((conflict) => h(ConflictSides, { space, conflict, nameOf })),
+            ),
+          ),
+      ),
+    ),
+  ];
+}
+
+function tellChange({ key, value }: ClaimChange, quote: (id: string) => string): string {
+  if (!value) return 'takes an entry back';
+  const evidence = value.evidence ? `; evidence: ${[value.evidence].flat().join('; ')}` : '';
+  if (key.startsWith('a/')) return `${stances[String(value.stance)]}${evidence}`;
+  if (key.startsWith('r/'))
+    return `notes that ${quote(String(value.from))} ${value.kind} ${quote(String(value.to))}`;
+  if (key.startsWith('x/')) return `retracts it${value.reason ? `: ${value.reason}` : ''}`;
+  return `claims “${shortly(String(value.text), 300)}”${evidence}`;
+}
+
+/** The first of `ids` is the claim itself. The layout is worked out once and stands still. */
+function drawAround(
+  space: string,
+  ids: readonly string[],
+  relations: readonly Relation[],
+  textOf: (id: string) => string,
+  width: number,
+) {
+  const edges = relations
+    .map(({ from, to }) => [ids.indexOf(from), ids.indexOf(to)] as const)
+    .filter((ends) => !ends.includes(-1));
+  const spots = ids.map((): SimulationNodeDatum => ({}));
+  forceSimulation(spots)
+    .force('links', forceLink(edges.map(([source, target]) => ({ source, target }))))
+    .force('apart', forceManyBody())
+    .stop()
+    .tick(150);
+  const height = Math.min(460, 90 + 30 * ids.length);
+  function scale(axis: 'x' | 'y', at: number, size: number, margin: number): number {
+    const all = spots.map((spot) => spot[axis]!);
+    return (
+      margin +
+      ((size - 2 * margin) * (all[at]! - Math.min(...all))) / (Math.max(...all) - Math.min(...all) || 1)
+    );
+  }
+  const dots = ids.map((id, at) => ({
+    x: scale('x', at, width, 90),
+    y: scale('y', at, height, 30),
+    name: textOf(id),
+    label: shortly(printableLine(textOf(id)), 28),
+    shade: Number(at === 0),
+    isDown: false,
+  }));
+  const onChoose = (at = 0) => location.assign(`#/${claimPlace(space, ids[at]!)}`);
+  return h(MeshView, {
+    dots,
+    edges,
+    passes: [],
+    chosen: undefined,
+    onChoose,
+    frame: { width, height, radius: 9 },
+    title: 'Related claims',
+  });
+}

@@ -1,0 +1,68 @@
+/** Whom a job waits for, and why. Who only waits for another's part holds nothing up. */
+import { listGivenUp } from '../../../protocol/job/coordination.ts';
+import type { JobView } from '../../../protocol/job/job-view.ts';
+import { holderOf } from '../../../protocol/job/roles.ts';
+import type { Envelope } from '../../../protocol/messages.ts';
+
+export interface HoldUp {
+  readonly agent: string;
+  /** Follows the agent's name. */
+  readonly why: string;
+  /** What it last said that it does. */
+  readonly doing?: string | undefined;
+  readonly sinceMs: number;
+  /** Who cannot begin before it is done. */
+  readonly blocks: readonly string[];
+}
+
+export function findHoldUps(view: JobView, entries: readonly Envelope[], nowMs: number): readonly HoldUp[] {
+  if (view.isDissolved) return [];
+  const givenUp = listGivenUp(view);
+  const open = view.requirements.filter(({ id, state }) => state === 'open' && !givenUp.has(id));
+  const blocked = view.blocked.filter(({ on }) => open.some(({ id }) => on.includes(id)));
+  const free = open.filter(({ id }) => !blocked.some(({ about }) => about.includes(id)));
+  // Parts that wait for each other in a circle all hold it up.
+  const missing = (free.length > 0 ? free : open).flatMap(({ id, text }) => {
+    const holder = holderOf(view, id, nowMs);
+    // The asker gives the signs of life for an agent that it hired.
+    const makers = holder === undefined || holder === view.asker ? (view.providers.get(id) ?? []) : [holder];
+    return makers.map((agent) => ({
+      agent,
+      why: `has not delivered “${text}”`,
+      doing: entries
+        .filter(({ from }) => from === agent)
+        .map(doingOf)
+        .findLast(Boolean),
+      sinceMs: entries[0]?.at ?? nowMs,
+      blocks: blocked.filter(({ on }) => on.includes(id)).map((one) => one.agent),
+    }));
+  });
+  const doubted = view.contributions.flatMap(
+    ({ id, author, supersededBy, changes, acceptedBy, at }): HoldUp[] => {
+      if (supersededBy !== undefined) return [];
+      const concern = view.concerns.find(
+        (one) => one.isOpen && one.severity !== 'note' && one.about.includes(id) && !givenUp.has(one.id),
+      );
+      const objection = concern ?? changes[0];
+      if (objection !== undefined)
+        return [
+          {
+            agent: author,
+            why: 'has not answered an objection to its part',
+            sinceMs: objection.at,
+            blocks: [],
+          },
+        ];
+      const reviewer = acceptedBy.length === 0 ? holderOf(view, id, nowMs) : undefined;
+      return reviewer === undefined
+        ? []
+        : [{ agent: reviewer, why: 'is reviewing a part', sinceMs: at, blocks: [] }];
+    },
+  );
+  return [...missing, ...doubted];
+}
+
+export function doingOf(entry: Envelope): string | undefined {
+  const doing = entry.type === 'progress' && typeof entry.content === 'object' && entry.content.doing;
+  return typeof doing === 'string' ? doing : undefined;
+}

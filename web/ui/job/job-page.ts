@@ -1,0 +1,263 @@
+/** One job as it happens, or as it stood at any earlier moment. */
+import { h } from 'preact';
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { Envelope } from '../../../protocol/messages.ts';
+import type { JobStory, ShownNow } from '../../api-types.ts';
+import { TimeBar, usePlayer } from '../../widgets/index.ts';
+import { draftAgain } from '../ask-form.ts';
+import { ApprovalCard, drawInboxItem } from '../inbox-view.ts';
+import { endBadge } from '../jobs-view.ts';
+import { FileList, saveAs } from '../parts/agent-files.ts';
+import { counted, durationText, momentText, shortly } from '../parts/format.ts';
+import { Prose } from '../parts/markdown.ts';
+import { callNode, doAct, usePolled } from '../parts/node-calls.ts';
+import {
+  badge,
+  button,
+  card,
+  div,
+  failure,
+  folded,
+  h1,
+  h3,
+  li,
+  loading,
+  pageLink,
+  para,
+  small,
+  ul,
+} from '../parts/tags.ts';
+import { ActForm, AtWidth, Dialog } from '../parts/widgets.ts';
+import { type JobMoment, momentOf } from './job-snapshot.ts';
+import { drawCost, drawDecisions, drawStand, RestsOn } from './job-summary.ts';
+import { drawLanes } from './lanes.ts';
+import { drawCauses, StepList } from './step-list.ts';
+import { listSteps, nameIn } from './steps.ts';
+import { TeamCard } from './team-card.ts';
+
+const titleChars = 160;
+
+/** A long answer pushes the rest far down. */
+const jumpTo = (words: string, selector: string) =>
+  button(`↓ ${words}`, () => document.querySelector(selector)?.scrollIntoView(), 'slight');
+
+export function JobPage({ now, id }: { readonly now: ShownNow; readonly id: string }) {
+  const [everyMs, setEveryMs] = useState(700);
+  const { value, error } = usePolled<JobStory | { isPending: true }>(`page/jobs/${id}`, everyMs);
+  const story = value !== undefined && 'head' in value ? value : undefined;
+  const isOver = story?.head.end !== undefined;
+  useEffect(() => setEveryMs(isOver ? 5_000 : 700), [isOver]);
+  if (story !== undefined) return h(StoryView, { now, told: story });
+  return value === undefined || error !== undefined
+    ? loading(error)
+    : para('quiet', 'Your question is on its way, or waits at a gate of this node for an approval.');
+}
+
+function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobStory }) {
+  const { story, error } = useWholeStory(told);
+  const { head } = story;
+  const steps = useMemo(() => listSteps(story), [story]);
+  const times = useMemo(() => [...story.entries, ...story.notes, ...steps].map(({ at }) => at), [story]);
+  const lengthMs =
+    times.reduce((last, at) => Math.max(last, at), Math.max(head.at, head.end?.at ?? now.nowMs)) - head.at;
+  const { player, isLive, goLive } = useJobTime(lengthMs);
+  const atMs = head.at + player.atMs;
+  const moment = useMemo(
+    () => momentOf(story, atMs),
+    [story, isLive, times.filter((at) => at <= atMs).length],
+  );
+  const [why, setWhy] = useState<readonly string[]>();
+  const isOpen = isLive && head.end === undefined;
+  const drawn = useMemo(() => {
+    const past = steps.filter(({ at }) => at <= atMs);
+    const onWhy = (step: string) => setWhy([step]);
+    return {
+      lanes: h(AtWidth, {
+        draw: (width) => drawLanes({ moment, steps, shownCount: past.length, onWhy }, width),
+      }),
+      team: h(TeamCard, { moment }),
+      answer: drawAnswer(moment, setWhy),
+      steps: h(StepList, {
+        moment,
+        steps: past,
+        speaker: isOpen && story.isMember ? now.me.did : undefined,
+        onWhy,
+      }),
+    };
+  }, [moment]);
+  const offsets = steps.map(({ at }) => at - head.at);
+  const question = moment.view.goal || head.query;
+  const jobButton = (act: 'stop' | 'join', words: string) =>
+    h(ActForm, { isQuiet: true, buttons: { [act]: words }, onSend: () => doAct({ act, job: head.id }) });
+  const isAwaited = (did: string) => moment.holdUps.some(({ agent }) => agent === did);
+  const awaited = now.approvals.filter(({ space, work = space, from }) =>
+    work === undefined ? isAwaited(from) : work === head.space,
+  );
+  const files = head.files ?? [];
+  return [
+    div(
+      '',
+      pageLink('jobs', '← Jobs'),
+      h1('', shortly(question, titleChars)),
+      div(
+        'row',
+        endBadge(moment.end),
+        !isLive && badge('warning', 'An earlier moment'),
+        para(
+          'grow',
+          small(
+            `Asked by ${nameIn(story, head.asker)} at ${momentText(head.at)} · ${durationText(player.atMs)}`,
+          ),
+        ),
+        moment.answer.text !== '' &&
+          jumpTo('Answer', '[aria-label="The answer"], [aria-label="The answer so far"]'),
+        moment.files.length > 0 && jumpTo('Files', '#files'),
+        jumpTo('Who was chosen', '[aria-label^="Who was chosen"]'),
+        jumpTo('Steps', '[aria-label^="Who builds"]'),
+        head.end !== undefined &&
+          head.end.how !== 'moved' &&
+          button('Ask again', () => draftAgain(question, files)),
+        isOpen && story.mayStop && jobButton('stop', 'Stop the job'),
+        isOpen &&
+          !story.isMember &&
+          story.entries.length > 0 &&
+          now.me.may.includes('join') &&
+          jobButton('join', 'Offer to join and review'),
+      ),
+      question.length > titleChars && folded('The whole question', para('said', question)),
+      files.length > 0 &&
+        folded(
+          counted(files.length, 'attached file'),
+          h(FileList, { files: files.map((file) => ({ ...file, from: head.asker })) }),
+        ),
+      story.gaps.map((gap) => para('quiet', gap)),
+      failure(error),
+    ),
+    isOpen &&
+      awaited.length > 0 &&
+      div('narrow-only', jumpTo('An approval waits for you', '[aria-label="Approval wanted"]')),
+    div('tiles', drawStand(moment, atMs, isLive), drawCost(moment), h(RestsOn, { moment, atMs, isLive })),
+    div(
+      'split job',
+      div(
+        'stack',
+        drawDecisions(moment, atMs),
+        head.end !== undefined && drawn.answer,
+        drawn.team,
+        head.end === undefined && drawn.answer,
+      ),
+      div(
+        'stack',
+        isOpen &&
+          awaited.map((approval) =>
+            h(ApprovalCard, { key: approval.id, approval, nameOf: (did) => nameIn(story, did) }),
+          ),
+        isOpen &&
+          now.inbox.filter(({ space }) => space !== undefined && space === head.space).map(drawInboxItem),
+        card(
+          'Who builds on whom',
+          drawn.lanes,
+          para(
+            'row',
+            badge('plain', 'offer'),
+            badge('busy', 'contribution'),
+            badge('warning', 'objection or wait'),
+            badge('good', 'acceptance'),
+            small('In order, not to scale.'),
+          ),
+        ),
+        drawn.steps,
+      ),
+    ),
+    div(
+      `card row replay${isLive ? '' : ' past'}`,
+      div(
+        'grow',
+        h(TimeBar, {
+          player,
+          lengthMs,
+          previousMs: offsets.findLast((ms) => ms < player.atMs) ?? 0,
+          nextMs: offsets.find((ms) => ms > player.atMs) ?? lengthMs,
+        }),
+      ),
+      button('Now', goLive, isLive ? '' : 'primary'),
+    ),
+    why &&
+      h(
+        Dialog,
+        { title: 'Why this happened', onClose: () => setWhy(undefined) },
+        drawCauses(story, steps, why),
+        h(RestsOn, { moment, atMs, isLive }),
+      ),
+  ];
+}
+
+function drawAnswer({ answer, files, end, view }: JobMoment, onWhy: (steps: readonly string[]) => void) {
+  if (view.goalId === undefined) return undefined;
+  const parts = answer.parts
+    .filter(({ isInAnswer }) => isInAnswer)
+    .map(({ contribution }) => contribution.id);
+  return card(
+    end === undefined ? 'The answer so far' : 'The answer',
+    answer.text === '' ? para('quiet', 'Nobody has contributed.') : h(Prose, { text: answer.text, files }),
+    answer.open.length > 0 && [
+      h3('', end === undefined ? 'Still open' : 'What stayed open'),
+      ul(
+        '',
+        answer.open.map((line) => li('', end === undefined ? line.replace(' (nobody did it)', '') : line)),
+      ),
+    ],
+    files.length > 0 && [h3({ id: 'files' }, 'Files'), h(FileList, { files })],
+    answer.text !== '' &&
+      para(
+        'row',
+        button('Why this answer?', () => onWhy(parts)),
+        button('Save as Markdown', () => saveAs('answer.md', answer.text)),
+      ),
+  );
+}
+
+/** A player that stays at the present until somebody moves it, and again once it arrives there. */
+function useJobTime(lengthMs: number) {
+  const own = usePlayer(lengthMs, false, false);
+  const [isLive, setLive] = useState(true);
+  function seek(ms: number): void {
+    own.seek(ms);
+    setLive(ms >= lengthMs);
+  }
+  useEffect(() => {
+    if (!isLive && own.atMs >= lengthMs) seek(lengthMs);
+  }, [own.atMs]);
+  function toggle(way: -1 | 1): void {
+    if (isLive) seek(way > 0 ? 0 : lengthMs - 1);
+    own.toggle(way);
+  }
+  return {
+    isLive,
+    goLive: () => seek(lengthMs),
+    player: { ...own, seek, toggle, atMs: isLive ? lengthMs : own.atMs },
+  };
+}
+
+/** Long content comes as its beginning; each such entry is fetched whole, once. */
+function useWholeStory(told: JobStory) {
+  const [whole, setWhole] = useState<Readonly<Record<string, Envelope>>>({});
+  const [error, setError] = useState<string>();
+  const asked = useMemo(() => new Set<string>(), []);
+  useEffect(() => {
+    for (const id of told.longIds.filter((one) => !asked.has(one))) {
+      asked.add(id);
+      callNode(`page/jobs/${told.head.id}?entry=${id}`)
+        .then((response) => response.json())
+        .then((entry: Envelope) => setWhole((old) => ({ ...old, [id]: entry })))
+        .catch(({ message }: Error) =>
+          setError(`Of a long contribution only the beginning is shown. ${message}`),
+        );
+    }
+  }, [told]);
+  const story = useMemo(
+    () => ({ ...told, entries: told.entries.map((entry) => whole[entry.id] ?? entry) }),
+    [told, whole],
+  );
+  return { story, error };
+}

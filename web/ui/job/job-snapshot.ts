@@ -1,0 +1,51 @@
+/** A job as it stood at one moment, worked out from its entries as its members do it. */
+import { composeAnswer } from '../../../client/answer/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { judgeJob } from '../../../protocol/job/job-over.ts';
+import { viewJob } from '../../../protocol/job/job-view.ts';
+import { standing } from '../../../protocol/job/roles.ts';
+import type { JobStory } from '../../api-types.ts';
+import { findHoldUps } from './blockers.ts';
+
+export type JobMoment = ReturnType<typeof momentOf>;
+
+export function momentOf(story: JobStory, atMs: number) {
+  const entries = story.entries.filter(({ at }) => at <= atMs);
+  const notes = story.notes.filter(({ at }) => at <= atMs);
+  const end = story.head.end !== undefined && story.head.end.at <= atMs ? story.head.end : undefined;
+  const view = viewJob(entries);
+  const contributions = standing(view);
+  const offers = notes.filter(({ kind }) => kind === 'offer');
+  const answer = composeAnswer({
+    ...judgeJob(view, { deadlineAtMs: atMs }, atMs).over!,
+    view,
+    contributions,
+    offers: offers.map(({ agent, confidence = 0, similarity, text = '', spent }) => ({
+      agent: agent as Did,
+      confidence,
+      similarity,
+      offer: text,
+      isAskedFor: spent !== undefined,
+    })),
+    troubles: notes.flatMap(({ kind, name, text }) =>
+      kind === 'declined' && text !== undefined ? `${name}: ${text}` : [],
+    ),
+    names: new Map(Object.entries(story.who).map(([did, { name }]) => [did as Did, name])),
+  });
+  return {
+    story,
+    notes,
+    offers,
+    view,
+    end,
+    answer,
+    files: contributions.flatMap(({ attachments, author }) =>
+      attachments.map((file) => ({ ...file, from: author })),
+    ),
+    holdUps: end === undefined ? findHoldUps(view, entries, atMs) : [],
+    team: new Set([
+      ...notes.filter(({ kind }) => kind === 'invited').map(({ agent }) => agent),
+      ...[...view.providers.values()].flat(),
+    ]),
+  };
+}

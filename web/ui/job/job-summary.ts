@@ -1,0 +1,158 @@
+/** The first three things to know of a job: whom it waits for, what it cost, what it rests on. */
+import { h } from 'preact';
+import type { Known } from '../../../client/graph/index.ts';
+import { sumSpent } from '../../../node/observability/job-note.ts';
+import type { ShownAgents, ShownNow } from '../../api-types.ts';
+import { claimPlace, drawClaim, statusBadge, useClaims, useMemory, useNames } from '../claims.ts';
+import {
+  costText,
+  counted,
+  durationText,
+  hasSpent,
+  momentText,
+  shortly,
+  usageText,
+} from '../parts/format.ts';
+import { usePolled } from '../parts/node-calls.ts';
+import { badge, card, div, li, pageLink, para, small, tonedCard, ul } from '../parts/tags.ts';
+import { useFirst } from '../parts/widgets.ts';
+import type { JobMoment } from './job-snapshot.ts';
+import { nameIn } from './steps.ts';
+
+const holdUpsMax = 3;
+
+export function drawStand({ story, holdUps, view, end, offers }: JobMoment, atMs: number, isLive: boolean) {
+  const parts = `${view.requirements.filter(({ state }) => state === 'met').length} of ${counted(view.requirements.length, 'part')} done`;
+  if (view.goalId === undefined)
+    return card(
+      'Progress',
+      div('big', end === undefined ? 'Finding a team' : 'No team came together'),
+      small(end?.why ?? counted(offers.length, 'offer')),
+      end !== undefined && h(AwayAgents, null),
+    );
+  if (holdUps.length === 0)
+    return card(
+      'Progress',
+      div('big', parts),
+      small(end?.why ?? (end ? describeEnd(end.how) : 'Nobody holds it up.')),
+    );
+  const rows = holdUps.slice(0, holdUpsMax).map(({ agent, why, doing, sinceMs, blocks }) => [
+    div('big', nameIn(story, agent)),
+    div('', `${shortly(why, 140)} for ${durationText(atMs - sinceMs)}.`),
+    isLive &&
+      story.who[agent]?.isAway &&
+      div('failed', `It is away from its node, ${story.who[agent].node}.`),
+    // The command in it is for those who have no page.
+    doing &&
+      div(
+        '',
+        `It says: ${doing.replace(/: ampmesh approvals .*/, () => `, in the inbox of ${story.who[agent]?.node}`)}.`,
+      ),
+    blocks.length > 0 &&
+      div('', small(`Waiting for it: ${blocks.map((did) => nameIn(story, did)).join(', ')}`)),
+  ]);
+  return tonedCard(
+    'warning',
+    'Held up by',
+    rows,
+    small(holdUps.length > holdUpsMax && `and ${holdUps.length - holdUpsMax} more · `, parts),
+  );
+}
+
+export function drawCost({ notes, end, story }: JobMoment) {
+  const spent = sumSpent(notes.map((note) => note.spent));
+  const title =
+    story.gaps.length > 0 ? 'Part of the model cost' : end === undefined ? 'Model cost so far' : 'Model cost';
+  if (!hasSpent(spent))
+    return card(title, div('big', 'None reported'), small('No agent has told of a call to a model.'));
+  return card(
+    title,
+    div('big', spent.cost > 0 ? costText(spent.cost) : 'No price stated'),
+    div('', usageText(spent)),
+    small(
+      'By the prices in the agents’ files, in their currency. What an agent buys with a tool is not included.',
+    ),
+  );
+}
+
+export function RestsOn({
+  moment: { view, story },
+  atMs,
+  isLive,
+}: {
+  moment: JobMoment;
+  atMs: number;
+  isLive: boolean;
+}) {
+  const nameOf = useNames();
+  const given = (Array.isArray(view.context.known) ? view.context.known : []).filter(
+    (one): one is { id: string; text: string; status: string } =>
+      [one?.id, one?.text, one?.status].every((part) => typeof part === 'string'),
+  );
+  const today = useClaims(
+    'commons',
+    given.map(({ id }) => id),
+  );
+  const { space = '' } = story.head;
+  const made =
+    useMemory<Known>(
+      story.entries.length > 0 && { what: 'graph', filter: { space, types: ['fact', 'hypothesis'] } },
+      2_000,
+    ).value ?? [];
+  const all = [
+    ...given.map(({ id, text, status }) => {
+      const known = today.find((one) => one.id === id);
+      const drawn = known
+        ? drawClaim('commons', known, nameOf)
+        : [pageLink(claimPlace('commons', id), text), div('', statusBadge(status))];
+      return li('', drawn, small(`Given to the team from memory, as a ${status}.`));
+    }),
+    ...made
+      .filter(({ body, at }) => !body.tags?.includes('known') && (isLive || at <= atMs))
+      .map((claim) => li('', drawClaim(space, claim, nameOf), small('Claimed in this job.'))),
+  ];
+  const [shown, more] = useFirst(all, 3);
+  return card(
+    'The answer rests on',
+    all.length === 0 ? para('quiet', 'No claim or fact of the shared memory.') : ul('list', shown),
+    more,
+    !isLive && all.length > 0 && small('With their status of today.'),
+  );
+}
+
+/** Who might have helped, had it been there. */
+function AwayAgents() {
+  const agents = usePolled<ShownAgents>('page/agents', 10_000).value?.agents ?? [];
+  const down = usePolled<ShownNow>('page/now', 10_000).value?.nodes.filter(({ isUp }) => !isUp) ?? [];
+  const away = agents.flatMap(({ name, skill, load, node }) => {
+    const lost = down.find(({ did }) => did === node);
+    if (load !== undefined || (lost ?? skill) === undefined) return [];
+    return para(
+      'failed',
+      `${name} is ${lost ? `on the unreachable node ${lost.name}` : 'away'}. `,
+      small(skill),
+    );
+  });
+  return [...useFirst(away, 3)];
+}
+
+/** What people allowed and denied in the job: who, when and why. */
+export function drawDecisions({ story }: JobMoment, atMs: number) {
+  const rows = story.approvals.flatMap(({ question, answer }) => {
+    if (answer === undefined || answer.at > atMs) return [];
+    const facts = [answer.by && `by ${answer.by}`, momentText(answer.at), answer.option, answer.reason];
+    const verdict = answer.verdict === 'approve' ? badge('good', 'Approved') : badge('fault', 'Denied');
+    return li(
+      '',
+      div('row', verdict, facts.filter(Boolean).join(' · ')),
+      div('quiet', shortly(question, 400)),
+    );
+  });
+  return rows.length > 0 && card('Approvals', ul('list', rows));
+}
+
+function describeEnd(how: string): string {
+  return how === 'moved'
+    ? 'So far it came here; then the job was handed on.'
+    : 'The job has ended; nobody holds it up.';
+}

@@ -1,0 +1,162 @@
+/** The steps of a job in words: each can be read whole, answered, and followed back to its causes. */
+import { type ComponentChildren, h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { JobStory } from '../../api-types.ts';
+import { saveAs } from '../parts/agent-files.ts';
+import { durationText, momentText, shortly } from '../parts/format.ts';
+import { Prose } from '../parts/markdown.ts';
+import { doAct } from '../parts/node-calls.ts';
+import { badge, button, card, div, labelled, li, para, pre, small, span, strong, ul } from '../parts/tags.ts';
+import { ActForm, Dialog, textIn, useFirst } from '../parts/widgets.ts';
+import type { JobMoment } from './job-snapshot.ts';
+import { type JobStep, nameIn } from './steps.ts';
+
+interface StepListProps {
+  readonly moment: JobMoment;
+  readonly steps: readonly JobStep[];
+  /** The viewer, while they may speak in the job. */
+  readonly speaker: string | undefined;
+  onWhy(step: string): void;
+}
+
+/** The first paragraph, without the marks of Markdown. */
+const briefOf = (text: string) =>
+  shortly(
+    text
+      .trim()
+      .split('\n\n', 1)[0]!
+      .replace(/^#+ |\*\*|!\[|\]\([^)]{0,255}\)/g, ''),
+    220,
+  );
+const headline = (story: JobStory, { at, agent, verb }: JobStep) =>
+  span('grow', small(momentText(at)), ' ', strong(nameIn(story, agent)), ` ${verb}`);
+
+export function StepList(props: StepListProps) {
+  const [reviewed, onReview] = useState<JobStep>();
+  const [shown, more] = useFirst(props.steps.toReversed(), 12);
+  return card(
+    'Every step, the latest first',
+    ul(
+      'list',
+      shown.map((step) => h(StepRow, { ...props, key: step.id, step, onReview })),
+    ),
+    more,
+    reviewed && h(ReviewDialog, { ...props, step: reviewed, onClose: () => onReview(undefined) }),
+  );
+}
+
+function StepRow({
+  moment: { story, view, files },
+  step,
+  speaker,
+  onWhy,
+  onReview,
+}: StepListProps & { readonly step: JobStep; onReview(step: JobStep): void }) {
+  const [isWhole, setWhole] = useState(false);
+  const { id, text, entry } = step;
+  const part = view.contributions.find((one) => one.id === id);
+  const concern = view.concerns.find((one) => one.id === id);
+  const certificate = story.certificates[id];
+  const mayAnswer = speaker !== undefined && part !== undefined && part.supersededBy === undefined;
+  const isOwn = step.agent === speaker;
+
+  return li(
+    '',
+    div(
+      'row',
+      headline(story, step),
+      part?.supersededBy !== undefined && badge('plain', 'Revised since'),
+      concern && (concern.isOpen ? badge('warning', 'Open') : badge('good', 'Settled')),
+      certificate &&
+        (certificate.isValid
+          ? badge('good', 'Certificate verified')
+          : badge('fault', 'Certificate not valid')),
+      briefOf(text) !== text && button(isWhole ? 'Less' : 'Read all', () => setWhole(!isWhole), 'slight'),
+      mayAnswer && button(isOwn ? 'Revise' : 'Review', () => onReview(step), 'slight'),
+      step.causes.length > 0 && button('Why?', () => onWhy(id), 'slight'),
+    ),
+    isWhole ? h(Prose, { text, files }) : div('quiet', briefOf(text)),
+    certificate &&
+      entry?.type === 'decided' && [
+        pre(
+          '',
+          certificate.text.replace(/did:key:\w+/g, (did) => nameIn(story, did)),
+        ),
+        button(
+          'Download the certificate',
+          () => saveAs('certificate.json', JSON.stringify(entry.certificate)),
+          'slight',
+        ),
+      ],
+  );
+}
+
+/** Apart from the list, which moves on while somebody writes. */
+function ReviewDialog({
+  moment: { story, view, files },
+  step: { id, agent, text },
+  speaker,
+  onClose,
+}: StepListProps & { readonly step: JobStep; onClose(): void }) {
+  const isOwn = agent === speaker;
+  const isRevised = view.contributions.some((one) => one.id === id && one.supersededBy !== undefined);
+  async function onSend(pressed: string, fields: FormData): Promise<void> {
+    const said = textIn(fields, 'text') ?? '';
+    if (said === '' && pressed !== 'accept') throw new Error('Say what should be different.');
+    const open = view.concerns.find((one) => one.isOpen && one.about.includes(id));
+    await doAct({
+      act: pressed as 'concern' | 'change' | 'accept' | 'revise',
+      space: story.head.space!,
+      of: id,
+      text: said,
+      concern: open?.id,
+    });
+    onClose();
+  }
+  return h(
+    Dialog,
+    { title: `The part of ${nameIn(story, agent)}`, onClose },
+    isRevised && para('failed', 'Its author has revised it meanwhile.'),
+    h(
+      ActForm,
+      {
+        buttons: isOwn
+          ? { revise: 'Send the revision' }
+          : { concern: 'Raise a concern', change: 'Ask for a change', accept: 'Accept' },
+        onSend,
+      },
+      labelled(isOwn ? 'Your part' : 'What should be different', {
+        name: 'text',
+        rows: 3,
+        defaultValue: isOwn ? text : '',
+      }),
+    ),
+    !isOwn && h(Prose, { text, files }),
+  );
+}
+
+/** From one step back to the question; each cause is shown once. */
+export function drawCauses(
+  story: JobStory,
+  steps: readonly JobStep[],
+  first: readonly string[],
+): ComponentChildren {
+  const unseen = new Map(steps.map((step) => [step.id, step]));
+  function draw(ids: readonly string[]): ComponentChildren {
+    const found = ids.flatMap((id) => unseen.get(id) ?? []);
+    for (const id of ids) unseen.delete(id);
+    const rows = found.map((step) =>
+      li(
+        '',
+        ids !== first && 'because ',
+        strong(nameIn(story, step.agent)),
+        ` ${step.verb} `,
+        small(`after ${durationText(step.at - story.head.at)}`),
+        div('quiet', briefOf(step.text)),
+        draw(step.causes),
+      ),
+    );
+    return rows.length > 0 && ul('causes', rows);
+  }
+  return draw(first);
+}

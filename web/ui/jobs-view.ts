@@ -1,0 +1,98 @@
+/** Jobs in a list. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Spent } from '../../node/observability/job-note.ts';
+import type { ShownJob, ShownNow } from '../api-types.ts';
+import { AskForm } from './ask-form.ts';
+import { FlowsCard } from './flows-view.ts';
+import { costText, durationText, hasSpent, momentText, shortly, usageText } from './parts/format.ts';
+import { usePolled } from './parts/node-calls.ts';
+import {
+  badge,
+  card,
+  div,
+  h1,
+  labelled,
+  li,
+  loading,
+  pageLink,
+  para,
+  rowsTable,
+  small,
+  type Tone,
+  ul,
+} from './parts/tags.ts';
+import { useFirst } from './parts/widgets.ts';
+
+const ends = new Map<string | undefined, readonly [Tone, string]>([
+  [undefined, ['busy', 'Running']],
+  ['complete', ['good', 'Complete']],
+  ['incomplete', ['warning', 'Incomplete']],
+  ['deadline', ['warning', 'Time was up']],
+  ['budget', ['warning', 'Budget spent']],
+  ['asker', ['plain', 'Stopped']],
+  ['moved', ['plain', 'Handed on']],
+  ['no-team', ['fault', 'No team']],
+  ['abandoned', ['fault', 'Asker gone']],
+]);
+
+export const endBadge = (end: ShownJob['end']) =>
+  badge(...(ends.get(end?.how) ?? (['plain', 'Ended'] as const)));
+export const drawSpent = (spent: Spent | undefined) =>
+  hasSpent(spent) && [spent.cost > 0 && costText(spent.cost), small(usageText(spent))];
+const waitsText = ({ waitsFor }: ShownJob) =>
+  waitsFor.length > 0 && `held up by ${shortly(waitsFor.join(', '), 60)}`;
+
+export function listJobs(jobs: readonly ShownJob[]) {
+  if (jobs.length === 0) return para('quiet', 'No job was asked or worked on at this node.');
+  const facts = (job: ShownJob) => [
+    waitsText(job),
+    job.isAskedHere && job.spent.cost > 0 && `model cost ${costText(job.spent.cost)}`,
+    momentText(job.at),
+  ];
+  return ul(
+    'list',
+    jobs.map((job) =>
+      li(
+        { key: job.id },
+        pageLink(`jobs/${job.id}`, shortly(job.query, 110)),
+        div('row', endBadge(job.end), small(facts(job).filter(Boolean).join(' · '))),
+      ),
+    ),
+  );
+}
+
+export function JobsView({ now }: { readonly now: ShownNow }) {
+  const { value: jobs, error } = usePolled<readonly ShownJob[]>('page/jobs', 2_000);
+  const [sought, setSought] = useState('');
+  const fits = ({ id, query, askerName, detached = '', end }: ShownJob) =>
+    `${id} ${detached} ${query} ${askerName} ${ends.get(end?.how)?.[1]}`.toLowerCase().includes(sought);
+  const [shown, more] = useFirst(jobs?.filter(fits) ?? [], 25);
+  const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }) =>
+    setSought(currentTarget.value.trim().toLowerCase());
+  const rows = shown.map((job) => [
+    [
+      pageLink(`jobs/${job.id}`, job.query),
+      small(job.detached && `One team of a detached job: ampmesh jobs show ${job.detached}`),
+    ],
+    [endBadge(job.end), small(waitsText(job))],
+    [momentText(job.at), small(job.askerName && `by ${job.askerName}`)],
+    durationText((job.end?.at ?? now.nowMs) - job.at),
+    job.isAskedHere ? drawSpent(job.spent) : small('known at the asker’s node'),
+  ]);
+  return [
+    h1('', 'Jobs'),
+    card('Ask the mesh', h(AskForm, null)),
+    h(FlowsCard, null),
+    card(
+      'Asked or worked on at this node',
+      labelled('Filter by words, asker or state', { type: 'search', onInput }),
+      jobs === undefined
+        ? loading(error)
+        : rows.length === 0
+          ? para('quiet', 'No job.')
+          : rowsTable(['Question', 'State', 'Asked', 'Time', 'Model cost'], rows),
+      more,
+    ),
+  ];
+}

@@ -1,0 +1,162 @@
+/** The shared memory of one space: search by meaning, conflicts side by side, traces as heat. */
+import { h } from 'preact';
+import type { Known, SensedMark } from '../../client/graph/index.ts';
+import type { ClaimConflict } from '../../crdt/index.ts';
+import { drawClaim, type NameOf, useClaims, useMemory, useNames } from './claims.ts';
+import { momentText } from './parts/format.ts';
+import { usePolled } from './parts/node-calls.ts';
+import {
+  badge,
+  card,
+  div,
+  failure,
+  h1,
+  labelled,
+  li,
+  loading,
+  para,
+  small,
+  strong,
+  tag,
+  ul,
+} from './parts/tags.ts';
+import { textIn, useFirst } from './parts/widgets.ts';
+
+/** Less is no match. Judgement: as much as wakes an agent. */
+const matchMin = 0.2;
+
+const cutNote = (items: readonly unknown[] | undefined, advice: string) =>
+  items?.length === 100 && para('quiet', `These are the first 100. ${advice}`);
+
+export function MemoryPage({ space, text }: { readonly space: string; readonly text: string }) {
+  const nameOf = useNames();
+  const sought = { text, filter: { space, min: matchMin } };
+  const spaces =
+    usePolled<readonly { id: string; name: string; at?: number }[]>('page/spaces', 15_000).value ?? [];
+  const { value: found, error } = useMemory<Known>({
+    what: 'graph',
+    filter: { space },
+    ...(text !== '' && sought),
+  });
+  const isWide = text !== '' && space === 'commons';
+  const inJobs = useMemory<Known & { space: string }>(isWide && { what: 'in-jobs', ...sought }, 60_000);
+  const all = [...(found ?? []).map((one) => ({ ...one, space })), ...(inJobs.value ?? [])].sort(
+    (a, b) => (b.similarity ?? 0) - (a.similarity ?? 0),
+  );
+  const conflicts =
+    useMemory<ClaimConflict>({ what: 'conflicts', filter: { space, status: 'open' } }).value ?? [];
+  const traces = useMemory<SensedMark>({ what: 'traces', filter: { space } }).value ?? [];
+  const [claims, more] = useFirst(all, 20);
+  const [someConflicts, moreConflicts] = useFirst(conflicts, 4);
+  function go(form: HTMLFormElement): void {
+    const fields = new FormData(form);
+    location.assign(`#/memory/${fields.get('space')}?q=${encodeURIComponent(textIn(fields, 'q') ?? '')}`);
+  }
+  function onSubmit(event: SubmitEvent): void {
+    event.preventDefault();
+    go(event.currentTarget as HTMLFormElement);
+  }
+  const options = [{ id: 'commons', name: 'commons (everybody)', at: 0 }, ...spaces].map(({ id, name, at }) =>
+    tag('option')({ value: id, selected: id === space }, at ? `${momentText(at)} ${name}` : name),
+  );
+  return [
+    h1('', 'Memory'),
+    tag('form')(
+      { class: 'card row fields', role: 'search', onSubmit },
+      tag('label')(
+        '',
+        small('Space'),
+        tag('select')(
+          { name: 'space', onChange: (event: { target: HTMLSelectElement }) => go(event.target.form!) },
+          options,
+        ),
+      ),
+      labelled('Search by meaning', { name: 'q', type: 'search', defaultValue: text, maxLength: 2_000 }),
+      tag('button')('primary', 'Search'),
+    ),
+    div(
+      'split',
+      card(
+        text === '' ? 'What is known' : 'Nearest in meaning',
+        found === undefined && loading(error),
+        failure(inJobs.error),
+        isWide && para('quiet', 'In the commons, and among the claims of the latest 30 jobs.'),
+        found !== undefined &&
+          all.length === 0 &&
+          para('quiet', text === '' ? 'Nothing was written here yet.' : 'Nothing is near these words.'),
+        ul(
+          'list',
+          claims.map((one) =>
+            li(
+              { key: one.space + one.id },
+              drawClaim(one.space, one, nameOf),
+              one.space !== space &&
+                small(`In the job: ${spaces.find(({ id }) => id === one.space)?.name ?? ''}`),
+            ),
+          ),
+        ),
+        more || cutNote(found, 'Search to find others.'),
+      ),
+      div(
+        'stack',
+        card(
+          'Open conflicts',
+          conflicts.length === 0 && para('quiet', 'None.'),
+          ul(
+            'list',
+            someConflicts.map((conflict) => h(ConflictSides, { key: conflict.id, space, conflict, nameOf })),
+          ),
+          moreConflicts || cutNote(conflicts, '“ampmesh graph” has all.'),
+        ),
+        card(
+          'Traces',
+          para(
+            'quiet',
+            'Marks that agents leave for each other at places of their work. They fade with time.',
+          ),
+          traces.length === 0 ? para('quiet', 'No agent has left a mark here.') : drawHeat(traces),
+          cutNote(traces, '“ampmesh traces” has all.'),
+        ),
+      ),
+    ),
+  ];
+}
+
+export function ConflictSides({
+  space,
+  conflict,
+  nameOf,
+}: {
+  space: string;
+  conflict: ClaimConflict;
+  nameOf: NameOf;
+}) {
+  const sides = useClaims(space, conflict.sides).map((side) =>
+    div(
+      '',
+      drawClaim(space, side, nameOf),
+      para('', small(`Evidence: ${side.body.evidence?.join('; ') || 'none named'}`)),
+    ),
+  );
+  const kind =
+    conflict.kind === 'exclusive-values' ? 'Different values for one thing' : 'These contradict each other';
+  return li(
+    '',
+    div('row', badge(conflict.status === 'open' ? 'warning' : 'good', conflict.status), small(kind)),
+    div('sides', sides),
+  );
+}
+
+/** Warm where agents reinforce a place, cold where they warn off it. */
+function drawHeat(traces: readonly SensedMark[]) {
+  const strongest = Math.max(...traces.map(({ amount }) => Math.abs(amount)));
+  const cells = traces.map(({ location, kind, amount }) => {
+    const heat = `${amount < 0 ? '#4a7bd8' : 'var(--accent)'} ${Math.round((55 * Math.abs(amount)) / strongest)}%`;
+    return div(
+      { style: { background: `color-mix(in srgb, ${heat}, var(--ground))` } },
+      strong(location),
+      div('', `${kind}, strength ${amount.toFixed(1)}`),
+    );
+  });
+  return div('heat', cells);
+}

@@ -1,0 +1,30 @@
+/** Figures and times for people. */
+import type { Spent } from '../../../node/observability/job-note.ts';
+
+export const shortly = (text: string, max: number) =>
+  text.length > max ? `${text.slice(0, max - 1).toWellFormed()}…` : text;
+export const inPercent = (share: number) => `${Math.round(share * 100)}\u00a0%`;
+export const counted = (count: number, noun: string) =>
+  `${String(count).replace(/\B(?=(\d{3})+$)/g, ',')}\u00a0${noun}${count === 1 ? '' : 's'}`;
+export const costText = (cost: number) => (cost >= 1 ? cost.toFixed(2) : String(Number(cost.toPrecision(3))));
+export const usageText = ({ tokens, calls }: Spent) =>
+  `${counted(tokens, 'token')}, ${counted(calls, 'call')}`;
+export const hasSpent = (spent: Spent | undefined): spent is Spent =>
+  spent !== undefined && spent.calls + spent.tokens + spent.cost > 0;
+
+export function durationText(ms: number): string {
+  const seconds = Math.max(0, ms / 1_000);
+  if (seconds < 90) return `${seconds.toFixed(seconds < 10 ? 1 : 0)} s`;
+  return seconds < 5_400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3_600).toFixed(1)} h`;
+}
+
+/** With its day, unless that is today. */
+export function momentText(atMs: number): string {
+  const date = new Date(atMs);
+  const time = [date.getHours(), date.getMinutes(), date.getSeconds()]
+    .map((part) => String(part).padStart(2, '0'))
+    .join(':');
+  return date.toDateString() === new Date().toDateString()
+    ? time
+    : `${date.toDateString().slice(4)}, ${time}`;
+}
