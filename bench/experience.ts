@@ -47,13 +47,13 @@ export async function runExperienceBench({
       const onPeer = await runWeek(createPeerAsker(vectors, skills.length, seed), skills, seed);
       agreed.push(...onPeer.map(({ worker }, job) => Number(worker === taken[job]!.worker)));
     }
-    const [random, knowing] = [meanOf(skills), Math.max(...skills)];
-    const closed = weeks.map((learned) => (learned - random) / (knowing - random));
+    const [random, informed] = [meanOf(skills), Math.max(...skills)];
+    const closed = weeks.map((learned) => (learned - random) / (informed - random));
     const variance = meanOf(closed.map((one) => (one - meanOf(closed)) ** 2));
     const found = {
       random,
       learned: meanOf(weeks),
-      knowing,
+      knowing: informed,
       gapClosed: meanOf(closed),
       'gapClosed.standardError': Math.sqrt(variance / Math.max(1, seedCount - 1)),
       'gapClosed.worst': Math.min(...closed),

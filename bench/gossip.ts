@@ -15,14 +15,14 @@ import { createSecureRng } from '../node/adapters/secure-rng.ts';
 import { createSystemClock, type SystemClock } from '../node/adapters/system-clock.ts';
 import type { PeerCore } from '../node/runtime/core/index.ts';
 import {
-  EnvelopeDesk,
+  EnvelopeService,
   encodeBatch,
   readPacket,
   type SealedEnvelope,
   type Signer,
   Turn,
 } from '../node/runtime/core/index.ts';
-import { GossipDesk } from '../node/runtime/delivery/index.ts';
+import { GossipService } from '../node/runtime/delivery/index.ts';
 import { limits } from '../protocol/limits.ts';
 import type { TransportEvent } from '../protocol/ports.ts';
 import { type Attachment, attachmentScopes, recordDomains } from '../protocol/records.ts';
@@ -151,7 +151,7 @@ async function startNode(
       listen: [`/memory/bench-${process.pid}-${at}`],
     },
   );
-  const desk = new EnvelopeDesk({ clock, rng, keys, mesh: meshId }, { authorize: () => undefined });
+  const service = new EnvelopeService({ clock, rng, keys, mesh: meshId }, { authorize: () => undefined });
   const turn = new Turn(
     { clock, store },
     {
@@ -162,9 +162,9 @@ async function startNode(
   );
   const attachment = attach(keys, { agent, node: transport.self, atMs: clock.nowMs() });
   const known = new Map<string, Attachment>([[agent, attachment]]);
-  const gossip = new GossipDesk({
+  const gossip = new GossipService({
     core: { self: transport.self, transport, turn, countIgnored: () => undefined } as unknown as PeerCore,
-    whereabouts: {
+    presence: {
       attachments: {
         textsOf: () => [JSON.stringify(attachment)],
         admitAll(attachments) {
@@ -172,13 +172,13 @@ async function startNode(
           return true;
         },
       },
-      envelopes: desk,
+      envelopes: service,
       registry: { locate: (did) => known.get(did) },
     },
     listener: { onEnvelope: ({ envelope }) => arrived(at, envelope.id) },
   });
   const signer: Signer = { agent, name: undefined, key: agent };
-  const content = contentFor(desk.seal({ type: 'proposal', content: '' }, signer));
+  const content = contentFor(service.seal({ type: 'proposal', content: '' }, signer));
 
   function onTransportEvent(event: TransportEvent): void {
     if (event.type !== 'published') return;
@@ -193,7 +193,7 @@ async function startNode(
   await transport.listening();
   return {
     transport,
-    seal: () => desk.seal({ type: 'proposal', content }, signer),
+    seal: () => service.seal({ type: 'proposal', content }, signer),
     publish(message, side) {
       if (side === 'batched') gossip.publish(topic, message);
       else

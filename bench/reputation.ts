@@ -11,7 +11,7 @@
 import { createHash } from 'node:crypto';
 import { weighCandidate } from '../discovery/rank.ts';
 import type { OutcomeRecord, SealedOutcome } from '../discovery/reputation/outcome-record.ts';
-import { StandingBook, trustTimer } from '../discovery/reputation/reputation-table.ts';
+import { ReputationTable, trustTimer } from '../discovery/reputation/reputation-table.ts';
 import type { Did } from '../protocol/brand.ts';
 import { encodeDid } from '../protocol/did.ts';
 import type { Verified } from '../protocol/signing.ts';
@@ -109,7 +109,8 @@ function runOnce(scenario: Scenario, chooser: Chooser, settings: Settings): numb
   for (let round = 0; round < settings.roundCount; round++) {
     const nowMs = startMs + round * dayMs;
     if (scenario === 'drift' && round === settings.roundCount / 2) changeQualities(honest, random);
-    if (scenario === 'renaming' && round > 0 && round % 5 === 0) renameLiars(agents, round, settings.seed);
+    if (scenario === 'renaming' && round > 0 && round % 5 === 0)
+      renameAttackers(agents, round, settings.seed);
     let rightCount = 0;
     for (let task = 0; task < settings.taskCount; task++) {
       const asker = honest[Math.floor(random() * honest.length)]!;
@@ -145,7 +146,7 @@ function createPicker(chooser: Chooser, askers: readonly Agent[], random: () => 
 
 /** Each asker keeps its own book, trusts only itself beforehand, and hears every published outcome. */
 function createOurs(askers: readonly Agent[]): Picker {
-  const books = new Map(askers.map((agent) => [agent.did, new StandingBook({ trusted: [agent.did] })]));
+  const books = new Map(askers.map((agent) => [agent.did, new ReputationTable({ trusted: [agent.did] })]));
   return {
     pick(asker, capability, bids, nowMs) {
       const standing = books
@@ -189,16 +190,16 @@ function createBestSoFar(): Picker {
   };
 }
 
-function makeAgents({ agentCount, liarShare, seed }: Settings, random: () => number): Agent[] {
+function makeAgents({ agentCount, liarShare: attackerShare, seed }: Settings, random: () => number): Agent[] {
   return Array.from({ length: agentCount }, (_, number) => {
-    const isLiar = number < Math.round(agentCount * liarShare);
+    const isAttacker = number < Math.round(agentCount * attackerShare);
     const quality = new Map(
       capabilities.map((name) => [
         name,
-        !isLiar && random() < 0.3 ? highQuality(random) : lowQuality(random),
+        !isAttacker && random() < 0.3 ? highQuality(random) : lowQuality(random),
       ]),
     );
-    return { did: didOf(`${seed} ${number}`), isLiar, quality };
+    return { did: didOf(`${seed} ${number}`), isLiar: isAttacker, quality };
   });
 }
 
@@ -232,7 +233,7 @@ function changeQualities(honest: readonly Agent[], random: () => number): void {
   }
 }
 
-function renameLiars(agents: readonly Agent[], round: number, seed: number): void {
+function renameAttackers(agents: readonly Agent[], round: number, seed: number): void {
   for (const [number, agent] of agents.entries())
     if (agent.isLiar) agent.did = didOf(`${seed} ${number} since ${round}`);
 }
@@ -245,15 +246,15 @@ function slander(
   nextTask: () => number,
   nowMs: number,
 ): void {
-  const liars = agents.filter((agent) => agent.isLiar);
+  const attackers = agents.filter((agent) => agent.isLiar);
   const honest = agents.filter((agent) => !agent.isLiar);
-  for (const [at, liar] of liars.entries()) {
-    const friend = liars[(at + 1) % liars.length]!;
+  for (const [at, attacker] of attackers.entries()) {
+    const friend = attackers[(at + 1) % attackers.length]!;
     const victim = honest[Math.floor(random() * honest.length)]!;
     for (const capability of capabilities) {
       const say = (agent: Agent, score: number) => {
         const bid = { agent, confidence: 1 };
-        picker.learn(makeOutcome(nextTask(), liar.did, bid, capability, score, nowMs), nowMs);
+        picker.learn(makeOutcome(nextTask(), attacker.did, bid, capability, score, nowMs), nowMs);
       };
       say(friend, 1);
       say(victim, 0);

@@ -84,7 +84,7 @@ function toStandardWorkload(scenario: PeersScenario): PeersScenario {
   const {
     workload: _,
     movesPerSecond: _moves,
-    lettersToNobodyPerSecond: _letters,
+    lettersToNobodyPerSecond: _messages,
     readMs: _read,
     ...rest
   } = scenario;

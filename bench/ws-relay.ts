@@ -8,7 +8,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { createEd25519Keys } from '../node/adapters/ed25519-keys.ts';
 import { createSecureRng } from '../node/adapters/secure-rng.ts';
 import { createSystemClock } from '../node/adapters/system-clock.ts';
-import { EnvelopeDesk, type Signer } from '../node/runtime/core/index.ts';
+import { EnvelopeService, type Signer } from '../node/runtime/core/index.ts';
 import { readAgentMessage } from '../protocol/decode.ts';
 import { limits } from '../protocol/limits.ts';
 import { createMapStore } from './map-store.ts';
@@ -17,7 +17,7 @@ const isBare = process.argv[2] === 'bare';
 const rng = createSecureRng();
 const clock = createSystemClock();
 const keys = createEd25519Keys({ store: createMapStore(), rng });
-const desk = new EnvelopeDesk({ clock, rng, keys, mesh: 'relay' }, { authorize: () => undefined });
+const service = new EnvelopeService({ clock, rng, keys, mesh: 'relay' }, { authorize: () => undefined });
 const sockets = new Map<string, WebSocket>();
 
 const server = new WebSocketServer({
@@ -46,7 +46,7 @@ server.on('connection', (socket) => {
 function relay(signer: Signer, text: string): void {
   const read = readAgentMessage(text);
   if (!read.ok || read.value.kind !== 'draft') throw new Error('the driver sends drafts only');
-  const { envelope, text: signed } = desk.seal(read.value.draft, signer);
+  const { envelope, text: signed } = service.seal(read.value.draft, signer);
   sockets.get(envelope.to as string)?.send(signed);
 }
 

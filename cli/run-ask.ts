@@ -47,7 +47,7 @@ export interface AskCommandInit {
  * On a busy machine everybody is late, the agents too: they get so many times as long to offer as joining took.
  * Judgement: where that takes a second, the first offer comes after several.
  */
-const patience = { firstOffer: 20, otherOffers: 5, joinedMsMax: 3_000 } as const;
+const tolerance = { firstOffer: 20, otherOffers: 5, joinedMsMax: 3_000 } as const;
 /** As `ask` has them. */
 const offerMs = { first: 5_000, others: 700 } as const;
 
@@ -71,7 +71,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
     key,
     reconnectMs: 15_000,
   });
-  const joinedMs = Math.min(patience.joinedMsMax, Date.now() - startedAtMs);
+  const joinedMs = Math.min(tolerance.joinedMsMax, Date.now() - startedAtMs);
   const timeline = createTimeline({
     startAtMs: Date.now(),
     write: init.write ?? (() => undefined),
@@ -96,8 +96,8 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
       ...(init.signal === undefined ? {} : { signal: init.signal }),
       ...(init.budget === undefined ? {} : { budget: init.budget }),
       review: init.review === true,
-      firstOfferMs: Math.max(offerMs.first, patience.firstOffer * joinedMs),
-      offerWindowMs: Math.max(offerMs.others, patience.otherOffers * joinedMs),
+      firstOfferMs: Math.max(offerMs.first, tolerance.firstOffer * joinedMs),
+      offerWindowMs: Math.max(offerMs.others, tolerance.otherOffers * joinedMs),
       onOffer: (offer) =>
         timeline.say(offer.name, `offers (${Math.round(offer.confidence * 100)} % sure): ${offer.offer}`),
       onJudging: (name, doing = 'is thinking about whether it can help') => timeline.say(name, doing),

@@ -27,11 +27,11 @@ export function fitTable(
   const all = [head, ...rows];
   const wanted = head.map((_, at) => Math.max(...all.map((row) => stringWidth(row[at] ?? ''))));
   // Each cell has a space on both sides, and a line before it.
-  const room = columns - 1 - 3 * head.length;
+  const capacity = columns - 1 - 3 * head.length;
   const isWord = head.map((_, at) =>
     rows.every((row) => !/\s/.test(row[at] ?? '') && (row[at] ?? '').length <= wordCharsMax),
   );
-  const widths = fitWidths(wanted, room, isWord);
+  const widths = fitWidths(wanted, capacity, isWord);
   // Wrapped here: the table itself would cut off a word that is longer than its column.
   const [first = [], ...body] = all.map((row) =>
     row.map((text, at) => wrapAnsi(text, Math.max(1, widths[at] ?? 1), { hard: true })),
@@ -45,25 +45,29 @@ export function fitTable(
   return table.toString();
 }
 
-function fitWidths(wanted: readonly number[], room: number, isWord: readonly boolean[]): readonly number[] {
+function fitWidths(
+  wanted: readonly number[],
+  capacity: number,
+  isWord: readonly boolean[],
+): readonly number[] {
   const sumOf = (widths: readonly number[]) => widths.reduce((all, one) => all + one, 0);
   const others = wanted.filter((_, at) => !isWord[at]);
-  const left = room - (sumOf(wanted) - sumOf(others));
-  if (left < others.length * cellCharsMin) return narrow(wanted, room);
+  const left = capacity - (sumOf(wanted) - sumOf(others));
+  if (left < others.length * cellCharsMin) return narrow(wanted, capacity);
   const narrowed = [...narrow(others, left)];
   return wanted.map((width, at) => (isWord[at] ? width : narrowed.shift()!));
 }
 
-function narrow(widths: readonly number[], room: number): readonly number[] {
+function narrow(widths: readonly number[], capacity: number): readonly number[] {
   const sum = widths.reduce((all, one) => all + one, 0);
   const widest = Math.max(...widths);
-  if (sum <= room || widest <= cellCharsMin) return widths;
+  if (sum <= capacity || widest <= cellCharsMin) return widths;
   // Down to the next widest at once, or by what is missing, shared among the widest.
   const many = widths.filter((one) => one === widest).length;
   const next = Math.max(cellCharsMin, ...widths.filter((one) => one < widest));
-  const less = Math.max(1, Math.min(widest - next, Math.ceil((sum - room) / many)));
+  const less = Math.max(1, Math.min(widest - next, Math.ceil((sum - capacity) / many)));
   return narrow(
     widths.map((one) => (one === widest ? one - less : one)),
-    room,
+    capacity,
   );
 }

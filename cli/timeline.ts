@@ -29,7 +29,7 @@ interface Entry {
 }
 
 /** On a narrower screen lines are wrapped by the terminal (judgement). */
-const roomMin = 40;
+const capacityMin = 40;
 
 export function createTimeline(init: TimelineInit): Timeline {
   const entries = new Map<string, Entry>();
@@ -42,8 +42,8 @@ export function createTimeline(init: TimelineInit): Timeline {
     const seconds = `${((atMs - init.startAtMs) / 1_000).toFixed(2)} s`.padStart(9);
     const shown = detail === '' ? '' : dim(` ${printableLine(detail)}`);
     const name = printableLine(who).padEnd(18);
-    const room = (init.columns ?? Number.POSITIVE_INFINITY) - seconds.length - name.length - 3;
-    const said = printableLine(what, Math.max(roomMin, room));
+    const capacity = (init.columns ?? Number.POSITIVE_INFINITY) - seconds.length - name.length - 3;
+    const said = printableLine(what, Math.max(capacityMin, capacity));
     init.write(coloured(`${dim(seconds)}  ${bold(name)} ${said}${shown}`));
   }
 

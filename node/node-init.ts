@@ -3,15 +3,15 @@ import { isDid } from '../protocol/did.ts';
 import { AmpError } from '../protocol/errors.ts';
 import type { EmbedderChoice } from './adapters/embedders/index.ts';
 import type { TimeSource } from './adapters/system-clock.ts';
-import type { OpenDoors } from './http/integrations.ts';
+import type { OpenIntegrations } from './http/integrations.ts';
 import type { ModelSettings } from './llm-scheduler/index.ts';
-import type { UpkeepSettings } from './maintenance/index.ts';
-import type { InsightSettings } from './observability/index.ts';
+import type { MaintenanceSettings } from './maintenance/index.ts';
+import type { ObservabilitySettings } from './observability/index.ts';
 import type { MeshEvent } from './runtime/core/index.ts';
 import type { VoteFault } from './runtime/decisions/index.ts';
 import type { IndexChoice } from './runtime/discovery/index.ts';
 
-export interface NodeInit extends ModelSettings, UpkeepSettings, InsightSettings {
+export interface NodeInit extends ModelSettings, MaintenanceSettings, ObservabilitySettings {
   readonly name: string;
   /** Folder of everything that the node keeps. */
   readonly data: string;
@@ -64,7 +64,7 @@ export interface NodeInit extends ModelSettings, UpkeepSettings, InsightSettings
   /** Hosts that A2A's push notifications may go to. @default none */
   readonly webhooks?: readonly string[];
   /** What answers at `/mcp` and `/a2a`. @default nothing */
-  readonly openDoors?: OpenDoors | undefined;
+  readonly openDoors?: OpenIntegrations | undefined;
   /** Where the time comes from, for experiments. @default the machine */
   readonly time?: TimeSource | undefined;
 }

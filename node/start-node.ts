@@ -17,19 +17,19 @@ import { createSystemClock, type SystemClock } from './adapters/system-clock.ts'
 import { type BlobExchange, createBlobExchange } from './blobs/blob-exchange.ts';
 import { createBlobPorts } from './blobs/blob-port.ts';
 import { type BlobStore, createBlobStore } from './blobs/blob-store.ts';
-import { type ChannelDesk, createChannelDesk, createLibp2pCarrier } from './channels/index.ts';
+import { type ChannelService, createChannelService, createLibp2pChannelTransport } from './channels/index.ts';
 import { agentPath, createGateway, type Gateway } from './gateway/gateway.ts';
 import { createGuard } from './gateway/guards.ts';
-import { holdDoors } from './http/integrations.ts';
+import { lazyIntegrations } from './http/integrations.ts';
 import { createNodeMetrics } from './http/metrics.ts';
 import { createPageSessions } from './http/page-sessions.ts';
 import { createHttpApp, listen } from './http/server.ts';
-import { createModelDesk, readModelSettings } from './llm-scheduler/index.ts';
-import { cardOf, createUpkeep, prepareMemory, sortFramesByMesh } from './maintenance/index.ts';
+import { createModelService, readModelSettings } from './llm-scheduler/index.ts';
+import { cardOf, createMaintenance, prepareMemory, sortFramesByMesh } from './maintenance/index.ts';
 import { ownDid } from './node-identity.ts';
 import { embedderChoice, type NodeInit, readNodes, readSwarmKey } from './node-init.ts';
-import { checkInsightSettings, openInsight } from './observability/index.ts';
-import { createSpaceOffice, createTokenOffice, MeshOffice } from './operator/index.ts';
+import { checkObservabilitySettings, openObservability } from './observability/index.ts';
+import { createSpaceAdmin, createTokenAdmin, MembershipAdmin } from './operator/index.ts';
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
 import { createBlobShares, QuotaWatch } from './quotas/index.ts';
 import { meshIdOf, topicsOf } from './runtime/core/index.ts';
@@ -61,17 +61,17 @@ export interface RunningNode extends OwnTokens {
 export async function startNode(given: NodeInit): Promise<RunningNode> {
   // A reload writes into this copy; the parts read what may change through getters.
   let init = { ...given };
-  let node = await startOnce(init, beginAnew);
+  let node = await startOnce(init, restart);
   let beginning: Promise<void> | undefined;
   let stopping: Promise<void> | undefined;
 
-  function beginAnew(aheadMs: number): void {
+  function restart(aheadMs: number): void {
     if (stopping !== undefined) return;
     node.peer.events.note({ kind: 'clock-set-back', aheadMs });
     init = { ...init, port: Number(new URL(node.httpUrl).port) };
     beginning = node
       .stop()
-      .then(() => startOnce(init, beginAnew))
+      .then(() => startOnce(init, restart))
       .then((next) => {
         node = next;
       })
@@ -97,9 +97,9 @@ export async function startNode(given: NodeInit): Promise<RunningNode> {
   };
 }
 
-type BeginAnew = (aheadMs: number) => void;
+type Restart = (aheadMs: number) => void;
 
-async function startOnce(init: NodeInit, onAhead: BeginAnew): Promise<RunningNode> {
+async function startOnce(init: NodeInit, onAhead: Restart): Promise<RunningNode> {
   mkdirSync(init.data, { recursive: true, mode: 0o700 });
   // First of all: on a full disk it makes the room without which no record is written.
   const blobs = createBlobStore({ folder: join(init.data, 'blobs'), bytesMax: init.blobStoreBytesMax });
@@ -116,9 +116,9 @@ async function startOnce(init: NodeInit, onAhead: BeginAnew): Promise<RunningNod
 async function startOn(
   { store, blobs }: { readonly store: SqliteStore; readonly blobs: BlobStore },
   init: NodeInit,
-  onAhead: BeginAnew,
+  onAhead: Restart,
 ): Promise<RunningNode> {
-  checkInsightSettings(init);
+  checkObservabilitySettings(init);
   const modelRules = readModelSettings(init);
   const clock = createSystemClock({ time: init.time, onAhead });
   const rng = createSecureRng();
@@ -188,7 +188,7 @@ async function startOn(
       onLongContent: (sha256, from) => fetchLong?.(sha256, from),
     },
   );
-  const mesh = new MeshOffice({ peer, store }, init);
+  const mesh = new MembershipAdmin({ peer, store }, init);
   const quotas = new QuotaWatch(peer);
   const blobShares = createBlobShares({ blobs, store, quotas });
   peer.start();
@@ -221,8 +221,8 @@ async function startOn(
   await exchange.start();
   // Kept where its reader lives, so that it is there when the reader is, whoever is gone by then.
   fetchLong = (sha256, from) => void exchange.fetch(sha256, from).catch(() => undefined);
-  const channels = createChannelDesk({
-    carrier: createLibp2pCarrier(transport, { meshId }),
+  const channels = createChannelService({
+    channelTransport: createLibp2pChannelTransport(transport, { meshId }),
     linkOf: (agent) => peer.local.get(agent)?.link,
     nodeOf: (agent) => peer.nodeOf(agent),
     self: did,
@@ -231,7 +231,7 @@ async function startOn(
   });
   peer.agents.serveChannels(channels);
   await channels.start();
-  const models = createModelDesk({ ...metrics, note: (event) => peer.events.note(event) }, modelRules);
+  const models = createModelService({ ...metrics, note: (event) => peer.events.note(event) }, modelRules);
   peer.agents.serveSlots(models);
   const parts: NodeParts = { store, clock, transport, directory, peer, blobs, exchange, channels, embedder };
   const views = createNodeViews(peer, { ...init, meshId, did, startedAtMs: clock.nowMs() }, () => ({
@@ -240,16 +240,27 @@ async function startOn(
     blobBytes: blobs.usedBytes,
   }));
   metrics.observe(peer, transport, () => gateway.connectionCount);
-  const upkeep = createUpkeep({ ...parts, registry: metrics.registry }, init);
-  const insight = await openInsight({ ...parts, registry: metrics.registry, mesh, upkeep }, init);
-  const doors = holdDoors({ ...init, insight }, peer.events, (): readonly Server[] => servers);
+  const maintenance = createMaintenance({ ...parts, registry: metrics.registry }, init);
+  const observability = await openObservability(
+    { ...parts, registry: metrics.registry, mesh, maintenance },
+    init,
+  );
+  const integrations = lazyIntegrations(
+    { ...init, observability },
+    peer.events,
+    (): readonly Server[] => servers,
+  );
   const app = createHttpApp(
     {
       guard,
       blobs,
       exchange,
-      views: { ...views, resources: models.view, status: () => ({ ...views.status(), ...upkeep.status() }) },
-      upkeep,
+      views: {
+        ...views,
+        resources: models.view,
+        status: () => ({ ...views.status(), ...maintenance.status() }),
+      },
+      maintenance,
       events: peer.events,
       trail: peer.trail,
       findMessage: (id) => peer.findMessage(id),
@@ -272,10 +283,10 @@ async function startOn(
           ...(reason === undefined ? {} : { reason }),
         }),
       dial: async (address) => transport.dial(address),
-      tokens: createTokenOffice(peer.tokens, mesh),
-      offices: { mesh, quotas, spaces: createSpaceOffice(peer, mesh) },
+      tokens: createTokenAdmin(peer.tokens, mesh),
+      offices: { mesh, quotas, spaces: createSpaceAdmin(peer, mesh) },
       blobShares,
-      door: doors.door,
+      integration: integrations.integration,
       sessions: createPageSessions(store, did),
     },
     { blobBytesMax: init.blobBytesMax },
@@ -316,9 +327,9 @@ async function startOn(
     httpUrl: `http://${host}:${port}`,
     ...tokens,
     stop: () =>
-      (stopping ??= doors
+      (stopping ??= integrations
         .close()
-        .then(insight.close)
+        .then(observability.close)
         .then(() => stopAll(parts, gateway, servers))),
   };
 }
@@ -331,7 +342,7 @@ interface NodeParts {
   readonly peer: MeshPeer;
   readonly blobs: BlobStore;
   readonly exchange: BlobExchange;
-  readonly channels: ChannelDesk;
+  readonly channels: ChannelService;
   readonly embedder: FallbackEmbedder;
 }
 
@@ -376,10 +387,10 @@ function blobCandidates(peer: MeshPeer, hint: string | undefined): readonly Node
 }
 
 function resend(peer: MeshPeer, clock: SystemClock, id: string): boolean {
-  const letters = peer.delivery.machine.list().filter((mail) => mail.id === id && mail.state === 'dead');
-  for (const letter of letters)
-    peer.delivery.step({ type: 'resend', id, receiver: letter.receiver, atMs: clock.nowMs() });
-  return letters.length > 0;
+  const messages = peer.delivery.machine.list().filter((mail) => mail.id === id && mail.state === 'dead');
+  for (const message of messages)
+    peer.delivery.step({ type: 'resend', id, receiver: message.receiver, atMs: clock.nowMs() });
+  return messages.length > 0;
 }
 
 function urlHost(host: string): string {

@@ -4,7 +4,7 @@
  */
 import { CompactMap } from './compact-map.ts';
 
-export class FairRoom {
+export class FairShare {
   readonly #held = new CompactMap<string, number>();
   total = 0;
 

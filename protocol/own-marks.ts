@@ -42,8 +42,8 @@ export function needing(needs: ResourceNeeds | undefined): { ext?: Record<string
 export const expressMark = 'amp/express';
 
 /** What is said in a space is never express, since its order rests on the disk. */
-export function isExpress(letter: { to?: unknown; space?: unknown; ext?: unknown }): boolean {
+export function isExpress(message: { to?: unknown; space?: unknown; ext?: unknown }): boolean {
   return (
-    Object(letter.ext)[expressMark] === true && typeof letter.to === 'string' && letter.space === undefined
+    Object(message.ext)[expressMark] === true && typeof message.to === 'string' && message.space === undefined
   );
 }

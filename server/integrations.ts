@@ -5,18 +5,18 @@
  *
  *   await startNode({ ...settings, openDoors });
  */
-import type { Door, DoorHost, Doors } from '../node/http/integrations.ts';
+import type { IntegrationHandler, IntegrationHost, Integrations } from '../node/http/integrations.ts';
 
 /** A door's code is loaded at its first call. */
-export async function openDoors(host: DoorHost): Promise<Doors> {
+export async function openIntegrations(host: IntegrationHost): Promise<Integrations> {
   const callers = (await import('./callers/callers.ts')).openCallers(host);
   let closePage: (() => unknown) | undefined;
   return {
-    mcp: atFirstCall(async () => (await import('./mcp/http.ts')).openMcpDoor(callers)),
-    a2a: atFirstCall(async () => (await import('./a2a/http.ts')).openA2aDoor(callers, host)),
+    mcp: atFirstCall(async () => (await import('./mcp/http.ts')).openMcpIntegration(callers)),
+    a2a: atFirstCall(async () => (await import('./a2a/http.ts')).openA2aIntegration(callers, host)),
     pageFiles: atFirstCall(async () => (await import('./web-api/files.ts')).openPageFiles()),
     page: atFirstCall(async () =>
-      (await import('./web-api/routes.ts')).openPageDoor(callers, host, (end) => (closePage = end)),
+      (await import('./web-api/routes.ts')).openPageIntegration(callers, host, (end) => (closePage = end)),
     ),
     async close() {
       await closePage?.();
@@ -25,10 +25,10 @@ export async function openDoors(host: DoorHost): Promise<Doors> {
   };
 }
 
-function atFirstCall(open: () => Promise<Door>): Door {
-  let door: Promise<Door> | undefined;
+function atFirstCall(open: () => Promise<IntegrationHandler>): IntegrationHandler {
+  let integration: Promise<IntegrationHandler> | undefined;
   return async (request, response) => {
-    door ??= open();
-    return (await door)(request, response);
+    integration ??= open();
+    return (await integration)(request, response);
   };
 }

@@ -8,7 +8,7 @@ const againMs = 5_000;
 const handOnMs = 1_000;
 
 /** The answer ends it. */
-export function carryJobsAt(
+export function runDetachedWork(
   node: RunningNode,
   name = 'carrier',
   onProblem: (problem: string) => void = (problem) => process.emitWarning(problem),
@@ -36,20 +36,20 @@ function carryAt(node: RunningNode, { what, name, onProblem }: Carrying): () => 
     const serve: typeof carryJobs =
       what === 'Jobs' ? carryJobs : (await import('../client/workflow/index.ts')).carryFlows;
     const by = (token: string) => [{ url: node.agentUrl, token }];
-    const carrier = await connectAgent({
+    const runner = await connectAgent({
       nodes: by(node.token),
       name: name.slice(0, 64),
       key: await createAgentKey(),
     });
     try {
-      const worker = serve(carrier, {
+      const worker = serve(runner, {
         connect: (key) => connectAgent({ nodes: by(node.agentToken), name: 'asker', key }),
         narrate: followJob,
       });
       await Promise.race([worker.ended, stopped.promise]);
       await Promise.race([worker.stop({ giveBack: true }), sleep(handOnMs, undefined, { ref: false })]);
     } finally {
-      carrier.close();
+      runner.close();
     }
   }
 

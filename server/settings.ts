@@ -306,7 +306,7 @@ function findValue(
 }
 
 export function toFlag(name: string): string {
-  return name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  return name.replaceAll(/[A-Z]/g, (char) => `-${char.toLowerCase()}`);
 }
 
 export function toVariable(name: string): string {

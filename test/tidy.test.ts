@@ -107,7 +107,7 @@ function isException(from: string, target: string): boolean {
 }
 
 /** Rooms of a house, from the ground up: each may use those before it, through their index. */
-const rooms: Record<string, readonly string[]> = {
+const modules: Record<string, readonly string[]> = {
   'node/runtime': [
     'core',
     'tokens',
@@ -138,25 +138,28 @@ const rooms: Record<string, readonly string[]> = {
 };
 
 describe('rooms', () => {
-  test.each(Object.entries(rooms))('of %s use only the rooms below them, by their index', (house, order) => {
-    const placeOf = (path: string): string | undefined => {
-      const inside = path.startsWith(`${house}/`) ? path.slice(house.length + 1).split('/') : [];
-      return inside.length > 1 ? inside[0] : undefined;
-    };
-    const arrows = sources
-      .filter(({ path }) => !isTest(path))
-      .flatMap((source) =>
-        importsOf(source).map((target) => ({ from: source.path, target, room: placeOf(target) })),
-      )
-      .filter(({ from, room }) => room !== undefined && room !== placeOf(from));
-    expect(new Set(arrows.map(({ room }) => room))).toEqual(new Set(order));
-    const wrong = arrows.filter(({ from, target, room }) => {
-      const own = placeOf(from);
-      const isBelow = own === undefined || order.indexOf(room!) < order.indexOf(own);
-      return !isBelow || target !== `${house}/${room}/index.ts`;
-    });
-    expect(wrong).toEqual([]);
-  });
+  test.each(Object.entries(modules))(
+    'of %s use only the rooms below them, by their index',
+    (house, order) => {
+      const placeOf = (path: string): string | undefined => {
+        const inside = path.startsWith(`${house}/`) ? path.slice(house.length + 1).split('/') : [];
+        return inside.length > 1 ? inside[0] : undefined;
+      };
+      const arrows = sources
+        .filter(({ path }) => !isTest(path))
+        .flatMap((source) =>
+          importsOf(source).map((target) => ({ from: source.path, target, capacity: placeOf(target) })),
+        )
+        .filter(({ from, capacity }) => capacity !== undefined && capacity !== placeOf(from));
+      expect(new Set(arrows.map(({ capacity }) => capacity))).toEqual(new Set(order));
+      const wrong = arrows.filter(({ from, target, capacity }) => {
+        const own = placeOf(from);
+        const isBelow = own === undefined || order.indexOf(capacity!) < order.indexOf(own);
+        return !isBelow || target !== `${house}/${capacity}/index.ts`;
+      });
+      expect(wrong).toEqual([]);
+    },
+  );
 });
 
 describe('machines are deterministic', () => {

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { delimiter, join, parse } from 'node:path';
 import type { TeamContent } from '../../client/connection/index.ts';
-import { notItsTrade } from '../../client/work/index.ts';
+import { notItsDomain } from '../../client/work/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { OutsideTask, OutsideWorker } from './member-kind.ts';
 import { runToEnd } from './member-process.ts';
@@ -50,7 +50,7 @@ async function runFor(
     (error: unknown) => {
       // The code by which test suites say "skipped".
       throw error instanceof Error && /^it ended with exit code 77\b/.test(error.message)
-        ? new Error(notItsTrade)
+        ? new Error(notItsDomain)
         : error;
     },
   );

@@ -2,23 +2,23 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { dirname, extname } from 'node:path';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
-import type { SuppliedNews, SupplierOrder } from './managed-agent-messages.ts';
+import type { AutoscalerCommand, SuppliedNews } from './managed-agent-messages.ts';
 import { judgeVersion, type VersionTally } from './plan-scaling.ts';
-import type { SupplyFile } from './scaling-file.ts';
+import type { ScalingFile } from './scaling-file.ts';
 
 export interface KindPoolInit {
   readonly nodes: readonly NodeAccess[];
   readonly note: (line: string) => void;
   /** Which version is in use, or which was rolled back, has changed. */
   readonly onVersion: () => void;
-  readonly hasRoom: (file: SupplyFile) => boolean;
+  readonly hasCapacity: (file: ScalingFile) => boolean;
 }
 
 interface Version extends VersionTally {
-  readonly file: SupplyFile;
+  readonly file: ScalingFile;
   crashCount: number;
   startAtMs: number;
-  hasMadeRoom?: boolean;
+  hasFreedCapacity?: boolean;
 }
 
 interface Instance {
@@ -46,21 +46,21 @@ export class KindPool {
   /** The version that was rolled back; it is not tried again. */
   refused: string | undefined;
 
-  constructor(file: SupplyFile, init: KindPoolInit) {
+  constructor(file: ScalingFile, init: KindPoolInit) {
     this.#init = init;
     this.#inUse = versionOf(file);
   }
 
-  get file(): SupplyFile {
+  get file(): ScalingFile {
     return this.#inUse.file;
   }
 
   /** The newest word on bounds holds at once, also while its version is on trial. */
-  get serve(): SupplyFile['serve'] {
+  get serve(): ScalingFile['serve'] {
     return (this.#onTrial ?? this.#inUse).file.serve;
   }
 
-  get reserved(): readonly SupplyFile[] {
+  get reserved(): readonly ScalingFile[] {
     return [...this.#instances].map(({ version }) => version.file);
   }
 
@@ -87,7 +87,7 @@ export class KindPool {
   }
 
   /** The file as it is on disk now. */
-  update(file: SupplyFile): void {
+  update(file: ScalingFile): void {
     if (file.version === this.#onTrial?.file.version) return;
     this.#onTrial = [this.file.version, this.refused].includes(file.version) ? undefined : versionOf(file);
     if (this.#onTrial !== undefined)
@@ -109,9 +109,9 @@ export class KindPool {
     )
       return;
     // Where no second one fits, the new version has its trial in place of the old.
-    if (this.#init.hasRoom(trial.file)) this.#spawn(trial);
-    else if (!trial.hasMadeRoom) {
-      trial.hasMadeRoom = true;
+    if (this.#init.hasCapacity(trial.file)) this.#spawn(trial);
+    else if (!trial.hasFreedCapacity) {
+      trial.hasFreedCapacity = true;
       this.#drain(this.#serving[0]!, 'to make room for the trial');
     }
   }
@@ -119,7 +119,7 @@ export class KindPool {
   start(): void {
     const trial = this.#onTrial;
     const isTrialNext =
-      trial !== undefined && this.#listOf(trial).length === 0 && this.#init.hasRoom(trial.file);
+      trial !== undefined && this.#listOf(trial).length === 0 && this.#init.hasCapacity(trial.file);
     this.#spawn(isTrialNext ? trial : this.#inUse, this.#crashedAtMs);
     this.#crashedAtMs = undefined;
   }
@@ -252,10 +252,10 @@ export class KindPool {
   }
 }
 
-function versionOf(file: SupplyFile): Version {
+function versionOf(file: ScalingFile): Version {
   return { file, done: 0, failed: 0, crashCount: 0, startAtMs: 0 };
 }
 
-function send({ child }: Instance, order: SupplierOrder): void {
+function send({ child }: Instance, order: AutoscalerCommand): void {
   if (child.connected) child.send(order);
 }

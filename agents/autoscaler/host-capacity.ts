@@ -6,14 +6,14 @@ import type { MachineResources } from '../../node/llm-scheduler/index.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { SupplyFile } from './scaling-file.ts';
+import type { ScalingFile } from './scaling-file.ts';
 
 interface Measured {
   readonly total: number;
   readonly free: number;
 }
 
-export interface MachineRoom extends Pick<MachineResources, 'models' | 'tools'> {
+export interface HostCapacity extends Pick<MachineResources, 'models' | 'tools'> {
   /** Cores, and MiB. */
   readonly cpu: Measured;
   readonly memory: Measured;
@@ -24,7 +24,7 @@ const answerMs = 30_000;
 const mib = 2 ** 20;
 
 /** Models and tools are the node's word; so is GPU memory where `nvidia-smi` says nothing. */
-export async function measureMachine(node: NodeAccess): Promise<MachineRoom> {
+export async function measureMachine(node: NodeAccess): Promise<HostCapacity> {
   const [{ has }, gpu] = await Promise.all([
     readView<{ has: MachineResources }>(node, '/resources', { signal: AbortSignal.timeout(answerMs) }).catch(
       (error: Error) => {
@@ -60,12 +60,12 @@ async function measureGpu(): Promise<Measured | undefined> {
 }
 
 /** `running` has one file for each agent here. A busy processor makes a machine the last choice, but never unfit. */
-export function findRoom(
-  machine: MachineRoom,
-  running: readonly SupplyFile[],
-  file: SupplyFile,
+export function findCapacity(
+  machine: HostCapacity,
+  running: readonly ScalingFile[],
+  file: ScalingFile,
 ): { room: number; lacks: readonly string[] } {
-  const reserved = ({ serve, needs }: SupplyFile) => ({ ...serve, gpu: needs?.gpuMemory ?? 0 });
+  const reserved = ({ serve, needs }: ScalingFile) => ({ ...serve, gpu: needs?.gpuMemory ?? 0 });
   const lacks = [
     ...(file.needs?.model ?? [])
       .filter((one) => !machine.models.includes(one))
@@ -74,7 +74,7 @@ export function findRoom(
       .filter((one) => !machine.tools.includes(one))
       .map((one) => `the tool ${one}`),
   ];
-  let room = 1;
+  let capacity = 1;
   for (const [kind, unit] of [
     ['cpu', 'cores'],
     ['memory', 'MiB of memory'],
@@ -85,7 +85,7 @@ export function findRoom(
     const unreserved = running.reduce((left, one) => left - reserved(one)[kind], total);
     if (wanted > (kind === 'cpu' ? unreserved : Math.min(free, unreserved)))
       lacks.push(`${wanted} free ${unit}`);
-    room = Math.min(room, Math.min(free, unreserved) / total);
+    capacity = Math.min(capacity, Math.min(free, unreserved) / total);
   }
-  return { room: lacks.length > 0 ? 0 : Math.max(0.1, Math.round(room * 10) / 10), lacks };
+  return { room: lacks.length > 0 ? 0 : Math.max(0.1, Math.round(capacity * 10) / 10), lacks };
 }

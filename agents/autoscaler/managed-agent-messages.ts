@@ -1,11 +1,11 @@
 /** What a supplier and the process of one of its agents say to each other. */
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
-import type { SupplyFile } from './scaling-file.ts';
+import type { ScalingFile } from './scaling-file.ts';
 
-export type SupplierOrder =
+export type AutoscalerCommand =
   | {
       readonly do: 'start';
-      readonly file: SupplyFile;
+      readonly file: ScalingFile;
       readonly nodes: readonly NodeAccess[];
       readonly share: number;
     }

@@ -4,8 +4,8 @@ import type { Agent, CapabilityAnnouncement } from '../../client/connection/inde
 import { fitMin } from '../../client/work/index.ts';
 import type { AgentKind } from '../host/agent-kind.ts';
 import { runKind } from '../host/run-kind.ts';
-import type { SuppliedNews, SupplierOrder } from './managed-agent-messages.ts';
-import type { SupplyFile } from './scaling-file.ts';
+import type { AutoscalerCommand, SuppliedNews } from './managed-agent-messages.ts';
+import type { ScalingFile } from './scaling-file.ts';
 
 /** Who found the agent just before it withdrew may still give it work for so long. Judgement. */
 const drainMs = 2_000;
@@ -21,7 +21,7 @@ const joined = Promise.withResolvers<{
 /** Tasks and spaces, each with when it was last heard of. */
 const open = new Map<string, number>();
 
-process.on('message', (order: SupplierOrder) => {
+process.on('message', (order: AutoscalerCommand) => {
   obey(order).catch(fail);
 });
 for (const event of ['disconnect', 'SIGTERM', 'SIGINT']) process.on(event, () => stop.abort());
@@ -52,7 +52,7 @@ function hold(key: string, isOpen: boolean): void {
   tell({ open: open.size });
 }
 
-async function obey(order: SupplierOrder): Promise<void> {
+async function obey(order: AutoscalerCommand): Promise<void> {
   if (order.do === 'start') return start(order);
   const { agent, describe } = await joined.promise;
   if (order.do === 'share') for (const capability of describe(order.share)) agent.announce(capability);
@@ -71,7 +71,7 @@ async function obey(order: SupplierOrder): Promise<void> {
   }
 }
 
-async function start({ file, nodes, share }: Extract<SupplierOrder, { do: 'start' }>): Promise<void> {
+async function start({ file, nodes, share }: Extract<AutoscalerCommand, { do: 'start' }>): Promise<void> {
   // The supplier has placed it.
   const { place: _, ...kind } = await openKind(file);
   const { gpuMemory: gpuMemoryMiB, model: models, tools } = file.needs ?? {};
@@ -97,7 +97,7 @@ async function start({ file, nodes, share }: Extract<SupplierOrder, { do: 'start
   process.exit(0);
 }
 
-async function openKind({ name, can, run, queue, path, text }: SupplyFile): Promise<AgentKind> {
+async function openKind({ name, can, run, queue, path, text }: ScalingFile): Promise<AgentKind> {
   if (run === undefined)
     return (await import('../yaml/llm-agent-kind.ts')).openModelKind(
       path,
@@ -107,7 +107,7 @@ async function openKind({ name, can, run, queue, path, text }: SupplyFile): Prom
   const command = (await import('../adapters/command-worker.ts')).openCommandWorker(run);
   if (queue === undefined)
     return (await import('../adapters/member-kind.ts')).kindOfMember(command, [can], fitMin);
-  const { runInFolder } = await import('../../cli/jobs/serve-command.ts');
+  const { runInFolder } = await import('../adapters/queue-command.ts');
   return {
     name,
     capabilities: [],

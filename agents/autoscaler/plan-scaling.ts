@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { compareText } from '../../protocol/bytes.ts';
 import * as f from '../../protocol/message-fields.ts';
-import type { SupplyFile } from './scaling-file.ts';
+import type { ScalingFile } from './scaling-file.ts';
 
 /** What one machine says of one kind of agent. */
 export const stockSchema = z.object({
@@ -17,17 +17,17 @@ export const stockSchema = z.object({
 });
 export type Stock = z.infer<typeof stockSchema> & { readonly supplier: string };
 
-export interface SupplyFacts {
+export interface ScalingFacts {
   readonly self: string;
   readonly stocks: readonly Stock[];
-  readonly serve: Pick<SupplyFile['serve'], 'min' | 'max' | 'backlog'>;
+  readonly serve: Pick<ScalingFile['serve'], 'min' | 'max' | 'backlog'>;
   readonly isNeeded: boolean;
   /** Tasks that are due in its queue. */
   readonly queued: number;
 }
 
 /** `place`: one more is wanted, and so many machines are better placed to start it. */
-export function planSupply({ self, stocks, serve, isNeeded, queued }: SupplyFacts): {
+export function planScaling({ self, stocks, serve, isNeeded, queued }: ScalingFacts): {
   place?: number;
   stop?: 'idle' | 'any';
 } {
@@ -40,7 +40,9 @@ export function planSupply({ self, stocks, serve, isNeeded, queued }: SupplyFact
     (a, b) => b.room / (1 + b.running) - a.room / (1 + a.running) || compareText(a.supplier, b.supplier),
   );
   if (sum('running') < wanted) {
-    const place = ordered.filter(({ room }) => room > 0).findIndex(({ supplier }) => supplier === self);
+    const place = ordered
+      .filter(({ room: capacity }) => capacity > 0)
+      .findIndex(({ supplier }) => supplier === self);
     return place < 0 ? {} : { place };
   }
   const stop = sum('running') > serve.max ? 'any' : 'idle';

@@ -4,13 +4,13 @@ import * as z from 'zod';
 import { connectAgent, createAgentKey, openTopic, reasonOf } from '../../client/connection/index.ts';
 import { followAddress, type NodeAccess, relocateNode } from '../../node/local/local-nodes.ts';
 import type { KindPool } from './agent-pool.ts';
-import { findRoom, measureMachine } from './host-capacity.ts';
-import { planSupply, type Stock, stockSchema } from './plan-scaling.ts';
-import type { SupplyFile } from './scaling-file.ts';
+import { findCapacity, measureMachine } from './host-capacity.ts';
+import { planScaling, type Stock, stockSchema } from './plan-scaling.ts';
+import type { ScalingFile } from './scaling-file.ts';
 import { ServedFolder } from './served-folder.ts';
 import { UnmetNeeds } from './unmet-requests.ts';
 
-export interface SupplierInit {
+export interface AutoscalerInit {
   readonly folder: string;
   /** The first is this machine's. */
   readonly nodes: readonly NodeAccess[];
@@ -26,14 +26,14 @@ const turnMs = 3_000;
 const suppliersMax = 1_000;
 const toldSchema = z.object({ stocks: z.array(stockSchema).max(1_000) });
 
-export async function runSupplier({ folder, nodes, signal, note }: SupplierInit): Promise<void> {
+export async function runAutoscaler({ folder, nodes, signal, note }: AutoscalerInit): Promise<void> {
   const served: ServedFolder = new ServedFolder(folder, {
     nodes,
     note,
-    hasRoom: (file) => roomFor(file).room > 0,
+    hasCapacity: (file) => capacityFor(file).room > 0,
   });
-  const roomFor = (file: SupplyFile) =>
-    findRoom(
+  const capacityFor = (file: ScalingFile) =>
+    findCapacity(
       machine,
       served.pools.flatMap((pool) => pool.reserved),
       file,
@@ -84,20 +84,20 @@ export async function runSupplier({ folder, nodes, signal, note }: SupplierInit)
   }
 
   function findObstacle(pool: KindPool): string | undefined {
-    const { lacks } = roomFor(pool.file);
+    const { lacks } = capacityFor(pool.file);
     if (lacks.length > 0) return `this machine lacks ${lacks.join(' and ')}`;
     if (pool.serve.max === 0) return 'its `max` is 0';
     return pool.isBackingOff ? 'it has just crashed' : undefined;
   }
 
   function stockOf(pool: KindPool): Stock {
-    const room = findObstacle(pool) === undefined ? roomFor(pool.file).room : 0;
-    return { supplier: agent.did, name: pool.file.name, ...pool.count(), room };
+    const capacity = findObstacle(pool) === undefined ? capacityFor(pool.file).room : 0;
+    return { supplier: agent.did, name: pool.file.name, ...pool.count(), room: capacity };
   }
 
   function supply(pool: KindPool, nowMs: number): void {
     pool.look();
-    const { place, stop } = planSupply({
+    const { place, stop } = planScaling({
       self: agent.did,
       stocks: [stockOf(pool), ...listElsewhere(pool)],
       serve: pool.serve,

@@ -45,7 +45,7 @@ const commandFields = z.strictObject({
     .optional(),
 });
 
-export interface SupplyFile extends z.infer<typeof commandFields> {
+export interface ScalingFile extends z.infer<typeof commandFields> {
   readonly name: string;
   readonly path: string;
   readonly text: string;
@@ -53,7 +53,7 @@ export interface SupplyFile extends z.infer<typeof commandFields> {
 }
 
 /** @throws AmpError AMP-1501 */
-export function readSupplyFile(path: string, text: string): SupplyFile {
+export function readScalingFile(path: string, text: string): ScalingFile {
   const document = parseDocument(text, { merge: true });
   const isCommand = document.errors.length === 0 && document.has('run');
   if (!isCommand) readAgentFile(path, text);

@@ -6,7 +6,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { folderOfAgents } from '../host/agent-home.ts';
 import { readSaved } from '../yaml/read-agent-file.ts';
 import { KindPool, type KindPoolInit } from './agent-pool.ts';
-import { readSupplyFile, type SupplyFile } from './scaling-file.ts';
+import { readScalingFile, type ScalingFile } from './scaling-file.ts';
 
 export class ServedFolder {
   readonly #folder: string;
@@ -42,7 +42,7 @@ export class ServedFolder {
       const text = readSaved(path, 'The agent’s file');
       if (this.#texts.get(path) === text) continue;
       this.#texts.set(path, text);
-      const file = readSupplyFile(path, text);
+      const file = readScalingFile(path, text);
       const twin = this.pools.find((pool) => pool.file.name === file.name && pool.file.path !== path);
       if (twin !== undefined)
         throw new AmpError('AMP-1501', `${path} and ${twin.file.path} have the same name.`);
@@ -63,7 +63,7 @@ export class ServedFolder {
     }
   }
 
-  #open(file: SupplyFile): KindPool {
+  #open(file: ScalingFile): KindPool {
     const place = join(
       folderOfAgents(),
       '..',
@@ -84,7 +84,7 @@ export class ServedFolder {
     }
     const note = (line: string) => this.#init.note(`${file.name}: ${line}`);
     // A file that was changed while nothing ran is used as it is.
-    const first = saved.refused === file.version ? readSupplyFile(file.path, saved.text) : file;
+    const first = saved.refused === file.version ? readScalingFile(file.path, saved.text) : file;
     const pool = new KindPool(first, { ...this.#init, note, onVersion });
     pool.refused = saved.refused;
     this.#pools.set(file.path, pool);

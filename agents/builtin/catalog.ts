@@ -1,13 +1,13 @@
 /** Every example agent by its name, and the teams that the demonstrations start. */
 
-import { otherTrades, travellers } from './domains/index.ts';
+import { otherDomains, travellers } from './domains/index.ts';
 import { apiDescription, experts } from './saas/index.ts';
 import { workModules } from './work/index.ts';
 import type { WorkModule } from './work/work.ts';
 
 /** What `many.ts` can start. */
 export const catalog: ReadonlyMap<string, WorkModule> = new Map(
-  [...workModules, ...experts, apiDescription, ...travellers, ...otherTrades].map(
+  [...workModules, ...experts, apiDescription, ...travellers, ...otherDomains].map(
     (module) => [module.name, module] as const,
   ),
 );
@@ -19,7 +19,7 @@ export const teams = {
   /** "What stands out in this data?": fifteen, one of whom only answers concrete questions, and one of another trade who stays silent. */
   data: [...names(workModules), 'translator'],
   /** "Build me a SaaS app …": six who offer, nine who stay silent. */
-  saas: [...names(experts), ...names(otherTrades)],
+  saas: [...names(experts), ...names(otherDomains)],
   /** "Book travel to NYC": three among fifteen. */
-  travel: [...names(travellers), ...names(otherTrades), 'summary', 'statistics', 'report-writer'],
+  travel: [...names(travellers), ...names(otherDomains), 'summary', 'statistics', 'report-writer'],
 } as const;

@@ -60,7 +60,7 @@ const jobsMax = 32;
 export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   const jobs = new Map<string, JobMemory>();
   let keeper: FileKeeper | undefined;
-  const patienceMs = init.patienceMs ?? 2_000;
+  const timeoutMs = init.patienceMs ?? 2_000;
   const workMs = init.workMs ?? (module.workMs ?? 0) * (init.pace ?? 1);
 
   function memoryOf(situation: Situation): JobMemory {
@@ -106,7 +106,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     }
     memory.isImpatient = false;
     if (mine === undefined && !(await situation.announce([module.kind]))) {
-      await awaitNews(situation, patienceMs);
+      await awaitNews(situation, timeoutMs);
       return lookAgain(situation);
     }
     await think(mine === undefined ? workMs : workMs * revisionShare, situation.signal);
@@ -122,7 +122,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   /** Waits for news; true when there is none and nobody has said that it is at what is awaited. */
   async function isInVain(situation: Situation, awaited: readonly string[]): Promise<boolean> {
     for (;;) {
-      if (await awaitNews(situation, patienceMs)) return false;
+      if (await awaitNews(situation, timeoutMs)) return false;
       const running = runningIntentions(situation.view, Date.now());
       if (
         !running.some(
@@ -273,10 +273,10 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     contribute,
     async resolve(concern, situation) {
       const memory = memoryOf(situation);
-      const isOfThisTrade = situation.view.contributions.some(
+      const isOfThisDomain = situation.view.contributions.some(
         (one) => concern.about.includes(one.id) && kindOf(one) === module.kind,
       );
-      if (!isOfThisTrade || mineOf(situation) === undefined) return [];
+      if (!isOfThisDomain || mineOf(situation) === undefined) return [];
       const heard = concernOf(concern);
       const isNew = memory.concerns.every((one) => one.about !== heard.about || one.text !== heard.text);
       if (isNew) memory.concerns.push(heard);

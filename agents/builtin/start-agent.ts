@@ -64,7 +64,7 @@ export async function startAgent(
     // It hears every intent and judges for itself.
     threshold: 0,
   });
-  const similarity = init.similarity ?? createTradeSimilarity();
+  const similarity = init.similarity ?? createDomainSimilarity();
   const look = createLook(agent);
   const experts = modules.map((one) =>
     expertOf(one, {
@@ -90,7 +90,7 @@ export async function startAgent(
 }
 
 /** The table knows more words; the lexicon alone is less led astray by the story around a request. The nearer counts. */
-export function createTradeSimilarity(): Similarity {
+export function createDomainSimilarity(): Similarity {
   const lexicon = createBuiltinEmbedder();
   const [byLexicon, byTable] = [createSimilarity(lexicon), createSimilarity(openWordVectors(lexicon))];
   return (left, right) => Math.max(byLexicon(left, right), byTable(left, right));
@@ -112,7 +112,7 @@ export async function runAgents(...modules: readonly WorkModule[]): Promise<void
   const nodes = await readNodes(values.node ?? [], values['token-file'] ?? []);
   const pace = Number(values.pace ?? process.env.AMPMESH_PACE ?? 1);
   const slow = values['work-ms'] ?? process.env.AMPMESH_WORK_MS;
-  const similarity = createTradeSimilarity();
+  const similarity = createDomainSimilarity();
   const onNote = (agent: string, note: string): void => {
     if (values.quiet !== true) console.error(printableJson({ agent, note }));
   };

@@ -11,7 +11,7 @@ import type { Concern, Similarity, WorkInput, WorkModule } from './work/work.ts'
 /** Closeness of a text to the agent's own capability from which it is as fit as can be (judgement). */
 const meaningFull = 0.7;
 /** Fitness of an agent of the very trade whose work is doubted (judgement). */
-const sameTradeFitness = 0.95;
+const sameDomainFitness = 0.95;
 /** A gap's text and a concern's text that are looked at (judgement). */
 const textMax = 2_000;
 
@@ -25,7 +25,7 @@ export function fitnessOf(
   // Its own part it makes anyhow.
   if (open.kind === 'gap' && open.id === module.kind) return undefined;
   if (open.kind === 'concern' && doubtedOf(open.concern, module, view.contributions) !== undefined)
-    return sameTradeFitness;
+    return sameDomainFitness;
   if (module.answersAll !== true) return undefined;
   const meaning = similarity(textOf(open), module.capability);
   return meaning < meaningMin ? undefined : Math.min(1, meaning / meaningFull);

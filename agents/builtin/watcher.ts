@@ -5,9 +5,9 @@
  */
 import { type Agent, decide, followSpace, type Saying, type Space } from '../../client/index.ts';
 import {
+  type Action,
   type ConcernKind,
   createGroupWatch,
-  type Deed,
   type WatcherEffect,
 } from '../../discovery/learning/index.ts';
 import type { JobView } from '../../protocol/job/job-view.ts';
@@ -80,10 +80,10 @@ export function watchGroup(space: Pick<Space, 'view' | 'post'>, init: WatchInit 
     const view = space.view();
     const atMs = Date.now();
     if (view.isDissolved) return stop();
-    for (const { key, deed } of deedsOf(view, atMs)) {
+    for (const { key, action } of actionsOf(view, atMs)) {
       if (seen.has(key)) continue;
       seen.add(key);
-      machine.step({ type: 'deed-seen', atMs, deed });
+      machine.step({ type: 'deed-seen', atMs, action });
     }
     const { requirements } = view;
     if (requirements.length === 0) return;
@@ -113,14 +113,14 @@ export function watchGroup(space: Pick<Space, 'view' | 'post'>, init: WatchInit 
 }
 
 /** What was done, each deed once: contributions, and announcements that came to an end. */
-function deedsOf(view: JobView, nowMs: number): { key: string; deed: Deed }[] {
+function actionsOf(view: JobView, nowMs: number): { key: string; action: Action }[] {
   const work = view.contributions
     .filter((one) => one.type !== 'revise')
     .map(({ id, author, meets }) => ({
       key: id,
       // Two contributions to the same requirements are the same work done twice.
-      deed: {
-        deed: 'work',
+      action: {
+        action: 'work',
         agent: author,
         what: meets.length === 0 ? id : [...meets].sort().join(' '),
       } as const,
@@ -131,7 +131,7 @@ function deedsOf(view: JobView, nowMs: number): { key: string; deed: Deed }[] {
       const isKept = view.contributions.some(
         (one) => one.author === agent && one.at >= at && one.meets.some((part) => about.includes(part)),
       );
-      return { key: id, deed: { deed: 'handoff', ok: isKept } as const };
+      return { key: id, action: { action: 'handoff', ok: isKept } as const };
     });
   return [...work, ...ended];
 }

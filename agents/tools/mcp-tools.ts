@@ -97,8 +97,8 @@ export async function openMcpTools(entry: ToolEntry, folder: string, secrets: Se
         input,
         output: outputSchema,
         isWrite: annotations?.readOnlyHint !== true,
-        async run(given, { errand }) {
-          const { data, ...result } = await call(name, given, errand.signal);
+        async run(given, { callContext }) {
+          const { data, ...result } = await call(name, given, callContext.signal);
           return outputSchema === undefined ? result : { ...result, data };
         },
       }),

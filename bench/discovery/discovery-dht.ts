@@ -79,7 +79,13 @@ async function embedTexts(
 }
 
 function simulate(nodeCount: number, options: DhtBenchOptions, texts: Texts): Record<string, number> {
-  const { agentsPerNode = 5, queryCount = 150, liarShare = 0.1, replacedPerMinute = 0.1, seed = 1 } = options;
+  const {
+    agentsPerNode = 5,
+    queryCount = 150,
+    liarShare: attackerShare = 0.1,
+    replacedPerMinute = 0.1,
+    seed = 1,
+  } = options;
   const random = createRandom(seed * 7_919 + nodeCount);
   const vectors = options.layers === undefined ? createBuiltinVectors() : openWordVectors(undefined, 10_000);
   const settings = { ...dhtDefaults, ...options.settings };
@@ -87,7 +93,7 @@ function simulate(nodeCount: number, options: DhtBenchOptions, texts: Texts): Re
   const simulation = new DhtSimulation({
     nodeCount,
     agentsPerNode,
-    liarShare,
+    liarShare: attackerShare,
     replacedPerMinute,
     vectors,
     buckets,

@@ -37,7 +37,7 @@ export async function runDiscoveryBench(options: DiscoveryBenchOptions): Promise
   const texts = data.agents.map(searchableText);
   const figures: Record<string, number> = { agents: data.agents.length, queries: data.queries.length };
 
-  const ours = await rankByMeaning(embedder, texts, data.queries);
+  const ours = await rankSemantically(embedder, texts, data.queries);
   const bm25 = createBm25(texts);
   const theirs = data.queries.map(({ query }) => bm25.rank(query));
   addFigures(figures, '', data, ours);
@@ -63,7 +63,7 @@ export function halfOfQueries(queryId: string): 'a' | 'b' {
 
 type Ranking = readonly number[];
 
-async function rankByMeaning(
+async function rankSemantically(
   embedder: BenchEmbedder,
   texts: readonly string[],
   queries: readonly LabelledQuery[],

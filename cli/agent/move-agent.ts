@@ -8,7 +8,7 @@ import { auditFileOf } from '../../agents/host/audit-log.ts';
 import { listModels } from '../../agents/yaml/llm-agent-kind.ts';
 import { readAgentFile, readSaved } from '../../agents/yaml/read-agent-file.ts';
 import { fromStore, readAgentKey } from '../../client/connection/index.ts';
-import { isMemoryRow, mindBuckets } from '../../client/llm/index.ts';
+import { agentLoopBuckets, isMemoryRow } from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { command, print } from '../screen.ts';
 import { findKeptAgent } from './find-agent.ts';
@@ -45,8 +45,8 @@ export async function exportAgent(
       format,
       name: name.replace(/-\d+$/, ''),
       file: readFileSync(lastFileOf(folder), 'utf8'),
-      memory: rowsOf(mindBuckets.memory),
-      usage: rowsOf(mindBuckets.usage),
+      memory: rowsOf(agentLoopBuckets.memory),
+      usage: rowsOf(agentLoopBuckets.usage),
     };
     if (flags.withKey === true) {
       const audit = existsSync(auditFileOf(folder)) ? readFileSync(auditFileOf(folder), 'utf8') : '';
@@ -84,7 +84,7 @@ export async function importAgent(path: string, flags: { readonly name?: string 
     home.store.commit(
       (['memory', 'usage'] as const).flatMap((part) =>
         Object.entries(whole[part]).map(([row, value]) => ({
-          bucket: mindBuckets[part],
+          bucket: agentLoopBuckets[part],
           key: row,
           value: JSON.stringify(value),
         })),

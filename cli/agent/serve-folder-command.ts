@@ -17,7 +17,7 @@ export function addServeFolderCommand(agent: Command): void {
     .action(async (folder: string, flags: NodeChoice) => {
       const stop = new AbortController();
       for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stop.abort());
-      const { runSupplier } = await import('../../agents/autoscaler/run-autoscaler.ts');
-      await runSupplier({ folder, nodes: findNodes(flags, 'agent'), signal: stop.signal, note });
+      const { runAutoscaler } = await import('../../agents/autoscaler/run-autoscaler.ts');
+      await runAutoscaler({ folder, nodes: findNodes(flags, 'agent'), signal: stop.signal, note });
     });
 }

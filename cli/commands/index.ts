@@ -18,7 +18,7 @@ export const commandModules: readonly CommandModule[] = [
   { names: ['doctor'], load: async () => (await import('./doctor.ts')).addDoctorCommand },
   {
     names: ['link', 'backup', 'restore', 'compact', 'forget'],
-    load: async () => (await import('./maintenance.ts')).addUpkeepCommands,
+    load: async () => (await import('./maintenance.ts')).addMaintenanceCommands,
   },
   { names: ['open'], load: async () => (await import('./open.ts')).addOpenCommand },
   { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },

@@ -10,7 +10,7 @@ import { callAsOperator, type OperatorFlags, showMinute, withOperatorFlags } fro
 import { command, file, json, note, print } from '../screen.ts';
 import { showSize } from './doctor.ts';
 
-export function addUpkeepCommands(program: Command): void {
+export function addMaintenanceCommands(program: Command): void {
   const add = (name: string, summary: string, examples: string) =>
     program.command(name).summary(summary).addHelpText('before', `Examples:\n${examples}\n`);
   add(

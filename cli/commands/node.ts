@@ -4,8 +4,8 @@ import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { publishLocalNode } from '../../node/local/local-nodes.ts';
 import type { RunningNode } from '../../node/start-node.ts';
-import { openDoors } from '../../server/integrations.ts';
-import { carryJobsAt } from '../../server/job-runner.ts';
+import { openIntegrations } from '../../server/integrations.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
 import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
 import { type NodeSettings, settingNames, settings, toFlag } from '../../server/settings.ts';
@@ -65,7 +65,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   const { startNode } = await import('../../node/start-node.ts');
   const node = await startNode({
     ...values,
-    openDoors,
+    openDoors: openIntegrations,
     async onReload() {
       const { values: next } = await settleNode({ ...sources, flags: { ...joined, ...flags } });
       log.setLevel(next.logLevel);
@@ -92,7 +92,9 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
       { did: node.did, data: values.data },
       'this node is none of its `operators`: the key that "ampmesh init" made lies in another data folder',
     );
-  const stopCarrying = carryJobsAt(node, values.name, (error) => log.info({ error }, 'could not carry jobs'));
+  const stopCarrying = runDetachedWork(node, values.name, (error) =>
+    log.info({ error }, 'could not carry jobs'),
+  );
   const config = file === undefined || !existsSync(file) ? undefined : resolve(file);
   const forget = publishLocalNode({
     name: values.name,

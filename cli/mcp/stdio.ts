@@ -79,18 +79,18 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
  * @see https://code.claude.com/docs/en/channels-reference
  */
 function wakeOnNews(assistant: Assistant, current: () => McpServer | undefined): () => void {
-  const { news, letters, jobs } = assistant;
+  const { news, messages, jobs } = assistant;
   function wake(content: string, meta: Readonly<Record<string, string>>): void {
     current()
       ?.server.notification({ method: 'notifications/claude/channel', params: { content, meta } })
       .catch((error: unknown) => note(`The assistant could not be woken: ${reasonOf(error)}`));
   }
-  news.on('letter', (letter) => {
+  news.on('message', (message) => {
     // A flood costs the model a few turns, not one for each message.
-    if (letters.listUnread().length > 5) return;
-    const { id, from, name, text } = letter;
+    if (messages.listUnread().length > 5) return;
+    const { id, from, name, text } = message;
     const preview = text.length > previewChars ? `${text.slice(0, previewChars).toWellFormed()}…` : text;
-    const fenced = fenceText({ text: preview, origin: originOf(letter), sender: { did: from, name } });
+    const fenced = fenceText({ text: preview, origin: originOf(message), sender: { did: from, name } });
     // The client wraps this in a tag, which the text must not close.
     wake(`New in your inbox; call read_inbox.\n${fenced.replaceAll('<', '&lt;')}`, { id, from });
   });

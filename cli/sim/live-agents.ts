@@ -5,7 +5,7 @@ import type { Behaviour, BehaviourContext, ThinkingContext } from '../../protoco
 import { AmpError } from '../../protocol/errors.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { startLinkedMesh } from '../../sim/live/index.ts';
-import { prepareQuestion, type SimModelDesk } from '../../sim/llm/index.ts';
+import { prepareQuestion, type SimModelService } from '../../sim/llm/index.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import { randomOfAgent } from '../../sim/peers/peer-world.ts';
 import { answersOf, type PeersScenario, settingsOfAgents } from '../../sim/peers/peers-scenario.ts';
@@ -28,7 +28,7 @@ const virtualOnly = [
 
 export interface LiveAgentsInit {
   readonly seed: number;
-  readonly desk: SimModelDesk;
+  readonly service: SimModelService;
   readonly progress: (words: string) => void;
   /** Ends the run early, with the figures so far. */
   readonly signal: AbortSignal;
@@ -51,12 +51,12 @@ export function checkLiveAgents(scenario: PeersScenario): string {
 /** What the agents counted and measured in one run, which takes the time that the scenario says. */
 export async function runLiveAgents(
   scenario: PeersScenario,
-  { seed, desk, progress, signal }: LiveAgentsInit,
+  { seed, service, progress, signal }: LiveAgentsInit,
 ): Promise<Readonly<Record<string, number>>> {
   const path = checkLiveAgents(scenario);
   const { peers, network, phases, topology = { kind: 'all' } } = scenario;
   const settings = settingsOfAgents(scenario, seed);
-  const asking = { models: scenario.languageModels ?? {}, path: answersOf(scenario), seed, desk };
+  const asking = { models: scenario.languageModels ?? {}, path: answersOf(scenario), seed, service };
   progress(`seed ${seed}: starting ${peers} nodes`);
   const mesh = await startLinkedMesh({ seed, nodeCount: peers, link: network });
   try {
@@ -121,7 +121,7 @@ function beginLater(behaviour: Behaviour, begun: Promise<void>, delayMs: number)
   };
 }
 
-type Asking = Parameters<typeof prepareQuestion>[0] & { readonly desk: SimModelDesk };
+type Asking = Parameters<typeof prepareQuestion>[0] & { readonly service: SimModelService };
 
 /**
  * The same behaviour with `ask`, and with the random numbers of its simulated twin: what then differs is due to the nodes.
@@ -139,7 +139,9 @@ function asInSimulation(behaviour: Behaviour, asking: Asking, random: RandomStre
         thoughts.set(request, thought);
         context.after(1, request);
       };
-      asking.desk.ask(prepareQuestion(asking, model, prompt, system)).then(hear, (error) => hear({ error }));
+      asking.service
+        .ask(prepareQuestion(asking, model, prompt, system))
+        .then(hear, (error) => hear({ error }));
       return request;
     },
   });

@@ -1,7 +1,7 @@
 /** `ampmesh sim run --live`: a scenario on real nodes, seed after seed; agents of one's own beside their simulation. */
 
 import { AmpError } from '../../protocol/errors.ts';
-import { SimModelDesk } from '../../sim/llm/index.ts';
+import { SimModelService } from '../../sim/llm/index.ts';
 import { type PeersScenario, peersModel } from '../../sim/peers/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';
@@ -53,11 +53,11 @@ async function runBoth(
   const scenario = resolveScenario(file, point) as PeersScenario;
   checkLiveAgents(scenario);
   const callModel = createModelCaller(file.path);
-  const desk = new SimModelDesk(callModel);
+  const service = new SimModelService(callModel);
   const live: Figures[] = [];
   for (const seed of seeds) {
     const run = await untilInterrupted(async (signal) => {
-      const figures = await runLiveAgents(scenario, { seed, desk, progress: noteProgress, signal });
+      const figures = await runLiveAgents(scenario, { seed, service, progress: noteProgress, signal });
       signal.throwIfAborted();
       return figures;
     });

@@ -17,7 +17,7 @@ import {
 } from './cached-answers.ts';
 import { findEarlier, listSameOwn, type RecallInit, type SimilarAnswer } from './find-earlier.ts';
 import { findKnown, type GivenClaim } from './known-claims.ts';
-import { describeFleeting, describeMomentOrDeed, isAboutAsker, listSimilar } from './question/index.ts';
+import { describeFleeting, describeMomentOrAction, isAboutAsker, listSimilar } from './question/index.ts';
 import { recordJob } from './record-job.ts';
 
 export interface RecalledResult extends JobResult {
@@ -63,7 +63,7 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
   const mayRecall =
     init.isFresh !== true &&
     init.only === undefined &&
-    describeMomentOrDeed(init.query, Boolean(init.files?.length)) === undefined;
+    describeMomentOrAction(init.query, Boolean(init.files?.length)) === undefined;
   const {
     kept: found,
     doubt,
@@ -137,7 +137,7 @@ export async function keepAnswer(
       forgetSimilar(topic, init);
   }
   // The answer to what may be an order is kept for its asker alone, to be shown beside a similar request.
-  const describeUnkept = init.isShared === true ? describeFleeting : describeMomentOrDeed;
+  const describeUnkept = init.isShared === true ? describeFleeting : describeMomentOrAction;
   const flaw = describeUnkept(init.query, Boolean(init.files?.length)) ?? describeFlaw(result);
   if (flaw !== undefined) {
     if (init.isShared === true)

@@ -1,5 +1,5 @@
 /** Which contribution answers the question: by its words, and by how well its author's offer fitted the question. */
-import { listWishes, wordSimilarity } from '../../protocol/attention/index.ts';
+import { listSubrequests, wordSimilarity } from '../../protocol/attention/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import { readableText } from './readable.ts';
@@ -46,7 +46,7 @@ export function rankParts(
   });
   const weights = weighWords(wordsOf(goal.toLowerCase()), texts);
   const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
-  const wishes = listWishes(goal);
+  const wishes = listSubrequests(goal);
   const ranked = parts.map((part, at) => {
     const offer = offerOf.get(part.author);
     const matched = [...weights].reduce(

@@ -20,11 +20,11 @@ export function createAcknowledger(send: (receipt: object) => void) {
 
   return {
     flush,
-    heard(letter: Envelope): void {
+    heard(message: Envelope): void {
       const nowMs = performance.now();
-      const mayWait = isExpress(letter) && nowMs - heardAtMs < gatherMs;
+      const mayWait = isExpress(message) && nowMs - heardAtMs < gatherMs;
       heardAtMs = nowMs;
-      if (ids.push(letter.id) < gatheredMax && mayWait) timer ??= setTimeout(flush, gatherMs);
+      if (ids.push(message.id) < gatheredMax && mayWait) timer ??= setTimeout(flush, gatherMs);
       else flush();
     },
   };

@@ -239,8 +239,8 @@ export function openConnection(init: ConnectionInit): Connection {
     }
     const isRefused = lastRefusal !== undefined && fatal.has(lastRefusal.code);
     const usualMs = isFirst ? (init.reachMs ?? reconnectMs) : reconnectMs;
-    const patienceMs = lateCount > 0 ? lateFactor * usualMs : usualMs;
-    if (isRefused || performance.now() - downSinceMs > patienceMs) return lose();
+    const timeoutMs = lateCount > 0 ? lateFactor * usualMs : usualMs;
+    if (isRefused || performance.now() - downSinceMs > timeoutMs) return lose();
     at += 1;
     const waitMs = Math.min(
       retryCapMs,

@@ -44,13 +44,13 @@ const offerTimes = { firstOfferMs: 10_000, offerWindowMs: 2_000 } as const;
 const entriesMax = 3_000;
 
 /** `ampmesh node` does this by itself. `carrier` is attached with the operator's key. */
-export function carryJobs(carrier: Agent, init: CarryJobsInit): QueueWorker {
-  return openQueue<JobOrder, StoredJobResult>(carrier, jobsQueue).serve<JobCheckpoint>(
+export function carryJobs(runner: Agent, init: CarryJobsInit): QueueWorker {
+  return openQueue<JobOrder, StoredJobResult>(runner, jobsQueue).serve<JobCheckpoint>(
     async (task) => {
       checkJobFormat(task.value?.format);
       const teller = createTeller(task);
       teller.say(
-        carrier.name,
+        runner.name,
         task.attempt === 1 ? 'carries the job' : `carries the job on (attempt ${task.attempt})`,
       );
       const before = task.state;
@@ -60,7 +60,7 @@ export function carryJobs(carrier: Agent, init: CarryJobsInit): QueueWorker {
         const result = conclude(task, await carry(task, init, teller), before);
         return { ...storeJobResult(result), askerKey: task.state?.key };
       } catch (error) {
-        teller.say(carrier.name, errorTextOf(error));
+        teller.say(runner.name, errorTextOf(error));
         const isTeamAway = before !== undefined && error instanceof AmpError && error.code === 'AMP-1406';
         if (isTeamAway && task.attempt < queueLimits.historyMax) task.giveBack(teamAwayMs);
         throw error;

@@ -94,8 +94,8 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
   function factsNow() {
     const view = space.view();
     const nowMs = Date.now();
-    const patienceMs = goneMs + slownessFactor * answerMs;
-    const away = [...awaySinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= patienceMs);
+    const timeoutMs = goneMs + slownessFactor * answerMs;
+    const away = [...awaySinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= timeoutMs);
     const gone = new Set(away.map(([did]) => did));
     // The asker asked; it does not coordinate its own answer.
     const members = space.members().filter((did) => did !== view.asker);

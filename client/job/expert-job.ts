@@ -15,12 +15,12 @@ import { followClaims } from './claims.ts';
 import { createCoordinator } from './coordinator.ts';
 import { type CallExpertInit, createExpertLoop, type ExpertLoop, type StopReason } from './expert-loop.ts';
 import type { Action, Expert, ExpertInit, Situation, Verdict } from './expert-types.ts';
-import { createSigns } from './heartbeat.ts';
-import { createPurse, type Grant } from './member-budget.ts';
+import { createHeartbeat } from './heartbeat.ts';
+import { createMemberBudget, type Grant } from './member-budget.ts';
 import { errorTextOf } from './retry.ts';
 
 /** Without a majority for so long, one's own work begins anyhow, ms. Judgement: several round trips of a wide network. */
-const ownWorkPatienceMs = 400;
+const ownWorkTimeoutMs = 400;
 /** At least this long between two looks at what nobody judged, ms. */
 const settleMs = 30;
 const reasonLengthMax = 500;
@@ -73,8 +73,8 @@ export function workOnJob(run: JobRun): () => void {
     note(`did not look at ${toldDropped} changes: others concern it more`);
   });
   const claims = followClaims({ agent, space, onProblem });
-  const purse = createPurse({ agent, space, job: job.signal, onProblem });
-  const signs = createSigns({
+  const memberBudget = createMemberBudget({ agent, space, job: job.signal, onProblem });
+  const heartbeat = createHeartbeat({
     announce: (about, forMs) => sayOfWork({ intention: { about: [...about], forMs } }),
     onProblem,
   });
@@ -95,7 +95,7 @@ export function workOnJob(run: JobRun): () => void {
       const expert = experts.find((one, at) => one.integrate !== undefined && !loops[at]!.isOver);
       if (expert === undefined) return;
       // The job would be complete without it: that it is still to come is said at once.
-      const end = signs.begin(() => [integrate], quickIntegrationMs);
+      const end = heartbeat.begin(() => [integrate], quickIntegrationMs);
       try {
         await post(await callOnce((now) => expert.integrate?.(parts, now) ?? []));
       } finally {
@@ -109,7 +109,7 @@ export function workOnJob(run: JobRun): () => void {
       space,
       self: agent.did,
       job: job.signal,
-      signs,
+      heartbeat,
       call: callExpert,
       promised: () => promisedBy(at),
       giveUp,
@@ -159,7 +159,7 @@ export function workOnJob(run: JobRun): () => void {
     call: (now: Situation) => T | Promise<T>,
     { signal, lookAgainIn }: CallExpertInit,
   ): Promise<T> {
-    const grant = await purse.open();
+    const grant = await memberBudget.open();
     try {
       return await calls.run(signal, (work) => call(situationOf(work, lookAgainIn, grant)));
     } finally {
@@ -225,7 +225,7 @@ export function workOnJob(run: JobRun): () => void {
       signal: work,
       lookAgainIn,
       async announce(about) {
-        const held = await claims.claim(about, { patienceMs: ownWorkPatienceMs, isAdvisory: true });
+        const held = await claims.claim(about, { patienceMs: ownWorkTimeoutMs, isAdvisory: true });
         return about.every((one) => held.has(one));
       },
       sayBlocked: (about, on) => sayBlocked(about, on),
@@ -276,7 +276,7 @@ export function workOnJob(run: JobRun): () => void {
 
   async function claimAndWork(open: OpenWork): Promise<boolean> {
     note(`takes what nobody does: ${open.id}`);
-    const end = signs.begin(() => [open.id]);
+    const end = heartbeat.begin(() => [open.id]);
     try {
       const made = await makeOpen(open);
       const isChecked = init.volunteer?.isRedundancyChecked ?? true;
@@ -401,7 +401,7 @@ export function workOnJob(run: JobRun): () => void {
     for (const loop of loops) loop.stop();
     coordinator.stop();
     volunteer.stop();
-    signs.stop();
+    heartbeat.stop();
     claims.stop();
     inbox.stop();
     clearTimeout(stragglersTimer);

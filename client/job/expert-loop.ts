@@ -8,7 +8,7 @@ import { type Contribution, isDoubtedBy, type JobConcern } from '../../protocol/
 import { countRounds, listObjections, roundsMax } from '../../protocol/job/objections.ts';
 import type { Space } from '../space/index.ts';
 import type { Action, Expert, Situation, Verdict } from './expert-types.ts';
-import type { Signs } from './heartbeat.ts';
+import type { Heartbeat } from './heartbeat.ts';
 import { BudgetUsedUp } from './member-budget.ts';
 import { createTries } from './retry.ts';
 
@@ -18,7 +18,7 @@ export interface ExpertLoopComponents {
   readonly self: Did;
   /** Ends with the job. */
   readonly job: AbortSignal;
-  readonly signs: Signs;
+  readonly heartbeat: Heartbeat;
   /** Ask the expert once there is room and budget for it. */
   readonly call: <T>(call: (now: Situation) => T | Promise<T>, init: CallExpertInit) => Promise<T>;
   readonly post: (actions: readonly Action[]) => Promise<void>;
@@ -63,7 +63,7 @@ const quickReviewMs = 100;
 const failedReviewsMax = 2;
 
 export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
-  const { expert, space, self, job, post, signs } = components;
+  const { expert, space, self, job, post, heartbeat } = components;
   const handled = new Set<string>();
   /** Contributions that the expert was asked about. */
   const judged = new Set<string>();
@@ -147,7 +147,7 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
     components.onProblem(error);
     const pauseMs = tries.failed(error, Date.now());
     if (pauseMs !== undefined) {
-      pause = { untilMs: Date.now() + pauseMs, end: signs.begin(pending, 0) };
+      pause = { untilMs: Date.now() + pauseMs, end: heartbeat.begin(pending, 0) };
       return lookAgainIn(pauseMs);
     }
     ended = { text: error instanceof Error ? error.message : String(error) };
@@ -173,7 +173,7 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
     then: (answer: T) => Promise<void>,
     init: { readonly quietMs?: number; readonly signal?: AbortSignal } = {},
   ): Promise<void> {
-    const end = signs.begin(() => [...about, ...pending()], init.quietMs);
+    const end = heartbeat.begin(() => [...about, ...pending()], init.quietMs);
     try {
       await then(await components.call(call, { signal: init.signal ?? job, lookAgainIn }));
     } finally {

@@ -69,9 +69,9 @@ export interface Offers {
 /** No agent says that it judges for longer than this without saying so again, ms. */
 const judgingMsMax = 60_000;
 /** How long those who offered wait for others who say that they are judging, ms. Judgement: a few calls to a model. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 /** At most this share of the time that is left: those who offered have work to do. Judgement. */
-const patienceShare = 0.25;
+const waitShare = 0.25;
 const troublesMax = 8;
 
 export function gatherOffers(agent: Agent, init: GatherInit): Offers {
@@ -153,7 +153,7 @@ export function gatherOffers(agent: Agent, init: GatherInit): Offers {
   /** Until when others are waited for, integer Unix ms: not at all when one offer is the whole answer. */
   function patientUntilMs(): number {
     const fromMs = firstAtMs ?? Date.now();
-    return isWhole() ? 0 : fromMs + Math.min(patienceMs, (init.deadlineAtMs - fromMs) * patienceShare);
+    return isWhole() ? 0 : fromMs + Math.min(timeoutMs, (init.deadlineAtMs - fromMs) * waitShare);
   }
 
   /** When to go on, if nothing more is heard, integer Unix ms. */

@@ -3,13 +3,13 @@
  * intention that runs out by itself. So a slow agent is waited for, and one that fell silent is not.
  */
 
-export interface SignsComponents {
+export interface HeartbeatComponents {
   /** Announce to be at these things for so long. */
   readonly announce: (about: readonly string[], forMs: number) => Promise<void>;
   readonly onProblem: (error: unknown) => void;
 }
 
-export interface Signs {
+export interface Heartbeat {
   /**
    * Work begins; the answer ends it, once its result was said. `about` tells what is being worked on or waits for its
    * end, whenever a sign is given. Nothing is said of work that ends within `quietMs`.
@@ -24,7 +24,7 @@ const signMs = 10_000;
 const quietMsDefault = 3_000;
 const aboutMax = 64;
 
-export function createSigns({ announce, onProblem }: SignsComponents): Signs {
+export function createHeartbeat({ announce, onProblem }: HeartbeatComponents): Heartbeat {
   /** What is being worked on, and since when it is to be told, integer Unix ms. */
   const works = new Map<symbol, { readonly about: () => readonly string[]; readonly tellAtMs: number }>();
   let timer: ReturnType<typeof setTimeout> | undefined;

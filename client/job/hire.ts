@@ -9,10 +9,10 @@ import type { FileReference } from '../../protocol/messages.ts';
 import type { Agent } from '../connection/index.ts';
 import { makeId } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';
-import { notItsTrade, requestTask, type TaskResult, watchPresence } from '../work/index.ts';
+import { notItsDomain, requestTask, type TaskResult, watchPresence } from '../work/index.ts';
 import type { JobResult } from './ask-types.ts';
 import type { JobOffer } from './gather-offers.ts';
-import { createSigns } from './heartbeat.ts';
+import { createHeartbeat } from './heartbeat.ts';
 import { errorTextOf } from './retry.ts';
 
 export interface HireInit {
@@ -50,7 +50,7 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
   const part = { id: offer.name.slice(0, nameLengthMax), text: (offer.offer || offer.name).slice(0, 1_000) };
   await init.addPart(part);
   const speaksFor = { ext: { for: { agent: offer.agent, name: offer.name } } } as const;
-  const signs = createSigns({
+  const heartbeat = createHeartbeat({
     announce: (about, forMs) => say({ intention: { about: [...about], forMs } }),
     onProblem: init.onProblem,
   });
@@ -62,7 +62,7 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
   function giveUp(reason: string): Promise<void> {
     return say({ gaveUp: { about: [part.id], reason: reason.slice(0, 500) } }, speaksFor);
   }
-  const end = signs.begin(() => [part.id]);
+  const end = heartbeat.begin(() => [part.id]);
   try {
     const { content, attachments = [], confidence } = await workOff(agent, offer.agent, init);
     const posted = await space.post({
@@ -77,17 +77,17 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
   } catch (error) {
     // The agent's own words, without the advice that is meant for programs.
     const said = error instanceof AmpError && error.code === 'AMP-1407' ? error.facts.reason : undefined;
-    if (said === notItsTrade) await giveUp(notItsTrade);
+    if (said === notItsDomain) await giveUp(notItsDomain);
     else if (!init.signal.aborted)
       await giveUp(typeof said === 'string' ? `failed: ${said}` : errorTextOf(error));
   } finally {
     end();
-    signs.stop();
+    heartbeat.stop();
   }
 }
 
 export function isDeclined({ reason }: JobResult['unmet'][number]): boolean {
-  return reason?.endsWith(notItsTrade) === true;
+  return reason?.endsWith(notItsDomain) === true;
 }
 
 /** Where others have answered, nothing is missing for an agent that was not meant. */

@@ -22,7 +22,7 @@ export class BudgetUsedUp extends Error {
   }
 }
 
-export interface PurseComponents {
+export interface MemberBudgetComponents {
   readonly agent: Agent;
   readonly space: Space;
   /** Ends with the job. */
@@ -34,7 +34,9 @@ export interface PurseComponents {
 const repeatMs = 10_000;
 
 /** @throws BudgetUsedUp by `open`, when nothing is left. */
-export function createPurse({ agent, space, job, onProblem }: PurseComponents): { open(): Promise<Grant> } {
+export function createMemberBudget({ agent, space, job, onProblem }: MemberBudgetComponents): {
+  open(): Promise<Grant>;
+} {
   function tell(content: Record<string, unknown>, parent?: string): Promise<string> {
     const { asker, goalId } = space.view();
     if (asker === undefined || goalId === undefined) return Promise.resolve('');

@@ -7,7 +7,7 @@ import type { CallPriority } from '../../protocol/model-slots.ts';
 import { makeId } from '../connection/index.ts';
 import { addSpending, errorTextOf, type Spending } from '../job/index.ts';
 import { type AnswerForm, readAnswer } from './answers.ts';
-import type { Errand } from './call-context.ts';
+import type { CallContext } from './call-context.ts';
 import { judgeComplexity } from './calling/choose-model.ts';
 import type { ModelCalls } from './calling/model-calls.ts';
 import type { Rows } from './journal.ts';
@@ -24,36 +24,36 @@ export interface Thought {
   readonly onText?: (piece: string) => void;
 }
 
-export interface Mind {
+export interface AgentLoop {
   readonly journal: Rows;
   /** A text, made with tools and memory. */
-  write(thought: Thought, errand: Errand): Promise<string>;
+  write(thought: Thought, callContext: CallContext): Promise<string>;
   /** An answer in a form, by one call. */
   fill<T>(
     form: AnswerForm<T>,
     thought: Thought & { readonly isSimple?: boolean },
-    errand: Errand,
+    callContext: CallContext,
   ): Promise<T>;
   /** This was handed in. */
-  remember(answer: string, errand: Errand): void;
+  remember(answer: string, callContext: CallContext): void;
   /** It has drifted: its next answers recall its role, and do without its latest conversations until those are summarised. */
   reanchor(): void;
   /** An asker judged what was written for it, from 0 to 1: the model and the skill that were used get the credit. */
-  learn(errand: Pick<Errand, 'id' | 'asker'>, score: number): void;
+  learn(callContext: Pick<CallContext, 'id' | 'asker'>, score: number): void;
 }
 
-interface MindComponents {
+interface AgentLoopComponents {
   readonly system: string;
   readonly journal: Rows;
   readonly calls: ModelCalls;
   readonly memory: LastingMemory | undefined;
-  readonly listTools: (errand: Errand) => Promise<readonly AgentTool[]>;
+  readonly listTools: (callContext: CallContext) => Promise<readonly AgentTool[]>;
   readonly callTool: CallTool;
   readonly priority: CallPriority;
   readonly stepsMax: number;
   /** Of the largest window: more of a tool's result is never shown. */
   readonly resultTokensMax: number;
-  readonly untilResumed: (errand: Errand) => Promise<void>;
+  readonly untilResumed: (callContext: CallContext) => Promise<void>;
   readonly onProblem: (problem: string) => void;
 }
 
@@ -80,14 +80,14 @@ const anchor =
 const lastCall = 'You have no calls of tools left. Answer now with what you have, and say what is missing.';
 const cutOff = '\n\n(The text breaks off here: the model reached its limit of length, or the budget.)';
 
-export function createMind(parts: MindComponents): Mind {
+export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
   const { system, journal, calls, memory, priority } = parts;
   const run = makeId();
   let anchoredLeft = 0;
-  const keyOf = ({ asker, id }: Pick<Errand, 'id' | 'asker'>, step: string) => `${asker} ${id} ${step}`;
+  const keyOf = ({ asker, id }: Pick<CallContext, 'id' | 'asker'>, step: string) => `${asker} ${id} ${step}`;
   const report = (what: string) => (error: unknown) => parts.onProblem(`${what}: ${errorTextOf(error)}`);
 
-  async function write(thought: Thought, given: Errand): Promise<string> {
+  async function write(thought: Thought, given: CallContext): Promise<string> {
     const key = keyOf(given, thought.step);
     const progress = journal.load<Progress>(key) ?? { turns: [], spent: {}, run };
     if (progress.run !== run && progress.answer === undefined) {
@@ -102,20 +102,20 @@ export function createMind(parts: MindComponents): Mind {
     return progress.answer ?? goOn(thought, { ...given, spend }, progress);
   }
 
-  async function goOn(thought: Thought, errand: Errand, progress: Progress): Promise<string> {
-    const key = keyOf(errand, thought.step);
-    const opening = journal.load<Opening>(`${key} opening`) ?? (await open(thought, errand));
-    const complexity = judgeComplexity(errand.request, measureBlocks(thought.blocks).whole);
-    const tools = await parts.listTools(errand);
+  async function goOn(thought: Thought, callContext: CallContext, progress: Progress): Promise<string> {
+    const key = keyOf(callContext, thought.step);
+    const opening = journal.load<Opening>(`${key} opening`) ?? (await open(thought, callContext));
+    const complexity = judgeComplexity(callContext.request, measureBlocks(thought.blocks).whole);
+    const tools = await parts.listTools(callContext);
     const { turns } = progress;
     for (;;) {
-      await runTools(progress, tools, { errand, key });
-      await parts.untilResumed(errand);
+      await runTools(progress, tools, { callContext, key });
+      await parts.untilResumed(callContext);
       const isLast = turns.length + 1 >= parts.stepsMax;
       const blocks = isLast && tools.length > 0 ? [...opening.blocks, lastCall] : opening.blocks;
       const said = await calls.call(
         { system, blocks, tools, turns, complexity, priority, onText: thought.onText },
-        errand,
+        callContext,
       );
       const { text, calls: wanted = [], record } = said;
       const isText = wanted.length === 0 || tools.length === 0;
@@ -124,9 +124,10 @@ export function createMind(parts: MindComponents): Mind {
       if (isText && !(said.isCutOff === true && mayGoOn)) {
         const answer =
           `${[...begun, text].join('').trim()}${said.isCutOff === true ? cutOff : ''}`.toWellFormed();
-        if (said.isCutOff === true) errand.onDoing?.('hands in a text that breaks off at a limit of length');
+        if (said.isCutOff === true)
+          callContext.onDoing?.('hands in a text that breaks off at a limit of length');
         journal.save(key, { ...progress, turns: [], answer });
-        journal.save(keyOf(errand, 'credit'), { record, skill: opening.skill });
+        journal.save(keyOf(callContext, 'credit'), { record, skill: opening.skill });
         if (turns.length > 0) journal.save(`${key} opening`, undefined);
         return answer;
       }
@@ -140,9 +141,9 @@ export function createMind(parts: MindComponents): Mind {
     }
   }
 
-  async function open({ blocks }: Thought, errand: Errand): Promise<Opening> {
+  async function open({ blocks }: Thought, callContext: CallContext): Promise<Opening> {
     const isAnchored = anchoredLeft-- > 0;
-    const known = await memory?.describe(errand, isAnchored);
+    const known = await memory?.describe(callContext, isAnchored);
     return {
       blocks: [...(known?.blocks ?? []), ...(isAnchored ? [anchor] : []), ...blocks],
       skill: known?.skill,
@@ -153,16 +154,16 @@ export function createMind(parts: MindComponents): Mind {
   async function runTools(
     progress: Progress,
     tools: readonly AgentTool[],
-    { errand, key }: { errand: Errand; key: string },
+    { callContext, key }: { callContext: CallContext; key: string },
   ): Promise<void> {
     const { calls: wanted = [], results = [] } = progress.turns.at(-1) ?? {};
     for (const call of wanted.slice(results.length)) {
-      await parts.untilResumed(errand);
-      const use = { errand, key: `${key} ${progress.turns.length}.${results.length}` };
+      await parts.untilResumed(callContext);
+      const use = { callContext, key: `${key} ${progress.turns.length}.${results.length}` };
       const { text, isError } = await parts.callTool(tools, call, use);
       results.push(`${isError === true ? 'Error: ' : ''}${clipToTokens(text, parts.resultTokensMax)}`);
       journal.save(key, progress);
-      await errand.onStep?.(
+      await callContext.onStep?.(
         `${call.name} ${clipToTokens(JSON.stringify(call.input ?? {}), 200)}\n${results.at(-1)}`,
       );
     }
@@ -171,31 +172,33 @@ export function createMind(parts: MindComponents): Mind {
   return {
     journal,
     write,
-    async fill(form, { step, blocks, isSimple }, errand) {
-      let text = journal.load<string>(keyOf(errand, step));
+    async fill(form, { step, blocks, isSimple }, callContext) {
+      let text = journal.load<string>(keyOf(callContext, step));
       if (text === undefined) {
-        await parts.untilResumed(errand);
+        await parts.untilResumed(callContext);
         const complexity =
-          isSimple === true ? 1 : judgeComplexity(errand.request, measureBlocks(blocks).whole);
-        const known = (await memory?.describeCore(errand)) ?? [];
+          isSimple === true ? 1 : judgeComplexity(callContext.request, measureBlocks(blocks).whole);
+        const known = (await memory?.describeCore(callContext)) ?? [];
         const asked = [...known, ...blocks, `Answer with JSON only, like this:\n${form.example}`];
-        ({ text } = await calls.call({ system, blocks: asked, form, complexity, priority }, errand));
-        journal.save(keyOf(errand, step), text);
+        ({ text } = await calls.call({ system, blocks: asked, form, complexity, priority }, callContext));
+        journal.save(keyOf(callContext, step), text);
       }
       return readAnswer(form, text)!;
     },
-    remember: (answer, errand) =>
-      void memory?.record(errand, answer).catch(report('summarises its conversations later')),
+    remember: (answer, callContext) =>
+      void memory?.record(callContext, answer).catch(report('summarises its conversations later')),
     reanchor() {
       anchoredLeft = anchoredCount;
     },
-    learn(errand, score) {
-      const used = journal.load<{ record: string; skill?: string }>(keyOf(errand, 'credit'));
+    learn(callContext, score) {
+      const used = journal.load<{ record: string; skill?: string }>(keyOf(callContext, 'credit'));
       if (used === undefined) return;
-      journal.save(keyOf(errand, 'credit'), undefined);
+      journal.save(keyOf(callContext, 'credit'), undefined);
       calls.judge(used.record, score);
       if (used.skill !== undefined)
-        memory?.judgeSkill(used.skill, errand.asker, score).catch(report('cannot say how a skill served'));
+        memory
+          ?.judgeSkill(used.skill, callContext.asker, score)
+          .catch(report('cannot say how a skill served'));
     },
   };
 }

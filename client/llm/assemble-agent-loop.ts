@@ -3,14 +3,14 @@ import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/in
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
 import { type Agent, type AgentStore, createMemoryStore } from '../connection/index.ts';
-import { createMind } from './agent-loop.ts';
-import type { Audit, Errand } from './call-context.ts';
-import { type AgentBudget, openAllowance } from './calling/agent-budget.ts';
+import { createAgentLoop } from './agent-loop.ts';
+import type { Audit, CallContext } from './call-context.ts';
+import { type AgentBudget, openBudgetAccount } from './calling/agent-budget.ts';
 import type { ModelOption } from './calling/choose-model.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { createModelCalls } from './calling/model-calls.ts';
 import { createSlots } from './calling/slots.ts';
-import { mindBuckets, openJournal, openRows } from './journal.ts';
+import { agentLoopBuckets, openJournal, openRows } from './journal.ts';
 import type { Summarise } from './memory/conversations.ts';
 import { type LastingMemoryInit, openLastingMemory } from './memory/long-term-memory.ts';
 import { openToolApprovals } from './tools/approvals.ts';
@@ -59,19 +59,19 @@ export interface ModelAgentInit {
 /** How often a paused agent looks whether to go on, ms. */
 const pausedMs = 250;
 
-export function assembleMind(agent: Agent, init: ModelAgentInit) {
+export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
   const { models, budget = {}, store = createMemoryStore(), similarity = wordSimilarity, sandbox } = init;
   const { audit = async () => undefined, priority = 'normal' } = init;
   const stopped = new AbortController();
   const onProblem = (problem: string) => void (stopped.signal.aborted || init.onProblem?.(problem));
   const system = describeRole(agent.name, init);
   const journal = openJournal(store);
-  const usage = openRows(store, mindBuckets.usage);
-  const allowance = openAllowance(budget, { usage, journal });
+  const usage = openRows(store, agentLoopBuckets.usage);
+  const quota = openBudgetAccount(budget, { usage, journal });
   const waitForSlot = createSlots(agent, onProblem);
   const calls = createModelCalls({
     models,
-    allowance,
+    budget: quota,
     usage,
     waitForSlot,
     audit,
@@ -79,7 +79,7 @@ export function assembleMind(agent: Agent, init: ModelAgentInit) {
     callsAtOnce: budget.callsAtOnce ?? 1,
   });
   const approvals = openToolApprovals(agent, journal, onProblem);
-  const callTool = guardTools({ journal, allowance, approvals, audit });
+  const callTool = guardTools({ journal, budget: quota, approvals, audit });
   // A summary outlasts the errand after which it is due, and its asker does not pay for it.
   const summarise: Summarise = async (blocks, { id, asker, request }) =>
     (
@@ -91,7 +91,7 @@ export function assembleMind(agent: Agent, init: ModelAgentInit) {
   const memory =
     init.memory && openLastingMemory({ agent, store, usage, similarity, summarise, onProblem }, init.memory);
 
-  async function listTools({ signal, job }: Errand): Promise<readonly AgentTool[]> {
+  async function listTools({ signal, job }: CallContext): Promise<readonly AgentTool[]> {
     const outer = nameApart([...(init.tools ?? []), ...((await init.findTools?.(signal)) ?? [])]);
     return nameApart([
       ...(memory?.tools ?? []),
@@ -100,14 +100,14 @@ export function assembleMind(agent: Agent, init: ModelAgentInit) {
     ]);
   }
 
-  async function untilResumed({ signal, onDoing }: Errand): Promise<void> {
+  async function untilResumed({ signal, onDoing }: CallContext): Promise<void> {
     if (init.isPaused?.()) onDoing?.('is paused');
     while (init.isPaused?.() && !signal.aborted)
       await new Promise((resolve) => setTimeout(resolve, pausedMs));
     signal.throwIfAborted();
   }
 
-  const mind = createMind({
+  const agentLoop = createAgentLoop({
     system,
     journal,
     calls,
@@ -121,7 +121,7 @@ export function assembleMind(agent: Agent, init: ModelAgentInit) {
     resultTokensMax: Math.max(...models.map(({ window = windowTokensDefault }) => window)),
   });
   return {
-    mind,
+    agentLoop,
     callTool,
     signal: stopped.signal,
     stop() {

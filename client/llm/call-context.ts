@@ -3,7 +3,7 @@ import type { FileReference } from '../../protocol/messages.ts';
 import type { Spending } from '../job/index.ts';
 
 /** A job, a task or a ballot, as far as calls need to know it. */
-export interface Errand {
+export interface CallContext {
   /** The space of a job; the id of a task, an ask or a decision. */
   readonly id: string;
   readonly asker: string;
@@ -45,7 +45,7 @@ export interface AuditedCall {
 /** Resolves once the call is written down; never rejects. */
 export type Audit = (
   call: AuditedCall,
-  errand: Pick<Errand, 'id' | 'asker' | 'trace' | 'request'>,
+  callContext: Pick<CallContext, 'id' | 'asker' | 'trace' | 'request'>,
 ) => Promise<void>;
 
 /** Wait for what `start` resolves, unless `signal` ends first. What `start` returns is called in either case. */

@@ -2,10 +2,10 @@
 import { oneLine } from '../../protocol/fence.ts';
 import { makeId } from '../connection/index.ts';
 import { addSpending, type Intent, type Situation, type Spending } from '../job/index.ts';
-import type { Errand } from './call-context.ts';
+import type { CallContext } from './call-context.ts';
 import { digestJson, type Rows } from './journal.ts';
 
-export interface JobErrand extends Errand {
+export interface JobCallContext extends CallContext {
   onText(piece: string): void;
 }
 
@@ -15,7 +15,10 @@ const progressMs = 5_000;
 /** A job's entries do not carry the trace of its ask: it is kept under asker and words. */
 const traceKey = (asker: string, request: string) => `trace ${digestJson([asker, request])}`;
 
-export function errandOfIntent({ ask, asker, query, signal, spend }: Intent, journal: Rows): Errand {
+export function callContextForIntent(
+  { ask, asker, query, signal, spend }: Intent,
+  journal: Rows,
+): CallContext {
   const key = traceKey(asker, query);
   if (journal.load(key) !== ask?.trace) journal.save(key, ask?.trace);
   return {
@@ -28,7 +31,11 @@ export function errandOfIntent({ ask, asker, query, signal, spend }: Intent, jou
   };
 }
 
-export function errandOfJob(situation: Situation, journal: Rows, onNote?: (line: string) => void): JobErrand {
+export function callContextForJob(
+  situation: Situation,
+  journal: Rows,
+  onNote?: (line: string) => void,
+): JobCallContext {
   const { view, space, signal, budget = {} } = situation;
   const { asker = '', goalId: task = '', goal } = view;
   let spent: Spending = {};

@@ -11,7 +11,7 @@ export interface Rows {
 }
 
 /** Each ends in the version of its rows. */
-export const mindBuckets = {
+export const agentLoopBuckets = {
   journal: 'mind-journal/1',
   memory: 'mind-memory/1',
   usage: 'mind-usage/1',
@@ -33,7 +33,7 @@ export function openRows(store: AgentStore, bucket: string): Rows {
 
 /** How far each piece of work has come. Old rows are deleted. */
 export function openJournal(store: AgentStore): Rows {
-  const rows = openRows(store, mindBuckets.journal);
+  const rows = openRows(store, agentLoopBuckets.journal);
   let sweptAtMs = 0;
   return {
     load: <Value>(key: string) => rows.load<{ value: Value }>(key)?.value,
@@ -42,7 +42,7 @@ export function openJournal(store: AgentStore): Rows {
       rows.save(key, value === undefined ? undefined : { atMs, value });
       if (atMs - sweptAtMs < hourMs) return;
       sweptAtMs = atMs;
-      for (const old of store.keys(mindBuckets.journal))
+      for (const old of store.keys(agentLoopBuckets.journal))
         if (atMs - rows.load<{ atMs: number }>(old)!.atMs > keptMs) rows.save(old, undefined);
     },
   };

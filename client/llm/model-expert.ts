@@ -4,7 +4,7 @@
  * the job as it stands.
  */
 
-import { listWishes, wordSimilarity } from '../../protocol/attention/index.ts';
+import { listSubrequests, wordSimilarity } from '../../protocol/attention/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import type { Contribution, JobConcern } from '../../protocol/job/job-view.ts';
@@ -18,10 +18,10 @@ import {
   type Situation,
   type Verdict,
 } from '../job/index.ts';
-import type { Mind } from './agent-loop.ts';
+import type { AgentLoop } from './agent-loop.ts';
 import { judgementForm, reviewForm } from './answers.ts';
 import type { ModelAgentInit } from './assemble-agent-loop.ts';
-import { errandOfIntent, errandOfJob, type JobErrand } from './job-call-context.ts';
+import { callContextForIntent, callContextForJob, type JobCallContext } from './job-call-context.ts';
 import {
   canBeShown,
   describeConcern,
@@ -49,7 +49,7 @@ interface JobMemory {
  * After so many detours it leaves the job as it is: agents that are never content would call their models without end.
  * Judgement: a part that waits once, and three rounds of changes.
  */
-const detoursMax = 4;
+const revisionsMax = 4;
 /** Each grant is half of what is left: three cover most of it. */
 const furtherGrantsMax = 2;
 /** When to look again at what another agent claimed, ms: as long as a claim lasts. */
@@ -61,71 +61,74 @@ const nearMin = 0.15;
 /** Agents that are compared. */
 const comparedMax = 20;
 /** Texts in one search. */
-const wishesMax = 8;
+const subrequestsMax = 8;
 /** Contributions that a text can refer to. */
 const referencesMax = 64;
 
 /** Make an expert for `agent`, to be run by `runExpert`. */
-export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentInit): Expert {
+export function createLlmExpert(agent: Agent, agentLoop: AgentLoop, init: ModelAgentInit): Expert {
   const { provides = init.can, requires = [], similarity = wordSimilarity } = init;
   const own = partIdOf(provides);
 
   function memoryOf({ view }: Situation): JobMemory {
-    return mind.journal.load(`job ${view.goalId}`) ?? { waitFor: [], detourCount: 0 };
+    return agentLoop.journal.load(`job ${view.goalId}`) ?? { waitFor: [], detourCount: 0 };
   }
 
-  function hasPatience(situation: Situation): boolean {
-    return memoryOf(situation).detourCount < detoursMax;
+  function canRevise(situation: Situation): boolean {
+    return memoryOf(situation).detourCount < revisionsMax;
   }
 
-  function countDetour(situation: Situation, waitFor: readonly string[] = []): void {
+  function countRevision(situation: Situation, waitFor: readonly string[] = []): void {
     const before = memoryOf(situation);
     const memory = { waitFor: [...before.waitFor, ...waitFor], detourCount: before.detourCount + 1 };
-    mind.journal.save(`job ${situation.view.goalId}`, memory);
-    if (memory.detourCount === detoursMax)
+    agentLoop.journal.save(`job ${situation.view.goalId}`, memory);
+    if (memory.detourCount === revisionsMax)
       init.onProblem?.(
-        `waited, objected, wrote anew or failed ${detoursMax} times in one job, and leaves the rest as it is`,
+        `waited, objected, wrote anew or failed ${revisionsMax} times in one job, and leaves the rest as it is`,
       );
   }
 
   /** A failure counts as a detour. */
-  async function think<T>(situation: Situation, use: (errand: JobErrand) => Promise<T>): Promise<T> {
-    const errand = errandOfJob(situation, mind.journal, init.onNote);
+  async function think<T>(
+    situation: Situation,
+    use: (callContext: JobCallContext) => Promise<T>,
+  ): Promise<T> {
+    const callContext = callContextForJob(situation, agentLoop.journal, init.onNote);
     try {
-      return await use(errand);
+      return await use(callContext);
     } catch (error) {
       if (error instanceof AmpError && error.facts.isAskers === true)
         throw askForMore(situation, String(error.facts.figures));
-      if (!isBusy(error)) countDetour(situation);
+      if (!isBusy(error)) countRevision(situation);
       throw error;
     }
   }
 
   /** A grant is only a share of the job's budget. The next try gets a new one, and goes on where this one stopped. */
   function askForMore({ view }: Situation, figures: string): Error {
-    const count = (mind.journal.load<number>(`grants ${view.goalId}`) ?? 0) + 1;
-    mind.journal.save(`grants ${view.goalId}`, count);
+    const count = (agentLoop.journal.load<number>(`grants ${view.goalId}`) ?? 0) + 1;
+    agentLoop.journal.save(`grants ${view.goalId}`, count);
     if (count > furtherGrantsMax) return new BudgetUsedUp(`its share for the next call, in ${figures}`);
     return new Error('Its share of the asker’s budget is used up: it asks for another.');
   }
 
   function write(step: string, blocks: readonly Block[], situation: Situation): Promise<string> {
-    return think(situation, async (errand) => {
-      const writeFor = (one: JobErrand, earlier: readonly Block[] = []) =>
-        mind.write({ step, blocks: [...blocks, ...earlier], onText: one.onText }, one);
+    return think(situation, async (callContext) => {
+      const writeFor = (one: JobCallContext, earlier: readonly Block[] = []) =>
+        agentLoop.write({ step, blocks: [...blocks, ...earlier], onText: one.onText }, one);
       const isShared =
         init.checkpoints === 'shared' && !situation.mine.some((one) => one.meets.includes(own));
       const text = await (isShared
-        ? withSharedSteps({ situation, part: own, errand }, writeFor)
-        : writeFor(errand));
+        ? withSharedSteps({ situation, part: own, callContext }, writeFor)
+        : writeFor(callContext));
       if (Object.values(signalWords).every((word) => lineAfter(word, text) === undefined))
-        mind.remember(text, errand);
+        agentLoop.remember(text, callContext);
       return text;
     });
   }
 
   async function judge(intent: Intent): Promise<Offer | undefined> {
-    if (init.isPaused?.() || (await isPlainlyOthers(intent.query))) return undefined;
+    if (init.isPaused?.() || (await isClearlyOutOfScope(intent.query))) return undefined;
     const files = intent.files.map((file) => oneLine(file.name, 100)).join(', ');
     const blocks = [
       { label: 'the request', text: intent.query, sender: { did: intent.asker } },
@@ -133,10 +136,10 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
       'Does this request need what you can do? Say no when it is the work of another trade.',
     ];
     const thought = { step: `judge ${own}`, blocks, isSimple: true };
-    const { isFit, confidence, offer } = await mind.fill(
+    const { isFit, confidence, offer } = await agentLoop.fill(
       judgementForm,
       thought,
-      errandOfIntent(intent, mind.journal),
+      callContextForIntent(intent, agentLoop.journal),
     );
     if (!isFit) return undefined;
     const part = { id: own, text: oneLine(provides, 1_000) };
@@ -149,9 +152,9 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
   }
 
   /** The request as a whole, and each thing that it lists. A node compares only the beginning of a long one. */
-  async function isPlainlyOthers(query: string): Promise<boolean> {
-    const wishes = [...new Set([query, ...listWishes(query)])];
-    if (query.length > 1_000 || wishes.length > wishesMax) return false;
+  async function isClearlyOutOfScope(query: string): Promise<boolean> {
+    const wishes = [...new Set([query, ...listSubrequests(query)])];
+    if (query.length > 1_000 || wishes.length > subrequestsMax) return false;
     const found = await agent.discover(wishes, { limit: comparedMax, similarityMin: 0 });
     return found.every(areOthersNearer);
   }
@@ -208,7 +211,7 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
   }
 
   async function writePart(situation: Situation): Promise<readonly Action[]> {
-    const coming = hasPatience(situation) ? listComing(own, situation) : [];
+    const coming = canRevise(situation) ? listComing(own, situation) : [];
     const parts = situation.standing.filter((one) => one.meets.length > 0);
     const content = await write(
       `part ${memoryOf(situation).waitFor.length}`,
@@ -234,13 +237,13 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
     const awaited = lineAfter(signalWords.wait, content);
     if (awaited !== undefined && coming.length > 0) {
       const named = coming.filter((id) => awaited.includes(id));
-      countDetour(situation, named.length > 0 ? named : coming);
+      countRevision(situation, named.length > 0 ? named : coming);
       await situation.sayBlocked([own], listMissing(situation));
       return [];
     }
     if (awaited !== undefined) {
       // Nothing is to come any more: it is asked anew, and its line is no part of the answer.
-      countDetour(situation, [own]);
+      countRevision(situation, [own]);
       throw new Error(`The model waits for what is not to come: "${oneLine(awaited, 100)}".`);
     }
     const meets = listMet(situation);
@@ -259,7 +262,7 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
     const news = listNews(mine, situation);
     if (news.length === 0) return [];
     const seen = news.map((one) => one.id);
-    const text = hasPatience(situation)
+    const text = canRevise(situation)
       ? await rewrite(mine, situation, [
           ...describeContributions(news),
           `These contributions were revised since you wrote your text. If it can stay as it is, answer only with one line: ${signalWords.unchanged}. Otherwise write the whole text anew.`,
@@ -273,7 +276,7 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
   /** Out of patience it says nothing, and its text stays as it is. */
   async function resolve(concern: JobConcern, situation: Situation): Promise<readonly Action[]> {
     const mine = situation.mine.find((one) => concern.about.includes(one.id));
-    if (mine === undefined || !hasPatience(situation)) return [];
+    if (mine === undefined || !canRevise(situation)) return [];
     const news = listNews(mine, situation);
     const text = await rewrite(mine, situation, [
       ...describeContributions(news),
@@ -285,7 +288,7 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
   }
 
   async function rewrite(mine: Contribution, situation: Situation, task: readonly Block[]): Promise<string> {
-    countDetour(situation);
+    countRevision(situation);
     const text = { label: 'your text', text: textOf(mine.content) };
     return write(
       `rewrite ${mine.id} ${digestJson(task)}`,
@@ -295,7 +298,7 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
   }
 
   async function review(contribution: Contribution, situation: Situation): Promise<Verdict | undefined> {
-    if (contribution.meets.length === 0 || !hasPatience(situation)) return undefined;
+    if (contribution.meets.length === 0 || !canRevise(situation)) return undefined;
     if (isPartDue(situation)) {
       // Others may wait for it: one's own part comes first.
       situation.lookAgainIn(0);
@@ -310,17 +313,17 @@ export function createExpertOfMind(agent: Agent, mind: Mind, init: ModelAgentIni
       ...describeContributions([contribution]),
       'Judge this contribution by what you can do. "accept" it when it is good enough, ask for a "change" when something is wrong or missing, raise a "concern" when it may stand but carries a risk, each with one sentence why, and say "none" when it is not yours to judge.',
     ];
-    const [opinion] = await think(situation, (errand) =>
-      mind.fill(reviewForm, { step: `review ${contribution.id}`, blocks }, errand),
+    const [opinion] = await think(situation, (callContext) =>
+      agentLoop.fill(reviewForm, { step: `review ${contribution.id}`, blocks }, callContext),
     );
     if (opinion?.verdict === 'concern' && opinion.why !== '') {
-      countDetour(situation);
+      countRevision(situation);
       const about = { parent: contribution.id, references: [contribution.id] };
       await situation.space?.post({ type: 'concern', content: opinion.why, severity: 'should', ...about });
     }
     if (opinion?.verdict === 'accept') return { verdict: 'accept' };
     if (opinion?.verdict !== 'change' || opinion.why === '') return undefined;
-    countDetour(situation);
+    countRevision(situation);
     return { verdict: 'change', why: opinion.why };
   }
 

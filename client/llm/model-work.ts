@@ -5,10 +5,10 @@ import type { Agent } from '../connection/index.ts';
 import type { Answer, DebateAnswer, DebateTurn, Question } from '../decisions/index.ts';
 import { createTries, errorTextOf } from '../job/index.ts';
 import type { Work, WorkHandler } from '../work/index.ts';
-import type { Mind } from './agent-loop.ts';
+import type { AgentLoop } from './agent-loop.ts';
 import { ballotForm } from './answers.ts';
 import type { ModelAgentInit } from './assemble-agent-loop.ts';
-import { type Errand, waitUnlessAborted } from './call-context.ts';
+import { type CallContext, waitUnlessAborted } from './call-context.ts';
 import { lineAfter, quoteFile, signalWords } from './job-prompt.ts';
 import { digestJson } from './journal.ts';
 import { sameMeaningMin } from './part-order.ts';
@@ -18,7 +18,7 @@ import { lendTools } from './tools/shared-tools.ts';
 
 interface ModelWorkComponents {
   readonly agent: Agent;
-  readonly mind: Mind;
+  readonly agentLoop: AgentLoop;
   readonly callTool: CallTool;
 }
 
@@ -31,7 +31,7 @@ const wordsOf = (content: Work['content']) =>
   typeof content === 'string' ? content : JSON.stringify(content);
 
 export function createModelWorker(
-  { agent, mind, callTool }: ModelWorkComponents,
+  { agent, agentLoop, callTool }: ModelWorkComponents,
   init: ModelAgentInit,
 ): WorkHandler {
   const { similarity = wordSimilarity, tools = [] } = init;
@@ -42,7 +42,7 @@ export function createModelWorker(
       ),
     );
 
-  async function answer(work: Work, errand: Errand): Promise<string> {
+  async function answer(work: Work, callContext: CallContext): Promise<string> {
     const sender = { did: work.from };
     const files = work.attachments.map((file) =>
       quoteFile(file, { read: () => agent.blobs.get(file, work.from) }),
@@ -60,12 +60,12 @@ export function createModelWorker(
       `If you cannot do it at all, answer only with one line: ${signalWords.cannot} and why.`,
     ];
     const step = digestJson([work.content, work.skills, work.revise, work.attachments]);
-    const text = await tryPatiently(errand.signal, () =>
-      mind.write({ step, blocks, onText: streamTo(work) }, errand),
+    const text = await tryPatiently(callContext.signal, () =>
+      agentLoop.write({ step, blocks, onText: streamTo(work) }, callContext),
     );
     const why = lineAfter(signalWords.cannot, text);
     if (why !== undefined) throw new Error(`says that it cannot do it: ${why}`);
-    mind.remember(text, errand);
+    agentLoop.remember(text, callContext);
     return text;
   }
 
@@ -80,10 +80,17 @@ export function createModelWorker(
       };
     },
     async work(work) {
-      const errand = errandOf(work, mind.journal.load(`trace ${work.from} ${work.id}`), init.onNote);
-      init.onNote?.(`works on a task: ${oneLine(errand.request, 60)}`);
+      const callContext = callContextFor(
+        work,
+        agentLoop.journal.load(`trace ${work.from} ${work.id}`),
+        init.onNote,
+      );
+      init.onNote?.(`works on a task: ${oneLine(callContext.request, 60)}`);
       try {
-        return (await lendTools(work.content, errand, { tools, callTool })) ?? (await answer(work, errand));
+        return (
+          (await lendTools(work.content, callContext, { tools, callTool })) ??
+          (await answer(work, callContext))
+        );
       } catch (error) {
         if (!work.signal.aborted) init.onProblem?.(`failed at a task: ${errorTextOf(error)}`);
         throw error;
@@ -112,7 +119,11 @@ function splitRequest(content: Work['content']): readonly { label: string; text:
   ];
 }
 
-function errandOf(work: Work, trace: string | undefined, onNote: ModelAgentInit['onNote']): Errand {
+function callContextFor(
+  work: Work,
+  trace: string | undefined,
+  onNote: ModelAgentInit['onNote'],
+): CallContext {
   let told = '';
   return {
     id: work.id,
@@ -145,7 +156,11 @@ function streamTo(work: Work): (piece: string) => void {
   };
 }
 
-export async function voteByModel(mind: Mind, asked: Question, stopped: AbortSignal): Promise<Answer> {
+export async function voteByModel(
+  agentLoop: AgentLoop,
+  asked: Question,
+  stopped: AbortSignal,
+): Promise<Answer> {
   const { decision, from, question, options, rule, space } = asked;
   const signal = AbortSignal.any([
     stopped,
@@ -162,14 +177,18 @@ export async function voteByModel(mind: Mind, asked: Question, stopped: AbortSig
     { label: 'its options', text: options.join('\n'), sender: { did: from } },
     `Vote, by what you can do and know. ${several ?? 'Name one option.'} Name none to abstain.`,
   ];
-  const errand = { id: decision, asker: from, request: question, space, signal };
+  const callContext = { id: decision, asker: from, request: question, space, signal };
   const { choice, opinion } = await tryPatiently(signal, () =>
-    mind.fill(ballotForm(options), { step: digestJson([question, options]), blocks }, errand),
+    agentLoop.fill(ballotForm(options), { step: digestJson([question, options]), blocks }, callContext),
   );
   return { choice: several === undefined ? choice.slice(0, 1) : choice, opinion };
 }
 
-export async function argueByModel(mind: Mind, turn: DebateTurn, signal: AbortSignal): Promise<DebateAnswer> {
+export async function argueByModel(
+  agentLoop: AgentLoop,
+  turn: DebateTurn,
+  signal: AbortSignal,
+): Promise<DebateAnswer> {
   const { debate, from, question, phase, round } = turn;
   // Later phases are about what was proposed.
   const options = phase === 'propose' ? turn.options : [...new Set(turn.arguments.map((one) => one.option))];
@@ -183,11 +202,15 @@ export async function argueByModel(mind: Mind, turn: DebateTurn, signal: AbortSi
     })),
     `This is a debate. Name the one option that you ${phase === 'critique' ? 'object to most' : 'stand behind'}, and say why.`,
   ];
-  const errand = { id: digestJson(debate), asker: from, request: question, signal };
+  const callContext = { id: digestJson(debate), asker: from, request: question, signal };
   const {
     choice: [option],
     opinion: text,
-  } = await mind.fill(ballotForm(options), { step: digestJson([phase, round, options]), blocks }, errand);
+  } = await agentLoop.fill(
+    ballotForm(options),
+    { step: digestJson([phase, round, options]), blocks },
+    callContext,
+  );
   return option === undefined ? undefined : { option, text };
 }
 

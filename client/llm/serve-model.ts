@@ -3,34 +3,34 @@ import type { Agent } from '../connection/index.ts';
 import { onBallot, onDebate } from '../decisions/index.ts';
 import { type Expert, errorTextOf, runExpert } from '../job/index.ts';
 import { serveWork } from '../work/index.ts';
-import { assembleMind, type ModelAgentInit } from './assemble-agent-loop.ts';
+import { assembleAgentLoop, type ModelAgentInit } from './assemble-agent-loop.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { waitingMsMax } from './calling/model-calls.ts';
 import type { Model } from './model.ts';
-import { createExpertOfMind } from './model-expert.ts';
+import { createLlmExpert } from './model-expert.ts';
 import { argueByModel, createModelWorker, voteByModel } from './model-work.ts';
 
 /** Let `agent` do all of this until the answer is called. */
 export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
-  const { mind, callTool, signal, stop } = assembleMind(agent, init);
+  const { agentLoop, callTool, signal, stop } = assembleAgentLoop(agent, init);
   const endings = [
     stop,
     // Before `serveWork` hears the award: a piece of work does not carry the trace of its message.
     agent.on('message', (message) => {
       if (message.trace !== undefined && (message.type === 'award' || message.type === 'handoff'))
-        mind.journal.save(`trace ${message.from} ${message.task}`, message.trace);
+        agentLoop.journal.save(`trace ${message.from} ${message.task}`, message.trace);
       if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content)
-        mind.reanchor();
+        agentLoop.reanchor();
     }),
-    runExpert(agent, createExpertOfMind(agent, mind, init), { ...init, callMs: waitingMsMax }),
-    serveWork(agent, createModelWorker({ agent, mind, callTool }, init), init).stop,
+    runExpert(agent, createLlmExpert(agent, agentLoop, init), { ...init, callMs: waitingMsMax }),
+    serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init).stop,
     onDebate(
       agent,
-      (turn) => argueByModel(mind, turn, signal),
+      (turn) => argueByModel(agentLoop, turn, signal),
       (error) => init.onProblem?.(`is silent in a debate: ${error.message}`),
     ),
     onBallot(agent, (question) =>
-      voteByModel(mind, question, signal).catch((error: unknown) => {
+      voteByModel(agentLoop, question, signal).catch((error: unknown) => {
         if (signal.aborted) throw error;
         init.onProblem?.(`abstains: ${errorTextOf(error)}`);
         return undefined;
@@ -42,7 +42,7 @@ export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
     endings.push(
       agent.subscribe({ topic: 'events', kinds: ['outcome'] }, (outcome) => {
         if (outcome.agent === agent.did)
-          mind.learn({ id: String(outcome.task), asker: String(outcome.rater) }, Number(outcome.score));
+          agentLoop.learn({ id: String(outcome.task), asker: String(outcome.rater) }, Number(outcome.score));
       }),
     );
   return () => {
@@ -66,5 +66,5 @@ export function createModelExpert(
     models: [{ name: 'model', call: model, window: windowTokens }],
     budget: { callsAtOnce: Infinity },
   };
-  return createExpertOfMind(agent, assembleMind(agent, init).mind, init);
+  return createLlmExpert(agent, assembleAgentLoop(agent, init).agentLoop, init);
 }

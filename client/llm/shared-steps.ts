@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import { type Situation, withCheckpoints } from '../job/index.ts';
-import type { JobErrand } from './job-call-context.ts';
+import type { JobCallContext } from './job-call-context.ts';
 import { type Block, clipToTokens } from './prompt.ts';
 
 const savedSchema = z.object({
@@ -22,8 +22,8 @@ const goOn =
 
 /** `write` gets an errand that saves each step at once and the text every 60 s, and blocks with what was saved before. */
 export function withSharedSteps(
-  { situation, part, errand }: { situation: Situation; part: string; errand: JobErrand },
-  write: (errand: JobErrand, earlier: readonly Block[]) => Promise<string>,
+  { situation, part, callContext }: { situation: Situation; part: string; callContext: JobCallContext },
+  write: (callContext: JobCallContext, earlier: readonly Block[]) => Promise<string>,
 ): Promise<string> {
   return withCheckpoints<unknown, string>(situation, part, (kept) => {
     const before = savedSchema.safeParse(kept.state).data;
@@ -32,10 +32,10 @@ export function withSharedSteps(
       ...saved.steps.map((text, at) => ({ label: `earlier step ${at + 1}`, text })),
       ...(before?.draft ? [{ label: 'earlier draft', text: before.draft }] : []),
     ];
-    const saving: JobErrand = {
-      ...errand,
+    const saving: JobCallContext = {
+      ...callContext,
       onText(piece) {
-        errand.onText(piece);
+        callContext.onText(piece);
         saved.draft += piece;
         kept.state = saved;
       },

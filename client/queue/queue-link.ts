@@ -65,7 +65,7 @@ export class QueueLink {
   async call<Item, Verb extends QueueVerb = QueueVerb>(
     verb: Verb,
     said: QueueWith<Verb>,
-    { ticket = newTicket(), patienceMs = this.#init.patienceMs ?? 60_000 } = {},
+    { ticket = newTicket(), patienceMs: timeoutMs = this.#init.patienceMs ?? 60_000 } = {},
   ): Promise<QueueFound<Item>> {
     const message = {
       type: 'queue',
@@ -75,12 +75,12 @@ export class QueueLink {
       ticket,
       owner: await this.#sign(),
     };
-    for (let untilMs = Date.now() + patienceMs; ; ) {
+    for (let untilMs = Date.now() + timeoutMs; ; ) {
       try {
         return (await this.#askOnce(message)) as QueueFound<Item>;
       } catch (error) {
         // Large files take their time, and the keepers say that they are at it.
-        if (isPassing(error) && error.code === 'AMP-2007') untilMs = Date.now() + patienceMs;
+        if (isPassing(error) && error.code === 'AMP-2007') untilMs = Date.now() + timeoutMs;
         if (!isPassing(error) || Date.now() >= untilMs) throw error;
       }
       await new Promise((resolve) => setTimeout(resolve, againMs));

@@ -75,14 +75,14 @@ export function serveQueue<Value, State>(
     }, lookMs);
     try {
       while (!isStopping) {
-        const room = Math.min(
+        const capacity = Math.min(
           concurrency - workingCount,
           3 * concurrency - attempts.size,
           queueLimits.batchMax,
         );
-        if (room <= 0) await new Promise<void>((resolve) => (wake = resolve));
+        if (capacity <= 0) await new Promise<void>((resolve) => (wake = resolve));
         else {
-          const tasks = await claim(room);
+          const tasks = await claim(capacity);
           if (tasks.length > 0) ticket = newTicket();
           tasks.forEach(begin);
         }

@@ -60,8 +60,8 @@ export function followSpace(
   function addEntry(message: Envelope): void {
     // Anybody may name the space in a letter to one agent or to the capable: that makes it no entry.
     const { to } = message;
-    const isLetter = typeof to === 'string' || (to !== undefined && 'capability' in to);
-    if (message.space !== id || isLetter || entries.has(message.id)) return;
+    const isMessage = typeof to === 'string' || (to !== undefined && 'capability' in to);
+    if (message.space !== id || isMessage || entries.has(message.id)) return;
     entries.set(message.id, message);
     changed();
   }

@@ -50,7 +50,7 @@ export async function divideWork(
   const missing: { id: string; reason: string }[] = [];
   const stop = new AbortController();
   const signal = AbortSignal.any([stop.signal, ...(init.signal === undefined ? [] : [init.signal])]);
-  const room = bulkhead(concurrency, Number.POSITIVE_INFINITY);
+  const capacity = bulkhead(concurrency, Number.POSITIVE_INFINITY);
   const running = new Map<string, Promise<void>>();
 
   async function run(node: TaskTree): Promise<void> {
@@ -64,7 +64,8 @@ export async function divideWork(
       );
       const lacking = needed.filter((one) => !results.has(one));
       const content = needed.length === 0 ? task : { task, given, missing: lacking };
-      const done = by && (await room.execute(() => getDone(agent, by, content, { ...rest, signal }), signal));
+      const done =
+        by && (await capacity.execute(() => getDone(agent, by, content, { ...rest, signal }), signal));
       results.set(id, [id, done?.content ?? given, lacking.length > 0 || done?.isDegraded === true]);
     } catch (error) {
       signal.throwIfAborted();

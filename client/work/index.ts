@@ -74,7 +74,7 @@ export {
   findOwnSkills,
   fitMin,
   isFittingAsk,
-  notItsTrade,
+  notItsDomain,
   offerForAsks,
   offerPlainly,
   plainConfidence,

@@ -1,5 +1,5 @@
 /** Whether a request is for an agent that cannot judge by itself: the node compares it with what the agent announced. */
-import { listWishes } from '../../protocol/attention/index.ts';
+import { listSubrequests } from '../../protocol/attention/index.ts';
 import { type Agent, type Delivered, type DeliveredOf, sendOrReport } from '../connection/index.ts';
 
 /** Least similarity for an offer. The same at which a running job looks for more agents. */
@@ -16,7 +16,7 @@ const nearestShare = 0.6;
 /** Nodes wake agents without their sentence model, which may find the request far nearer. */
 export const wakeShare = 0.2;
 /** A worker that fails with these words has not failed: the question is for somebody else. */
-export const notItsTrade = 'it is not its trade';
+export const notItsDomain = 'it is not its trade';
 /** Texts in one search. */
 const searchedMax = 8;
 
@@ -37,7 +37,7 @@ export function isFittingAsk(message: Delivered, min = fitMin): message is Deliv
 /** Whether the question, or a thing that it lists, fits this agent and no other far better. */
 async function isMeant(agent: Agent, { query, from, delivery }: DeliveredOf<'broadcast'>, min: number) {
   const whole = query.slice(0, 1_000).toWellFormed();
-  const wishes = [...new Set([whole, ...listWishes(whole)])].slice(0, searchedMax);
+  const wishes = [...new Set([whole, ...listSubrequests(whole)])].slice(0, searchedMax);
   const isQuestion = /^(wh(at|o|en|ere|ich|y)|how)|^(?!.*\b(you|please)\b).*\?\s*$/i.test(whole);
   const found = await agent.discover(wishes, { similarityMin: min * nearestShare, limit: 100 });
   return found.some(({ skill, hits }) => {

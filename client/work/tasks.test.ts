@@ -8,7 +8,7 @@ import { mergeResults, synthesize } from './merge-results.ts';
 import { requestTask, serveTasks, type TaskHandler, type TaskResult } from './tasks.ts';
 
 /** Agents that hear each other at once: what a node adds is tested with real nodes. */
-function createRoom() {
+function createFixture() {
   const agents = new Map<string, (message: object) => void>();
   const said: Record<string, unknown>[] = [];
   /** Types that cannot be sent just now. */
@@ -50,9 +50,9 @@ const never: TaskHandler = () => new Promise(() => undefined);
 
 describe('serveTasks and requestTask', () => {
   it('a handler’s answer is the result, with the confidence it noted', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const worker = room.join('worker');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const worker = capacity.join('worker');
     serveTasks(worker, ({ content }, { note }) => {
       note({ confidence: 0.9 });
       return { echo: content };
@@ -62,14 +62,14 @@ describe('serveTasks and requestTask', () => {
   });
 
   it('an answer that cannot be sent is told to the worker, by task and message', async () => {
-    const room = createRoom();
-    const [asker, worker] = [room.join('asker'), room.join('worker')];
+    const capacity = createFixture();
+    const [asker, worker] = [capacity.join('asker'), capacity.join('worker')];
     serveTasks(worker, () => {
       throw new Error('out of paper');
     });
     const told = Promise.withResolvers<AmpError>();
     worker.on('error', told.resolve);
-    room.broken.add('failure');
+    capacity.broken.add('failure');
     const task = makeId();
     const asking = requestTask(asker, worker.did, 'print it', { task, deadlineMs: 200 });
     const { code, facts } = await told.promise;
@@ -79,9 +79,9 @@ describe('serveTasks and requestTask', () => {
   });
 
   it('partial results and progress reach the asker in order, before the result', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const worker = room.join('worker');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const worker = capacity.join('worker');
     serveTasks(worker, async (_task, { partial, progress }) => {
       await partial('one');
       await progress(0.5);
@@ -97,9 +97,9 @@ describe('serveTasks and requestTask', () => {
   });
 
   it('what a handler throws is the reason of the failure', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const worker = room.join('worker');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const worker = capacity.join('worker');
     serveTasks(worker, () => {
       throw new Error('no such column');
     });
@@ -110,9 +110,9 @@ describe('serveTasks and requestTask', () => {
   });
 
   it('a cancelled request aborts the work on the other side', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const worker = room.join('worker');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const worker = capacity.join('worker');
     const aborted = Promise.withResolvers<unknown>();
     const begun = Promise.withResolvers<void>();
     serveTasks(worker, (_task, { signal }) => {
@@ -129,9 +129,9 @@ describe('serveTasks and requestTask', () => {
   });
 
   it('a deadline that passes is the asker’s error, and one that nobody receives is a dead letter', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const worker = room.join('worker');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const worker = capacity.join('worker');
     serveTasks(worker, never);
     await expect(requestTask(asker, worker.did, 'x', { deadlineMs: 20 })).rejects.toMatchObject({
       code: 'AMP-1505',
@@ -142,9 +142,9 @@ describe('serveTasks and requestTask', () => {
   });
 
   it('a worker whose clock strikes first is as late as one whose asker gave up', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const worker = room.join('worker');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const worker = capacity.join('worker');
     worker.on('message', (message) => {
       if (message.type !== 'award') return;
       const { task, fencing, id } = message;
@@ -154,9 +154,9 @@ describe('serveTasks and requestTask', () => {
   });
 
   it('an older fencing number is declined, the same one is worked once, a newer one starts anew', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const worker = room.join('worker');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const worker = capacity.join('worker');
     const begun: number[] = [];
     serveTasks(worker, ({ fencing }) => {
       begun.push(fencing);
@@ -174,9 +174,9 @@ describe('serveTasks and requestTask', () => {
   });
 
   it('more than it can hold is declined as busy', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const worker = room.join('worker');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const worker = capacity.join('worker');
     const service = serveTasks(worker, never, { concurrencyMax: 1, waitingMax: 1 });
     for (const _ of [1, 2])
       await asker.send({ type: 'award', to: worker.did, task: makeId(), fencing: 1, content: 'x' });
@@ -187,9 +187,13 @@ describe('serveTasks and requestTask', () => {
 
 describe('fanOut', () => {
   it('streams what comes, and in the end names the late and the failed', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const [good, bad, late] = ['good', 'bad', 'late'].map((name) => room.join(name)) as [Agent, Agent, Agent];
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const [good, bad, late] = ['good', 'bad', 'late'].map((name) => capacity.join(name)) as [
+      Agent,
+      Agent,
+      Agent,
+    ];
     serveTasks(good, async (_task, { partial }) => {
       await partial('half');
       return 'whole';
@@ -214,21 +218,21 @@ describe('fanOut', () => {
   });
 
   it('a quorum ends the wait and stops the others', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const [quick, slow] = ['quick', 'slow'].map((name) => room.join(name)) as [Agent, Agent];
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const [quick, slow] = ['quick', 'slow'].map((name) => capacity.join(name)) as [Agent, Agent];
     serveTasks(quick, () => 'first');
     serveTasks(slow, never);
     const report = await (await fanOut(asker, 'x', [quick.did, slow.did], { quorum: 1 })).done;
     expect([report.hasQuorum, report.late]).toEqual([true, [slow.did]]);
-    expect(room.said.filter(({ type }) => type === 'cancel').map(({ to }) => to)).toEqual([slow.did]);
+    expect(capacity.said.filter(({ type }) => type === 'cancel').map(({ to }) => to)).toEqual([slow.did]);
   });
 
   it('finds agents by what they can do, never itself, and says when there is nobody', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
     await expect(fanOut(asker, 'x', { capability: 'counting' })).rejects.toMatchObject({ code: 'AMP-1406' });
-    const worker = room.join('worker');
+    const worker = capacity.join('worker');
     serveTasks(worker, () => 'ok');
     const out = await fanOut(asker, 'x', { capability: 'counting', count: 2 });
     expect(out.asked).toEqual([worker.did]);
@@ -262,9 +266,9 @@ describe('mergeResults', () => {
   });
 
   it('a synthesis is written by the named agent from all answers, and all are kept', async () => {
-    const room = createRoom();
-    const asker = room.join('asker');
-    const editor = room.join('editor');
+    const capacity = createFixture();
+    const asker = capacity.join('asker');
+    const editor = capacity.join('editor');
     serveTasks(editor, ({ content }) => `from ${(content as { answers: unknown[] }).answers.length}`);
     const merged = await synthesize(asker, results, { by: 'synthesis', agent: editor.did });
     expect([merged.content, merged.losing.length]).toEqual(['from 3', 2]);

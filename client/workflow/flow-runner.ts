@@ -27,21 +27,21 @@ const runsAtOnce = 128;
 const lookMs = 500;
 
 /** `ampmesh node` does this by itself. `carrier` is attached with the operator's key. */
-export function carryFlows(carrier: Agent, init: CarryFlowsInit): QueueWorker {
-  return carrier
+export function carryFlows(runner: Agent, init: CarryFlowsInit): QueueWorker {
+  return runner
     .queue<FlowOrder, FlowOutcome>(flowsQueue)
-    .serve<FlowCheckpoint>((task) => carry(carrier, task, init), {
+    .serve<FlowCheckpoint>((task) => carry(runner, task, init), {
       concurrency: init.concurrency ?? runsAtOnce,
     });
 }
 
-async function carry(carrier: Agent, task: RunTask, { connect }: CarryFlowsInit): Promise<FlowOutcome> {
+async function carry(runner: Agent, task: RunTask, { connect }: CarryFlowsInit): Promise<FlowOutcome> {
   const flow = readOrder(task);
   const first = task.state ?? {
     format: flowFormat,
     key: await (await createAgentKey()).export(),
     pages: [],
-    entries: await inherit(carrier, task),
+    entries: await inherit(runner, task),
   };
   const agent = await connect(await readAgentKey(first.key));
   const [lost, cancelled] = [new AbortController(), new AbortController()];
@@ -54,7 +54,7 @@ async function carry(carrier: Agent, task: RunTask, { connect }: CarryFlowsInit)
   try {
     task.signal.throwIfAborted();
     look();
-    const store = await openFlowStore(carrier, task, first, lost.signal);
+    const store = await openFlowStore(runner, task, first, lost.signal);
     const run = {
       id: task.id,
       name: flow.name,
@@ -64,7 +64,7 @@ async function carry(carrier: Agent, task: RunTask, { connect }: CarryFlowsInit)
       seeking: new Set<string>(),
       lost: lost.signal,
       cancelled: cancelled.signal,
-      rules: followRules(carrier, flow.rules),
+      rules: followRules(runner, flow.rules),
     };
     if (flow.on === undefined) return await runSteps({ ...run, journal: store.journal }, flow);
     const restMs = await keepStanding(run, flow, store);
@@ -85,10 +85,10 @@ function readOrder({ value, giveUp }: RunTask): Flow {
 }
 
 /** Entries come from the keepers, never from the order: whoever could write a `given` would be past the rules. */
-async function inherit(carrier: Agent, { value: { from, flow }, owner, giveUp }: RunTask) {
+async function inherit(runner: Agent, { value: { from, flow }, owner, giveUp }: RunTask) {
   if (from === undefined) return [];
-  const link = new QueueLink(carrier, flowsQueue);
-  const before = await carrier.queue(flowsQueue).show(from.id);
+  const link = new QueueLink(runner, flowsQueue);
+  const before = await runner.queue(flowsQueue).show(from.id);
   const order = await link.unpack<FlowOrder>(before.input);
   if (
     before.owner !== owner ||
@@ -97,7 +97,7 @@ async function inherit(carrier: Agent, { value: { from, flow }, owner, giveUp }:
   )
     giveUp('Only its owner can try a run again, as it was, and after its end.');
   const entries =
-    before.saved === undefined ? [] : await readFlowEntries(carrier, await link.unpack(before.saved));
+    before.saved === undefined ? [] : await readFlowEntries(runner, await link.unpack(before.saved));
   const kept = entries.filter(
     ({ key, type }) =>
       from.steps.includes(key.split('/')[0]!) && type !== 'undone' && !key.includes('/undo/'),

@@ -116,9 +116,9 @@ export async function undoStep(run: StepRun, step: FlowStep): Promise<void> {
   if (step.kind !== 'ask' || step.undo === undefined || journal.find('undone', run.key) !== undefined) return;
   const mayHaveActed = (key: string) =>
     !['failed', 'declined'].includes(journal.find('failed', key)?.how ?? '');
-  const deeds = journal.list('given', `${run.key}/do.`).filter(({ key }) => mayHaveActed(key));
+  const actions = journal.list('given', `${run.key}/do.`).filter(({ key }) => mayHaveActed(key));
   let problem: string | undefined;
-  for (const [at, { key, to, item, allowed }] of [...deeds.entries()].reverse()) {
+  for (const [at, { key, to, item, allowed }] of [...actions.entries()].reverse()) {
     const scope = new Map(run.scope).set(step.name, journal.find('answered', key)?.output ?? null);
     if (item !== undefined) scope.set('item', item);
     const terms = {
@@ -146,5 +146,5 @@ export async function undoStep(run: StepRun, step: FlowStep): Promise<void> {
       problem = reasonOfStep(error);
     }
   }
-  if (deeds.length > 0) journal.add('undone', run.key, { problem });
+  if (actions.length > 0) journal.add('undone', run.key, { problem });
 }

@@ -57,13 +57,13 @@ export async function readFlowEntries(
 }
 
 export async function openFlowStore(
-  carrier: Agent,
+  runner: Agent,
   task: QueuedTask<FlowOrder, FlowCheckpoint>,
   first: FlowCheckpoint,
   lost: AbortSignal,
 ): Promise<StandingStore> {
   let { pages, standing } = first;
-  let journal = new FlowJournal({ entries: await readFlowEntries(carrier, first), save, lost });
+  let journal = new FlowJournal({ entries: await readFlowEntries(runner, first), save, lost });
   let pagedCount = journal.entries.length - first.entries.length;
 
   async function save(all: readonly FlowEntry[]): Promise<void> {
@@ -71,7 +71,7 @@ export async function openFlowStore(
     if (pages.length >= pagesMax) [pages, pagedCount] = [[], 0];
     const text = JSON.stringify(all.slice(pagedCount));
     if (text.length > pageLength) {
-      pages = [...pages, await carrier.blobs.put('journal.json', 'application/json', utf8(text))];
+      pages = [...pages, await runner.blobs.put('journal.json', 'application/json', utf8(text))];
       pagedCount = all.length;
     }
     const files = [...pages, ...all.flatMap((one) => (one.type === 'answered' ? one.files : []))];

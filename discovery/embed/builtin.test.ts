@@ -134,11 +134,11 @@ test('nine in ten lexicon words keep their nearest meaning after one wrong lette
 function spoil(word: string): string {
   const hash = hashText(word, 5);
   const at = 1 + (hash % (word.length - 2));
-  const [head, letter, tail] = [word.slice(0, at), word[at]!, word.slice(at + 1)];
-  if (hash % 4 === 0) return head + tail[0]! + letter + tail.slice(1);
+  const [head, char, tail] = [word.slice(0, at), word[at]!, word.slice(at + 1)];
+  if (hash % 4 === 0) return head + tail[0]! + char + tail.slice(1);
   if (hash % 4 === 1) return head + tail;
-  if (hash % 4 === 2) return head + letter + letter + tail;
-  return `${head}${letter === 'q' ? 'z' : 'q'}${tail}`;
+  if (hash % 4 === 2) return head + char + char + tail;
+  return `${head}${char === 'q' ? 'z' : 'q'}${tail}`;
 }
 
 test('other scripts have vectors of their own', () => {

@@ -244,11 +244,11 @@ class TextReader {
       if (meaning.weight === 0) continue;
       const weight = meaning.weight * factors[i]!;
       hashInto(this.words, meaning.stem, 1, weight);
-      const letters = `^${meaning.stem}$`;
-      if (letters.length < 6) continue;
-      const each = (weight * this.#settings.trigram) / Math.sqrt(letters.length - 2);
-      for (let at = 0; at + 3 <= letters.length; at++)
-        hashInto(this.words, letters.slice(at, at + 3), 2, each * 2);
+      const chars = `^${meaning.stem}$`;
+      if (chars.length < 6) continue;
+      const each = (weight * this.#settings.trigram) / Math.sqrt(chars.length - 2);
+      for (let at = 0; at + 3 <= chars.length; at++)
+        hashInto(this.words, chars.slice(at, at + 3), 2, each * 2);
     }
   }
 }

@@ -5,7 +5,7 @@
 import { hashText } from './hash.ts';
 
 /** Longer words are not indexed: the letter's place takes six bits of an entry. */
-const lettersMax = 63;
+const charsMax = 63;
 
 export interface Deletions {
   /** The first word that gives `text` when one letter, never its first, is left out. */
@@ -13,12 +13,12 @@ export interface Deletions {
 }
 
 export function indexDeletions(words: readonly string[]): Deletions {
-  const indexed = words.filter((word) => word.length <= lettersMax);
+  const indexed = words.filter((word) => word.length <= charsMax);
   const count = indexed.reduce((sum, word) => sum + word.length - 1, 0);
   // At most half full, so that a look-up ends after a slot or two.
   const slotCount = 2 ** (32 - Math.clz32(2 * count));
   const slots = new Int32Array(slotCount).fill(-1);
-  const textAt = (slot: number) => leaveOut(indexed[slots[slot]! >>> 6]!, slots[slot]! & lettersMax);
+  const textAt = (slot: number) => leaveOut(indexed[slots[slot]! >>> 6]!, slots[slot]! & charsMax);
   /** The slot of the text, or the free one where it belongs. */
   function find(text: string): number {
     let slot = hashText(text, 0) & (slotCount - 1);
@@ -26,9 +26,9 @@ export function indexDeletions(words: readonly string[]): Deletions {
     return slot;
   }
   for (const [index, word] of indexed.entries()) {
-    for (let letter = 1; letter < word.length; letter++) {
-      const slot = find(leaveOut(word, letter));
-      if (slots[slot] === -1) slots[slot] = (index << 6) | letter;
+    for (let char = 1; char < word.length; char++) {
+      const slot = find(leaveOut(word, char));
+      if (slots[slot] === -1) slots[slot] = (index << 6) | char;
     }
   }
   return {
@@ -39,6 +39,6 @@ export function indexDeletions(words: readonly string[]): Deletions {
   };
 }
 
-export function leaveOut(word: string, letter: number): string {
-  return word.slice(0, letter) + word.slice(letter + 1);
+export function leaveOut(word: string, char: number): string {
+  return word.slice(0, char) + word.slice(char + 1);
 }

@@ -38,8 +38,8 @@ const cachedWordsMax = 30_000;
 /** Words in the longest phrase. */
 const phraseWordsMax = 5;
 /** Shorter words are never mended: too many real words lie one letter apart (judgement). */
-const mendedLengthMin = 5;
-const mendedWeight = 0.7;
+const repairedLengthMin = 5;
+const repairedWeight = 0.7;
 const compoundWeight = 0.8;
 
 /** Build the look-up tables; about 50 ms for 10,000 terms. */
@@ -174,7 +174,7 @@ function findPostings(word: string, root: string, weight: number, tables: Tables
   const known = tables.bySurface.get(word) ?? (weight < 1 ? undefined : tables.byStem.get(root));
   if (known !== undefined) return known;
   if (weight < 1) return [];
-  return findUnit(word, tables) ?? findCompound(word, tables) ?? findMended(word, root, tables) ?? [];
+  return findUnit(word, tables) ?? findCompound(word, tables) ?? findRepaired(word, root, tables) ?? [];
 }
 
 /** "10kg" is "kg". */
@@ -197,19 +197,19 @@ function findCompound(word: string, tables: Tables): Postings | undefined {
 }
 
 /** One letter wrong, missing, doubled or swapped, by deletions on both sides (Garbe 2012); first letters agree. */
-function findMended(word: string, root: string, tables: Tables): Postings | undefined {
-  if (word.length < mendedLengthMin || commonWords.has(root) || veryCommonWords.has(root)) return undefined;
+function findRepaired(word: string, root: string, tables: Tables): Postings | undefined {
+  if (word.length < repairedLengthMin || commonWords.has(root) || veryCommonWords.has(root)) return undefined;
   tables.deletions ??= indexDeletions(
-    [...tables.bySurface.keys()].filter((known) => known.length > mendedLengthMin),
+    [...tables.bySurface.keys()].filter((known) => known.length > repairedLengthMin),
   );
-  const candidate = tables.deletions.get(word) ?? mendByDeletion(word, tables);
-  return candidate === undefined ? undefined : scale(tables.bySurface.get(candidate)!, mendedWeight);
+  const candidate = tables.deletions.get(word) ?? repairByDeletion(word, tables);
+  return candidate === undefined ? undefined : scale(tables.bySurface.get(candidate)!, repairedWeight);
 }
 
-function mendByDeletion(word: string, tables: Tables): string | undefined {
+function repairByDeletion(word: string, tables: Tables): string | undefined {
   for (let i = word.length - 1; i > 0; i--) {
     const shorter = leaveOut(word, i);
-    if (shorter.length >= mendedLengthMin && tables.bySurface.has(shorter)) return shorter;
+    if (shorter.length >= repairedLengthMin && tables.bySurface.has(shorter)) return shorter;
     const other = tables.deletions!.get(shorter);
     if (other !== undefined && isOneEditApart(word, other)) return other;
   }

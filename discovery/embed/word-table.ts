@@ -20,7 +20,7 @@ const rowBytes = 6 + wordDimensions / 2;
 /** Words whose vectors are kept, 1 KiB each. */
 const keptWordsMax = 2_048;
 /** A shorter word is one letter away from too many others; a longer one is no typing error. Judgement. */
-const mendedLetters = /^[a-z]{4,16}$/;
+const repairedChars = /^[a-z]{4,16}$/;
 /** Forms that the table leaves out, since their base is in it. */
 const endings = 's: es: ies:y ied:y ed:e ed: ing:e ing: ly: ness: est: iest:y'
   .split(' ')
@@ -60,9 +60,9 @@ export function readWordTable(read: ReadTable): WordTable {
         .map(findRow)
         .find((one) => one !== undefined);
     if (row !== undefined) return addRows([row]);
-    if (!mendedLetters.test(word)) return undefined;
-    const mended = findCommonest(listNeighbours(word));
-    if (mended !== undefined) return addRows([mended]);
+    if (!repairedChars.test(word)) return undefined;
+    const repaired = findCommonest(listNeighbours(word));
+    if (repaired !== undefined) return addRows([repaired]);
     // Two words written as one: "gelcoat".
     for (let at = word.length - 3; at >= 3; at--) {
       const [left, right] = [findRow(word.slice(0, at)), findRow(word.slice(at))];
@@ -93,9 +93,9 @@ function listNeighbours(word: string): string[] {
     const [before, after] = [word.slice(0, at), word.slice(at + 1)];
     words.push(before + after.charAt(0) + word.charAt(at) + after.slice(1));
     if (word.length > 4) words.push(before + after);
-    for (const letter of 'abcdefghijklmnopqrstuvwxyz') {
-      words.push(before + letter + word.slice(at));
-      if (word.length > 6) words.push(before + letter + after);
+    for (const char of 'abcdefghijklmnopqrstuvwxyz') {
+      words.push(before + char + word.slice(at));
+      if (word.length > 6) words.push(before + char + after);
     }
   }
   return words;

@@ -207,7 +207,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   }
 
   /** Whether a record of an own agent would be kept: it renews one that is, or there is room. */
-  hasRoomFor(capability: SealedCapability): boolean {
+  hasCapacityFor(capability: SealedCapability): boolean {
     const { body } = capability;
     return this.#table.find(body.agent, this.#keyOf(body)) !== undefined || !this.#isOverQuota(capability);
   }

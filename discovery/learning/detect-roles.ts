@@ -28,7 +28,7 @@ export interface RoleFinding {
 }
 
 /** Fewer deeds than this show nothing. Judgement. */
-export const deedsMin = 5;
+export const actionsMin = 5;
 /** A role is named when the agent does at least this share of such deeds and twice its even share. Judgement. */
 export const roleShareMin = 0.3;
 /** A specialist does at least this share of its work in one skill. Judgement. */
@@ -51,7 +51,7 @@ function findLeaders(
   count: (b: ObservedConduct) => number,
 ): RoleFinding[] {
   const total = all.reduce((sum, behaviour) => sum + count(behaviour), 0);
-  if (total < deedsMin) return [];
+  if (total < actionsMin) return [];
   const shareMin = Math.max(roleShareMin, Math.min(0.9, 2 / all.length));
   return all
     .map((behaviour) => ({ agent: behaviour.agent, role, strength: count(behaviour) / total }))
@@ -61,7 +61,7 @@ function findLeaders(
 function findSpecialty({ agent, doneBySkill }: ObservedConduct): RoleFinding[] {
   const counts = Object.values(doneBySkill);
   const total = counts.reduce((a, b) => a + b, 0);
-  if (total < deedsMin) return [];
+  if (total < actionsMin) return [];
   const strength = Math.max(...counts) / total;
   return strength >= specialistShareMin ? [{ agent, role: 'specialist', strength }] : [];
 }

@@ -28,9 +28,9 @@ export {
 } from './team-record.ts';
 export { baselineCount, createDriftWatch, type DriftEffect } from './watch-drift.ts';
 export {
+  type Action,
   type ConcernKind,
   createGroupWatch,
-  type Deed,
   measureGroup,
   type WatcherEffect,
 } from './watch-group.ts';

@@ -4,12 +4,12 @@ import type { Verified } from '../../protocol/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { estimatePromise } from './estimate-promise.ts';
 import {
+  type Action,
   askerWeightMax,
   baselineCount,
   createDriftWatch,
   createGroupWatch,
   createPlaybook,
-  type Deed,
   type DriftEffect,
   detectRoles,
   measureGroup,
@@ -176,28 +176,28 @@ describe('the drift watch', () => {
 });
 
 describe('the group watch', () => {
-  const work = (agent: Did, what: string): Deed => ({ deed: 'work', agent, what });
+  const work = (agent: Did, what: string): Action => ({ action: 'work', agent, what });
   it('measures concentration, repetition and failed handoffs', () => {
-    const deeds = [work(ann, '1'), work(ann, '2'), work(ann, '2'), work(ann, '3'), work(bob, '4')];
-    expect(measureGroup(deeds)).toMatchObject({
+    const actions = [work(ann, '1'), work(ann, '2'), work(ann, '2'), work(ann, '3'), work(bob, '4')];
+    expect(measureGroup(actions)).toMatchObject({
       topWorker: ann,
       concentration: 0.8,
       repeatedShare: 0.19999999999999996,
     });
     expect(measureGroup([work(ann, '1')])).toMatchObject({ concentration: 0 });
-    const handoffs: Deed[] = [true, false, false, false, true].map((ok) => ({ deed: 'handoff', ok }));
+    const handoffs: Action[] = [true, false, false, false, true].map((ok) => ({ action: 'handoff', ok }));
     expect(measureGroup(handoffs).failedHandoffShare).toBeCloseTo(0.6);
   });
   it('raises a concern once, asks for a decision when it stays, and falls silent when it is over', () => {
     const machine = createGroupWatch();
-    for (let i = 0; i < 8; i++) machine.step({ type: 'deed-seen', atMs: 0, deed: work(ann, `${i}`) });
+    for (let i = 0; i < 8; i++) machine.step({ type: 'deed-seen', atMs: 0, action: work(ann, `${i}`) });
     const look = (metShare: number) => machine.step({ type: 'look', atMs: 0, metShare });
     expect(look(0.1)).toMatchObject([
       { type: 'raise-concern', kind: 'concentration', measure: 1, about: ann },
     ]);
     expect(look(0.2)).toMatchObject([{ reason: 'all-well' }]);
     expect(look(0.3)).toMatchObject([{ type: 'ask-decision', kind: 'concentration' }]);
-    for (let i = 0; i < 8; i++) machine.step({ type: 'deed-seen', atMs: 0, deed: work(bob, `b${i}`) });
+    for (let i = 0; i < 8; i++) machine.step({ type: 'deed-seen', atMs: 0, action: work(bob, `b${i}`) });
     expect([look(0.4), look(0.4), look(0.4)].flat()).toMatchObject([{}, {}, {}]);
     expect(look(0.4)).toMatchObject([{ type: 'raise-concern', kind: 'standstill' }]);
     expect(look(1)).toMatchObject([{ reason: 'all-well' }]);

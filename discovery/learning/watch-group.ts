@@ -17,18 +17,18 @@ export const looksBeforeDecision = 3;
 /** Looks without coming nearer to the goal that are called a standstill. */
 export const standstillLooks = 3;
 /** The window: older deeds are forgotten. */
-export const deedsMax = 200;
+export const actionsMax = 200;
 
-export type Deed =
+export type Action =
   | {
-      readonly deed: 'work';
+      readonly action: 'work';
       readonly agent: Did /** Names the content of the work: equal names are repeated work. */;
       readonly what: string;
     }
-  | { readonly deed: 'handoff'; readonly ok: boolean };
+  | { readonly action: 'handoff'; readonly ok: boolean };
 
 export type WatcherInput =
-  | { readonly type: 'deed-seen'; readonly atMs: number; readonly deed: Deed }
+  | { readonly type: 'deed-seen'; readonly atMs: number; readonly action: Action }
   /** Share (0 to 1) of the goal's requirements that are met, once per round. */
   | { readonly type: 'look'; readonly atMs: number; readonly metShare: number };
 
@@ -57,9 +57,9 @@ export interface GroupMeasures {
 }
 
 /** Shares over the given deeds; 0 where there are too few. */
-export function measureGroup(deeds: readonly Deed[]): GroupMeasures {
-  const work = deeds.filter((deed) => deed.deed === 'work');
-  const handoffs = deeds.filter((deed) => deed.deed === 'handoff');
+export function measureGroup(actions: readonly Action[]): GroupMeasures {
+  const work = actions.filter((action) => action.action === 'work');
+  const handoffs = actions.filter((action) => action.action === 'handoff');
   const counts = new Map<Did, number>();
   for (const { agent } of work) counts.set(agent, (counts.get(agent) ?? 0) + 1);
   const top = [...counts].sort((a, b) => b[1] - a[1] || compareText(a[0], b[0]))[0];
@@ -67,14 +67,14 @@ export function measureGroup(deeds: readonly Deed[]): GroupMeasures {
   return {
     topWorker: top?.[0],
     concentration: isEnough ? top![1] / work.length : 0,
-    repeatedShare: isEnough ? 1 - new Set(work.map((deed) => deed.what)).size / work.length : 0,
+    repeatedShare: isEnough ? 1 - new Set(work.map((action) => action.what)).size / work.length : 0,
     failedHandoffShare:
-      handoffs.length >= sampleMin ? handoffs.filter((deed) => !deed.ok).length / handoffs.length : 0,
+      handoffs.length >= sampleMin ? handoffs.filter((action) => !action.ok).length / handoffs.length : 0,
   };
 }
 
 export function createGroupWatch(): Machine<WatcherInput, WatcherEffect> {
-  const deeds: Deed[] = [];
+  const actions: Action[] = [];
   const standing = new Map<ConcernKind, number>();
   let bestMet = 0;
   let stillCount = 0;
@@ -83,8 +83,8 @@ export function createGroupWatch(): Machine<WatcherInput, WatcherEffect> {
   function step(input: WatcherInput): readonly WatcherEffect[] {
     switch (input.type) {
       case 'deed-seen':
-        deeds.push(input.deed);
-        if (deeds.length > deedsMax) deeds.shift();
+        actions.push(input.action);
+        if (actions.length > actionsMax) actions.shift();
         return ignore('noted');
       case 'look':
         return look(input.metShare);
@@ -94,7 +94,7 @@ export function createGroupWatch(): Machine<WatcherInput, WatcherEffect> {
   function look(metShare: number): readonly WatcherEffect[] {
     stillCount = metShare > bestMet || metShare >= 1 ? 0 : stillCount + 1;
     bestMet = Math.max(bestMet, metShare);
-    const { topWorker, concentration, repeatedShare, failedHandoffShare } = measureGroup(deeds);
+    const { topWorker, concentration, repeatedShare, failedHandoffShare } = measureGroup(actions);
     const effects = [
       ...weigh('concentration', concentration, concentration >= concentrationMax, topWorker),
       ...weigh('repeated-work', repeatedShare, repeatedShare > repeatedShareMax),

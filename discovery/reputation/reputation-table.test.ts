@@ -5,7 +5,7 @@ import { createStandInKeys, fakeMesh, fakeNowMs, standInDid } from '../../test/d
 import { ConfidenceCalibration } from './calibration.ts';
 import { decodeOutcome, type OutcomeDraft, outcomeAgeMaxMs, sealOutcome } from './outcome-record.ts';
 import { standingDefaults } from './reputation-settings.ts';
-import { StandingBook, type StandingInput, trustTimer } from './reputation-table.ts';
+import { ReputationTable, type StandingInput, trustTimer } from './reputation-table.ts';
 import { computeTrust } from './trust.ts';
 
 const keys = createStandInKeys();
@@ -22,16 +22,16 @@ function draft(rater: Did, agent: Did, score: number, fields: Partial<OutcomeDra
   };
 }
 
-function take(book: StandingBook, ...args: Parameters<typeof draft>) {
+function take(book: ReputationTable, ...args: Parameters<typeof draft>) {
   const outcome = sealOutcome(draft(...args), keys);
   return book.step({ type: 'outcome-received', atMs: Math.max(fakeNowMs, outcome.body.at), outcome });
 }
 
-function refresh(book: StandingBook, atMs = fakeNowMs) {
+function refresh(book: ReputationTable, atMs = fakeNowMs) {
   return book.step({ type: 'timer-fired', atMs, timer: trustTimer });
 }
 
-const meanOf = (book: StandingBook, agent: Did, capability = 'plan', nowMs = fakeNowMs) =>
+const meanOf = (book: ReputationTable, agent: Did, capability = 'plan', nowMs = fakeNowMs) =>
   book.reputationOf(agent, capability, nowMs).mean;
 
 describe('an outcome', () => {
@@ -63,7 +63,7 @@ describe('an outcome', () => {
   });
 
   test('of one task counts once', () => {
-    const book = new StandingBook({ trusted: [me] });
+    const book = new ReputationTable({ trusted: [me] });
     const outcome = sealOutcome(draft(me, standInDid(2), 1), keys);
     const input: StandingInput = { type: 'outcome-received', atMs: fakeNowMs, outcome };
     expect(book.step(input)[0]).toMatchObject({ type: 'persist' });
@@ -73,7 +73,7 @@ describe('an outcome', () => {
 
 describe('reputation', () => {
   test('of a newcomer is the documented prior, and moves with each outcome', () => {
-    const book = new StandingBook({ trusted: [me] });
+    const book = new ReputationTable({ trusted: [me] });
     expect(meanOf(book, standInDid(2))).toBe(standingDefaults.priorMean);
     take(book, me, standInDid(2), 1);
     expect(meanOf(book, standInDid(2))).toBeCloseTo(2 / 3, 12);
@@ -82,7 +82,7 @@ describe('reputation', () => {
   });
 
   test('is kept for each capability, and carries over to others only as a prior', () => {
-    const book = new StandingBook({ trusted: [me] });
+    const book = new ReputationTable({ trusted: [me] });
     for (let i = 0; i < 8; i++) take(book, me, standInDid(2), 1, { capability: 'code' });
     const [code, draw] = ['code', 'draw'].map((capability) => meanOf(book, standInDid(2), capability));
     expect(code).toBeGreaterThan(draw!);
@@ -90,7 +90,7 @@ describe('reputation', () => {
   });
 
   test('halves its evidence once per half-life and returns to the prior', () => {
-    const book = new StandingBook({ trusted: [me], halfLifeMs: dayMs });
+    const book = new ReputationTable({ trusted: [me], halfLifeMs: dayMs });
     for (let i = 0; i < 4; i++) take(book, me, standInDid(2), 1);
     expect(book.reputationOf(standInDid(2), 'plan', fakeNowMs).weight).toBeCloseTo(4, 9);
     expect(book.reputationOf(standInDid(2), 'plan', fakeNowMs + dayMs).weight).toBeCloseTo(2, 9);
@@ -113,7 +113,7 @@ describe('reputation', () => {
           (a, b) => (a.body.task > b.body.task ? 1 : -1) * ((seed % 2) * 2 - 1),
         );
         const means = [drafts, shuffled].map((order) => {
-          const book = new StandingBook({ trusted: [me] });
+          const book = new ReputationTable({ trusted: [me] });
           for (const entry of order) book.step({ type: 'outcome-received', atMs: fakeNowMs, outcome: entry });
           refresh(book);
           return meanOf(book, standInDid(9));
@@ -125,32 +125,32 @@ describe('reputation', () => {
   });
 
   test('is moved by any number of invented raters no further than by two own outcomes', () => {
-    const book = new StandingBook({ trusted: [me] });
+    const book = new ReputationTable({ trusted: [me] });
     for (let i = 0; i < 500; i++) take(book, standInDid(100 + i), standInDid(2), 1);
     refresh(book);
-    const twoOwn = new StandingBook({ trusted: [me] });
+    const twoOwn = new ReputationTable({ trusted: [me] });
     take(twoOwn, me, standInDid(2), 1);
     take(twoOwn, me, standInDid(2), 1);
     expect(meanOf(book, standInDid(2))).toBeLessThanOrEqual(meanOf(twoOwn, standInDid(2)) + 1e-9);
   });
 
   test('listens to a rater whose work was good and whose word held, and no more to one whose word did not', () => {
-    const book = new StandingBook({ trusted: [me] });
-    const [honest, liar, seen, unseen] = [standInDid(10), standInDid(11), standInDid(12), standInDid(13)];
-    for (const rater of [honest, liar]) for (let i = 0; i < 4; i++) take(book, me, rater, 1);
+    const book = new ReputationTable({ trusted: [me] });
+    const [honest, attacker, seen, unseen] = [standInDid(10), standInDid(11), standInDid(12), standInDid(13)];
+    for (const rater of [honest, attacker]) for (let i = 0; i < 4; i++) take(book, me, rater, 1);
     for (let i = 0; i < 4; i++) take(book, me, seen, 0);
     for (let i = 0; i < 4; i++) take(book, honest, seen, 0);
-    for (let i = 0; i < 4; i++) take(book, liar, seen, 1);
+    for (let i = 0; i < 4; i++) take(book, attacker, seen, 1);
     for (let i = 0; i < 4; i++) take(book, honest, unseen, 0);
-    for (let i = 0; i < 4; i++) take(book, liar, unseen, 1);
+    for (let i = 0; i < 4; i++) take(book, attacker, unseen, 1);
     refresh(book);
     expect(book.trustOf(honest)).toBeGreaterThan(0);
-    expect(book.trustOf(liar)).toBe(0);
+    expect(book.trustOf(attacker)).toBe(0);
     expect(meanOf(book, unseen)).toBeLessThan(0.5);
   });
 
   test('is the same after a restart from the persisted outcomes', () => {
-    const book = new StandingBook({ trusted: [me] });
+    const book = new ReputationTable({ trusted: [me] });
     const outcomes = Array.from({ length: 60 }, (_, i) =>
       sealOutcome(
         draft(standInDid((i % 3) + 1), standInDid(4 + (i % 5)), i % 4 === 0 ? 0 : 1, {
@@ -162,7 +162,7 @@ describe('reputation', () => {
     );
     for (const outcome of outcomes) book.step({ type: 'outcome-received', atMs: fakeNowMs + 99, outcome });
     refresh(book, fakeNowMs + 99);
-    const again = new StandingBook({ trusted: [me] });
+    const again = new ReputationTable({ trusted: [me] });
     again.step({ type: 'load', atMs: fakeNowMs + 99, outcomes: [...outcomes].reverse() });
     for (let agent = 4; agent < 9; agent++)
       expect(meanOf(again, standInDid(agent), 'plan', fakeNowMs + 99)).toBeCloseTo(
@@ -173,7 +173,7 @@ describe('reputation', () => {
   });
 
   test('forgets outcomes after 30 days, on disk too', () => {
-    const book = new StandingBook({ trusted: [me] });
+    const book = new ReputationTable({ trusted: [me] });
     take(book, me, standInDid(2), 1);
     const gone = refresh(book, fakeNowMs + outcomeAgeMaxMs);
     expect(gone[0]).toMatchObject({ type: 'persist', value: null });
@@ -250,7 +250,7 @@ describe('calibration', () => {
 
 describe('affinity', () => {
   test('grows with success, falls with failure, and fades to neutral', () => {
-    const book = new StandingBook({ trusted: [me], halfLifeMs: dayMs });
+    const book = new ReputationTable({ trusted: [me], halfLifeMs: dayMs });
     expect(book.affinityOf(me, standInDid(2), fakeNowMs)).toBe(0.5);
     take(book, me, standInDid(2), 1);
     take(book, me, standInDid(3), 0);
@@ -261,7 +261,7 @@ describe('affinity', () => {
 });
 
 test('a store with more outcomes of a pair than are kept opens whole; then each new one replaces the oldest', () => {
-  const book = new StandingBook({ trusted: [me] });
+  const book = new ReputationTable({ trusted: [me] });
   const count = standingDefaults.outcomesPerPairMax + 10;
   const outcomes = Array.from({ length: count }, (_, n) =>
     sealOutcome(draft(me, standInDid(2), 1, { at: fakeNowMs - count + n }), keys),

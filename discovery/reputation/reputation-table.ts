@@ -50,7 +50,7 @@ export interface Reputation {
 /** One rater's outcomes about one capability of one agent. */
 type ByRater = Map<string, ReputationEvidence>;
 
-export class StandingBook implements Machine<StandingInput, StandingEffect> {
+export class ReputationTable implements Machine<StandingInput, StandingEffect> {
   readonly #halfLifeMs: number;
   readonly #outcomes = new Map<string, { id: string; atMs: number }>();
   /** Keys of the outcomes of one rater about one agent, the oldest first. */

@@ -66,9 +66,9 @@ function makeSensors(): string {
   for (let hour = 0; hour < 24 * 21; hour += 1) {
     const at = new Date(first + hour * 3_600_000);
     const day = `${String(at.getUTCDate()).padStart(2, '0')}.${String(at.getUTCMonth() + 1).padStart(2, '0')}.2025`;
-    const doorOpen = hour >= 290 && hour < 296; // planted: 15 March 2025, 02:00 to 07:00
+    const integrationOpen = hour >= 290 && hour < 296; // planted: 15 March 2025, 02:00 to 07:00
     for (const sensor of ['Kühlraum A', 'Kühlraum B']) {
-      const temperature = 3.5 + (sensor.endsWith('B') ? 0.9 : 0) + 0.25 * normal() + (doorOpen && sensor.endsWith('A') ? 9 : 0);
+      const temperature = 3.5 + (sensor.endsWith('B') ? 0.9 : 0) + 0.25 * normal() + (integrationOpen && sensor.endsWith('A') ? 9 : 0);
       const power = 1.1 + 0.35 * (temperature - 3.5) + 0.05 * normal();
       const humidity = 78 + 2 * normal();
       lines.push([`${day} ${String(at.getUTCHours()).padStart(2, '0')}:00`, sensor, comma(temperature, 2), draw() < 0.02 ? 'n/a' : comma(humidity, 1), comma(power, 3)].join(';'));

@@ -103,11 +103,11 @@ export function createGossipGate({ clock }: { readonly clock: Clock }): GossipGa
     },
     admit(neighbour, bytes) {
       const isInRate = bucketsOf(neighbour).messages.take(1, clock.nowMs());
-      const hasRoom = waiting.size < waitingCountMax && waitingBytes + bytes <= waitingBytesMax;
+      const hasCapacity = waiting.size < waitingCountMax && waitingBytes + bytes <= waitingBytesMax;
       if (!isInRate) counts.overRate++;
-      else if (!hasRoom) counts.overQueue++;
+      else if (!hasCapacity) counts.overQueue++;
       else counts.admitted++;
-      return isInRate && hasRoom;
+      return isInRate && hasCapacity;
     },
     await(bytes, report) {
       const entry: Waiting = { bytes, dueAtMs: clock.nowMs() + verdictTimeoutMs, report };

@@ -30,7 +30,7 @@ export function keepGossipStreams(
   openSideBySide(pubsub);
 
   /** True when nothing was missing. */
-  function mend(peer: PeerId): boolean {
+  function repair(peer: PeerId): boolean {
     const id = peer.toString();
     const open = connectionsOf(peer).filter(({ status }) => status === 'open');
     const inbound = pubsub.streamsInbound.get(id)?.rawStream;
@@ -49,7 +49,7 @@ export function keepGossipStreams(
 
   return {
     look(peers) {
-      const broken = peers.filter((peer) => !mend(peer)).map(String);
+      const broken = peers.filter((peer) => !repair(peer)).map(String);
       brokenLooks = new Map(broken.map((id) => [id, (brokenLooks.get(id) ?? 0) + 1]));
     },
     isBroken: (peer) => (brokenLooks.get(peer.toString()) ?? 0) >= standingLooks,

@@ -146,7 +146,7 @@ export async function createLibp2pTransport(
         ...(gossipStreams.isBroken(peerIdOf(node)) ? ['broadcasts'] : []),
         ...(lanes.isFailing(node) ? ['direct messages'] : []),
       ],
-      onClockMended(node) {
+      onClockRecovered(node) {
         if (peers.has(node)) for (const type of ['peer-down', 'peer-up'] as const) emit({ type, node });
       },
       onLook() {

@@ -36,7 +36,7 @@ export function createRecordShelf(validate: RecordValidator): RecordShelf {
     const slots = keys.get(name) ?? new Map<string, Held>();
     const old = slots.get(facts.slot);
     if (old !== undefined && isNewer(old, { ...facts, bytes: record })) return false;
-    if (!hasRoom(slots, old, record, nowMs)) return false;
+    if (!hasCapacity(slots, old, record, nowMs)) return false;
     keys.set(name, slots);
     drop(slots, facts.slot);
     const expiresAtMs = Math.min(facts.expiresAtMs, nowMs + lifeMsMax);
@@ -45,7 +45,7 @@ export function createRecordShelf(validate: RecordValidator): RecordShelf {
     return true;
   }
 
-  function hasRoom(
+  function hasCapacity(
     slots: Map<string, Held>,
     old: Held | undefined,
     record: Uint8Array,

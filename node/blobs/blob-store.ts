@@ -50,7 +50,7 @@ export interface BlobStore {
   write(sha256: string, offset: number, bytes: AsyncIterable<Uint8Array>, bytesMax?: number): Promise<number>;
   readonly usedBytes: number;
   /** What still fits, by the setting and by the disk. */
-  roomBytes(): number;
+  capacityBytes(): number;
   /** Remove the beginnings that nobody writes to just now. */
   removeIdle(): void;
   /** Remove the blobs that came before this moment, Unix ms, and are not needed; answers how many. */
@@ -236,7 +236,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
         ...(end === undefined ? {} : { end }),
       }),
     write,
-    roomBytes: () => Math.min(bytesMax - usedBytes, freeBytes()),
+    capacityBytes: () => Math.min(bytesMax - usedBytes, freeBytes()),
     removeIdle,
     removeOlder(beforeMs, isNeeded) {
       const whole =

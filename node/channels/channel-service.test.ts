@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import { channelLimits } from '../../protocol/channel/index.ts';
 import type { ChannelLine, ChannelLineEvents } from './channel-transport.ts';
-import { createChannelDesk, describePath } from './index.ts';
+import { createChannelService, describePath } from './index.ts';
 
 const [a, b, c] = ['did:a', 'did:b', 'did:c'] as Did[] as [Did, Did, Did];
 
@@ -22,8 +22,8 @@ function createWorld() {
     close: () => undefined,
     abort: () => undefined,
   };
-  const desk = createChannelDesk({
-    carrier: {
+  const service = createChannelService({
+    channelTransport: {
       async open(_node, given) {
         events = given;
         return line;
@@ -54,7 +54,7 @@ function createWorld() {
     timers,
     lose(agent: Did) {
       away.add(agent);
-      desk.gone(agent);
+      service.gone(agent);
     },
     comeBack: (agent: Did) => void away.delete(agent),
     /** What `a` was told after so many messages, channel words and events alike. */
@@ -62,7 +62,7 @@ function createWorld() {
       heard
         .filter((one) => one.agent === agent)
         .map((one) => JSON.parse(one.text) as Record<string, unknown>),
-    desk,
+    service,
     said,
     sent,
     reasons: () =>
@@ -76,7 +76,7 @@ function createWorld() {
 
 async function openWorld() {
   const world = createWorld();
-  world.desk.followMessage(world.said(a, { type: 'channel_open', to: b, windowBytes: 1_000 }));
+  world.service.followMessage(world.said(a, { type: 'channel_open', to: b, windowBytes: 1_000 }));
   await Promise.resolve();
   await Promise.resolve();
   world.hear(b, { type: 'channel_open', windowBytes: 1_000 });
@@ -87,46 +87,46 @@ test('a word from another agent ends the channel', async () => {
   const world = await openWorld();
   world.hear(c, { type: 'channel_data', seq: 0, data: 'x' });
   expect(world.reasons()).toEqual(['bad-word']);
-  expect(world.desk.channelCount).toBe(0);
+  expect(world.service.channelCount).toBe(0);
 });
 
 test('an agent cannot send beyond what the other end granted', async () => {
   const world = await openWorld();
-  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 0, data: 'x'.repeat(1_000) }));
+  world.service.followMessage(world.said(a, { type: 'channel_data', seq: 0, data: 'x'.repeat(1_000) }));
   expect(world.sent.length).toBe(2);
-  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 1, data: 'x' }));
+  world.service.followMessage(world.said(a, { type: 'channel_data', seq: 1, data: 'x' }));
   expect(world.reasons()).toEqual(['over-window']);
   expect(world.sent.at(-1)).toBe('{"ended":"over-window"}');
 });
 
 test('an agent that is no party of a channel cannot speak in it', async () => {
   const world = await openWorld();
-  world.desk.followMessage(world.said(c, { type: 'channel_data', seq: 0, data: 'x' }));
+  world.service.followMessage(world.said(c, { type: 'channel_data', seq: 0, data: 'x' }));
   expect(world.reasons()).toEqual(['not-yours']);
-  expect(world.desk.channelCount).toBe(1);
+  expect(world.service.channelCount).toBe(1);
 });
 
 test('a node that does not read is given up', async () => {
   const world = await openWorld();
   world.fill(3 * 1024 * 1024);
-  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 0, data: 'x' }));
+  world.service.followMessage(world.said(a, { type: 'channel_data', seq: 0, data: 'x' }));
   expect(world.reasons()).toEqual(['slow-carrier']);
 });
 
 test('an old opening is not played again', async () => {
   const world = await openWorld();
-  world.desk.followMessage(world.said(a, { type: 'channel_close', seq: 0, reason: 'done' }));
-  world.desk.followMessage(world.said(a, { type: 'channel_open', to: b, windowBytes: 1_000 }));
+  world.service.followMessage(world.said(a, { type: 'channel_close', seq: 0, reason: 'done' }));
+  world.service.followMessage(world.said(a, { type: 'channel_open', to: b, windowBytes: 1_000 }));
   expect(world.reasons()).toEqual(['id-used']);
 });
 
 test('an agent has at most 64 channels', () => {
   const world = createWorld();
   for (let at = 0; at < 65; at += 1)
-    world.desk.followMessage(
+    world.service.followMessage(
       world.said(a, { type: 'channel_open', channel: `c${at}`, to: b, windowBytes: 10 }),
     );
-  expect(world.desk.channelCount).toBe(64);
+  expect(world.service.channelCount).toBe(64);
   expect(world.reasons()).toEqual(['too-many-channels']);
 });
 
@@ -149,16 +149,16 @@ test('a relayed connection is named by its relay, and a direct one is preferred'
 
 test('an agent that lost its connection hears what it lacks, once and in order, and is told where to go on', async () => {
   const world = await openWorld();
-  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 0, data: 'mine' }));
+  world.service.followMessage(world.said(a, { type: 'channel_data', seq: 0, data: 'mine' }));
   world.hear(b, { type: 'channel_data', seq: 0, data: 'heard' });
   world.hear(b, { type: 'channel_data', seq: 1, data: 'lost with the socket' });
   world.lose(a);
   world.hear(b, { type: 'channel_data', seq: 2, data: 'said meanwhile' });
   world.hear(b, { type: 'channel_close', seq: 3, reason: 'done' });
-  expect([world.desk.channelCount, world.timers.map((one) => one.ms)]).toEqual([1, [15_000]]);
+  expect([world.service.channelCount, world.timers.map((one) => one.ms)]).toEqual([1, [15_000]]);
   world.comeBack(a);
   const before = world.heardBy(a).length;
-  world.desk.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 1 }));
+  world.service.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 1 }));
   const after = world.heardBy(a).slice(before);
   expect(after[0]!.event).toMatchObject({ state: 'resumed', nextSeq: 1 });
   expect(after.slice(1).map((one) => one.data ?? one.reason)).toEqual([
@@ -166,7 +166,7 @@ test('an agent that lost its connection hears what it lacks, once and in order, 
     'said meanwhile',
     'done',
   ]);
-  expect([world.desk.channelCount, world.timers.length]).toEqual([0, 0]);
+  expect([world.service.channelCount, world.timers.length]).toEqual([0, 0]);
 });
 
 test('an agent that does not come back in time is gone, and hears why when it comes too late', async () => {
@@ -175,17 +175,17 @@ test('an agent that does not come back in time is gone, and hears why when it co
   world.timers[0]!.fire();
   expect(world.sent.at(-1)).toBe('{"ended":"agent-gone"}');
   world.comeBack(a);
-  world.desk.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 0 }));
+  world.service.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 0 }));
   expect(world.reasons()).toEqual(['agent-gone']);
 });
 
 test('words that were consumed are not kept, and one that asks for them anyway is cut off', async () => {
   const world = await openWorld();
   world.hear(b, { type: 'channel_data', seq: 0, data: 'x'.repeat(900) });
-  world.desk.followMessage(world.said(a, { type: 'channel_data', seq: 0, creditBytes: 900 }));
+  world.service.followMessage(world.said(a, { type: 'channel_data', seq: 0, creditBytes: 900 }));
   world.lose(a);
   world.comeBack(a);
-  world.desk.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 0 }));
+  world.service.followMessage(world.said(a, { type: 'channel_open', resumeFrom: 0 }));
   expect(world.reasons()).toEqual(['words-lost']);
 });
 
@@ -195,11 +195,11 @@ test('what is kept for an agent that is away is bounded, in words too', async ()
   for (let seq = 0; seq <= channelLimits.retainedWordsMax; seq += 1)
     world.hear(b, { type: 'channel_data', seq, creditBytes: 1 });
   expect(world.sent.at(-1)).toBe('{"ended":"away-too-long"}');
-  expect(world.desk.channelCount).toBe(0);
+  expect(world.service.channelCount).toBe(0);
 });
 
 test('an agent that leaves on purpose ends its channels at once', async () => {
   const world = await openWorld();
-  world.desk.gone(a, true);
-  expect([world.desk.channelCount, world.sent.at(-1)]).toEqual([0, '{"ended":"agent-gone"}']);
+  world.service.gone(a, true);
+  expect([world.service.channelCount, world.sent.at(-1)]).toEqual([0, '{"ended":"agent-gone"}']);
 });

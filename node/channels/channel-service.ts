@@ -21,10 +21,10 @@ import type { EventKind } from '../permissions/index.ts';
 import type { SealedEnvelope } from '../runtime/core/index.ts';
 import { describeMessage } from '../runtime/core/index.ts';
 import type { AgentLink } from '../runtime/presence/index.ts';
-import type { ChannelCarrier, ChannelLine, ChannelLineEvents, ChannelPath } from './channel-transport.ts';
+import type { ChannelLine, ChannelLineEvents, ChannelPath, ChannelTransport } from './channel-transport.ts';
 
-export interface ChannelDeskComponents {
-  readonly carrier: ChannelCarrier;
+export interface ChannelServiceComponents {
+  readonly channelTransport: ChannelTransport;
   /** The connection of a local agent; `undefined` when it is away or not of this node. */
   readonly linkOf: (agent: Did) => AgentLink | undefined;
   /** The node that an agent is attached to; `undefined` when that is not known. */
@@ -37,7 +37,7 @@ export interface ChannelDeskComponents {
   readonly note: (event: { readonly kind: EventKind; readonly [fact: string]: unknown }) => void;
 }
 
-export interface ChannelDesk {
+export interface ChannelService {
   start(): Promise<void>;
   /** A channel word of a local agent. */
   followMessage(message: SealedEnvelope): void;
@@ -81,8 +81,8 @@ const retainedBytesMax = 64 * 1024 * 1024;
 /** Channel ids remembered, so that no old `open` is played again. */
 const usedIdsMax = 8_192;
 
-export function createChannelDesk(components: ChannelDeskComponents): ChannelDesk {
-  const { carrier, linkOf, nodeOf, self, note } = components;
+export function createChannelService(components: ChannelServiceComponents): ChannelService {
+  const { channelTransport, linkOf, nodeOf, self, note } = components;
   const setTimer = components.setTimer ?? setSystemTimer;
   const channels = new Map<string, Channel>();
   /** With the reason why it ended, once it has. */
@@ -166,10 +166,10 @@ export function createChannelDesk(components: ChannelDeskComponents): ChannelDes
 
   async function dial(channel: Channel, node: NodeId): Promise<void> {
     try {
-      const line = await carrier.open(node, eventsOf(channel));
+      const line = await channelTransport.open(node, eventsOf(channel));
       if (channels.get(channel.id) !== channel) return line.abort('ended');
       channel.line = line;
-      tellPath(channel, carrier.pathTo(node));
+      tellPath(channel, channelTransport.pathTo(node));
       for (const text of channel.early.splice(0)) line.send(text);
     } catch (error) {
       end(channel, 'node-unreachable', error instanceof Error ? error.message.slice(0, 200) : undefined);
@@ -293,7 +293,7 @@ export function createChannelDesk(components: ChannelDeskComponents): ChannelDes
     if (reason !== undefined) return refuse(reason);
     const channel = keep(envelope, { opener, acceptor, remote: opener });
     channel.line = line;
-    tellPath(channel, carrier.pathTo(from));
+    tellPath(channel, channelTransport.pathTo(from));
     pass(channel, envelope, message.text);
     return channel;
   }
@@ -369,7 +369,7 @@ export function createChannelDesk(components: ChannelDeskComponents): ChannelDes
   }
 
   return {
-    start: () => carrier.serve(accept),
+    start: () => channelTransport.serve(accept),
     followMessage,
     gone(agent, hasLeft = false) {
       for (const channel of [...channels.values()]) {

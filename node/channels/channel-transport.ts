@@ -26,7 +26,7 @@ export interface ChannelPath {
   readonly relay?: NodeId;
 }
 
-export interface ChannelCarrier {
+export interface ChannelTransport {
   /** @throws AmpError AMP-1314 when the node cannot be reached. */
   open(node: NodeId, events: ChannelLineEvents): Promise<ChannelLine>;
   /** Take lines that others open. */

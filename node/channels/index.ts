@@ -5,5 +5,5 @@
  * const channels = createChannelDesk({ carrier: createLibp2pCarrier(transport, { meshId }), ...peer });
  * await channels.start();
  */
-export { type ChannelDesk, createChannelDesk } from './channel-service.ts';
-export { createLibp2pCarrier, describePath } from './libp2p-channel-transport.ts';
+export { type ChannelService, createChannelService } from './channel-service.ts';
+export { createLibp2pChannelTransport, describePath } from './libp2p-channel-transport.ts';

@@ -8,18 +8,18 @@ import { encodeFrames, FrameReader } from '../adapters/frame-reader.ts';
 import type { ConnectionFacts } from '../adapters/libp2p-transport-types.ts';
 import { toNodeId } from '../adapters/node-id.ts';
 import { readChunks } from '../blobs/read-chunks.ts';
-import type { ChannelCarrier, ChannelLine, ChannelLineEvents, ChannelPath } from './channel-transport.ts';
+import type { ChannelLine, ChannelLineEvents, ChannelPath, ChannelTransport } from './channel-transport.ts';
 
-export interface Libp2pCarrierComponents {
+export interface Libp2pChannelTransportComponents {
   readonly openStream: (node: NodeId, protocol: string, signal?: AbortSignal) => Promise<Stream>;
   readonly handleStream: (protocol: string, handler: (stream: Stream, from: NodeId) => void) => Promise<void>;
   readonly connectionList: () => readonly ConnectionFacts[];
 }
 
-export function createLibp2pCarrier(
-  { openStream, handleStream, connectionList }: Libp2pCarrierComponents,
+export function createLibp2pChannelTransport(
+  { openStream, handleStream, connectionList }: Libp2pChannelTransportComponents,
   { meshId }: { readonly meshId: string },
-): ChannelCarrier {
+): ChannelTransport {
   const protocol = `/amp/${meshId}/channel/1`;
   return {
     async open(node, events) {

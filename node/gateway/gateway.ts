@@ -2,7 +2,7 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
-import { FairRoom } from '../../protocol/fair-share.ts';
+import { FairShare } from '../../protocol/fair-share.ts';
 import type { BlobPorts } from '../blobs/blob-port.ts';
 import type { Access } from '../permissions/index.ts';
 import type { QuotaWatch } from '../quotas/index.ts';
@@ -44,7 +44,7 @@ export interface GatewayInit {
   readonly joinTimeoutMs?: number;
   /** Connections that have not joined yet; beyond it the oldest gives way. @default 64 */
   readonly unjoinedMax?: number;
-  /** All agents' connections; a {@link FairRoom} by token and address. @default 1,000 */
+  /** All agents' connections; a {@link FairShare} by token and address. @default 1,000 */
   readonly connectionsMax?: number;
   /** @default 20,000 */
   readonly messagesPerSecondMax?: number;
@@ -70,7 +70,7 @@ export function createGateway(
   const connectionsMax = init.connectionsMax ?? 1_000;
   /** In the order in which they came. */
   const unjoined = new Set<WebSocket>();
-  const seats = new FairRoom();
+  const seats = new FairShare();
   let isStopping = false;
   const sockets = new WebSocketServer({
     noServer: true,

@@ -21,13 +21,13 @@ import {
 } from '../../protocol/long-content/index.ts';
 import { isEnvelopeType } from '../../protocol/messages.ts';
 
-export interface LongTalkComponents {
+export interface LongContentRelayComponents {
   readonly socket: Pick<WebSocket, 'bufferedAmount'>;
   readonly reader: Pick<WebSocket, 'pause' | 'resume'>;
   readonly blobs: BlobPort;
 }
 
-export interface LongTalkInit {
+export interface LongContentRelayInit {
   /** More waits to be read than this: the next long message waits too. */
   readonly bufferedBytesMax: number;
   /** The agent said something. */
@@ -35,7 +35,7 @@ export interface LongTalkInit {
   readonly onRefused: (refusal: Refusal, text: string) => void;
 }
 
-export interface LongTalk {
+export interface LongContentRelay {
   say(text: string): void;
   /** Call `next` with a delivery as the agent reads it: at once, but for long ones and what their senders said after them. */
   hear(text: string, next: (text: string) => void): void;
@@ -53,7 +53,10 @@ export const tooLong: Refusal = {
   path: '',
 };
 
-export function createLongTalk({ socket, reader, blobs }: LongTalkComponents, init: LongTalkInit): LongTalk {
+export function createLongContentRelay(
+  { socket, reader, blobs }: LongContentRelayComponents,
+  init: LongContentRelayInit,
+): LongContentRelay {
   const order = createSenderOrder();
   let isStopped = false;
   let packing: Promise<void> | undefined;

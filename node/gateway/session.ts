@@ -23,7 +23,7 @@ import { aboutOf, attachmentBytes, renderError } from '../runtime/presence/index
 import { features } from './features.ts';
 import type { Guard } from './guards.ts';
 import { joinWrites } from './join-writes.ts';
-import { createLongTalk } from './long-content.ts';
+import { createLongContentRelay } from './long-content.ts';
 import { createPacedReader } from './paced-reader.ts';
 import { readSignature } from './read-signature.ts';
 
@@ -108,14 +108,14 @@ export function runSession(
     },
     send(text, mailId) {
       if (mailId === undefined || handlesLong) write(text, mailId);
-      else longTalk.hear(text, (whole) => write(whole, mailId));
+      else longContent.hear(text, (whole) => write(whole, mailId));
     },
     supersede() {
       refuse({ code: 'AMP-1209', message: 'The agent has connected again elsewhere.', path: '' }, 4000);
     },
   };
 
-  const longTalk = createLongTalk(
+  const longContent = createLongContentRelay(
     { socket, reader, blobs: blobs(() => access, address) },
     {
       bufferedBytesMax: bufferedPauseBytes,
@@ -190,7 +190,7 @@ export function runSession(
   function end(hasLeft = false): void {
     if (isClosed) return;
     isClosed = true;
-    longTalk.stop();
+    longContent.stop();
     forgetToken?.();
     clearTimeout(joinTimer);
     clearTimeout(drainTimer);
@@ -228,7 +228,7 @@ export function runSession(
     }
     const text = data.toString('utf8');
     if (agent === undefined) return answerHandshake(text);
-    longTalk.say(text);
+    longContent.say(text);
   }
 
   function passToPeer(text: string): void {

@@ -3,52 +3,52 @@ import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Request, Response } from 'express';
 import { agentPath } from '../gateway/gateway.ts';
-import type { Insight } from '../observability/index.ts';
-import type { doorRoutes } from '../permissions/integration-operations.ts';
+import type { Observability } from '../observability/index.ts';
+import type { integrationRoutes } from '../permissions/integration-operations.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 
 /** Answers a request whose token was checked; what it gives is in `response.locals.access`. */
-export type Door = (request: Request, response: Response) => Promise<void>;
-export type DoorName = (typeof doorRoutes)[keyof typeof doorRoutes]['door'];
-export type Doors = Readonly<Record<DoorName, Door>> & { close(): Promise<void> };
+export type IntegrationHandler = (request: Request, response: Response) => Promise<void>;
+export type IntegrationName = (typeof integrationRoutes)[keyof typeof integrationRoutes]['integration'];
+export type Integrations = Readonly<Record<IntegrationName, IntegrationHandler>> & { close(): Promise<void> };
 
 /** What doors know of their node. */
-export interface DoorHost {
+export interface IntegrationHost {
   readonly data: string;
   readonly mesh: string;
   readonly webhooks?: readonly string[];
   readonly agentFolder?: string;
-  readonly insight: Insight;
+  readonly observability: Observability;
   /** The node's own socket, as this machine reaches it. */
   readonly agentUrl: string;
   onProblem(problem: unknown): void;
 }
 
-export type OpenDoors = (host: DoorHost) => Promise<Doors>;
+export type OpenIntegrations = (host: IntegrationHost) => Promise<Integrations>;
 
-export function holdDoors(
+export function lazyIntegrations(
   {
-    openDoors,
+    openDoors: openIntegrations,
     ...host
-  }: Omit<DoorHost, 'agentUrl' | 'onProblem'> & { readonly openDoors?: OpenDoors | undefined },
+  }: Omit<IntegrationHost, 'agentUrl' | 'onProblem'> & { readonly openDoors?: OpenIntegrations | undefined },
   events: MeshPeer['events'],
   servers: () => readonly Server[],
 ) {
   const onProblem = (problem: unknown) => events.note({ kind: 'door-problem', reason: String(problem) });
-  let doors: Promise<Doors> | undefined;
+  let integrations: Promise<Integrations> | undefined;
   return {
-    door:
-      (name: DoorName): Door =>
+    integration:
+      (name: IntegrationName): IntegrationHandler =>
       async (request, response) => {
-        if (openDoors === undefined)
+        if (openIntegrations === undefined)
           return void response.status(404).json({
             error: `Only a node that "ampmesh node" started ${name.startsWith('page') ? 'has a page' : `speaks ${name}`}.`,
           });
-        doors ??= openDoors({ ...host, agentUrl: ownUrl(servers()), onProblem });
-        return (await doors)[name](request, response);
+        integrations ??= openIntegrations({ ...host, agentUrl: ownUrl(servers()), onProblem });
+        return (await integrations)[name](request, response);
       },
     // Doors that could not be opened said so to their callers.
-    close: async () => (await doors?.catch(() => undefined))?.close(),
+    close: async () => (await integrations?.catch(() => undefined))?.close(),
   };
 }
 

@@ -17,13 +17,13 @@ import type { BlobExchange } from '../blobs/blob-exchange.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
 import { countPassed } from '../blobs/collect-buffers.ts';
 import { addressOf, type Guard, tooManyWrong } from '../gateway/guards.ts';
-import { choreSchema, streamEvents, type Upkeep } from '../maintenance/index.ts';
+import { choreSchema, type Maintenance, streamEvents } from '../maintenance/index.ts';
 import { type Offices, serveOffices } from '../operator/index.ts';
 import { type Access, judge, maySeeEvent, noAccess, type Route } from '../permissions/index.ts';
-import { doorRoutes } from '../permissions/integration-operations.ts';
+import { integrationRoutes } from '../permissions/integration-operations.ts';
 import type { BlobShares } from '../quotas/index.ts';
 import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
-import type { Door, DoorName } from './integrations.ts';
+import type { IntegrationHandler, IntegrationName } from './integrations.ts';
 import { allowPageFiles } from './page-files.ts';
 import type { createPageSessions } from './page-sessions.ts';
 
@@ -61,7 +61,7 @@ export interface HttpComponents {
     Record<'status' | 'peers' | 'agents' | 'mail' | 'approvals' | 'decisions' | 'resources', () => unknown>
   >;
   readonly events: EventLog;
-  readonly upkeep: Upkeep;
+  readonly maintenance: Maintenance;
   /** What messages led to others. */
   readonly trail: { about(ids: readonly string[]): readonly MeshEvent[] };
   /** A message whole, when it is still kept here. */
@@ -78,7 +78,7 @@ export interface HttpComponents {
     create(token: TokenRequest): Checked<unknown>;
     revoke(name: string): Promise<Checked<unknown>>;
   };
-  readonly door: (name: DoorName) => Door;
+  readonly integration: (name: IntegrationName) => IntegrationHandler;
   readonly sessions: ReturnType<typeof createPageSessions>;
   /** A question to a shared space of this node. */
   readonly askMemory: (question: MemoryRequest) => Promise<Checked<unknown>>;
@@ -163,16 +163,20 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   serve('DELETE /tokens/:name', async ({ params: { name = '' } }, response) =>
     answer(await tokens.revoke(name), response),
   );
-  serve('GET /doctor', async (_request, response) => void response.json(await components.upkeep.checkup()));
+  serve(
+    'GET /doctor',
+    async (_request, response) => void response.json(await components.maintenance.checkup()),
+  );
   serve('POST /upkeep', express.json({ limit: '4kb' }), async ({ body }, response) => {
     const read = matchSchema(choreSchema, body);
-    answer(read.ok ? await components.upkeep.run(read.value) : read, response);
+    answer(read.ok ? await components.maintenance.run(read.value) : read, response);
   });
   serve('POST /page/links', express.json({ limit: '1kb' }), sessions.makeLink);
   serve('POST /page/session', express.json({ limit: '1kb' }), sessions.enter);
   serve('DELETE /page/session', sessions.leave);
   serveOffices(components.offices, serve, answer);
-  for (const [route, { door }] of Object.entries(doorRoutes)) serve(route as Route, components.door(door));
+  for (const [route, { integration }] of Object.entries(integrationRoutes))
+    serve(route as Route, components.integration(integration));
   app.use('/blobs', allowPageFiles);
   serve('HEAD /blobs/:sha256', ({ params: { sha256 = '' } }, response) => {
     const bytes = blobs.size(sha256);

@@ -1,5 +1,5 @@
 /** What a node does for agents with language models: it lets them take turns, counts their calls, and says what its machine has. */
-export { createModelDesk } from './model-service.ts';
+export { createModelService } from './model-service.ts';
 export {
   type MachineResources,
   type ModelSettings,

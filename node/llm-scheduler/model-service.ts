@@ -8,12 +8,12 @@ import { type CallQueue, createCallQueue } from './call-queue.ts';
 import { createModelMetrics } from './model-metrics.ts';
 import type { MachineResources, ModelRules } from './model-settings.ts';
 
-interface ModelDeskComponents {
+interface ModelServiceComponents {
   readonly registry: Registry;
   readonly note: PeerCore['note'];
 }
 
-export interface ModelDesk {
+export interface ModelService {
   receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end'>): void;
   /** Its connection ended: what it held is free, and it waits for nothing. */
   gone(agent: string): void;
@@ -35,7 +35,10 @@ interface Call {
 /** Calls of one agent that run or wait: the most that an agent's file may ask for. */
 const callsPerAgentMax = 1_000;
 
-export function createModelDesk({ registry, note }: ModelDeskComponents, rules: ModelRules): ModelDesk {
+export function createModelService(
+  { registry, note }: ModelServiceComponents,
+  rules: ModelRules,
+): ModelService {
   const servers = new Map<string, { readonly waiting: CallQueue<Call>; readonly running: Set<Call> }>();
   const callsByAgent = new Map<string, Map<string, Call>>();
   const count = createModelMetrics(registry);

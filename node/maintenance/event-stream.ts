@@ -19,19 +19,19 @@ export function streamEvents(
   const lastOld = events.lastSeq;
   let sent = (events.since(init.since, 1)[0]?.seq ?? lastOld + 1) - 1;
   const lastWanted = sent + init.limit;
-  const hasRoom = () => !to.writableNeedDrain && !to.writableEnded && !to.destroyed;
+  const hasCapacity = () => !to.writableNeedDrain && !to.writableEnded && !to.destroyed;
   const write = (event: MeshEvent) => to.write(`id: ${event.seq}\ndata: ${JSON.stringify(event)}\n\n`);
 
   function send(event: MeshEvent): void {
     const { seq, atMs, node } = event;
-    if (seq <= sent || !hasRoom()) return;
+    if (seq <= sent || !hasCapacity()) return;
     if (seq > sent + 1) write({ kind: 'events-missed', count: seq - sent - 1, seq: seq - 1, atMs, node });
     if (init.isShown(event)) write(event);
     sent = seq >= lastWanted ? Math.max(seq, lastOld) : seq;
   }
 
   function catchUp(): void {
-    while (hasRoom()) {
+    while (hasCapacity()) {
       const page = events.since(sent, pageEvents);
       if (page.length === 0) return;
       for (const event of page) send(event);

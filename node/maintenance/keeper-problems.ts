@@ -1,9 +1,9 @@
 /** Keepers of jobs and queues that do not answer: a fault once no more may be lost. */
 import { countSpareKeepers, describeKeeping } from '../../protocol/raft/redundancy.ts';
 import type { Problem } from '../adapters/peers/index.ts';
-import type { KeepingRoom } from '../runtime/replication/index.ts';
+import type { ReplicationModule } from '../runtime/replication/index.ts';
 
-export function findKeeperProblems(keeping: KeepingRoom): readonly Problem[] {
+export function findKeeperProblems(keeping: ReplicationModule): readonly Problem[] {
   const keepers = keeping.listKeepers();
   const silent = keepers.filter(({ isHeard }) => !isHeard).map(({ name }) => name);
   if (silent.length === 0) return [];

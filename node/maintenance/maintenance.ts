@@ -21,7 +21,7 @@ import { dropReplacedFrames } from './stored-memory.ts';
 const dayMs = 24 * 3_600_000;
 const sweepEveryMs = 3_600_000;
 
-export interface UpkeepSettings {
+export interface MaintenanceSettings {
   /** Events kept, and as many messages for `why`. @default 20,000 */
   readonly keepEvents?: number;
   /** @default 20,000 */
@@ -57,7 +57,7 @@ export const choreSchema = z.discriminatedUnion('chore', [
   z.strictObject({ chore: z.literal('forget'), agent: z.string().min(1).max(128) }),
 ]);
 
-export interface UpkeepComponents {
+export interface MaintenanceComponents {
   readonly clock: Clock;
   readonly store: SqliteStore;
   readonly transport: Libp2pTransport;
@@ -66,18 +66,18 @@ export interface UpkeepComponents {
   readonly registry: Registry;
 }
 
-interface UpkeepInit extends UpkeepSettings {
+interface MaintenanceInit extends MaintenanceSettings {
   readonly data: string;
   readonly bootstrap: readonly string[];
 }
 
-export type Upkeep = ReturnType<typeof createUpkeep>;
-export type Checkup = Awaited<ReturnType<Upkeep['checkup']>>;
+export type Maintenance = ReturnType<typeof createMaintenance>;
+export type Checkup = Awaited<ReturnType<Maintenance['checkup']>>;
 
 /** @param init the node's own copy of its settings: a reload writes into it. */
-export function createUpkeep(
-  { clock, store, transport, peer, blobs, registry }: UpkeepComponents,
-  init: UpkeepInit,
+export function createMaintenance(
+  { clock, store, transport, peer, blobs, registry }: MaintenanceComponents,
+  init: MaintenanceInit,
 ) {
   const { links } = transport;
   const { admissions } = peer.tokens;
@@ -151,7 +151,7 @@ export function createUpkeep(
       case 'snapshot': {
         // The copy holds private keys, so it stays in the data folder: no token alone can fetch it.
         const file = join(init.data, `snapshot-${randomUUID()}.sqlite`);
-        needRoom(store.bytes());
+        requireDiskSpace(store.bytes());
         store.copyTo(file);
         return accept({ file });
       }
@@ -161,7 +161,7 @@ export function createUpkeep(
           ...sweep(),
           frameCount: asked.history === true ? dropReplacedFrames(store, peer) : 0,
         };
-        needRoom(2 * store.bytes());
+        requireDiskSpace(2 * store.bytes());
         store.compact();
         return accept({ ...removed, bytesBefore, bytesAfter: store.bytes() + blobs.usedBytes });
       }
@@ -169,7 +169,7 @@ export function createUpkeep(
   }
 
   /** A full disk would stop the node. */
-  function needRoom(bytes: number): void {
+  function requireDiskSpace(bytes: number): void {
     if (freeDiskBytes(init.data) < 1.1 * bytes)
       throw new AmpError(
         'AMP-2304',

@@ -7,4 +7,9 @@
 
 export type { JobHead } from './job-journal.ts';
 export { type JobNote, type Spent, sumSpent } from './job-note.ts';
-export { checkInsightSettings, type Insight, type InsightSettings, openInsight } from './observability.ts';
+export {
+  checkObservabilitySettings,
+  type Observability,
+  type ObservabilitySettings,
+  openObservability,
+} from './observability.ts';

@@ -26,11 +26,11 @@ export interface JobNote {
 const textCharsMax = 500;
 
 /** What a letter to the asker says about the job. */
-export function readJobNote(letter: Envelope): JobNote | undefined {
-  const { id, at, from: agent, name } = letter;
+export function readJobNote(message: Envelope): JobNote | undefined {
+  const { id, at, from: agent, name } = message;
   const head = { id, at, agent, name };
-  if (letter.type === 'capability_match') {
-    const { offer = '', confidence, similarity, provides, ext } = letter;
+  if (message.type === 'capability_match') {
+    const { offer = '', confidence, similarity, provides, ext } = message;
     return {
       ...head,
       kind: 'offer',
@@ -42,12 +42,12 @@ export function readJobNote(letter: Envelope): JobNote | undefined {
       spent: readSpent(ext?.spent),
     };
   }
-  if (letter.type !== 'progress' || typeof letter.content !== 'object') return undefined;
-  const spent = readSpent(letter.content.spent ?? letter.content.spentSoFar);
+  if (message.type !== 'progress' || typeof message.content !== 'object') return undefined;
+  const spent = readSpent(message.content.spent ?? message.content.spentSoFar);
   // Each report on a grant holds all that was spent of it.
   if (spent !== undefined)
-    return { ...head, id: `spent ${agent} ${letter.parent ?? id}`, kind: 'spent', spent };
-  const judging = letter.content.judging as Record<string, unknown> | null | undefined;
+    return { ...head, id: `spent ${agent} ${message.parent ?? id}`, kind: 'spent', spent };
+  const judging = message.content.judging as Record<string, unknown> | null | undefined;
   if (typeof judging?.forMs !== 'number') return undefined;
   if (judging.forMs > 0) return { ...head, id: `judging ${agent}`, kind: 'judging' };
   const text = typeof judging.trouble === 'string' ? judging.trouble.slice(0, textCharsMax) : undefined;

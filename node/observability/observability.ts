@@ -3,7 +3,7 @@ import type { Registry } from 'prom-client';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Clock, Store } from '../../protocol/ports.ts';
 import type { Links, Problem } from '../adapters/peers/index.ts';
-import type { MeshOffice } from '../operator/index.ts';
+import type { MembershipAdmin } from '../operator/index.ts';
 import type { MeshEvent } from '../runtime/core/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { JobJournal } from './job-journal.ts';
@@ -11,7 +11,7 @@ import { readSpent, type Spent, sumSpent } from './job-note.ts';
 import { createNotifier } from './notifier.ts';
 import { createWorkMetrics } from './work-metrics.ts';
 
-export interface InsightSettings {
+export interface ObservabilitySettings {
   /** An OpenTelemetry collector, by OTLP over HTTP. @default no traces */
   readonly otlpUrl?: string;
   /** Each as `name=value`. */
@@ -24,23 +24,23 @@ export interface InsightSettings {
   readonly agentFolder?: string;
 }
 
-interface InsightComponents {
+interface ObservabilityComponents {
   readonly peer: MeshPeer;
   readonly store: Store;
   readonly clock: Clock;
   readonly registry: Registry;
-  readonly mesh: MeshOffice;
+  readonly mesh: MembershipAdmin;
   readonly transport: { readonly links: Links };
-  readonly upkeep: { status(): { readonly problems: readonly Problem[] } };
+  readonly maintenance: { status(): { readonly problems: readonly Problem[] } };
 }
 
-interface InsightInit extends InsightSettings {
+interface ObservabilityInit extends ObservabilitySettings {
   readonly name: string;
   readonly mesh: string;
   readonly onFatal: (error: unknown) => void;
 }
 
-export type Insight = Awaited<ReturnType<typeof openInsight>>;
+export type Observability = Awaited<ReturnType<typeof openObservability>>;
 
 const lookMs = 1_000;
 const rememberedMax = 2_000;
@@ -48,7 +48,7 @@ const rememberedMax = 2_000;
 const alarming = new Set(['drift', 'lie-proved', 'token-slowed', 'node-turned-away', 'export-failed']);
 
 /** @throws AmpError AMP-1501 */
-export function checkInsightSettings(settings: InsightSettings): void {
+export function checkObservabilitySettings(settings: ObservabilitySettings): void {
   for (const name of ['otlpUrl', 'notifyUrl'] as const) {
     const url = URL.parse(settings[name] ?? '');
     if (settings[name] && (!/^https?:$/.test(url?.protocol ?? '') || url?.username || url?.password))
@@ -60,7 +60,7 @@ export function checkInsightSettings(settings: InsightSettings): void {
     throw new AmpError('AMP-1501', 'Write each of otlpHeaders as name=value.', { name: 'otlpHeaders' });
 }
 
-export async function openInsight(parts: InsightComponents, init: InsightInit) {
+export async function openObservability(parts: ObservabilityComponents, init: ObservabilityInit) {
   const { peer, store, clock, mesh } = parts;
   const stopped = new AbortController();
   const onProblem = (reason: string) =>
@@ -134,7 +134,7 @@ export async function openInsight(parts: InsightComponents, init: InsightInit) {
     /** Of this node's agents since it started, by DID. */
     modelUse,
     alarms,
-    problems: () => parts.upkeep.status().problems,
+    problems: () => parts.maintenance.status().problems,
     async close(): Promise<void> {
       for (const end of endings) end();
       flush();

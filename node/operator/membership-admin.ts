@@ -61,7 +61,7 @@ const rememberedMs = 60 * dayMs;
 const seenMax = 20_000;
 const knockingMax = 64;
 
-export class MeshOffice {
+export class MembershipAdmin {
   readonly #peer: MeshPeer;
   readonly #store: Store;
   readonly #onFatal: (error: unknown) => void;

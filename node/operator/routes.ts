@@ -4,12 +4,12 @@ import { matchSchema } from '../../protocol/decode.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import type { Route } from '../permissions/index.ts';
 import type { QuotaWatch } from '../quotas/index.ts';
-import { type MeshOffice, meshChangeSchema } from './membership-admin.ts';
-import { type SpaceOffice, spaceChangeSchema } from './space-admin.ts';
+import { type MembershipAdmin, meshChangeSchema } from './membership-admin.ts';
+import { type SpaceAdmin, spaceChangeSchema } from './space-admin.ts';
 
 export interface Offices {
-  readonly mesh: MeshOffice;
-  readonly spaces: SpaceOffice;
+  readonly mesh: MembershipAdmin;
+  readonly spaces: SpaceAdmin;
   readonly quotas: QuotaWatch;
 }
 

@@ -6,7 +6,7 @@ import type { Members } from '../../protocol/records.ts';
 import { type Moderated, type Quarantined, removedIn } from '../../protocol/space/moderation.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { findByNameOrDid } from './find-named.ts';
-import type { MeshOffice, UnheardNode } from './membership-admin.ts';
+import type { MembershipAdmin, UnheardNode } from './membership-admin.ts';
 
 export const spaceChangeSchema = z.strictObject({
   remove: z.string().min(1).max(128).optional(),
@@ -33,9 +33,9 @@ export interface SpaceChanged {
   readonly unheard: readonly UnheardNode[];
 }
 
-export type SpaceOffice = ReturnType<typeof createSpaceOffice>;
+export type SpaceAdmin = ReturnType<typeof createSpaceAdmin>;
 
-export function createSpaceOffice(peer: MeshPeer, mesh: Pick<MeshOffice, 'nameOf'>) {
+export function createSpaceAdmin(peer: MeshPeer, mesh: Pick<MembershipAdmin, 'nameOf'>) {
   const { machine } = peer.spaces;
 
   function find(said: string): Checked<Members> {

@@ -5,10 +5,10 @@ import { type Checked, refuse } from '../../protocol/errors.ts';
 import type { TokenRecord } from '../../protocol/token-record.ts';
 import { hashToken } from '../gateway/guards.ts';
 import { readRights, rightNames } from '../permissions/index.ts';
-import type { TokenDesk } from '../runtime/tokens/index.ts';
-import type { MeshOffice, UnheardNode } from './membership-admin.ts';
+import type { TokenService } from '../runtime/tokens/index.ts';
+import type { MembershipAdmin, UnheardNode } from './membership-admin.ts';
 
-export interface TokenOffice {
+export interface TokenAdmin {
   list(): readonly ShownToken[];
   /** `token` is shown here and never again. */
   create(
@@ -21,19 +21,19 @@ export type ShownToken = Pick<TokenRecord, 'name' | 'may' | 'at' | 'expiresAt' |
 
 export type RevokedToken = ShownToken & { readonly unheard: readonly UnheardNode[] };
 
-export function createTokenOffice(desk: TokenDesk, mesh: Pick<MeshOffice, 'tell'>): TokenOffice {
+export function createTokenAdmin(service: TokenService, mesh: Pick<MembershipAdmin, 'tell'>): TokenAdmin {
   return {
-    list: () => desk.list().map(show),
+    list: () => service.list().map(show),
     create({ name, may, expiresAt }) {
       const unknown = may.find((word) => !readRights([word]).length);
       if (unknown !== undefined)
         return refuse('AMP-1213', `"${unknown}" is no right; there are ${rightNames.join(', ')}.`, 'may');
       const token = randomBytes(32).toString('base64url');
-      const made = desk.create({ name, may, expiresAt, hash: hashToken(token) });
+      const made = service.create({ name, may, expiresAt, hash: hashToken(token) });
       return made.ok ? { ok: true, value: { ...show(made.value), token } } : made;
     },
     async revoke(name) {
-      const ended = desk.revoke(name);
+      const ended = service.revoke(name);
       if (!ended.ok) return ended;
       const unheard = await mesh.tell({ records: ended.value });
       return { ok: true, value: ended.value.map((one) => ({ ...show(one), unheard })) };

@@ -5,15 +5,15 @@ const ask = { right: 'ask' } as const;
 const join = { right: 'join' } as const;
 
 /** Each with the door that answers it. */
-export const doorRoutes = {
-  'POST /mcp': { ...ask, door: 'mcp' },
-  'GET /mcp': { ...ask, door: 'mcp' },
-  'DELETE /mcp': { ...ask, door: 'mcp' },
-  'GET /.well-known/agent-card.json': { ...ask, door: 'a2a' },
-  'POST /a2a': { ...ask, door: 'a2a' },
-  'GET /a2a/*path': { ...ask, door: 'a2a' },
-  'POST /a2a/*path': { ...ask, door: 'a2a' },
-  'DELETE /a2a/*path': { ...ask, door: 'a2a' },
+export const integrationRoutes = {
+  'POST /mcp': { ...ask, integration: 'mcp' },
+  'GET /mcp': { ...ask, integration: 'mcp' },
+  'DELETE /mcp': { ...ask, integration: 'mcp' },
+  'GET /.well-known/agent-card.json': { ...ask, integration: 'a2a' },
+  'POST /a2a': { ...ask, integration: 'a2a' },
+  'GET /a2a/*path': { ...ask, integration: 'a2a' },
+  'POST /a2a/*path': { ...ask, integration: 'a2a' },
+  'DELETE /a2a/*path': { ...ask, integration: 'a2a' },
   ...pageFileRoutes,
   ...pageRoutes,
 } as const;

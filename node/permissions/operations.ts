@@ -4,7 +4,7 @@
  */
 import type { EdgeType, EnvelopeType } from '../../protocol/messages.ts';
 import type { Right } from './access.ts';
-import { a2aMethodRules, doorRoutes, mcpToolRules } from './integration-operations.ts';
+import { a2aMethodRules, integrationRoutes, mcpToolRules } from './integration-operations.ts';
 import { sessionRoutes } from './page-operations.ts';
 
 export interface Rule {
@@ -34,7 +34,7 @@ export const routes = {
   'GET /blobs/:sha256': ask,
   'PUT /blobs/:sha256': ask,
   'GET /resources': join,
-  ...doorRoutes,
+  ...integrationRoutes,
   ...sessionRoutes,
   'GET /status': watch,
   'GET /peers': watch,

@@ -2,11 +2,11 @@
 
 const everybody = { right: 'everybody' } as const;
 const anyToken = { right: 'any token' } as const;
-const files = { ...everybody, door: 'pageFiles' } as const;
-const look = { ...anyToken, door: 'page' } as const;
-const ask = { right: 'ask', door: 'page' } as const;
+const files = { ...everybody, integration: 'pageFiles' } as const;
+const look = { ...anyToken, integration: 'page' } as const;
+const ask = { right: 'ask', integration: 'page' } as const;
 /** An agent's file names commands, which starting it runs. */
-const operate = { right: 'operate', door: 'page' } as const;
+const operate = { right: 'operate', integration: 'page' } as const;
 
 export const sessionRoutes = {
   'POST /page/links': anyToken,

@@ -15,7 +15,7 @@ const groups: readonly { readonly title: string; readonly prefix: RegExp }[] = [
 ];
 
 /** The page with its tables in place, between `<!-- rights -->` and `<!-- /rights -->`. */
-export function fillRightsPage(page: string): string {
+export function fillPermissionsDoc(page: string): string {
   return page.replace(
     /(?<=<!-- rights -->\n)[\s\S]*(?=<!-- \/rights -->)/,
     () => `${renderWords()}\n${[...groups.map(renderGroup), renderEvents(), renderCommands()].join('\n')}`,

@@ -10,7 +10,7 @@ import {
   type Right,
   type Viewer,
 } from './index.ts';
-import { fillRightsPage } from './permissions-doc.ts';
+import { fillPermissionsDoc } from './permissions-doc.ts';
 
 const ann = 'did:key:ann' as Did;
 const viewer = (access = agentAccess, spaces: readonly string[] = []): Viewer => ({
@@ -21,7 +21,7 @@ const viewer = (access = agentAccess, spaces: readonly string[] = []): Viewer =>
 
 test('the table in the docs is what the node asks; run "npm run schema" after a change', () => {
   const page = readFileSync(new URL('../../docs/permissions.md', import.meta.url), 'utf8');
-  expect(fillRightsPage(page)).toBe(page);
+  expect(fillPermissionsDoc(page)).toBe(page);
 });
 
 describe('whoever asks for something', () => {
@@ -54,11 +54,11 @@ describe('whoever asks for something', () => {
 
 describe('an agent sees', () => {
   test('letters from it and to it, and none between others', () => {
-    const letter = { from: 'did:key:ben', to: 'did:key:cat' };
-    expect(maySeeMessage(viewer(), letter)).toBe(false);
-    expect(maySeeMessage(viewer(), { ...letter, to: ann })).toBe(true);
-    expect(maySeeMessage(viewer(), { ...letter, from: ann })).toBe(true);
-    expect(maySeeMessage(viewer(operatorAccess), letter)).toBe(true);
+    const message = { from: 'did:key:ben', to: 'did:key:cat' };
+    expect(maySeeMessage(viewer(), message)).toBe(false);
+    expect(maySeeMessage(viewer(), { ...message, to: ann })).toBe(true);
+    expect(maySeeMessage(viewer(), { ...message, from: ann })).toBe(true);
+    expect(maySeeMessage(viewer(operatorAccess), message)).toBe(true);
   });
 
   test('what was said to the capable only when it was one of them', () => {

@@ -49,7 +49,7 @@ export function createBlobShares({
     function charge(length: number): void {
       taken += length;
       share.coming += length;
-      const fits = () => share.kept + share.coming <= heldPerLeft * blobs.roomBytes();
+      const fits = () => share.kept + share.coming <= heldPerLeft * blobs.capacityBytes();
       if (fits()) return;
       if (Date.now() - share.countedAtMs > recountMs)
         Object.assign(share, { kept: countKept(holder), countedAtMs: Date.now() });

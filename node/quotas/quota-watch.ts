@@ -34,12 +34,12 @@ export interface QuotaHit extends Caller {
 const rowsMax = 1_000;
 const agentsPerTokenMax = 5;
 const tellEveryMs = 60_000;
-const patience = { perSecond: 2, burst: 100 };
+const tolerance = { perSecond: 2, burst: 100 };
 
 interface Tally {
   /** By agent; further agents share the row without one. */
   readonly hits: Map<string | undefined, QuotaHit>;
-  readonly patience: TokenBucket;
+  readonly tolerance: TokenBucket;
   toldAtMs: number;
 }
 
@@ -64,7 +64,7 @@ export class QuotaWatch {
     const key = `${quota} ${address} ${tokenName}`;
     const tally: Tally = this.#tallies.get(key) ?? {
       hits: new Map(),
-      patience: new TokenBucket(patience, nowMs),
+      tolerance: new TokenBucket(tolerance, nowMs),
       toldAtMs: 0,
     };
     this.#tallies.delete(key);
@@ -78,7 +78,7 @@ export class QuotaWatch {
       tally.toldAtMs = nowMs;
       this.#peer.events.note({ kind: 'quota', quota, ...caller, count });
     }
-    return !tally.patience.take(1, nowMs);
+    return !tally.tolerance.take(1, nowMs);
   }
 
   /** The most refused first. */

@@ -8,7 +8,7 @@ import { TokenBucket } from '../adapters/token-bucket.ts';
 import { type Access, hasRight } from '../permissions/index.ts';
 
 /** Judgement: a program that reads its errors stops long before. */
-const patience = { burst: 30, perSecond: 3 / 60 };
+const tolerance = { burst: 30, perSecond: 3 / 60 };
 /** The first time, and after each relapse. A day without one starts over. */
 const termsMs = [60_000, 5 * 60_000, 30 * 60_000];
 const forgivenMs = 24 * 3_600_000;
@@ -17,7 +17,7 @@ const pausePerWork = 200;
 const pauseMsMax = 2_000;
 
 interface Lane {
-  readonly patience: TokenBucket;
+  readonly tolerance: TokenBucket;
   termCount: number;
   untilMs: number;
   /** Resolves when the next in line may go. */
@@ -38,7 +38,7 @@ export class SlowLanes {
     if (access.hash === undefined || hasRight(access, 'operate')) return undefined;
     const nowMs = this.#nowMs();
     const lane = this.#lanes.get(access.hash) ?? {
-      patience: new TokenBucket(patience, nowMs),
+      tolerance: new TokenBucket(tolerance, nowMs),
       termCount: 0,
       untilMs: 0,
       last: Promise.resolve(),
@@ -47,7 +47,7 @@ export class SlowLanes {
     const isSlowed = nowMs < lane.untilMs;
     // A term counts from the last refusal.
     if (isSlowed) lane.untilMs = nowMs + termsMs[lane.termCount - 1]!;
-    if (lane.patience.take(1, nowMs) || isSlowed) return undefined;
+    if (lane.tolerance.take(1, nowMs) || isSlowed) return undefined;
     lane.termCount = nowMs - lane.untilMs > forgivenMs ? 1 : Math.min(lane.termCount + 1, termsMs.length);
     const termMs = termsMs[lane.termCount - 1]!;
     lane.untilMs = nowMs + termMs;

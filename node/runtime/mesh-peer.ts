@@ -22,19 +22,19 @@ import type {
   TimerOwner,
 } from './core/index.ts';
 import { PeerCore } from './core/index.ts';
-import type { ApprovalDesk, ConsensusDesk, DecisionDesk, VoteFault } from './decisions/index.ts';
-import { DecidingRoom } from './decisions/index.ts';
-import { type DeliveryDesk, DeliveryRoom } from './delivery/index.ts';
-import { CapabilityDesk, type DenseEmbedder, type IndexChoice } from './discovery/index.ts';
-import { type MemoryDesk, MemoryRoom } from './graph/index.ts';
-import { type AgentDesk, TalkRoom } from './messaging/index.ts';
-import type { Rooms } from './modules.ts';
+import type { ApprovalService, ConsensusService, DecisionService, VoteFault } from './decisions/index.ts';
+import { DecisionsModule } from './decisions/index.ts';
+import { DeliveryModule, type DeliveryService } from './delivery/index.ts';
+import { CapabilityService, type DenseEmbedder, type IndexChoice } from './discovery/index.ts';
+import { GraphModule, type MemoryService } from './graph/index.ts';
+import { type AgentService, MessagingModule } from './messaging/index.ts';
+import type { Modules } from './modules.ts';
 import { PacketRouter } from './packet-router.ts';
-import { type LocalAgents, WhereaboutsRoom } from './presence/index.ts';
-import { type KeepingInit, KeepingRoom } from './replication/index.ts';
-import { ExperienceRoom, type LearningDesk, type OutcomeDesk } from './reputation/index.ts';
-import { type SpaceDesk, SpacesRoom } from './spaces/index.ts';
-import { TokenDesk } from './tokens/index.ts';
+import { type LocalAgents, PresenceModule } from './presence/index.ts';
+import { type KeepingInit, ReplicationModule } from './replication/index.ts';
+import { type LearningService, type OutcomeService, ReputationModule } from './reputation/index.ts';
+import { type SpaceService, SpacesModule } from './spaces/index.ts';
+import { TokenService } from './tokens/index.ts';
 import { UpwardCalls } from './upward-calls.ts';
 
 export interface MeshPeerComponents extends PeerCoreComponents {
@@ -79,54 +79,54 @@ export interface MeshPeerInit extends PeerCoreInit, KeepingInit {
 const sweepMs = 60_000;
 
 export function createMeshPeer(components: MeshPeerComponents, init: MeshPeerInit): MeshPeer {
-  return new MeshPeer(makeRooms(components, init), components.directory);
+  return new MeshPeer(createModules(components, init), components.directory);
 }
 
 /** Each room is made of those before it, and tells those above it by `above`. */
-function makeRooms(components: MeshPeerComponents, init: MeshPeerInit): Rooms {
+function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modules {
   const { vectors, embedder, directory } = components;
   const above = new UpwardCalls();
   const core = new PeerCore(components, init);
-  const tokens = new TokenDesk(core, init);
-  const whereabouts = new WhereaboutsRoom(
+  const tokens = new TokenService(core, init);
+  const presence = new PresenceModule(
     { core, directory, listener: above },
     { isLookedUp: init.index === 'dht', attachmentLifetimeMs: init.attachmentLifetimeMs },
   );
-  const delivery = new DeliveryRoom({
+  const delivery = new DeliveryModule({
     core,
-    whereabouts,
+    presence,
     deadLettersMax: init.deadLettersMax,
     listener: above,
   });
-  const meeting = new SpacesRoom({ core, whereabouts, listener: above });
-  const { desk: spaces, handover } = meeting;
-  const capabilities = new CapabilityDesk(
-    { core, whereabouts, spaces, vectors, embedder, directory, standings: above },
+  const meeting = new SpacesModule({ core, presence, listener: above });
+  const { service: spaces, handover } = meeting;
+  const capabilities = new CapabilityService(
+    { core, presence, spaces, vectors, embedder, directory, standings: above },
     { index: init.index },
   );
-  const experience = new ExperienceRoom({
+  const experience = new ReputationModule({
     core,
-    whereabouts,
+    presence,
     spaces,
     vectors,
     capabilities,
     speaker: above,
     claims: above,
   });
-  const deciding = new DecidingRoom({ core, whereabouts, spaces, speaker: above, heldListener: above }, init);
-  const memory = new MemoryRoom(
-    { core, whereabouts, spaces, handover, vectors, dense: capabilities.dense, speaker: above },
+  const deciding = new DecisionsModule({ core, presence, spaces, speaker: above, heldListener: above }, init);
+  const memory = new GraphModule(
+    { core, presence, spaces, handover, vectors, dense: capabilities.dense, speaker: above },
     init,
   );
-  const keeping = new KeepingRoom(core, tokens, init);
-  const talk = new TalkRoom(
-    { core, whereabouts, delivery, spaces, handover, capabilities, experience, deciding, memory, keeping },
+  const keeping = new ReplicationModule(core, tokens, init);
+  const messaging = new MessagingModule(
+    { core, presence, delivery, spaces, handover, capabilities, experience, deciding, memory, keeping },
     init,
   );
-  const rooms = {
+  const modules = {
     core,
     tokens,
-    whereabouts,
+    presence,
     delivery,
     spaces: meeting,
     capabilities,
@@ -134,23 +134,23 @@ function makeRooms(components: MeshPeerComponents, init: MeshPeerInit): Rooms {
     deciding,
     memory,
     keeping,
-    talk,
+    messaging,
   };
-  above.join(rooms);
-  return rooms;
+  above.join(modules);
+  return modules;
 }
 
 export class MeshPeer implements TimerOwner {
-  readonly #rooms: Rooms;
+  readonly #modules: Modules;
   readonly #directory: Directory | undefined;
   readonly #packets: PacketRouter;
   #isStarted = false;
   #isStopped = false;
 
-  constructor(rooms: Rooms, directory: Directory | undefined) {
-    this.#rooms = rooms;
+  constructor(modules: Modules, directory: Directory | undefined) {
+    this.#modules = modules;
     this.#directory = directory;
-    this.#packets = new PacketRouter(rooms);
+    this.#packets = new PacketRouter(modules);
   }
 
   // Life.
@@ -158,23 +158,23 @@ export class MeshPeer implements TimerOwner {
   start(): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
-    const { core, whereabouts, delivery, spaces, capabilities, experience, deciding, memory } = this.#rooms;
-    for (const agent of whereabouts.local.list()) whereabouts.attachments.see(agent.attachment);
+    const { core, presence, delivery, spaces, capabilities, experience, deciding, memory } = this.#modules;
+    for (const agent of presence.local.list()) presence.attachments.see(agent.attachment);
     delivery.mail.start();
     delivery.deadLetters.look();
     for (const topic of [core.topics.commons, core.topics.presence]) core.transport.subscribe(topic);
     core.transport.start((event) => this.#routeTransportEvent(event));
     // On the network first: whoever looks itself up is answered by others.
     this.#directory?.start((event) => {
-      if (!capabilities.applyDirectoryEvent(event)) whereabouts.attachments.applyDirectoryEvent(event);
+      if (!capabilities.applyDirectoryEvent(event)) presence.attachments.applyDirectoryEvent(event);
     });
     capabilities.start();
     experience.start();
-    const { machine } = spaces.desk;
+    const { machine } = spaces.service;
     for (const space of machine.spaces()) spaces.topics.look(space, machine.members(space));
     memory.start();
     this.keeping.start();
-    for (const outcome of deciding.concluded()) memory.desk.learnDecision(outcome);
+    for (const outcome of deciding.concluded()) memory.service.learnDecision(outcome);
     this.onTimer();
     core.note({ kind: 'node-started', self: core.self });
   }
@@ -182,13 +182,13 @@ export class MeshPeer implements TimerOwner {
   /** Say goodbye, commit what is pending, stop all timers. Idempotent. */
   stop(): void {
     if (this.#isStopped || !this.#isStarted) return;
-    const { core, capabilities, experience, memory } = this.#rooms;
+    const { core, capabilities, experience, memory } = this.#modules;
     core.note({ kind: 'node-stopping', self: core.self });
     experience.stop();
     capabilities.stop();
     memory.made?.stop();
     this.keeping.made?.stop();
-    this.#rooms.delivery.mail.endGathering();
+    this.#modules.delivery.mail.endGathering();
     core.turn.flush();
     this.#isStopped = true;
     core.timers.cancelAll();
@@ -196,9 +196,9 @@ export class MeshPeer implements TimerOwner {
   }
 
   onTimer(): void {
-    const { core, tokens, whereabouts, spaces } = this.#rooms;
+    const { core, tokens, presence, spaces } = this.#modules;
     tokens.sweep();
-    whereabouts.attachments.sweep(() => spaces.desk.companions());
+    presence.attachments.sweep(() => spaces.service.companions());
     core.replay.sweep();
     core.decoding.records.sweep(core.clock.nowMs());
     const dueAtMs = core.clock.nowMs() + sweepMs;
@@ -209,13 +209,13 @@ export class MeshPeer implements TimerOwner {
 
   #routeTransportEvent(event: TransportEvent): void {
     if (this.#isStopped) return;
-    const { core, tokens, whereabouts, capabilities, delivery } = this.#rooms;
+    const { core, tokens, presence, capabilities, delivery } = this.#modules;
     switch (event.type) {
       case 'peer-up':
         return this.#greet(event.node);
       case 'peer-down':
         core.note({ kind: 'peer-down', peer: event.node });
-        whereabouts.attachments.sync?.forget(event.node);
+        presence.attachments.sync?.forget(event.node);
         this.keeping.made?.peerChanged('peer-down', event.node);
         return capabilities.peerChanged('peer-down', event.node);
       case 'direct':
@@ -235,8 +235,8 @@ export class MeshPeer implements TimerOwner {
   }
 
   #greet(node: NodeId): void {
-    const { core, tokens, whereabouts, delivery, spaces, capabilities, experience, memory } = this.#rooms;
-    const { attachments } = whereabouts;
+    const { core, tokens, presence, delivery, spaces, capabilities, experience, memory } = this.#modules;
+    const { attachments } = presence;
     core.note({ kind: 'peer-up', peer: node });
     tokens.greet(node);
     (attachments.lookup ?? attachments.sync)?.greet(node);
@@ -245,106 +245,106 @@ export class MeshPeer implements TimerOwner {
     this.keeping.made?.peerChanged('peer-up', node);
     experience.evidence.greet(node);
     delivery.mail.step({ type: 'peer-up', node, atMs: core.clock.nowMs() });
-    for (const space of spaces.desk.machine.spaces()) spaces.desk.greet(space, node);
+    for (const space of spaces.service.machine.spaces()) spaces.service.greet(space, node);
   }
 
   // What whoever runs the peer may see and use.
 
   get self(): NodeId {
-    return this.#rooms.core.self;
+    return this.#modules.core.self;
   }
 
-  get agents(): AgentDesk {
-    return this.#rooms.talk.agents;
+  get agents(): AgentService {
+    return this.#modules.messaging.agents;
   }
 
   get local(): LocalAgents {
-    return this.#rooms.whereabouts.local;
+    return this.#modules.presence.local;
   }
 
-  get capabilities(): CapabilityDesk {
-    return this.#rooms.capabilities;
+  get capabilities(): CapabilityService {
+    return this.#modules.capabilities;
   }
 
-  get delivery(): DeliveryDesk {
-    return this.#rooms.delivery.mail;
+  get delivery(): DeliveryService {
+    return this.#modules.delivery.mail;
   }
 
-  get spaces(): SpaceDesk {
-    return this.#rooms.spaces.desk;
+  get spaces(): SpaceService {
+    return this.#modules.spaces.service;
   }
 
-  get memory(): MemoryDesk {
-    return this.#rooms.memory.desk;
+  get memory(): MemoryService {
+    return this.#modules.memory.service;
   }
 
-  get keeping(): KeepingRoom {
-    return this.#rooms.keeping;
+  get keeping(): ReplicationModule {
+    return this.#modules.keeping;
   }
 
   get events(): EventLog {
-    return this.#rooms.core.events;
+    return this.#modules.core.events;
   }
 
   get trail(): MessageTrail {
-    return this.#rooms.core.trail;
+    return this.#modules.core.trail;
   }
 
-  get outcomes(): OutcomeDesk {
-    return this.#rooms.experience.outcomes;
+  get outcomes(): OutcomeService {
+    return this.#modules.experience.outcomes;
   }
 
-  get learning(): LearningDesk {
-    return this.#rooms.experience.learning;
+  get learning(): LearningService {
+    return this.#modules.experience.learning;
   }
 
-  get consensus(): ConsensusDesk {
-    return this.#rooms.deciding.consensus;
+  get consensus(): ConsensusService {
+    return this.#modules.deciding.consensus;
   }
 
-  get decisions(): DecisionDesk {
-    return this.#rooms.deciding.decisions;
+  get decisions(): DecisionService {
+    return this.#modules.deciding.decisions;
   }
 
-  get approvals(): ApprovalDesk {
-    return this.#rooms.deciding.approvals;
+  get approvals(): ApprovalService {
+    return this.#modules.deciding.approvals;
   }
 
-  get tokens(): TokenDesk {
-    return this.#rooms.tokens;
+  get tokens(): TokenService {
+    return this.#modules.tokens;
   }
 
   get ignoredCounts(): ReadonlyMap<string, number> {
-    return this.#rooms.core.ignoredCounts;
+    return this.#modules.core.ignoredCounts;
   }
 
   /** Check an envelope from elsewhere: form, mesh, time and signatures. */
   openEnvelope(object: JsonObject): Checked<SealedEnvelope> {
-    return this.#rooms.whereabouts.envelopes.open(object);
+    return this.#modules.presence.envelopes.open(object);
   }
 
   /** Where an agent is attached, as far as this node knows. */
   nodeOf(agent: Did): NodeId | undefined {
-    return this.#rooms.whereabouts.registry.locate(agent)?.node as NodeId | undefined;
+    return this.#modules.presence.registry.locate(agent)?.node as NodeId | undefined;
   }
 
   /** All attachments known, by agent. */
   attachments(): readonly Attachment[] {
-    return this.#rooms.whereabouts.registry.list();
+    return this.#modules.presence.registry.list();
   }
 
   /** Integer Unix ms, by the peer's clock. */
   nowMs(): number {
-    return this.#rooms.core.clock.nowMs();
+    return this.#modules.core.clock.nowMs();
   }
 
   /** A message whole, as long as its thread is remembered or its space is held here. */
   findMessage(id: string): Envelope | undefined {
-    return this.#rooms.talk.threads.find(id, undefined);
+    return this.#modules.messaging.threads.find(id, undefined);
   }
 
   /** Nodes with an open connection. */
   peers(): readonly NodeId[] {
-    return this.#rooms.core.transport.peers();
+    return this.#modules.core.transport.peers();
   }
 }

@@ -1,26 +1,26 @@
 /** The rooms of one peer, from the ground up: each is made of those before it. */
 import type { PeerCore } from './core/index.ts';
-import type { DecidingRoom } from './decisions/index.ts';
-import type { DeliveryRoom } from './delivery/index.ts';
-import type { CapabilityDesk } from './discovery/index.ts';
-import type { MemoryRoom } from './graph/index.ts';
-import type { TalkRoom } from './messaging/index.ts';
-import type { WhereaboutsRoom } from './presence/index.ts';
-import type { KeepingRoom } from './replication/index.ts';
-import type { ExperienceRoom } from './reputation/index.ts';
-import type { SpacesRoom } from './spaces/index.ts';
-import type { TokenDesk } from './tokens/index.ts';
+import type { DecisionsModule } from './decisions/index.ts';
+import type { DeliveryModule } from './delivery/index.ts';
+import type { CapabilityService } from './discovery/index.ts';
+import type { GraphModule } from './graph/index.ts';
+import type { MessagingModule } from './messaging/index.ts';
+import type { PresenceModule } from './presence/index.ts';
+import type { ReplicationModule } from './replication/index.ts';
+import type { ReputationModule } from './reputation/index.ts';
+import type { SpacesModule } from './spaces/index.ts';
+import type { TokenService } from './tokens/index.ts';
 
-export interface Rooms {
+export interface Modules {
   readonly core: PeerCore;
-  readonly tokens: TokenDesk;
-  readonly whereabouts: WhereaboutsRoom;
-  readonly delivery: DeliveryRoom;
-  readonly spaces: SpacesRoom;
-  readonly capabilities: CapabilityDesk;
-  readonly experience: ExperienceRoom;
-  readonly deciding: DecidingRoom;
-  readonly memory: MemoryRoom;
-  readonly keeping: KeepingRoom;
-  readonly talk: TalkRoom;
+  readonly tokens: TokenService;
+  readonly presence: PresenceModule;
+  readonly delivery: DeliveryModule;
+  readonly spaces: SpacesModule;
+  readonly capabilities: CapabilityService;
+  readonly experience: ReputationModule;
+  readonly deciding: DecisionsModule;
+  readonly memory: GraphModule;
+  readonly keeping: ReplicationModule;
+  readonly messaging: MessagingModule;
 }

@@ -8,21 +8,21 @@ import { receiptsSignature } from '../../protocol/records.ts';
 import { checkSignature } from '../../protocol/signing.ts';
 import type { Packet, PacketOf, PeerCore, SealedEnvelope } from './core/index.ts';
 import { judgeBundle } from './core/index.ts';
-import type { Rooms } from './modules.ts';
+import type { Modules } from './modules.ts';
 import { mayHandOver } from './spaces/index.ts';
 
 export class PacketRouter {
-  readonly #rooms: Rooms;
+  readonly #modules: Modules;
   readonly #core: PeerCore;
 
-  constructor(rooms: Rooms) {
-    this.#rooms = rooms;
-    this.#core = rooms.core;
+  constructor(modules: Modules) {
+    this.#modules = modules;
+    this.#core = modules.core;
   }
 
   /** Bytes that a node sent to this one. */
   receive(from: NodeId, bytes: Uint8Array): void {
-    if (isKeeperPacket(bytes)) return this.#rooms.keeping.onPacket(from, bytes);
+    if (isKeeperPacket(bytes)) return this.#modules.keeping.onPacket(from, bytes);
     const read = this.#core.decoding.readPacket(bytes);
     if (!read.ok) return this.#core.countIgnored('packet', read.refusal.code);
     const packet = read.value;
@@ -32,13 +32,13 @@ export class PacketRouter {
       case 'receipts':
         if (packet.record.node !== from || !checkSignature(this.#core.keys, receiptsSignature(packet.record)))
           return this.#core.countIgnored('packet', 'bad-receipts');
-        return this.#rooms.delivery.mail.applyReceipts(from, packet.record);
+        return this.#modules.delivery.mail.applyReceipts(from, packet.record);
       case 'attachments':
-        if (!this.#rooms.whereabouts.attachments.admitAll(packet.attachments))
+        if (!this.#modules.presence.attachments.admitAll(packet.attachments))
           this.#core.countIgnored('packet', 'bad-attachment');
-        return this.#rooms.whereabouts.attachments.sync?.answered(from, packet.attachments.length);
+        return this.#modules.presence.attachments.sync?.answered(from, packet.attachments.length);
       case 'space':
-        return this.#rooms.spaces.desk.onPacket(from, packet);
+        return this.#modules.spaces.service.onPacket(from, packet);
       case 'machine':
         return this.#routeToMachine(from, packet.machine, packet.body as JsonObject, bytes.length);
       case 'batch':
@@ -50,40 +50,40 @@ export class PacketRouter {
   #routeToMachine(from: NodeId, machine: string, body: JsonObject, byteCount: number): void {
     switch (machine) {
       case 'tokens':
-        return this.#rooms.tokens.onPacket(from, body);
+        return this.#modules.tokens.onPacket(from, body);
       case 'moderation':
-        return this.#rooms.spaces.desk.onModeration(from, body);
+        return this.#modules.spaces.service.onModeration(from, body);
       case 'memory':
-        return this.#rooms.memory.desk.onPacket(from, body);
+        return this.#modules.memory.service.onPacket(from, body);
       case 'index':
-        return this.#rooms.capabilities.onPacket(from, body, byteCount);
+        return this.#modules.capabilities.onPacket(from, body, byteCount);
       case 'evidence':
-        return this.#rooms.experience.admitEvidence(from, body);
+        return this.#modules.experience.admitEvidence(from, body);
       case 'dead-letters':
-        return this.#rooms.delivery.deadLetters.onPacket(from, body);
+        return this.#modules.delivery.deadLetters.onPacket(from, body);
       case 'handover':
-        return this.#rooms.spaces.handover.onPacket(from, body);
+        return this.#modules.spaces.handover.onPacket(from, body);
       case 'attachments':
-        return this.#rooms.whereabouts.attachments.sync?.onPacket(from, body);
+        return this.#modules.presence.attachments.sync?.onPacket(from, body);
       case 'beacon':
-        return void this.#rooms.capabilities.admitBeacon(body);
+        return void this.#modules.capabilities.admitBeacon(body);
       case 'consensus':
-        return this.#rooms.deciding.consensus.onPacket(from, body);
+        return this.#modules.deciding.consensus.onPacket(from, body);
       case 'decision':
-        return this.#rooms.deciding.decisions.onPacket(from, body);
+        return this.#modules.deciding.decisions.onPacket(from, body);
       default:
         return this.#core.countIgnored('packet', 'unknown-machine');
     }
   }
 
   #routeMail(from: NodeId, packet: PacketOf<'mail'>): void {
-    if (!this.#rooms.whereabouts.attachments.admitAll(packet.attachments))
+    if (!this.#modules.presence.attachments.admitAll(packet.attachments))
       return this.#core.countIgnored('packet', 'bad-attachment');
     for (const item of packet.items) {
-      const message = this.#rooms.whereabouts.envelopes.open(item.envelope as JsonObject);
+      const message = this.#modules.presence.envelopes.open(item.envelope as JsonObject);
       if (!message.ok) this.#core.countIgnored('mail', message.refusal.code);
       else
-        this.#rooms.delivery.mail.admit(message.value.envelope, () =>
+        this.#modules.delivery.mail.admit(message.value.envelope, () =>
           this.#routeMessage(from, message.value, item.to as Did[]),
         );
     }
@@ -93,12 +93,12 @@ export class PacketRouter {
     const { envelope, text } = message;
     for (const receiver of receivers) {
       // An agent that has moved on is forwarded to where it went; a stranger's mail is not kept.
-      if (this.#rooms.whereabouts.local.get(receiver) === undefined) {
+      if (this.#modules.presence.local.get(receiver) === undefined) {
         this.#core.countIgnored('mail', 'not-here');
-        this.#rooms.whereabouts.attachments.lookup?.redirect(from, receiver);
+        this.#modules.presence.attachments.lookup?.redirect(from, receiver);
         continue;
       }
-      if (!mayHandOver(this.#rooms.spaces.desk.machine, envelope, receiver)) {
+      if (!mayHandOver(this.#modules.spaces.service.machine, envelope, receiver)) {
         this.#core.countIgnored('mail', 'kept-from-space');
         continue;
       }
@@ -108,10 +108,11 @@ export class PacketRouter {
         if (verdict === 'conflict') this.#noteConflict(message);
         continue;
       }
-      this.#rooms.talk.agents.beforeDelivery(message, receiver);
-      this.#rooms.delivery.mail.arrive(message, [receiver], from, { isKnown: verdict === 'duplicate' });
+      this.#modules.messaging.agents.beforeDelivery(message, receiver);
+      this.#modules.delivery.mail.arrive(message, [receiver], from, { isKnown: verdict === 'duplicate' });
     }
-    if (envelope.space !== undefined && typeof envelope.to !== 'string') this.#rooms.spaces.desk.add(message);
+    if (envelope.space !== undefined && typeof envelope.to !== 'string')
+      this.#modules.spaces.service.add(message);
   }
 
   #noteConflict({ envelope: { id, from }, text }: SealedEnvelope): void {
@@ -127,9 +128,9 @@ export class PacketRouter {
   #judge(origin: NodeId, packet: Packet): GossipVerdict {
     switch (packet.packet) {
       case 'batch':
-        return this.#rooms.delivery.gossip.admitBatch(origin, packet);
+        return this.#modules.delivery.gossip.admitBatch(origin, packet);
       case 'attachments':
-        return this.#rooms.whereabouts.attachments.admitAll(packet.attachments) ? 'accept' : 'reject';
+        return this.#modules.presence.attachments.admitAll(packet.attachments) ? 'accept' : 'reject';
       case 'bundle':
         return judgeBundle(packet.parts.map((part) => this.#judge(origin, part)));
       case 'machine':
@@ -142,12 +143,12 @@ export class PacketRouter {
   #judgeMachine(machine: string, body: JsonObject): GossipVerdict {
     switch (machine) {
       case 'outcome':
-        return this.#rooms.experience.outcomes.judgePublished(body);
+        return this.#modules.experience.outcomes.judgePublished(body);
       case 'play':
-        return this.#rooms.experience.learning.judgePublished(body);
+        return this.#modules.experience.learning.judgePublished(body);
       case 'beacon':
       case 'capability':
-        return this.#rooms.capabilities.judgePublished(machine, body);
+        return this.#modules.capabilities.judgePublished(machine, body);
       default:
         // A newer node speaks of a machine that this release does not have.
         this.#core.countIgnored('packet', 'unknown-machine');

@@ -10,14 +10,14 @@ import type { Members } from '../../protocol/records.ts';
 import type { EventListener, MeshEvent, SealedEnvelope } from './core/index.ts';
 import type { ApprovalAnswer, HeldListener } from './decisions/index.ts';
 import type { DeliveryComponents } from './delivery/index.ts';
-import type { CapabilityDeskComponents } from './discovery/index.ts';
-import type { Rooms } from './modules.ts';
+import type { CapabilityServiceComponents } from './discovery/index.ts';
+import type { Modules } from './modules.ts';
 import type { LocalAgent, LocationListener, Speaker } from './presence/index.ts';
-import type { SpaceDeskComponents } from './spaces/index.ts';
+import type { SpaceServiceComponents } from './spaces/index.ts';
 
 type DeliveryListener = DeliveryComponents['listener'];
-type SpaceListener = SpaceDeskComponents['listener'];
-type Standings = CapabilityDeskComponents['standings'];
+type SpaceListener = SpaceServiceComponents['listener'];
+type Standings = CapabilityServiceComponents['standings'];
 
 export class UpwardCalls
   implements
@@ -29,14 +29,14 @@ export class UpwardCalls
     Speaker,
     HeldListener
 {
-  #joined: Rooms | undefined;
+  #joined: Modules | undefined;
 
-  join(rooms: Rooms): void {
-    this.#joined = rooms;
-    rooms.core.events.serve(this);
+  join(modules: Modules): void {
+    this.#joined = modules;
+    modules.core.events.serve(this);
   }
 
-  get #rooms(): Rooms {
+  get #modules(): Modules {
     if (this.#joined === undefined) throw new Error('A room called those above it before they were made.');
     return this.#joined;
   }
@@ -44,61 +44,61 @@ export class UpwardCalls
   // Core.
 
   onEvent(event: MeshEvent): void {
-    const { deciding, memory, talk } = this.#rooms;
-    talk.subscriptions.tell(event);
+    const { deciding, memory, messaging } = this.#modules;
+    messaging.subscriptions.tell(event);
     const outcome = event.kind === 'decided' ? deciding.decisions.find(String(event.decision)) : undefined;
-    if (outcome !== undefined) memory.desk.learnDecision(outcome);
+    if (outcome !== undefined) memory.service.learnDecision(outcome);
   }
 
   // Whereabouts.
 
   onLocated(agent: Did, node: NodeId): void {
-    const { core, whereabouts, delivery, spaces, capabilities, memory, talk } = this.#rooms;
-    const mine = whereabouts.local.get(agent);
+    const { core, presence, delivery, spaces, capabilities, memory, messaging } = this.#modules;
+    const mine = presence.local.get(agent);
     const hasLeft = mine !== undefined && node !== core.self;
     if (hasLeft) {
-      whereabouts.attachments.lookup?.tellMoved(agent, spaces.desk.nodesBeside(agent));
-      talk.agents.leaveElsewhere(mine);
+      presence.attachments.lookup?.tellMoved(agent, spaces.service.nodesBeside(agent));
+      messaging.agents.leaveElsewhere(mine);
     }
     delivery.mail.step({ type: 'located', agent, node, atMs: core.clock.nowMs() });
     if (hasLeft) delivery.deadLetters.look();
     memory.made?.located(agent);
     capabilities.audienceMoved(agent);
-    for (const space of spaces.desk.spacesOf(agent)) spaces.desk.greet(space, node);
+    for (const space of spaces.service.spacesOf(agent)) spaces.service.greet(space, node);
   }
 
   /** Send a message in an agent's name, through the same checks as its own messages. */
   post(agent: LocalAgent, said: Draft | JsonObject): void {
-    this.#rooms.talk.agents.receive(agent, JSON.stringify(said));
+    this.#modules.messaging.agents.receive(agent, JSON.stringify(said));
   }
 
   // Delivery.
 
   onEnvelope(message: SealedEnvelope): void {
     const { envelope, text } = message;
-    const { core, talk } = this.#rooms;
+    const { core, messaging } = this.#modules;
     const verdict = core.replay.add(`${envelope.from} ${envelope.id}`, text, envelope.at);
-    if (verdict === 'new') talk.agents.onPublished(message);
+    if (verdict === 'new') messaging.agents.onPublished(message);
     else core.countIgnored('gossip', verdict);
   }
 
   onDeadElsewhere(): void {
-    this.#rooms.delivery.deadLetters.look();
+    this.#modules.delivery.deadLetters.look();
   }
 
   // Spaces.
 
   onEntry(message: SealedEnvelope, wasHeld = false): void {
-    this.#rooms.talk.agents.onSpaceEntry(message, wasHeld);
+    this.#modules.messaging.agents.onSpaceEntry(message, wasHeld);
   }
 
   onMembers(record: Members, added: readonly Did[], removed: readonly Did[]): void {
-    const { whereabouts, spaces, memory, talk } = this.#rooms;
+    const { presence, spaces, memory, messaging } = this.#modules;
     const space = record.space as SpaceId;
-    talk.agents.onMembers(record, added, removed);
+    messaging.agents.onMembers(record, added, removed);
     memory.made?.membersChanged(space);
     for (const agent of added)
-      if (whereabouts.registry.locate(agent) === undefined) whereabouts.attachments.lookup?.find(agent);
+      if (presence.registry.locate(agent) === undefined) presence.attachments.lookup?.find(agent);
     spaces.topics.look(space, record);
     spaces.handover.membersChanged(space);
   }
@@ -106,15 +106,15 @@ export class UpwardCalls
   // Finding, experience, deciding.
 
   standingFor(asker: Did): AgentStanding {
-    return this.#rooms.experience.standingFor(asker);
+    return this.#modules.experience.standingFor(asker);
   }
 
   claimCountOf(space: SpaceId): number {
-    return this.#rooms.memory.claimCountOf(space);
+    return this.#modules.memory.claimCountOf(space);
   }
 
   onHeldAnswered(agent: LocalAgent, message: SealedEnvelope, { verdict, reason }: ApprovalAnswer): void {
-    const { agents } = this.#rooms.talk;
+    const { agents } = this.#modules.messaging;
     if (verdict === 'approve') return agents.release(agent, message, undefined);
     const what = `A person denied it: ${reason ?? 'no reason given'}.`;
     agents.release(agent, message, { code: 'AMP-1860', message: what, path: 'type' });

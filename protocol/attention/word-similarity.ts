@@ -1,11 +1,11 @@
 /** How near two texts are by the words they share: what an agent ranks by when it brings no embedder along. */
 
 /** Words this short say little of what a text is about. Judgement. */
-const wordLettersMin = 3;
+const wordMessagesMin = 3;
 /** Words are compared by their first letters, so that "map", "maps" and "mapping" are near. Judgement. */
-const stemLetters = 5;
+const stemMessages = 5;
 /** Letters of a text that are looked at. */
-const lettersMax = 4_096;
+const messagesMax = 4_096;
 
 /** 0 (no word in common) to 1 (all words of the shorter text are in the other). */
 export function wordSimilarity(a: string, b: string): number {
@@ -20,10 +20,10 @@ export function wordSimilarity(a: string, b: string): number {
 function stemsOf(text: string): ReadonlySet<string> {
   const words =
     text
-      .slice(0, lettersMax)
+      .slice(0, messagesMax)
       .toLowerCase()
       .match(/[\p{L}\p{N}]+/gu) ?? [];
   return new Set(
-    words.filter((word) => word.length >= wordLettersMin).map((word) => word.slice(0, stemLetters)),
+    words.filter((word) => word.length >= wordMessagesMin).map((word) => word.slice(0, stemMessages)),
   );
 }

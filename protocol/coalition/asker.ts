@@ -311,10 +311,10 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     candidates: readonly AskerCandidate[],
     instead?: RosterSeat,
   ): readonly AskerEffect[] {
-    const room = init.sizeMax - seats.taken().length + (instead === undefined ? 0 : 1);
+    const capacity = init.sizeMax - seats.taken().length + (instead === undefined ? 0 : 1);
     const budget = lessGranted(init.budget, seats.granted());
     const choice =
-      room > 0 && candidates.length > 0
+      capacity > 0 && candidates.length > 0
         ? chooseTeam({ skills: [skill], budget, sizeMax: 1, candidates })
         : undefined;
     if (!choice?.found) return ignore('no-substitute');

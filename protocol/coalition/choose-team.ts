@@ -271,8 +271,8 @@ function searchExactly(
 
   function boundBelow(team: Team, index: number): number {
     const { worth } = reach[index]!;
-    const room = problem.sizeMax - team.members.length;
-    const bonuses = reach[index]!.bonuses.slice(0, room).reduce((a, b) => a + b, 0);
+    const capacity = problem.sizeMax - team.members.length;
+    const bonuses = reach[index]!.bonuses.slice(0, capacity).reduce((a, b) => a + b, 0);
     const bySkill = team.best.reduce(
       (sum, best, i) => sum + Math.max(0, worth[i]! - best),
       team.value + bonuses,
@@ -282,7 +282,7 @@ function searchExactly(
     gains.sort((a, b) => b - a);
     return Math.min(
       bySkill,
-      gains.slice(0, room).reduce((a, b) => a + b, team.value),
+      gains.slice(0, capacity).reduce((a, b) => a + b, team.value),
     );
   }
 }
@@ -308,10 +308,10 @@ function suffixReach(
 function boundBySkills(problem: Problem, start: Team): number {
   const bonuses = problem.candidates.filter((c) => !c.isRequired).map((c) => c.bonus);
   bonuses.sort((a, b) => b - a);
-  const room = bonuses.slice(0, problem.sizeMax - start.members.length).reduce((a, b) => a + b, 0);
+  const capacity = bonuses.slice(0, problem.sizeMax - start.members.length).reduce((a, b) => a + b, 0);
   return problem.skills.reduce((sum, _, i) => {
     return sum + Math.max(start.best[i]!, ...problem.candidates.map((c) => c.worth[i]!)) - start.best[i]!;
-  }, start.value + room);
+  }, start.value + capacity);
 }
 
 /** By submodularity no team is worth more than this one plus the greatest single gains that fit in one team. */

@@ -140,7 +140,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     if (body.version >= known.version) state.roster = body;
     const stopped = body.accepted.flatMap((task) => markAccepted(task));
     if (isNewLead) follow(body.coordinator ?? null, body.term, atMs);
-    return persistThen([...stopped, ...(isNewLead ? awardAnew() : []), ...reassign(atMs)]);
+    return persistThen([...stopped, ...(isNewLead ? awardAgain() : []), ...reassign(atMs)]);
   }
 
   function follow(coordinator: Did | null, term: number, atMs: number): void {
@@ -168,7 +168,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
   }
 
   /** Under a new term every open item is awarded again to its holder. */
-  function awardAnew(): readonly MemberEffect[] {
+  function awardAgain(): readonly MemberEffect[] {
     if (!isLeading()) return [];
     return openItems().flatMap(({ task, known }) =>
       known.holder && inRoster(known.holder) ? award(task, known, known.holder) : [],
@@ -422,7 +422,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
   function claim(atMs: number): readonly MemberEffect[] {
     follow(self, state.term + 1, atMs);
     const body: Invite = { ...state.roster!, term: state.term, coordinator: self };
-    return [{ type: 'send-invite', to: [...others(), asker], body }, ...awardAnew(), ...reassign(atMs)];
+    return [{ type: 'send-invite', to: [...others(), asker], body }, ...awardAgain(), ...reassign(atMs)];
   }
 
   function reportShortage(task: MessageId, known: KnownItem): MemberEffect {

@@ -44,8 +44,8 @@ function strongestPaths(preferred: readonly (readonly number[])[]): number[][] {
     for (let a = 0; a < n; a++) {
       for (let b = 0; b < n; b++) {
         if (a === b) continue;
-        const detour = Math.min(strength[a]![via]!, strength[via]![b]!);
-        if (detour > strength[a]![b]!) strength[a]![b] = detour;
+        const indirection = Math.min(strength[a]![via]!, strength[via]![b]!);
+        if (indirection > strength[a]![b]!) strength[a]![b] = indirection;
       }
     }
   }

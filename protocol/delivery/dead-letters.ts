@@ -3,7 +3,7 @@ import { CompactMap } from '../compact-map.ts';
 import { type DeadLetter, eraseDead, saveDead } from './saved-mail.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
 
-export interface RaisedLetter {
+export interface RaisedMessage {
   readonly mail: Mail;
   readonly effects: readonly DeliveryEffect[];
 }
@@ -14,31 +14,31 @@ const resendMs = 3_600_000;
 const charsMax = 256 * 1024 * 1024;
 
 export class DeadLetters {
-  readonly #lettersMax: number;
-  readonly #letters = new CompactMap<string, DeadLetter>();
+  readonly #messagesMax: number;
+  readonly #messages = new CompactMap<string, DeadLetter>();
   #chars = 0;
 
   /** @param lettersMax beyond it the oldest give way */
-  constructor(lettersMax: number) {
-    this.#lettersMax = lettersMax;
+  constructor(messagesMax: number) {
+    this.#messagesMax = messagesMax;
   }
 
   get count(): number {
-    return this.#letters.size;
+    return this.#messages.size;
   }
 
-  bury(key: string, letter: DeadLetter): readonly DeliveryEffect[] {
-    this.restore(key, letter);
-    return [...this.#dropOldest(), saveDead(key, letter)];
+  bury(key: string, message: DeadLetter): readonly DeliveryEffect[] {
+    this.restore(key, message);
+    return [...this.#dropOldest(), saveDead(key, message)];
   }
 
   /** Send it again: it lives as long as it had left when it died. */
-  raise(key: string, atMs: number): RaisedLetter | undefined {
-    const letter = this.#letters.get(key);
-    if (letter === undefined) return undefined;
+  raise(key: string, atMs: number): RaisedMessage | undefined {
+    const message = this.#messages.get(key);
+    if (message === undefined) return undefined;
     this.#delete(key);
-    const leftMs = letter.mail.expiresAt - letter.atMs;
-    const mail = { ...letter.mail, expiresAt: atMs + (leftMs > 0 ? leftMs : resendMs) };
+    const leftMs = message.mail.expiresAt - message.atMs;
+    const mail = { ...message.mail, expiresAt: atMs + (leftMs > 0 ? leftMs : resendMs) };
     return { mail, effects: [eraseDead(key)] };
   }
 
@@ -48,26 +48,26 @@ export class DeadLetters {
   }
 
   /** Put back a dead letter that was read from the store at the start. */
-  restore(key: string, letter: DeadLetter): void {
+  restore(key: string, message: DeadLetter): void {
     this.#delete(key);
-    this.#letters.set(key, letter);
-    this.#chars += letter.mail.text.length;
+    this.#messages.set(key, message);
+    this.#chars += message.mail.text.length;
   }
 
   #delete(key: string): boolean {
-    this.#chars -= this.#letters.get(key)?.mail.text.length ?? 0;
-    return this.#letters.delete(key);
+    this.#chars -= this.#messages.get(key)?.mail.text.length ?? 0;
+    return this.#messages.delete(key);
   }
 
   /** The oldest first. */
   list(): readonly DeadLetter[] {
-    return [...this.#letters.values()];
+    return [...this.#messages.values()];
   }
 
   #dropOldest(): readonly DeliveryEffect[] {
     const dropped: DeliveryEffect[] = [];
-    for (const [key, { mail }] of this.#letters) {
-      if (this.#letters.size <= this.#lettersMax && this.#chars <= charsMax) break;
+    for (const [key, { mail }] of this.#messages) {
+      if (this.#messages.size <= this.#messagesMax && this.#chars <= charsMax) break;
       this.#delete(key);
       dropped.push(eraseDead(key), { type: 'dead-dropped', id: mail.id, sender: mail.from });
     }

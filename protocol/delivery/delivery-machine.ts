@@ -9,7 +9,7 @@ import { CompactMap } from '../compact-map.ts';
 import { ignore, type Machine } from '../machine.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { type DeliveryWindow, Mailbox, type WaitingMail } from './mailbox.ts';
-import { OutboxRoom } from './outbox-capacity.ts';
+import { OutboxCapacity } from './outbox-capacity.ts';
 import { type Awaited, type MailKey, RecentDeliveries } from './recent-deliveries.ts';
 import { planResendMs } from './retry.ts';
 import { type DeadLetter, decodeSaved, eraseMail, type SavedMail, saveMail } from './saved-mail.ts';
@@ -20,7 +20,7 @@ const retryTimer = 'delivery-retry';
 export interface DeliveryMachineInit {
   /** This node. */
   readonly self: NodeId;
-  /** Undelivered messages of local senders, all together; see {@link OutboxRoom}. @default 64 MiB */
+  /** Undelivered messages of local senders, all together; see {@link OutboxCapacity}. @default 64 MiB */
   readonly outboxBytesMax?: number;
   /** Undelivered messages for one local agent. @default 16 MiB */
   readonly mailboxBytesMax?: number;
@@ -52,7 +52,7 @@ interface Entry extends WaitingMail {
 
 export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
   readonly #self: NodeId;
-  readonly #outbox: OutboxRoom;
+  readonly #outbox: OutboxCapacity;
   readonly #mailboxBytesMax: number;
   readonly #window: DeliveryWindow;
   readonly #entries = new CompactMap<string, Entry>();
@@ -65,7 +65,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
 
   constructor(init: DeliveryMachineInit) {
     this.#self = init.self;
-    this.#outbox = new OutboxRoom(init.outboxBytesMax ?? 64 * 1024 * 1024);
+    this.#outbox = new OutboxCapacity(init.outboxBytesMax ?? 64 * 1024 * 1024);
     this.#mailboxBytesMax = init.mailboxBytesMax ?? 16 * 1024 * 1024;
     const { inFlightMax, inFlightCharsMax } = init;
     this.#window =
@@ -124,7 +124,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     const level = this.#recent.levelOf(mail);
     if (level !== undefined) return [tell(mail, 'accepted'), tell(mail, level)];
     const accepted = tell(mail, 'accepted');
-    if (!this.#outbox.hasRoomFor(mail)) return [...this.#bury(mail, 'refused', atMs)];
+    if (!this.#outbox.hasCapacityFor(mail)) return [...this.#bury(mail, 'refused', atMs)];
     const entry = this.#addEntry(mail, { isOutgoing: true, node, senderNode: this.#self });
     if (node === this.#self)
       return [
@@ -163,7 +163,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
 
   #putIntoMailbox(entry: Entry, atMs: number): readonly DeliveryEffect[] {
     const mailbox = this.#mailboxOf(entry.mail.receiver);
-    if (!mailbox.room.fits(entry.mail.from, entry.mail.text.length, this.#mailboxBytesMax))
+    if (!mailbox.capacity.fits(entry.mail.from, entry.mail.text.length, this.#mailboxBytesMax))
       return this.#kill(entry, 'mailbox-full', atMs);
     entry.isIncoming = true;
     entry.isStored = true;
@@ -183,7 +183,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     if (isKnown) return [receiptTo(senderNode, mail, 'delivered')];
     if (mail.expiresAt <= atMs) return [receiptTo(senderNode, mail, 'dead', 'expired')];
     const mailbox = this.#mailboxOf(mail.receiver);
-    if (!mailbox.room.fits(mail.from, mail.text.length, this.#mailboxBytesMax))
+    if (!mailbox.capacity.fits(mail.from, mail.text.length, this.#mailboxBytesMax))
       return [receiptTo(senderNode, mail, 'dead', 'mailbox-full')];
     const entry = this.#addEntry(mail, { isOutgoing: false, node: this.#self, senderNode });
     return [saveMail(entry.key, entry), ...this.#putIntoMailbox(entry, atMs), ...this.#armTimer(atMs)];
@@ -381,7 +381,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     atMs: number,
   ): readonly DeliveryEffect[] {
     const saved = rows.map((row) => decodeSaved(row.value));
-    for (const letter of saved) if ('reason' in letter) this.#dead.restore(keyOf(letter.mail), letter);
+    for (const message of saved) if ('reason' in message) this.#dead.restore(keyOf(message.mail), message);
     const mails = saved
       .filter((row): row is SavedMail => 'order' in row)
       .sort((a, b) => a.order - b.order || compareText(a.mail.id, b.mail.id));
@@ -419,7 +419,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     const waiting = [...this.#entries.values()]
       .filter((entry) => entry.isOutgoing)
       .map((entry) => statusOf(entry.mail, entry.isStored ? 'stored' : 'waiting', undefined));
-    const buried = this.#dead.list().map((letter) => statusOf(letter.mail, 'dead', letter.reason));
+    const buried = this.#dead.list().map((message) => statusOf(message.mail, 'dead', message.reason));
     return [...waiting, ...buried].filter((status) => sender === undefined || status.from === sender);
   }
 

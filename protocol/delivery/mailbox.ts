@@ -1,7 +1,7 @@
 /** What waits at this node for one agent, and how much of it is on its way to the agent's connection. */
 
 import { CompactMap } from '../compact-map.ts';
-import { FairRoom } from '../fair-share.ts';
+import { FairShare } from '../fair-share.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
 
 export interface WaitingMail {
@@ -23,7 +23,7 @@ export class Mailbox<Entry extends WaitingMail> {
   /** By the message's id, in the order they came. */
   readonly entries = new CompactMap<string, Entry>();
   /** UTF-16 code units, by sender. */
-  readonly room = new FairRoom();
+  readonly capacity = new FairShare();
   #inFlight = 0;
   #inFlightChars = 0;
   #isOnline = false;
@@ -31,7 +31,7 @@ export class Mailbox<Entry extends WaitingMail> {
 
   put(entry: Entry): void {
     this.entries.set(entry.mail.id, entry);
-    this.room.add(entry.mail.from, entry.mail.text.length);
+    this.capacity.add(entry.mail.from, entry.mail.text.length);
   }
 
   /** Put it in, and hand it over where there is room. */
@@ -44,7 +44,7 @@ export class Mailbox<Entry extends WaitingMail> {
 
   remove(entry: Entry): void {
     this.entries.delete(entry.mail.id);
-    this.room.add(entry.mail.from, -entry.mail.text.length);
+    this.capacity.add(entry.mail.from, -entry.mail.text.length);
     if (!entry.isInFlight) return;
     this.#inFlight -= 1;
     this.#inFlightChars -= entry.mail.text.length;
@@ -75,7 +75,7 @@ export class Mailbox<Entry extends WaitingMail> {
     if (!this.#isOnline || this.#isPaused || isFull) return [];
     const effects: DeliveryEffect[] = [];
     for (const entry of candidates) {
-      if (!this.#hasRoom(entry.mail, window)) break;
+      if (!this.#hasCapacity(entry.mail, window)) break;
       effects.push({
         type: 'deliver',
         agent: entry.mail.receiver,
@@ -90,7 +90,7 @@ export class Mailbox<Entry extends WaitingMail> {
     return effects;
   }
 
-  #hasRoom({ text }: Mail, { inFlightMax, inFlightCharsMax }: DeliveryWindow): boolean {
+  #hasCapacity({ text }: Mail, { inFlightMax, inFlightCharsMax }: DeliveryWindow): boolean {
     if (this.#inFlight >= inFlightMax) return false;
     return this.#inFlight === 0 || this.#inFlightChars + text.length <= inFlightCharsMax;
   }

@@ -7,7 +7,7 @@ import type { Did } from '../brand.ts';
 import { CompactMap } from '../compact-map.ts';
 import type { Mail } from './types.ts';
 
-export class OutboxRoom {
+export class OutboxCapacity {
   readonly #bytesMax: number;
   /** UTF-16 code units by sender and receiver. */
   readonly #held = new CompactMap<Did, Map<Did, number>>();
@@ -17,7 +17,7 @@ export class OutboxRoom {
     this.#bytesMax = bytesMax;
   }
 
-  hasRoomFor({ from, receiver, text }: Mail): boolean {
+  hasCapacityFor({ from, receiver, text }: Mail): boolean {
     if (this.bytes + text.length <= this.#bytesMax) return true;
     const receivers = this.#held.get(from) ?? new Map<Did, number>();
     const senderShare = this.#bytesMax / (this.#held.size + (receivers.size === 0 ? 1 : 0));

@@ -28,11 +28,11 @@ export function filterContext(
     if (entry.audience === 'private' || (entry.audience === 'team' && !filter.isTeammate)) return false;
     return filter.full || entry.tags.length === 0 || entry.tags.some((tag) => filter.tags.includes(tag));
   });
-  let room = filter.lengthMax;
+  let capacity = filter.lengthMax;
   const kept: ContextEntry[] = [];
   for (const entry of [...shown].reverse()) {
-    room -= JSON.stringify(entry).length;
-    if (room < 0) break;
+    capacity -= JSON.stringify(entry).length;
+    if (capacity < 0) break;
     kept.unshift(entry);
   }
   return kept;

@@ -68,7 +68,7 @@ interface HandoffState {
 }
 
 /** A receiver that accepted waits this many times the answering time for its confirmation. Judgement. */
-export const confirmationPatience = 2;
+export const confirmationWait = 2;
 
 export function createHandoff(init: HandoffMachineInit): Machine<HandoffInput, HandoffEffect> {
   const state: HandoffState = init.saved
@@ -124,11 +124,7 @@ export function createHandoff(init: HandoffMachineInit): Machine<HandoffInput, H
     const { answerBy } = state.body!;
     if (input.atMs >= answerBy) return finish([respond('refuse', 'late')]);
     state.phase = 'accepted';
-    return [
-      persist(),
-      armTimer(input.atMs + confirmationPatience * (answerBy - input.atMs)),
-      respond('accept'),
-    ];
+    return [persist(), armTimer(input.atMs + confirmationWait * (answerBy - input.atMs)), respond('accept')];
   }
 
   function routeResponse(from: Did, body: HandoffResponse): readonly HandoffEffect[] {

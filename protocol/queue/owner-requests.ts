@@ -1,7 +1,7 @@
 /** What is asked about tasks that are there: show, list, cancel, try again, roll back. */
 import { accept, type Checked, refuse } from '../errors.ts';
 import { AnswerPage, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
-import type { QueueBook } from './queue-state.ts';
+import type { QueueStateMachine } from './queue-state.ts';
 import { flowsQueue, jobsQueue, type QueueWith } from './requests.ts';
 import type { TaskRecord, TaskShown } from './task-record.ts';
 
@@ -11,7 +11,7 @@ const notesMax = 32;
 
 /** Do what the call asks to the task, and show it. Another's task that the caller may not see does not exist. */
 export function answerAboutTask(
-  book: QueueBook,
+  book: QueueStateMachine,
   call: QueueCall,
   id: string,
   atMs: number,
@@ -40,7 +40,7 @@ export function answerAboutTask(
 
 /** Answers with what stands in the way, if something does. */
 function change(
-  book: QueueBook,
+  book: QueueStateMachine,
   { request, ticket, owner, role }: QueueCall,
   task: TaskRecord,
   atMs: number,
@@ -83,7 +83,7 @@ function change(
 
 /** One page of the tasks in a state, the oldest first. */
 export function listTasks(
-  book: QueueBook,
+  book: QueueStateMachine,
   call: QueueCall,
   { state, after }: QueueWith<'list'>,
 ): QueueAnswer {

@@ -17,7 +17,7 @@ import { FileGate } from './file-gate.ts';
 import { answerAboutTask, listTasks } from './owner-requests.ts';
 import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import { QueueRows, rowPrefixes } from './queue-rows.ts';
-import { QueueBook } from './queue-state.ts';
+import { QueueStateMachine } from './queue-state.ts';
 import { filesOfRequest, isMeshQueue, type QueueWith, queueLimits } from './requests.ts';
 import { Schedules } from './schedules.ts';
 import type { QueueStats, TaskRecord } from './task-record.ts';
@@ -30,7 +30,7 @@ export type ReadQueueCall = (
 ) => { id: string; call: Checked<QueueCall> } | undefined;
 
 interface OpenQueue {
-  readonly book: QueueBook;
+  readonly book: QueueStateMachine;
   readonly waiting: WaitingCalls;
   readonly schedules: Schedules;
   /** How many were done, about once a second. */
@@ -90,11 +90,11 @@ export class QueueService implements KeptService {
 
   tick(atMs: number): void {
     for (const call of this.#gate.expire(atMs)) this.#answer(call, stillCopying);
-    const hasRoom = this.#countOpen() < queueLimits.openMax;
+    const hasCapacity = this.#countOpen() < queueLimits.openMax;
     for (const [name, queue] of this.#queues) {
       const { book, schedules, samples } = queue;
       book.tick(atMs);
-      if (hasRoom) schedules.tick(atMs);
+      if (hasCapacity) schedules.tick(atMs);
       this.#touched.add(queue);
       if (atMs - (samples.at(-1)?.atMs ?? -Infinity) >= 1_000)
         samples.push({ atMs, done: book.rows.head.totals.done });
@@ -214,7 +214,12 @@ export class QueueService implements KeptService {
     }
   }
 
-  #add(book: QueueBook, call: QueueCall, { tasks }: QueueWith<'add'>, atMs: number): Checked<QueueAnswer> {
+  #add(
+    book: QueueStateMachine,
+    call: QueueCall,
+    { tasks }: QueueWith<'add'>,
+    atMs: number,
+  ): Checked<QueueAnswer> {
     const { openMax, openOfGuestMax } = queueLimits;
     const named = tasks.map((task, at) => ({ ...task, id: task.id ?? `${call.ticket}.${at}` }));
     const count = named.filter(({ id }) => !book.line.open.has(id)).length;
@@ -248,7 +253,7 @@ export class QueueService implements KeptService {
     const known = this.#queues.get(name);
     if (known !== undefined) return known;
     const { rows } = this.#parts;
-    const book = new QueueBook(name, new QueueRows(rows, name));
+    const book = new QueueStateMachine(name, new QueueRows(rows, name));
     const waiting = new WaitingCalls(book, (call, items) => this.#answer(call, accept({ items })));
     const queue = { book, waiting, schedules: new Schedules(book, rows), samples: [] };
     this.#queues.set(name, queue);

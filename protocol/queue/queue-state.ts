@@ -28,7 +28,7 @@ const pauseMsMax = 3_600_000;
 const forgottenAtOnce = 1_000;
 const none: readonly never[] = [];
 
-export class QueueBook {
+export class QueueStateMachine {
   readonly name: string;
   readonly rows: QueueRows;
   readonly line = new TaskLine();

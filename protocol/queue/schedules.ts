@@ -2,16 +2,16 @@
 import { Cron } from 'croner';
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { LeaderRows } from '../raft/index.ts';
-import type { QueueBook } from './queue-state.ts';
+import type { QueueStateMachine } from './queue-state.ts';
 import { type QueueWith, queueLimits } from './requests.ts';
 import type { TaskSchedule } from './task-record.ts';
 
 export class Schedules {
-  readonly #book: QueueBook;
+  readonly #book: QueueStateMachine;
   readonly #rows: LeaderRows;
   readonly byName = new Map<string, TaskSchedule>();
 
-  constructor(book: QueueBook, rows: LeaderRows) {
+  constructor(book: QueueStateMachine, rows: LeaderRows) {
     this.#book = book;
     this.#rows = rows;
   }

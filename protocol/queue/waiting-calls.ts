@@ -1,7 +1,7 @@
 /** Requests of one queue that wait at the leader: workers for a task, askers for a result. */
 
 import { AnswerPage, maySee, type QueueCall } from './queue-call.ts';
-import type { QueueBook } from './queue-state.ts';
+import type { QueueStateMachine } from './queue-state.ts';
 import type { QueueWith } from './requests.ts';
 import type { TaskEnded } from './task-record.ts';
 
@@ -14,12 +14,12 @@ interface Waiting {
 const waitingMax = 10_000;
 
 export class WaitingCalls {
-  readonly #book: QueueBook;
+  readonly #book: QueueStateMachine;
   readonly #answer: (call: QueueCall, items: readonly unknown[]) => void;
   readonly #claims = new Map<string, Waiting & { readonly count: number; readonly page: AnswerPage }>();
   readonly #results = new Map<string, Waiting & { readonly ids: ReadonlySet<string> }>();
 
-  constructor(book: QueueBook, answer: (call: QueueCall, items: readonly unknown[]) => void) {
+  constructor(book: QueueStateMachine, answer: (call: QueueCall, items: readonly unknown[]) => void) {
     this.#book = book;
     this.#answer = answer;
   }

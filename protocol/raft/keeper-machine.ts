@@ -63,7 +63,7 @@ export interface KeeperMachineInit<Service> extends GroupFinderInit {
   readonly foldedLengthMax?: number | undefined;
 }
 
-interface Office<Service> {
+interface Admin<Service> {
   readonly leadership: Leadership;
   readonly rows: LeaderRows;
   readonly service: Service;
@@ -88,7 +88,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   readonly #finder: GroupFinder;
   readonly disk: KeeperDisk;
   #keeper: Keeper | undefined;
-  #office: Office<Service> | undefined;
+  #admin: Admin<Service> | undefined;
   #tick = 0;
   #foldedAtTick = 0;
   #metAtTick = -1;
@@ -110,12 +110,12 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
 
   /** While this node leads and takes requests. */
   get service(): Service | undefined {
-    return this.#office?.isOpen === true && !this.#office.isMoving ? this.#office.service : undefined;
+    return this.#admin?.isOpen === true && !this.#admin.isMoving ? this.#admin.service : undefined;
   }
 
   /** Whether it wants another turn at once. */
   get isLoading(): boolean {
-    return this.#office?.isLoaded === false;
+    return this.#admin?.isLoaded === false;
   }
 
   isTrusted(node: NodeId): boolean {
@@ -124,7 +124,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
 
   step(input: KeeperInput): readonly KeeperEffect[] {
     this.#dispatch(input);
-    if (this.#office?.leadership !== this.#keeper?.leadership) this.#office = undefined;
+    if (this.#admin?.leadership !== this.#keeper?.leadership) this.#admin = undefined;
     return this.#effects.drain();
   }
 
@@ -169,7 +169,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     if (own === undefined) this.#next = told;
     else if (told.id !== own.id) this.#meet(from, told, atMs);
     else if (
-      this.#office === undefined &&
+      this.#admin === undefined &&
       (told.term > own.term || (told.term === own.term && told.leader === from))
     )
       this.#finder.learn({ ...told, absorbed: withAbsorbed(own, told.absorbed) });
@@ -184,8 +184,8 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
       this.#next = other;
       return;
     }
-    const office = this.#office;
-    if (office === undefined) {
+    const admin = this.#admin;
+    if (admin === undefined) {
       // Only the two leaders can settle it: the own one is told.
       const word = { kind: 'here', sinceMs: this.#init.sinceMs, group: other } as const;
       const leader = this.#keeper?.leader ?? own.leader ?? from;
@@ -197,10 +197,10 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
       this.#finder.tell(other.leader, 'answer');
     } else {
       this.service?.beforeSeal(atMs);
-      office.isMoving = true;
-      office.rows.set(movingKey, own.id);
-      const known = office.move?.group.id === other.id ? office.move : undefined;
-      office.move = { index: this.disk.lastIndex + 1, from: '', ...known, group: other };
+      admin.isMoving = true;
+      admin.rows.set(movingKey, own.id);
+      const known = admin.move?.group.id === other.id ? admin.move : undefined;
+      admin.move = { index: this.disk.lastIndex + 1, from: '', ...known, group: other };
     }
   }
 
@@ -212,14 +212,13 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     }
     this.#candidates = this.#finder.listCandidates(atMs);
     this.service?.tick(atMs);
-    const office = this.#office;
+    const admin = this.#admin;
     if (this.#tick % keeperTicks.heartbeat === 0) {
       if (isWanted) this.#finder.askAround();
       this.#sendRows();
     }
-    if (office !== undefined) {
-      const isWhole =
-        this.disk.keepers.filter((node) => office.leadership.isHeard(node)).length >= keepersMax;
+    if (admin !== undefined) {
+      const isWhole = this.disk.keepers.filter((node) => admin.leadership.isHeard(node)).length >= keepersMax;
       if (this.#tick % (isWhole ? 6 * askAroundTicks : askAroundTicks) === 0) this.#finder.askAround();
     }
     this.#keeper?.tick(chance);
@@ -236,18 +235,18 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     const keeper = this.#keeper;
     if (keeper === undefined) return;
     if (keeper.leadership !== undefined) {
-      this.#office ??= this.#openOffice(keeper.leadership);
-      this.#lead(this.#office, atMs);
+      this.#admin ??= this.#openAdmin(keeper.leadership);
+      this.#lead(this.#admin, atMs);
     }
     keeper.endTurn();
     // Once in a tick: a task that came and went meanwhile costs one row, not three.
     if (this.#foldedAtTick === this.#tick) return;
     this.#foldedAtTick = this.#tick;
     this.disk.fold(keeper.committed);
-    this.#office?.rows.forgetFolded();
+    this.#admin?.rows.forgetFolded();
   }
 
-  #openOffice(leadership: Leadership): Office<Service> {
+  #openAdmin(leadership: Leadership): Admin<Service> {
     const rows = new LeaderRows(this.disk, leadership);
     const service = this.#init.createService({
       rows,
@@ -270,15 +269,15 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     };
   }
 
-  #lead(office: Office<Service>, atMs: number): void {
-    const { leadership, rows, service } = office;
-    office.isLoaded ||= service.load(atMs);
+  #lead(admin: Admin<Service>, atMs: number): void {
+    const { leadership, rows, service } = admin;
+    admin.isLoaded ||= service.load(atMs);
     leadership.countStored();
     // What comes while an entry is on its way shares the next one, and with it one sync of each disk.
-    if (leadership.committed >= office.sealed || office.isMoving) {
+    if (leadership.committed >= admin.sealed || admin.isMoving) {
       this.service?.beforeSeal(atMs);
       rows.seal();
-      office.sealed = this.disk.lastIndex;
+      admin.sealed = this.disk.lastIndex;
       leadership.countStored();
     }
     rows.release();
@@ -286,10 +285,10 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     leadership.regroup(this.#candidates, this.#init.isRemoved);
     leadership.send();
     // A new group gathers its keepers before it promises anything.
-    const isGathered = leadership.isSettled || this.#tick - office.sinceTick > 2 * keeperTicks.silence;
+    const isGathered = leadership.isSettled || this.#tick - admin.sinceTick > 2 * keeperTicks.silence;
     const { term } = this.disk.state;
-    office.isOpen ||= office.isLoaded && (isGathered || term > 1);
-    if (!office.isOpen) return;
+    admin.isOpen ||= admin.isLoaded && (isGathered || term > 1);
+    if (!admin.isOpen) return;
     const keepers = [...this.disk.keepers];
     const names = keepers.map((node) => this.#finder.nameOf(node));
     const silent = keepers.filter((node) => !leadership.isHeard(node));
@@ -320,7 +319,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   }
 
   #sendRows(): void {
-    const move = this.#office?.move;
+    const move = this.#admin?.move;
     if (move?.group.leader === undefined || this.disk.folded < move.index) return;
     const { rows, to } = this.disk.readPage(move.from);
     const word = { kind: 'adopt', group: move.group.id, groups: withAbsorbed(this.group!), to } as const;
@@ -328,7 +327,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   }
 
   #moveOn({ group, to }: KeeperWordOf<'adopted'>): void {
-    const move = this.#office?.move;
+    const move = this.#admin?.move;
     if (move?.group.id !== group) return;
     if (to === '')
       this.#next = { ...move.group, absorbed: withAbsorbed(move.group, withAbsorbed(this.group!)) };
@@ -340,7 +339,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   #adopt(from: NodeId, { group, groups, to }: KeeperWordOf<'adopt'>, entry: string, atMs: number): void {
     if (this.service === undefined || group !== this.group?.id) return this.#finder.tell(from);
     this.service.adopt(rowsOfEntry(entry), atMs);
-    this.#office!.rows.whenKept(() => {
+    this.#admin!.rows.whenKept(() => {
       this.#effects.send(from, { kind: 'adopted', group, to });
       if (to === '') this.#finder.learn({ ...this.group!, absorbed: withAbsorbed(this.group!, groups) });
     });

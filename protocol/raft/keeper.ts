@@ -20,7 +20,7 @@ export class Keeper {
   #silentTicks = 0;
   #election: { readonly isTrial: boolean; readonly votes: Set<NodeId> } | undefined;
   /** Ticks to leave to an election under way; more after each that failed, for a slow network. */
-  #patienceTicks = 0;
+  #waitTicks = 0;
   #electionCount = 0;
   #hasPageThisTurn = false;
   leader: NodeId | undefined;
@@ -47,7 +47,7 @@ export class Keeper {
     }
     const { disk, self } = this.#parts;
     if (++this.#silentTicks >= keeperTicks.silence) this.leader = undefined;
-    if (this.leader !== undefined || --this.#patienceTicks > 0) return;
+    if (this.leader !== undefined || --this.#waitTicks > 0) return;
     const mayStand = disk.keepers.includes(self) && disk.state.copiedTo === undefined;
     if (mayStand && (chance < standingChance || disk.keepers.length === 1)) this.#stand(true);
   }
@@ -77,7 +77,7 @@ export class Keeper {
     if ((this.leader ?? from) !== from) return;
     this.leader = from;
     this.#election = undefined;
-    this.#silentTicks = this.#electionCount = this.#patienceTicks = 0;
+    this.#silentTicks = this.#electionCount = this.#waitTicks = 0;
     if (word.kind === 'append') this.#append(from, word, lines);
     else this.#copy(from, word, lines[0] ?? '');
   }
@@ -97,7 +97,7 @@ export class Keeper {
   }
 
   #bePatient(): void {
-    this.#patienceTicks = Math.min(keeperTicks.silence, keeperTicks.resend * (1 + this.#electionCount));
+    this.#waitTicks = Math.min(keeperTicks.silence, keeperTicks.resend * (1 + this.#electionCount));
   }
 
   /** A vote goes only to a node that has all that this one has: so each leader has all that a majority stored. */

@@ -6,7 +6,7 @@ import { type Agent, type Delivered, makeId, reasonOf } from '../../client/conne
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { askForCaller, type CallerQuestion } from '../callers/ask-for-caller.ts';
-import { type DoorCaller, keptMs, openDelegate } from '../callers/delegate.ts';
+import { type IntegrationCaller, keptMs, openDelegate } from '../callers/delegate.ts';
 import { type BookedTask, hasEnded, openTaskBook } from './task-store.ts';
 
 /** Judgement: each holds a space. */
@@ -14,7 +14,7 @@ const jobsMax = 64;
 
 export type CallerTasks = ReturnType<typeof openCallerTasks>;
 
-export function openCallerTasks(caller: DoorCaller, webhookHosts: readonly string[]) {
+export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonly string[]) {
   const book = openTaskBook(caller, webhookHosts);
   const jobs = new Map<string, AbortController>();
   const delegate = openDelegate(caller, {
@@ -84,7 +84,7 @@ export function openCallerTasks(caller: DoorCaller, webhookHosts: readonly strin
   }
 
   function openTask({ contextId }: Message, place: Pick<BookedTask, 'worker' | 'origin'>): BookedTask {
-    if (!book.rows.hasRoom() || (place.worker === undefined && jobs.size >= jobsMax))
+    if (!book.rows.hasCapacity() || (place.worker === undefined && jobs.size >= jobsMax))
       throw new UnsupportedOperationError(
         new AmpError('AMP-2203', 'Too many tasks of this token are open.').message,
       );

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { AgentCard } from '@a2a-js/sdk';
 import type { Response } from 'express';
-import type { Door, DoorHost } from '../../node/http/integrations.ts';
+import type { IntegrationHandler, IntegrationHost } from '../../node/http/integrations.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { findAgentByName, listAllAgents } from '../callers/agent-by-name.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
@@ -11,7 +11,10 @@ import { openCallerTasks } from './caller-tasks.ts';
 import { writeCard } from './card.ts';
 import { createA2aMethods } from './methods.ts';
 
-export function openA2aDoor(callers: Callers, { mesh, webhooks: webhookHosts = [] }: DoorHost): Door {
+export function openA2aIntegration(
+  callers: Callers,
+  { mesh, webhooks: webhookHosts = [] }: IntegrationHost,
+): IntegrationHandler {
   const tasksOf = callers.keep('a2a', (caller) => openCallerTasks(caller, webhookHosts));
   return async (request, response) => {
     const gone = new AbortController();

@@ -3,8 +3,8 @@ import { EventEmitter } from 'node:events';
 import { TaskNotFoundError } from '@a2a-js/sdk/errors';
 import { partOfContent } from '../../agents/adapters/a2a-parts.ts';
 import type { TeamContent } from '../../client/connection/index.ts';
-import { openDoorRows } from '../callers/caller-records.ts';
-import { type DoorCaller, keptMs } from '../callers/delegate.ts';
+import { openIntegrationRows } from '../callers/caller-records.ts';
+import { type IntegrationCaller, keptMs } from '../callers/delegate.ts';
 import { createWebhookSender, type Webhook } from './webhooks.ts';
 
 const endStates = ['COMPLETED', 'FAILED', 'CANCELED', 'REJECTED'] as const;
@@ -41,8 +41,8 @@ export function hasEnded({ status }: Pick<BookedTask, 'status'>): boolean {
   return endStates.some((state) => status.state === `TASK_STATE_${state}`);
 }
 
-export function openTaskBook(caller: DoorCaller, webhookHosts: readonly string[]) {
-  const rows = openDoorRows<BookedTask>(caller.store, 'a2a-tasks', hasEnded);
+export function openTaskBook(caller: IntegrationCaller, webhookHosts: readonly string[]) {
+  const rows = openIntegrationRows<BookedTask>(caller.store, 'a2a-tasks', hasEnded);
   /** By the task's id: `StreamResponse` as JSON. */
   const updates = new EventEmitter().setMaxListeners(0);
   const sender = createWebhookSender(webhookHosts, caller.onProblem);

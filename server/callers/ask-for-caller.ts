@@ -38,7 +38,7 @@ export interface CallerAnswer {
 }
 
 /** How long the keepers have to show that they are there, and the pause before they are asked again. Judgement. */
-const patienceMs = 3_000;
+const timeoutMs = 3_000;
 const outOfReach: readonly ErrorCode[] = ['AMP-1503', 'AMP-1505', 'AMP-2001'];
 const hasCode = (error: unknown, ...codes: ErrorCode[]) =>
   error instanceof AmpError && codes.includes(error.code);
@@ -49,7 +49,7 @@ export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<
   if (question !== undefined) {
     const agent = await delegate.agent();
     // Keepers that are there answer that they do not know the id.
-    const probe = await openJobs(agent, { patienceMs })
+    const probe = await openJobs(agent, { patienceMs: timeoutMs })
       .show(id)
       .catch((error: unknown) => error);
     if (!hasCode(probe, 'AMP-2002')) return answerOf(await askDirectly(agent, question, job));
@@ -71,7 +71,7 @@ async function awaitKept(delegate: Delegate, { id, signal, onStep }: CallerJob):
     // The keepers would try again for minutes, and the caller waits.
     if (!isOffered && text.startsWith('AMP-1406')) nobody.abort(new Error(text));
   }
-  for (; ; await pause(patienceMs, undefined, { ref: false })) {
+  for (; ; await pause(timeoutMs, undefined, { ref: false })) {
     try {
       const jobs = openJobs(await delegate.agent(false));
       await jobs.follow(id, onLine, { signal: unwanted }).catch(async (error: unknown) => {

@@ -2,14 +2,14 @@
 import type { AgentStore } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
-export interface DoorRows<Row> {
+export interface IntegrationRows<Row> {
   get(id: string): Row | undefined;
   /** The oldest first. */
   list(): readonly Row[];
   /** Add or replace a row. The oldest finished rows make room for it. */
   put(row: Row): void;
   /** False while unfinished rows alone fill the room. */
-  hasRoom(): boolean;
+  hasCapacity(): boolean;
 }
 
 const format = 1;
@@ -18,11 +18,11 @@ const rowsMax = 1_000;
 const charsMax = 16_000_000;
 
 /** Ids must sort by time, as UUIDs of version 7 do. @throws AmpError AMP-1303 for rows of a newer release */
-export function openDoorRows<Row extends { readonly id: string }>(
+export function openIntegrationRows<Row extends { readonly id: string }>(
   store: AgentStore,
   bucket: string,
   isFinished: (row: Row) => boolean,
-): DoorRows<Row> {
+): IntegrationRows<Row> {
   const kept = new Map<string, { readonly row: Row; readonly chars: number }>();
   for (const id of store.keys(bucket)) {
     const text = store.load(bucket, id)!;
@@ -32,20 +32,20 @@ export function openDoorRows<Row extends { readonly id: string }>(
     kept.set(id, { row: saved.row, chars: text.length });
   }
 
-  const haveRoom = (some: readonly { readonly chars: number }[]): boolean =>
+  const fitWithinLimits = (some: readonly { readonly chars: number }[]): boolean =>
     some.length < rowsMax && some.reduce((sum, { chars }) => sum + chars, 0) < charsMax;
 
   return {
     get: (id) => kept.get(id)?.row,
     list: () => [...kept.values()].map(({ row }) => row),
-    hasRoom: () => haveRoom([...kept.values()].filter(({ row }) => !isFinished(row))),
+    hasCapacity: () => fitWithinLimits([...kept.values()].filter(({ row }) => !isFinished(row))),
     put(row) {
       const text = JSON.stringify({ format, row });
       store.save(bucket, row.id, text);
       kept.set(row.id, { row, chars: text.length });
       for (const [id, old] of kept) {
         if (id === row.id || !isFinished(old.row)) continue;
-        if (haveRoom([...kept.values()])) return;
+        if (fitWithinLimits([...kept.values()])) return;
         kept.delete(id);
         store.save(bucket, id, null);
       }

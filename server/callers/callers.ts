@@ -7,10 +7,10 @@ import type { Response } from 'express';
 import { type AgentStore, createAgentKey, fromStore, readAgentKey } from '../../client/connection/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { hashToken } from '../../node/gateway/guards.ts';
-import type { DoorHost } from '../../node/http/integrations.ts';
+import type { IntegrationHost } from '../../node/http/integrations.ts';
 import type { Access } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { DoorCaller } from './delegate.ts';
+import type { IntegrationCaller } from './delegate.ts';
 
 /** What a door holds for one caller. */
 interface Held {
@@ -35,12 +35,12 @@ export function accessOfCall(response: Response): Access {
   return response.locals.access as Access;
 }
 
-export function openCallers(host: DoorHost) {
+export function openCallers(host: IntegrationHost) {
   const file = openSqliteStore({ file: join(host.data, 'doors.sqlite') });
   const all = fromStore(file);
   const visits = new Map<string, Visit>();
 
-  async function identify(owner: string, name: string, token: string): Promise<DoorCaller> {
+  async function identify(owner: string, name: string, token: string): Promise<IntegrationCaller> {
     const fresh = await (await createAgentKey()).export();
     if (all.load(owner, name) === undefined) {
       if (all.keys(owner).length >= namesMax)
@@ -83,11 +83,11 @@ export function openCallers(host: DoorHost) {
 
   return {
     /** The answer gives what `open` made for the caller of a request, at its first call. */
-    keep<One extends Held>(door: string, open: (caller: DoorCaller) => One) {
+    keep<One extends Held>(integration: string, open: (caller: IntegrationCaller) => One) {
       return (response: Response, chosen?: string): Promise<One> => {
         const token = response.req.headers.authorization?.split(' ')[1] ?? '';
-        const owner = `${door}/${hashToken(token)}`;
-        const name = chosen ?? `${door}-${accessOfCall(response).name}`.slice(0, 64);
+        const owner = `${integration}/${hashToken(token)}`;
+        const name = chosen ?? `${integration}-${accessOfCall(response).name}`.slice(0, 64);
         const id = `${owner}/${name}`;
         const visit = visits.get(id) ?? begin(id, identify(owner, name, token).then(open));
         visit.callCount += 1;

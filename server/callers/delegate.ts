@@ -12,7 +12,7 @@ import {
 import { AmpError } from '../../protocol/errors.ts';
 
 /** Who a caller is in the mesh, and where its records lie. */
-export interface DoorCaller {
+export interface IntegrationCaller {
   readonly name: string;
   readonly key: AgentKey;
   readonly store: AgentStore;
@@ -41,7 +41,7 @@ export const keptMs = 7 * 24 * 3_600_000;
 /** How long known nodes are tried, and the pause before nodes are looked for anew. Judgement: a call waits for it. */
 const retryMs = 5_000;
 
-export function openDelegate(caller: DoorCaller, init: DelegateInit): Delegate {
+export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Delegate {
   let joining: Promise<Agent> | undefined;
   let joined: Agent | undefined;
   let retry: NodeJS.Timeout | undefined;

@@ -4,8 +4,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { askForCaller, type CallerAnswer, type CallerQuestion } from '../callers/ask-for-caller.ts';
-import { openDoorRows } from '../callers/caller-records.ts';
-import type { Delegate, DoorCaller } from '../callers/delegate.ts';
+import { openIntegrationRows } from '../callers/caller-records.ts';
+import type { Delegate, IntegrationCaller } from '../callers/delegate.ts';
 
 export interface AssistantJob {
   readonly id: string;
@@ -26,11 +26,11 @@ const runningMax = 16;
 const stepsMax = 200;
 
 export function openAskedJobs(
-  { store, onProblem }: DoorCaller,
+  { store, onProblem }: IntegrationCaller,
   delegate: Delegate,
   onChange: (job: AssistantJob) => void,
 ) {
-  const rows = openDoorRows<AssistantJob>(store, 'mcp-jobs', (job) => job.state !== 'running');
+  const rows = openIntegrationRows<AssistantJob>(store, 'mcp-jobs', (job) => job.state !== 'running');
   const running = new Map<string, AbortController>();
 
   function find(id: string): AssistantJob {

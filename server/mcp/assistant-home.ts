@@ -14,7 +14,7 @@ import { AmpError } from '../../protocol/errors.ts';
 /** Room for a number within the 64 characters of a name. */
 const nameLengthMax = 60;
 /** A client that restarts its server may start the new one first. Judgement. */
-const patienceMs = 1_500;
+const timeoutMs = 1_500;
 
 /** A name that was made of a project's folder stays with that folder: another one of the same name gets a number. */
 export async function openAssistantHome(
@@ -25,7 +25,7 @@ export async function openAssistantHome(
   const first = chosen ?? nameOf(project);
   if (first.length > nameLengthMax)
     throw new AmpError('AMP-1502', `A name has ${nameLengthMax} characters at most.`);
-  const patientUntil = Date.now() + patienceMs;
+  const patientUntil = Date.now() + timeoutMs;
   for (let number = 1; ; number += 1) {
     const name = number === 1 ? first : `${first}-${number}`;
     const mark = join(folderOfAgents(), name, 'project');

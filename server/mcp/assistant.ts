@@ -3,10 +3,10 @@ import { EventEmitter } from 'node:events';
 import type { Agent, Delivered, DeliveredOf } from '../../client/connection/index.ts';
 import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../../client/work/index.ts';
 import type { AmpError } from '../../protocol/errors.ts';
-import { openDoorRows } from '../callers/caller-records.ts';
-import { type DoorCaller, openDelegate } from '../callers/delegate.ts';
+import { openIntegrationRows } from '../callers/caller-records.ts';
+import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
 import { type AssistantJob, openAskedJobs } from './asked-jobs.ts';
-import { type InboxLetter, openLetters } from './mailbox.ts';
+import { type InboxMessage, openMessages } from './mailbox.ts';
 
 export type Assistant = ReturnType<typeof openAssistant>;
 
@@ -14,12 +14,14 @@ export type Assistant = ReturnType<typeof openAssistant>;
 const unreadMsMax = 90_000;
 const offersMax = 256;
 
-export function openAssistant(caller: DoorCaller) {
-  const news = new EventEmitter<{ letter: [InboxLetter]; job: [AssistantJob]; change: [] }>().setMaxListeners(
-    0,
-  );
-  const letters = openLetters(caller.store, caller.key.did);
-  const announced = openDoorRows<{ id: string; can: readonly string[] }>(
+export function openAssistant(caller: IntegrationCaller) {
+  const news = new EventEmitter<{
+    message: [InboxMessage];
+    job: [AssistantJob];
+    change: [];
+  }>().setMaxListeners(0);
+  const messages = openMessages(caller.store, caller.key.did);
+  const announced = openIntegrationRows<{ id: string; can: readonly string[] }>(
     caller.store,
     'mcp-can',
     () => false,
@@ -32,21 +34,21 @@ export function openAssistant(caller: DoorCaller) {
     capabilities,
     onMessage,
     onReceipt(receipt) {
-      letters.noteReceipt(receipt);
+      messages.noteReceipt(receipt);
       news.emit('change');
     },
   });
-  delegate.meanwhile(letters.catchUp);
+  delegate.meanwhile(messages.catchUp);
   const jobs = openAskedJobs(caller, delegate, (job) => {
     news.emit('job', job);
     news.emit('change');
   });
 
   function onMessage(message: Delivered): void {
-    if (message.type === 'cancel') letters.endTask(message.from, message.task);
+    if (message.type === 'cancel') messages.endTask(message.from, message.task);
     if (message.type === 'cfp') delegate.meanwhile((agent) => bid(agent, message));
-    const letter = letters.read(message);
-    if (letter !== undefined) return receive(letter, message.type);
+    const mail = messages.read(message);
+    if (mail !== undefined) return receive(mail, message.type);
     if (capabilities().length === 0 || !isFittingAsk(message)) return;
     noteOffer(message.query);
     delegate.meanwhile((agent) => offerPlainly(agent, message));
@@ -64,32 +66,32 @@ export function openAssistant(caller: DoorCaller) {
     if (offered.size > offersMax) offered.delete(offered.values().next().value!);
   }
 
-  function receive(letter: InboxLetter, type: string): void {
-    const { id, from, task, text, answers } = letter;
-    if (!letters.inbox.hasRoom()) {
+  function receive(mail: InboxMessage, type: string): void {
+    const { id, from, task, text, answers } = mail;
+    if (!messages.inbox.hasCapacity()) {
       caller.onProblem(`The inbox of ${caller.name} is full: message ${id} was turned away.`);
       // Two full inboxes must not answer each other for ever.
-      return type === 'answer' ? undefined : turnAway(letter, 'its inbox is full');
+      return type === 'answer' ? undefined : turnAway(mail, 'its inbox is full');
     }
     // A later attempt at a task replaces the earlier one.
-    if (task !== undefined) letters.endTask(from, task.id);
-    letters.inbox.put(letter);
+    if (task !== undefined) messages.endTask(from, task.id);
+    messages.inbox.put(mail);
     if (answers !== undefined && type === 'answer')
-      letters.noteReceipt({ ids: [answers], level: 'delivered' });
+      messages.noteReceipt({ ids: [answers], level: 'delivered' });
     if (task !== undefined && (offered.has(task.id) || offered.has(text))) {
       const giveBack = () =>
-        letters.inbox.get(id)?.isRead === false && turnAway(letter, 'nobody read it in time');
+        messages.inbox.get(id)?.isRead === false && turnAway(mail, 'nobody read it in time');
       setTimeout(giveBack, unreadMsMax).unref();
     }
-    news.emit('letter', letter);
+    news.emit('message', mail);
     news.emit('change');
   }
 
-  function turnAway({ id: parent, from: to, task }: InboxLetter, why: string): void {
+  function turnAway({ id: parent, from: to, task }: InboxMessage, why: string): void {
     const reason = `The assistant did not take this: ${why}`;
     delegate.meanwhile((agent) => {
       if (task === undefined) return agent.send({ type: 'answer', to, parent, content: reason });
-      letters.endTask(to, task.id);
+      messages.endTask(to, task.id);
       return agent.send({ type: 'decline', to, parent, task: task.id, fencing: task.fencing, reason });
     });
   }
@@ -98,7 +100,7 @@ export function openAssistant(caller: DoorCaller) {
     name: caller.name,
     did: caller.key.did,
     agent: delegate.agent,
-    letters,
+    messages,
     jobs,
     news,
     /** Replace what was announced. @throws AmpError what the node has against it */

@@ -4,7 +4,7 @@ import { type ForeignText, fenceText, oneLine } from '../../protocol/fence.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { AssistantJob } from './asked-jobs.ts';
 import type { Assistant } from './assistant.ts';
-import type { InboxLetter, SentLetter } from './mailbox.ts';
+import type { InboxMessage, SentMessage } from './mailbox.ts';
 
 /** Where the assistant can read a file: a path or the address of a resource. */
 export type LocateFile = (file: FileReference, from: string) => Promise<string>;
@@ -33,18 +33,18 @@ export function describeAgents(agents: readonly AttachedAgent[]): string[] {
   return rest > 0 ? [...shown, `And ${rest} more: search with find_agents.`] : shown;
 }
 
-export function originOf({ id, at, task, answers }: InboxLetter): string {
+export function originOf({ id, at, task, answers }: InboxMessage): string {
   const about = answers === undefined ? '' : `, in reply to your ${answers}`;
   return `${task === undefined ? 'message' : 'task'} ${id}${about}, sent ${new Date(at).toISOString()}`;
 }
 
-export async function describeLetter(
-  letter: InboxLetter,
+export async function describeMessage(
+  message: InboxMessage,
   offset: number,
   locate: LocateFile,
 ): Promise<string[]> {
-  const { id, from, name, text, task } = letter;
-  const foreign = { text, origin: originOf(letter), sender: { did: from, name } };
+  const { id, from, name, text, task } = message;
+  const foreign = { text, origin: originOf(message), sender: { did: from, name } };
   const isOpen = (task?.endsAt ?? 0) > Date.now();
   const todo = isOpen
     ? `Its sender waits for the result: send_message with reply_to ${id}.`
@@ -52,14 +52,14 @@ export async function describeLetter(
   return [
     fencePage(foreign, offset, (next) => `read_inbox with id ${id} and offset ${next}`),
     ...(await describeFiles(
-      letter.files.map((file) => ({ ...file, from })),
+      message.files.map((file) => ({ ...file, from })),
       locate,
     )),
     ...(task === undefined ? [] : [todo]),
   ];
 }
 
-const receiptWords: Readonly<Record<SentLetter['level'], string>> = {
+const receiptWords: Readonly<Record<SentMessage['level'], string>> = {
   accepted: "accepted (your node keeps it until the receiver's node has it)",
   stored: "stored (it waits at the receiver's node until the receiver connects)",
   delivered: "delivered (the receiver's program has it; not known to be read)",
@@ -68,7 +68,7 @@ const receiptWords: Readonly<Record<SentLetter['level'], string>> = {
   dead: 'not delivered',
 };
 
-export function describeReceipt({ id, to, name = to, level, reason }: SentLetter): string {
+export function describeReceipt({ id, to, name = to, level, reason }: SentMessage): string {
   return `Your message ${id} to ${oneLine(name, 100)}: ${receiptWords[level]}${reason === undefined ? '' : ` (${reason})`}.`;
 }
 
@@ -125,9 +125,9 @@ async function describeFiles(files: readonly (FileReference & { from: string })[
 }
 
 /** Ends each answer of a tool: this is how a client that cannot be woken learns of news. */
-export function describeWaiting({ letters, jobs }: Assistant): string[] {
-  const unread = letters.listUnread().length;
-  const lost = letters.sent.list().filter(({ level, isShown }) => level === 'dead' && !isShown).length;
+export function describeWaiting({ messages, jobs }: Assistant): string[] {
+  const unread = messages.listUnread().length;
+  const lost = messages.sent.list().filter(({ level, isShown }) => level === 'dead' && !isShown).length;
   const ended = jobs.list().filter(({ state, isShown }) => state !== 'running' && !isShown);
   return [
     ...(unread === 0 ? [] : [`Waiting: ${unread} unread in your inbox (read_inbox).`]),

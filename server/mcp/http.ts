@@ -1,13 +1,13 @@
 /** `POST /mcp`: Streamable HTTP without sessions. The token and the name in the address say which assistant calls. */
 import { toNodeHandler } from '@modelcontextprotocol/node';
 import { createMcpHandler } from '@modelcontextprotocol/server';
-import type { Door } from '../../node/http/integrations.ts';
+import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
 import { openAssistant } from './assistant.ts';
 import { createAssistantServer } from './server.ts';
 
-export function openMcpDoor(callers: Callers): Door {
+export function openMcpIntegration(callers: Callers): IntegrationHandler {
   const assistantOf = callers.keep('mcp', openAssistant);
   return async (request, response) => {
     const { name } = request.query;

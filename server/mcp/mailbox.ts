@@ -3,10 +3,10 @@ import type { Agent, AgentStore, Delivered, Receipt } from '../../client/connect
 import { makeId } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Draft, FileReference } from '../../protocol/messages.ts';
-import { openDoorRows } from '../callers/caller-records.ts';
+import { openIntegrationRows } from '../callers/caller-records.ts';
 import { keptMs } from '../callers/delegate.ts';
 
-export interface InboxLetter {
+export interface InboxMessage {
   readonly id: string;
   readonly from: string;
   readonly name: string | undefined;
@@ -22,7 +22,7 @@ export interface InboxLetter {
   readonly isRead: boolean;
 }
 
-export interface SentLetter {
+export interface SentMessage {
   readonly id: string;
   readonly to: string;
   /** The node that took it. */
@@ -36,7 +36,7 @@ export interface SentLetter {
   readonly isShown: boolean;
 }
 
-const levels: readonly SentLetter['level'][] = [
+const levels: readonly SentMessage['level'][] = [
   'accepted',
   'stored',
   'gone',
@@ -44,7 +44,7 @@ const levels: readonly SentLetter['level'][] = [
   'delivered',
   'processed',
 ];
-const letterTypes = new Set<string>([
+const messageTypes = new Set<string>([
   'question',
   'answer',
   'proposal',
@@ -58,50 +58,50 @@ const taskEndTypes = new Set<string>(['result', 'failure', 'decline']);
 const textCharsMax = 1_000_000;
 const mailListedMax = 1_000;
 
-export function openLetters(store: AgentStore, self: string) {
-  const inbox = openDoorRows<InboxLetter>(store, 'mcp-inbox', (letter) => letter.isRead);
-  const sent = openDoorRows<SentLetter>(store, 'mcp-sent', () => true);
+export function openMessages(store: AgentStore, self: string) {
+  const inbox = openIntegrationRows<InboxMessage>(store, 'mcp-inbox', (mailItem) => mailItem.isRead);
+  const sent = openIntegrationRows<SentMessage>(store, 'mcp-sent', () => true);
 
-  function noteReceipt({ ids, level, reason }: Pick<SentLetter, 'level' | 'reason'> & Pick<Receipt, 'ids'>) {
-    for (const letter of ids.map(sent.get))
-      if (letter !== undefined && levels.indexOf(level) > levels.indexOf(letter.level))
-        sent.put({ ...letter, level, reason, isShown: false });
+  function noteReceipt({ ids, level, reason }: Pick<SentMessage, 'level' | 'reason'> & Pick<Receipt, 'ids'>) {
+    for (const mailItem of ids.map(sent.get))
+      if (mailItem !== undefined && levels.indexOf(level) > levels.indexOf(mailItem.level))
+        sent.put({ ...mailItem, level, reason, isShown: false });
   }
 
-  function find(id: string): InboxLetter {
-    const letter = inbox.get(id);
-    if (letter === undefined) throw new AmpError('AMP-2202', 'The inbox has no message of this id.');
-    return letter;
+  function find(id: string): InboxMessage {
+    const mailItem = inbox.get(id);
+    if (mailItem === undefined) throw new AmpError('AMP-2202', 'The inbox has no message of this id.');
+    return mailItem;
   }
 
   /** The sender hears `processed` only now that the model has the text. */
   function markRead(agent: Agent, id: string): void {
-    const letter = find(id);
-    if (letter.isRead) return;
-    inbox.put({ ...letter, isRead: true });
+    const mailItem = find(id);
+    if (mailItem.isRead) return;
+    inbox.put({ ...mailItem, isRead: true });
     agent.confirmProcessed(id);
   }
 
   async function send(
     agent: Agent,
-    { to, name }: Pick<SentLetter, 'to' | 'name'>,
+    { to, name }: Pick<SentMessage, 'to' | 'name'>,
     draft: Draft,
   ): Promise<string> {
     const { id = makeId() } = draft;
-    const letter = { id, to, name, node: agent.node, isShown: true };
+    const mailItem = { id, to, name, node: agent.node, isShown: true };
     // First, since receipts and a reply may come in the same moment as the node's acceptance.
-    sent.put({ ...letter, level: 'accepted' });
+    sent.put({ ...mailItem, level: 'accepted' });
     return agent.send({ ...draft, id, to, ttlMs: keptMs }).catch((error: unknown) => {
-      sent.put({ ...letter, level: 'dead' });
+      sent.put({ ...mailItem, level: 'dead' });
       throw error;
     });
   }
 
   /** Nobody waits for the task any more; it stays readable by its id. */
   function endTask(from: string, task: string): void {
-    for (const letter of inbox.list())
-      if (letter.from === from && letter.task?.id === task)
-        inbox.put({ ...letter, task: { ...letter.task, endsAt: 0 }, isRead: true });
+    for (const mailItem of inbox.list())
+      if (mailItem.from === from && mailItem.task?.id === task)
+        inbox.put({ ...mailItem, task: { ...mailItem.task, endsAt: 0 }, isRead: true });
   }
 
   return {
@@ -119,15 +119,15 @@ export function openLetters(store: AgentStore, self: string) {
       );
       return [...new Set(named.map((one) => ('to' in one ? one.to : one.from)))];
     },
-    listUnread: () => inbox.list().filter((letter) => !letter.isRead),
+    listUnread: () => inbox.list().filter((mailItem) => !mailItem.isRead),
     /** The letter that a message is; `undefined` for other talk and for one that came before. */
-    read(message: Delivered): InboxLetter | undefined {
+    read(message: Delivered): InboxMessage | undefined {
       const isForMe = message.to === self || (typeof message.to === 'object' && 'capability' in message.to);
       const { id, type, from, name, at, parent = '', thread = id, attachments: files = [] } = message;
       const about = 'task' in message ? message.task : parent;
       const answers = sent.get(about)?.to === from ? about : undefined;
-      const isLetter = letterTypes.has(type) || (answers !== undefined && taskEndTypes.has(type));
-      if (!isForMe || !isLetter || inbox.get(id) !== undefined) return undefined;
+      const isMessage = messageTypes.has(type) || (answers !== undefined && taskEndTypes.has(type));
+      if (!isForMe || !isMessage || inbox.get(id) !== undefined) return undefined;
       const task =
         message.type === 'award'
           ? { id: message.task, fencing: message.fencing, endsAt: message.deadlineAt ?? at + keptMs }

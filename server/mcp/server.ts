@@ -112,7 +112,7 @@ function addResources(server: McpServer, assistant: Assistant): void {
     async (uri, { sha256, offset }) => {
       const file = [
         ...jobs.list().flatMap(({ answer }) => answer?.files ?? []),
-        ...assistant.letters.inbox
+        ...assistant.messages.inbox
           .list()
           .flatMap(({ files: all, from }) => all.map((one) => ({ ...one, from }))),
       ].find((one) => one.sha256 === sha256);

@@ -16,7 +16,7 @@ import {
   describeAgents,
   describeJob,
   describeJobs,
-  describeLetter,
+  describeMessage,
   describeReceipt,
   type LocateFile,
   pageChars,
@@ -99,7 +99,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
     }),
     async run({ text: content, to = '', reply_to: parent, as_task: isTask, files: paths }, call) {
       const { assistant, agent, signal } = call;
-      const { letters } = assistant;
+      const { messages } = assistant;
       if (to === '' && parent === undefined) throw new AmpError('AMP-2201', 'Give `to` or `reply_to`.');
       const attachments = await attachAll(paths, call);
       const task = makeId();
@@ -107,9 +107,9 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
       const draft = { ...(isTask ? award : { type: 'question' as const }), content, attachments };
       const id =
         parent === undefined
-          ? await letters.send(agent, await findReceiver(to, call), draft)
-          : await letters.reply(agent, parent, content, attachments);
-      const isSettled = () => !['accepted', 'stored'].includes(letters.sent.get(id)!.level);
+          ? await messages.send(agent, await findReceiver(to, call), draft)
+          : await messages.reply(agent, parent, content, attachments);
+      const isSettled = () => !['accepted', 'stored'].includes(messages.sent.get(id)!.level);
       await assistant.waitFor(isSettled, receiptSeconds, signal);
       return [showReceipt(assistant, id), 'Replies and later receipts come to your inbox.'];
     },
@@ -185,7 +185,7 @@ export async function findAgents(agent: Agent, query: string): Promise<string[]>
 /** The mesh forgets the name of who stays away for a day; the assistant's own mail does not. */
 async function findReceiver(name: string, { agent, assistant }: McpCall) {
   if (isDid(name)) return { to: name };
-  const contacts = assistant.letters.listContacts(name);
+  const contacts = assistant.messages.listContacts(name);
   try {
     return { to: (await findAgentByName(agent, name)).did, name };
   } catch (error) {
@@ -222,29 +222,29 @@ async function showJob(
   return describeJob(jobs.find(id), input.offset, call.locate);
 }
 
-function showReceipt({ letters: { sent } }: Assistant, id: string): string {
-  const letter = sent.get(id)!;
-  sent.put({ ...letter, isShown: true });
-  return describeReceipt(letter);
+function showReceipt({ messages: { sent } }: Assistant, id: string): string {
+  const mail = sent.get(id)!;
+  sent.put({ ...mail, isShown: true });
+  return describeReceipt(mail);
 }
 
 async function readInbox(input: { wait: number; id?: string | undefined; offset: number }, call: McpCall) {
   const { assistant, agent, signal, locate } = call;
-  const { letters } = assistant;
-  await letters.catchUp(agent);
-  const list = () => (input.id === undefined ? letters.listUnread() : [letters.find(input.id)]);
+  const { messages } = assistant;
+  await messages.catchUp(agent);
+  const list = () => (input.id === undefined ? messages.listUnread() : [messages.find(input.id)]);
   await assistant.waitFor(() => list().length > 0, input.wait, signal);
   const lines: string[] = [];
   const shown: string[] = [];
-  for (const letter of list()) {
+  for (const mail of list()) {
     if (lines.join('').length > pageChars) break;
-    lines.push(...(await describeLetter(letter, input.id === undefined ? 0 : input.offset, locate)));
-    shown.push(letter.id);
+    lines.push(...(await describeMessage(mail, input.id === undefined ? 0 : input.offset, locate)));
+    shown.push(mail.id);
   }
   // The answer of a cancelled call reaches no model.
   signal.throwIfAborted();
-  for (const id of shown) letters.markRead(agent, id);
-  const receipts = letters.sent.list().filter(({ isShown }) => !isShown);
+  for (const id of shown) messages.markRead(agent, id);
+  const receipts = messages.sent.list().filter(({ isShown }) => !isShown);
   return [
     ...(shown.length === 0 ? ['No new messages.'] : lines),
     ...receipts.slice(0, 50).map(({ id }) => showReceipt(assistant, id)),

@@ -3,10 +3,10 @@ import { existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'n
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { KindPool } from '../../agents/autoscaler/agent-pool.ts';
-import { readSupplyFile } from '../../agents/autoscaler/scaling-file.ts';
+import { readScalingFile } from '../../agents/autoscaler/scaling-file.ts';
 import { readSaved } from '../../agents/yaml/read-agent-file.ts';
 import { reasonOf } from '../../client/connection/index.ts';
-import type { DoorHost } from '../../node/http/integrations.ts';
+import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { openOwnTokens } from '../../node/own-tokens.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ShownFile, ShownFiles } from '../../web/api-types.ts';
@@ -21,7 +21,7 @@ const fileName = /^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,63}\.ya?ml$/iu;
 const logLinesMax = 20;
 const lookMs = 500;
 
-export function openAgentFolder({ agentFolder, agentUrl, data }: DoorHost) {
+export function openAgentFolder({ agentFolder, agentUrl, data }: IntegrationHost) {
   const folder = agentFolder ? resolve(agentFolder) : undefined;
   const pools = new Map<string, KindPool>();
   const logs = new Map<string, readonly string[]>();
@@ -45,11 +45,11 @@ export function openAgentFolder({ agentFolder, agentUrl, data }: DoorHost) {
 
   function start(name: string, path: string): void {
     const httpUrl = new URL(agentUrl).origin.replace('ws', 'http');
-    const pool = new KindPool(readSupplyFile(path, textOf(path)), {
+    const pool = new KindPool(readScalingFile(path, textOf(path)), {
       nodes: [{ name: 'this node', agentUrl, httpUrl, token: openOwnTokens(data).agentToken }],
       note: (line) => logs.set(name, [...(logs.get(name) ?? []), line.slice(0, 1_000)].slice(-logLinesMax)),
       onVersion: () => undefined,
-      hasRoom: () => true,
+      hasCapacity: () => true,
     });
     pools.set(name, pool);
   }
@@ -74,7 +74,7 @@ export function openAgentFolder({ agentFolder, agentUrl, data }: DoorHost) {
       if (order.do === 'start' && pool === undefined) start(name, path);
       if (order.do === 'stop' && pools.delete(name)) await pool?.stop();
       if (order.do !== 'save') return;
-      const file = readSupplyFile(path, order.text);
+      const file = readScalingFile(path, order.text);
       if ((existsSync(path) ? textOf(path) : undefined) !== order.before) {
         const what =
           order.before === undefined

@@ -1,27 +1,27 @@
 /** Agents with what they announce to the whole mesh, their record and their costs. */
-import { type Insight, type Spent, sumSpent } from '../../node/observability/index.ts';
+import { type Observability, type Spent, sumSpent } from '../../node/observability/index.ts';
 import { judge } from '../../node/permissions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { AgentDetail, ShownAgents } from '../../web/api-types.ts';
-import { type JobViews, maySeeLetters } from './jobs.ts';
+import { type JobViews, maySeeMessages } from './jobs.ts';
 import { loadOfAgent } from './nodes.ts';
 import type { PageViewer } from './person.ts';
 import type { Traffic } from './traffic.ts';
 
-const listPublic = ({ peer }: Insight) =>
+const listPublic = ({ peer }: Observability) =>
   [...peer.capabilities.index.records()]
     .map(({ body }) => body)
     .filter(({ audience }) => audience === 'mesh');
 
 export function showAgents(
-  insight: Insight,
+  observability: Observability,
   viewer: PageViewer,
   { traffic, people }: { readonly traffic: Traffic; readonly people: ReadonlySet<string> },
 ): ShownAgents {
-  const { peer, journal } = insight;
-  const skills = Map.groupBy(listPublic(insight), ({ agent }) => agent);
+  const { peer, journal } = observability;
+  const skills = Map.groupBy(listPublic(observability), ({ agent }) => agent);
   const spent = new Map<string, Spent>();
-  for (const head of journal.list().filter((one) => maySeeLetters(viewer, one)))
+  for (const head of journal.list().filter((one) => maySeeMessages(viewer, one)))
     for (const [agent, used] of Object.entries(head.spent))
       spent.set(agent, sumSpent([spent.get(agent), used]));
   const agents = peer.attachments().map(({ agent: did, name = did.slice(-8), node }) => {
@@ -47,10 +47,15 @@ export function showAgents(
   return { agents, talk };
 }
 
-export function showAgent(insight: Insight, viewer: PageViewer, jobs: JobViews, did: string): AgentDetail {
-  const { peer, modelUse } = insight;
+export function showAgent(
+  observability: Observability,
+  viewer: PageViewer,
+  jobs: JobViews,
+  did: string,
+): AgentDetail {
+  const { peer, modelUse } = observability;
   return {
-    skills: listPublic(insight)
+    skills: listPublic(observability)
       .filter(({ agent }) => agent === did)
       .map(({ text, resources, capability }) => ({
         text,

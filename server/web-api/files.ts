@@ -1,7 +1,7 @@
 /** The page itself, its script, and the frame in which agents' files are shown. They hold nothing of the mesh. */
 import { hash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
-import type { Door } from '../../node/http/integrations.ts';
+import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { bundlePage } from '../../web/bundle-page.ts';
 import { nodePageStyle } from '../../web/ui/style.ts';
 import { pageStyle } from '../../web/widgets/page-style.ts';
@@ -35,7 +35,7 @@ const pagePolicy = `${closed}; script-src 'self'; connect-src 'self'; frame-src 
 /** Without `allow-same-origin` it has no origin: no storage, no cookie, no way into the page. */
 const framePolicy = `${closed}; script-src 'unsafe-inline' data:; font-src data:; sandbox allow-scripts; frame-ancestors 'self'`;
 
-export async function openPageFiles(): Promise<Door> {
+export async function openPageFiles(): Promise<IntegrationHandler> {
   const script = await bundlePage(fileURLToPath(new URL('../../web/ui/mesh.page.ts', import.meta.url)));
   const etag = `"${hash('sha256', script, 'base64url')}"`;
   return async ({ route }, response) => {

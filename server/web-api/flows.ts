@@ -1,6 +1,6 @@
 /** Runs of flows, asked of the keepers by the viewer's own agent: the operator gets all. */
 import { openFlows, outputText } from '../../client/workflow/index.ts';
-import type { Insight } from '../../node/observability/index.ts';
+import type { Observability } from '../../node/observability/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { PageViewer } from './person.ts';
 
@@ -10,13 +10,13 @@ export type ShownRun = Awaited<ReturnType<typeof showFlowRun>>;
 export const flowsOfViewer = async ({ person }: PageViewer) =>
   openFlows(await person!.agent(), { patienceMs: 10_000 });
 
-export async function listFlowRuns({ peer }: Insight, viewer: PageViewer) {
+export async function listFlowRuns({ peer }: Observability, viewer: PageViewer) {
   // Asking in a mesh that has no keepers would make its nodes choose some.
   const runs = peer.keeping.made === undefined ? [] : await (await flowsOfViewer(viewer)).list();
   return runs.toReversed().map(({ id, label = id, addedAt, endedAt }) => ({ id, label, addedAt, endedAt }));
 }
 
-export async function showFlowRun({ peer }: Insight, viewer: PageViewer, id: string) {
+export async function showFlowRun({ peer }: Observability, viewer: PageViewer, id: string) {
   if (peer.keeping.made === undefined) throw new AmpError('AMP-2502', 'This node knows of no flows.');
   const { task, end, reason, spent, questions, steps } = await (await flowsOfViewer(viewer)).show(id);
   return {

@@ -1,7 +1,7 @@
 /** Jobs as a viewer may see them: the operator all of this node, others those that they asked or belong to. */
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { createSecureRng } from '../../node/adapters/secure-rng.ts';
-import { type Insight, type JobHead, sumSpent } from '../../node/observability/index.ts';
+import { type JobHead, type Observability, sumSpent } from '../../node/observability/index.ts';
 import { hasRight } from '../../node/permissions/index.ts';
 import type { Did, SpaceId } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -23,7 +23,7 @@ const nearMax = 20;
 const standMs = 2_000;
 
 /** Offers and costs are letters to the asker. */
-export function maySeeLetters(viewer: PageViewer, head: JobHead): boolean {
+export function maySeeMessages(viewer: PageViewer, head: JobHead): boolean {
   return hasRight(viewer.access, 'operate') || viewer.agent === head.asker;
 }
 
@@ -33,11 +33,11 @@ function maySeeSpace(viewer: PageViewer, { space }: JobHead): boolean {
 }
 
 function maySeeJob(viewer: PageViewer, head: JobHead): boolean {
-  return maySeeSpace(viewer, head) || (head.isAskedHere && maySeeLetters(viewer, head));
+  return maySeeSpace(viewer, head) || (head.isAskedHere && maySeeMessages(viewer, head));
 }
 
 /** @throws AmpError AMP-2502, the same for a job that is not there and one that is not the viewer's. */
-export function findVisibleJob({ journal }: Insight, viewer: PageViewer, id: string): JobHead {
+export function findVisibleJob({ journal }: Observability, viewer: PageViewer, id: string): JobHead {
   const head = journal.find(id);
   if (head !== undefined && maySeeJob(viewer, head)) return head;
   throw new AmpError(
@@ -46,8 +46,8 @@ export function findVisibleJob({ journal }: Insight, viewer: PageViewer, id: str
   );
 }
 
-export function openJobViews(insight: Insight) {
-  const { peer, journal, store } = insight;
+export function openJobViews(observability: Observability) {
+  const { peer, journal, store } = observability;
   const keys = createEd25519Keys({ store, rng: createSecureRng() });
   const stands = new WeakMap<JobHead, { atMs: number; progressAt: number; waitsFor: readonly string[] }>();
   const nearest = new WeakMap<JobHead, JobStory['near']>();
@@ -105,8 +105,8 @@ export function openJobViews(insight: Insight) {
 
   function tell(viewer: PageViewer, id: string): JobStory | { readonly isPending: true } {
     if (journal.find(id) === undefined && viewer.person?.asks.has(id)) return { isPending: true };
-    const head = findVisibleJob(insight, viewer, id);
-    const seesAll = maySeeLetters(viewer, head);
+    const head = findVisibleJob(observability, viewer, id);
+    const seesAll = maySeeMessages(viewer, head);
     const notes = journal.notesOf(head).filter(({ agent }) => seesAll || agent === viewer.agent);
     const entries = maySeeSpace(viewer, head) ? entriesOf(head) : [];
     const who: Record<string, JobStory['who'][string]> = {};
@@ -116,7 +116,7 @@ export function openJobViews(insight: Insight) {
       const isAway = node === undefined || loadOfAgent(peer, agent, node) === undefined;
       who[agent] = {
         name,
-        node: node === undefined ? 'an unknown node' : nameOfNode(insight, viewer, node),
+        node: node === undefined ? 'an unknown node' : nameOfNode(observability, viewer, node),
         isAway,
       };
     }
@@ -160,7 +160,7 @@ export function openJobViews(insight: Insight) {
   return {
     tell,
     async readWhole(viewer: PageViewer, job: string, id: string) {
-      const head = findVisibleJob(insight, viewer, job);
+      const head = findVisibleJob(observability, viewer, job);
       const entry = maySeeSpace(viewer, head) ? entriesOf(head).find((one) => one.id === id) : undefined;
       if (entry === undefined) throw new AmpError('AMP-2502', 'The job has no such entry.');
       const { blobs } = await viewer.person!.agent();
@@ -183,7 +183,7 @@ export function openJobViews(insight: Insight) {
         ),
     summarise(viewer: PageViewer, head: JobHead): ShownJob {
       const { id, query, askerName, detached, at, end, isAskedHere } = head;
-      const spent = sumSpent(maySeeLetters(viewer, head) ? Object.values(head.spent) : []);
+      const spent = sumSpent(maySeeMessages(viewer, head) ? Object.values(head.spent) : []);
       const waitsFor = end === undefined && maySeeSpace(viewer, head) ? standOf(head).waitsFor : [];
       return { id, query: query.slice(0, 200), askerName, detached, at, end, isAskedHere, spent, waitsFor };
     },

@@ -1,7 +1,7 @@
 /** Shared memory for the page. The operator reads all that the node holds; anybody else asks through their own agent. */
 import * as z from 'zod';
 import type { Known } from '../../client/graph/index.ts';
-import type { Insight } from '../../node/observability/index.ts';
+import type { Observability } from '../../node/observability/index.ts';
 import { judge } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
@@ -20,7 +20,7 @@ const itemsMax = 100;
 const searchedMax = 30;
 const relationsMax = 100_000;
 
-export function listMemories({ peer, journal }: Insight, viewer: PageViewer) {
+export function listMemories({ peer, journal }: Observability, viewer: PageViewer) {
   const spaces = peer.spaces.machine
     .spaces()
     .filter((id) => judge(viewer.access, 'POST /memory').ok || viewer.isMember(id));
@@ -31,11 +31,11 @@ export function listMemories({ peer, journal }: Insight, viewer: PageViewer) {
 }
 
 export async function lookIntoMemory(
-  insight: Insight,
+  observability: Observability,
   viewer: PageViewer,
   asked: MemoryLookAsked,
 ): Promise<readonly unknown[]> {
-  const { peer } = insight;
+  const { peer } = observability;
   const { space, entity = '' } = asked.filter;
   const isOperator = judge(viewer.access, 'POST /memory').ok;
 
@@ -57,7 +57,7 @@ export async function lookIntoMemory(
 
   if (asked.what === 'in-jobs') {
     const found: Known[] = [];
-    for (const { id } of listMemories(insight, viewer).slice(0, searchedMax)) {
+    for (const { id } of listMemories(observability, viewer).slice(0, searchedMax)) {
       const near = (await read(
         'graph',
         { ...(asked.filter as JsonObject), space: id, types: ['fact', 'hypothesis'] },

@@ -1,19 +1,19 @@
 /** The nodes of the mesh as this one knows them, without asking them. */
-import type { Insight } from '../../node/observability/index.ts';
+import type { Observability } from '../../node/observability/index.ts';
 import { hasRight, type Viewer } from '../../node/permissions/index.ts';
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { ShownNode } from '../../web/api-types.ts';
 
-export function listNodes(insight: Insight, viewer: Viewer): readonly ShownNode[] {
-  const { peer, nodeNames } = insight;
+export function listNodes(observability: Observability, viewer: Viewer): readonly ShownNode[] {
+  const { peer, nodeNames } = observability;
   const up = new Set<string>([peer.self, ...peer.peers(), ...peer.capabilities.index.nodesUp()]);
   const known = new Set([...up, ...nodeNames.keys(), ...peer.attachments().map(({ node }) => node)]);
   return [...known]
     .filter((did) => did === peer.self || peer.tokens.admissions.admits(did))
     .map((did) => ({
       did,
-      name: nameOfNode(insight, viewer, did),
+      name: nameOfNode(observability, viewer, did),
       isHere: did === peer.self,
       isUp: up.has(did),
     }))
@@ -21,7 +21,11 @@ export function listNodes(insight: Insight, viewer: Viewer): readonly ShownNode[
 }
 
 /** Names of other machines are for those who may `watch`. */
-export function nameOfNode({ peer, nodeNames, mesh }: Insight, { access }: Viewer, node: string): string {
+export function nameOfNode(
+  { peer, nodeNames, mesh }: Observability,
+  { access }: Viewer,
+  node: string,
+): string {
   const isTold = node === peer.self || hasRight(access, 'watch');
   return (isTold ? (nodeNames.get(node) ?? mesh.nameOf(node)) : undefined) ?? `…${node.slice(-8)}`;
 }

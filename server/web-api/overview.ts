@@ -1,6 +1,6 @@
 /** The state of the mesh in one answer, with what needs attention first. */
 import { QueueLink } from '../../client/queue/index.ts';
-import type { DoorHost } from '../../node/http/integrations.ts';
+import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { hasRight, judge, maySeeEvent, type Route, rightNames } from '../../node/permissions/index.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { QueueStats } from '../../protocol/queue/index.ts';
@@ -17,8 +17,12 @@ const alarmMs = 3_600_000;
 const everyMs = { queues: 10_000, names: 600_000 } as const;
 const recentMax = 300;
 
-export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, traffic: Traffic) {
-  const { peer } = insight;
+export function openNow(
+  { observability, mesh, onProblem }: IntegrationHost,
+  jobs: JobViews,
+  traffic: Traffic,
+) {
+  const { peer } = observability;
   const recent = peer.events
     .since(peer.events.lastSeq - 10 * recentMax, 10 * recentMax)
     .filter(isNews)
@@ -44,7 +48,7 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
   }
 
   function* findNodeFaults(nodes: readonly ShownNode[]): Generator<Attention> {
-    const problems = insight.problems();
+    const problems = observability.problems();
     const down = nodes.filter(({ isUp }) => !isUp);
     const away = Map.groupBy(down.length === 0 ? [] : peer.attachments(), ({ node }) => node);
     for (const { did, name } of down) {
@@ -90,7 +94,7 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
         `${facts} “ampmesh queue serve” adds one.`,
       );
     }
-    for (const event of insight.alarms.values()) {
+    for (const event of observability.alarms.values()) {
       if (peer.nowMs() - event.atMs > alarmMs) continue;
       const name = peer.attachments().find(({ agent }) => agent === event.agent)?.name ?? 'An agent';
       yield event.kind === 'drift'
@@ -109,7 +113,7 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
     const who =
       event.by ??
       event.name ??
-      (typeof event.peer === 'string' ? nameOfNode(insight, viewer, event.peer) : undefined);
+      (typeof event.peer === 'string' ? nameOfNode(observability, viewer, event.peer) : undefined);
     const what = String(event.type ?? (event.verdict === 'deny' ? 'approval denied' : event.kind)).replaceAll(
       /[-_]/g,
       ' ',
@@ -132,9 +136,12 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
     const { access, person, name } = viewer;
     const may = (route: Route) => judge(access, route).ok;
     const nowMs = peer.nowMs();
-    const nodes = may('GET /peers') || may('GET /agents') ? listNodes(insight, viewer) : [];
-    if (may('GET /members') && nodes.some(({ did, isUp }) => isUp && insight.mesh.nameOf(did) === undefined))
-      refresh('names', () => insight.mesh.list());
+    const nodes = may('GET /peers') || may('GET /agents') ? listNodes(observability, viewer) : [];
+    if (
+      may('GET /members') &&
+      nodes.some(({ did, isUp }) => isUp && observability.mesh.nameOf(did) === undefined)
+    )
+      refresh('names', () => observability.mesh.list());
     // Asking for queues in a mesh that has none would make its nodes choose keepers.
     if (may('GET /doctor') && peer.keeping.made !== undefined) refresh('queues', () => readQueues(viewer));
     const known = jobs.list(viewer);
@@ -178,7 +185,7 @@ export function openNow({ insight, mesh, onProblem }: DoorHost, jobs: JobViews, 
     );
     return {
       nowMs,
-      node: nameOfNode(insight, viewer, peer.self),
+      node: nameOfNode(observability, viewer, peer.self),
       mesh,
       me: {
         name,

@@ -1,12 +1,12 @@
 /** A person at the page as a member of the mesh: an agent with their name, key and token, and what waits for them. */
 import { readableText } from '../../client/answer/index.ts';
 import type { Delivered } from '../../client/connection/index.ts';
-import type { Insight } from '../../node/observability/index.ts';
+import type { Observability } from '../../node/observability/index.ts';
 import type { Viewer } from '../../node/permissions/index.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import type { InboxItem } from '../../web/api-types.ts';
-import { openDoorRows } from '../callers/caller-records.ts';
-import { type DoorCaller, openDelegate } from '../callers/delegate.ts';
+import { openIntegrationRows } from '../callers/caller-records.ts';
+import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
 
 export interface PageViewer extends Viewer {
   readonly name: string;
@@ -23,14 +23,14 @@ const judgingMs = 25_000;
 const signMs = 10_000;
 const textCharsMax = 20_000;
 
-export function openPerson(caller: DoorCaller, { peer, journal, notify }: Insight) {
+export function openPerson(caller: IntegrationCaller, { peer, journal, notify }: Observability) {
   const { store, name } = caller;
   const { did } = caller.key;
   const isOver = ({ done, untilMs, kind, about }: InboxItem) =>
     done !== undefined ||
     untilMs < Date.now() ||
     (kind === 'ballot' ? peer.decisions.find(about) : journal.find(about)?.end) !== undefined;
-  const rows = openDoorRows<InboxItem>(store, 'inbox', isOver);
+  const rows = openIntegrationRows<InboxItem>(store, 'inbox', isOver);
   const inbox = () => rows.list().filter((item) => !isOver(item));
   const settle = (item: InboxItem, how: string) => rows.put({ ...item, done: { at: Date.now(), how } });
   /** The jobs that the person has asked and that still run, by id. */
@@ -61,7 +61,7 @@ export function openPerson(caller: DoorCaller, { peer, journal, notify }: Insigh
     const wanted = readWanted(message);
     if (wanted === undefined || rows.get(id) !== undefined) return;
     if (wanted.kind === 'ask' && rows.list().some(({ about }) => about === wanted.about)) return;
-    if (!rows.hasRoom()) return caller.onProblem(`The inbox of ${name} is full: ${id} is left out.`);
+    if (!rows.hasCapacity()) return caller.onProblem(`The inbox of ${name} is full: ${id} is left out.`);
     const { text } = wanted;
     const item = {
       id,

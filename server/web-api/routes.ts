@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
 import express, { type Request } from 'express';
 import type * as z from 'zod';
-import type { Door, DoorHost } from '../../node/http/integrations.ts';
+import type { IntegrationHandler, IntegrationHost } from '../../node/http/integrations.ts';
 import { defaultPersonName } from '../../node/http/page-sessions.ts';
 import { hasRight } from '../../node/permissions/index.ts';
 import type { pageRoutes } from '../../node/permissions/page-operations.ts';
@@ -24,31 +24,36 @@ import { actSchema, perform } from './user-actions.ts';
 const readJson = promisify(express.json({ limit: '1mb' }));
 
 /** @param atEnd takes what is to be done when the node stops */
-export function openPageDoor(callers: Callers, host: DoorHost, atEnd: (end: () => unknown) => void): Door {
-  const { insight } = host;
-  const personOf = callers.keep('page', (caller) => openPerson(caller, insight));
+export function openPageIntegration(
+  callers: Callers,
+  host: IntegrationHost,
+  atEnd: (end: () => unknown) => void,
+): IntegrationHandler {
+  const { observability } = host;
+  const personOf = callers.keep('page', (caller) => openPerson(caller, observability));
   const people = new Set<string>();
-  const traffic = watchTraffic(insight);
-  const jobs = openJobViews(insight);
+  const traffic = watchTraffic(observability);
+  const jobs = openJobViews(observability);
   const showNow = openNow(host, jobs, traffic);
   const folder = openAgentFolder(host);
   atEnd(folder.close);
 
   const answers: Record<keyof typeof pageRoutes, (viewer: PageViewer, request: Request) => unknown> = {
     'GET /page/now': showNow,
-    'GET /page/agents': (viewer) => showAgents(insight, viewer, { traffic, people }),
-    'GET /page/agents/:id': (viewer, { params }) => showAgent(insight, viewer, jobs, String(params.id)),
+    'GET /page/agents': (viewer) => showAgents(observability, viewer, { traffic, people }),
+    'GET /page/agents/:id': (viewer, { params }) => showAgent(observability, viewer, jobs, String(params.id)),
     'GET /page/jobs': (viewer) => jobs.list(viewer).map((head) => jobs.summarise(viewer, head)),
     'GET /page/jobs/:id': (viewer, { params, query: { entry } }) =>
       typeof entry === 'string'
         ? jobs.readWhole(viewer, String(params.id), entry)
         : jobs.tell(viewer, String(params.id)),
-    'GET /page/flows': (viewer) => listFlowRuns(insight, viewer),
-    'GET /page/flows/:id': (viewer, { params }) => showFlowRun(insight, viewer, String(params.id)),
-    'GET /page/spaces': (viewer) => listMemories(insight, viewer),
+    'GET /page/flows': (viewer) => listFlowRuns(observability, viewer),
+    'GET /page/flows/:id': (viewer, { params }) => showFlowRun(observability, viewer, String(params.id)),
+    'GET /page/spaces': (viewer) => listMemories(observability, viewer),
     'POST /page/memory': async (viewer, request) =>
-      lookIntoMemory(insight, viewer, await read(request, memoryLookSchema)),
-    'POST /page/acts': async (viewer, request) => perform(insight, viewer, await read(request, actSchema)),
+      lookIntoMemory(observability, viewer, await read(request, memoryLookSchema)),
+    'POST /page/acts': async (viewer, request) =>
+      perform(observability, viewer, await read(request, actSchema)),
     'GET /page/files': folder.list,
     'POST /page/files/:name': async (_viewer, request) =>
       folder.change(String(request.params.name), await read(request, fileOrderSchema)),
@@ -62,7 +67,7 @@ export function openPageDoor(callers: Callers, host: DoorHost, atEnd: (end: () =
       person?.noteVisit();
       if (person !== undefined) people.add(person.did);
       const isMember = (space: string) =>
-        person !== undefined && insight.peer.spaces.machine.isMember(space as SpaceId, person.did);
+        person !== undefined && observability.peer.spaces.machine.isMember(space as SpaceId, person.did);
       const route =
         `${request.method.replace('HEAD', 'GET')} ${request.route.path}` as keyof typeof pageRoutes;
       const answer = await answers[route]({ access, name, person, agent: person?.did, isMember }, request);

@@ -1,5 +1,5 @@
 /** Who talks to whom at this node, and how much. Counted only while somebody looks. */
-import type { Insight } from '../../node/observability/index.ts';
+import type { Observability } from '../../node/observability/index.ts';
 
 export type Traffic = ReturnType<typeof watchTraffic>;
 
@@ -7,7 +7,7 @@ const windowSeconds = 120;
 /** More lines than these show nothing. */
 const pairsMax = 50;
 
-export function watchTraffic({ peer, journal }: Insight) {
+export function watchTraffic({ peer, journal }: Observability) {
   /** The second in which each pair last spoke, the oldest first. */
   const pairs = new Map<string, number>();
   const counts = new Map<number, number>();

@@ -4,7 +4,7 @@ import { mediaTypeOfName } from '../../agents/files/attachments.ts';
 import { askOrRecall } from '../../client/answer-cache/index.ts';
 import { type Agent, reasonOf, type Saying } from '../../client/connection/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
-import type { Insight } from '../../node/observability/index.ts';
+import type { Observability } from '../../node/observability/index.ts';
 import { hasRight } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import * as f from '../../protocol/message-fields.ts';
@@ -63,19 +63,23 @@ const voteMs = 10_000;
 /** People are not asked how sure they are. */
 const confidence = 0.9;
 
-export async function perform(insight: Insight, viewer: PageViewer, wanted: PageAct): Promise<unknown> {
+export async function perform(
+  observability: Observability,
+  viewer: PageViewer,
+  wanted: PageAct,
+): Promise<unknown> {
   const person = viewer.person!;
   const agent = await person.agent();
   switch (wanted.act) {
     case 'ask':
-      return startAsk(insight, person, agent, wanted);
+      return startAsk(observability, person, agent, wanted);
     case 'stop': {
       const running = person.asks.get(wanted.job);
       if (running === undefined) throw new AmpError('AMP-2503', 'This job has ended, or is not yours.');
       return running.abort();
     }
     case 'join': {
-      const { asker: to, id: thread } = findVisibleJob(insight, viewer, wanted.job);
+      const { asker: to, id: thread } = findVisibleJob(observability, viewer, wanted.job);
       return agent.send({
         type: 'capability_match',
         to,
@@ -140,7 +144,7 @@ export async function perform(insight: Insight, viewer: PageViewer, wanted: Page
 }
 
 /** Resolves once the mesh is asked; the job goes on at the node, also when the page is closed. */
-function startAsk({ journal }: Insight, person: Person, agent: Agent, wanted: z.infer<typeof askAct>) {
+function startAsk({ journal }: Observability, person: Person, agent: Agent, wanted: z.infer<typeof askAct>) {
   if (person.asks.size >= asksMax)
     throw new AmpError('AMP-1203', `${asksMax} of your jobs run already: wait for one, or stop it.`);
   const { query, cost, tokens, review } = wanted;

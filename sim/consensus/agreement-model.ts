@@ -53,20 +53,20 @@ export const agreementModel: ScenarioModel = {
 };
 
 function runAgreement(scenario: AgreementScenario, seed: number): RunResult {
-  const liarCount = Math.round(scenario.members * scenario.byzantineShare);
+  const attackerCount = Math.round(scenario.members * scenario.byzantineShare);
   const log = new RunLog(scenario.members);
-  const split = runSplit(scenario, seed, liarCount, log);
-  const silent = runSilent(scenario, seed, liarCount);
+  const split = runSplit(scenario, seed, attackerCount, log);
+  const silent = runSilent(scenario, seed, attackerCount);
   const isSafe = !split.violations.some((violation) => violation.startsWith('disagreement'));
   const isLive = silent.isAllDecided();
-  const isWithin = liarCount <= realEngine.faultMax(scenario.members);
+  const isWithin = attackerCount <= realEngine.faultMax(scenario.members);
   const broken = [...split.violations, ...silent.violations].filter(
     (violation) => !violation.startsWith('disagreement'),
   );
   const isPromiseKept = broken.length === 0 && (!isWithin || (isSafe && isLive && split.isAllDecided()));
   return {
     metrics: {
-      liars: liarCount,
+      liars: attackerCount,
       safety: Number(isSafe),
       liveness: Number(isLive),
       rounds: silent.maxRound() + 1,
@@ -88,33 +88,33 @@ function countCulprits(evidence: readonly Parameters<typeof realEngine.culpritOf
  * Each liar runs two copies of the machine with one key, one for each half (the Twins attack).
  * @see Bano et al. 2022, "Twins: BFT Systems Made Robust"; Dwork, Lynch and Stockmeyer 1988 for the bound
  */
-function runSplit(scenario: AgreementScenario, seed: number, liarCount: number, log: RunLog): World {
+function runSplit(scenario: AgreementScenario, seed: number, attackerCount: number, log: RunLog): World {
   const { members: n } = scenario;
   const draw = createDraw(seed);
   const stableAtMs = scenario.splitDelays * delayMs;
   const world = new World({ engine: realEngine, n });
   const order = draw.shuffle(Array.from({ length: n }, (_, member) => member));
-  const liars = new Set(order.slice(0, liarCount));
+  const attackers = new Set(order.slice(0, attackerCount));
   const halfOf = Array.from({ length: n }, () => 0);
-  order.slice(liarCount).forEach((member, i) => {
+  order.slice(attackerCount).forEach((member, i) => {
     halfOf[member] = i % 2;
   });
-  for (const member of order.toSorted((a, b) => a - b)) if (!liars.has(member)) world.addHost(member);
+  for (const member of order.toSorted((a, b) => a - b)) if (!attackers.has(member)) world.addHost(member);
   for (let member = 0; member < n; member++)
     log.name(
       member,
-      liars.has(member) ? 'liar' : halfOf[member] === 0 ? 'honest, one half' : 'honest, other half',
+      attackers.has(member) ? 'liar' : halfOf[member] === 0 ? 'honest, one half' : 'honest, other half',
     );
   const halfOfHost = world.hosts.map((host) => halfOf[host.member]!);
-  for (const member of liars)
+  for (const member of attackers)
     for (const half of [0, 1]) {
       const copy = world.addHost(member, { isHonest: false, candidate: `v${member}-${half}` });
       halfOfHost.push(half);
       copy.mayReach = (to) => halfOfHost[to] === half;
-      copy.mayHear = (from) => liars.has(from) || halfOf[from] === half;
+      copy.mayHear = (from) => attackers.has(from) || halfOf[from] === half;
     }
   const isCut = (from: number, to: number) =>
-    !liars.has(from) && !liars.has(to) && halfOf[from] !== halfOf[to];
+    !attackers.has(from) && !attackers.has(to) && halfOf[from] !== halfOf[to];
   const network = createNetwork(world, draw, scenario, stableAtMs, isCut);
   world.network = (from, to, message) => {
     const delays = network(from, to, message);
@@ -128,11 +128,13 @@ function runSplit(scenario: AgreementScenario, seed: number, liarCount: number, 
   return world;
 }
 
-function runSilent(scenario: AgreementScenario, seed: number, liarCount: number): World {
+function runSilent(scenario: AgreementScenario, seed: number, attackerCount: number): World {
   const { members: n } = scenario;
   const draw = createDraw(seed + 1_000_003);
   const world = new World({ engine: realEngine, n });
-  const silent = new Set(draw.shuffle(Array.from({ length: n }, (_, member) => member)).slice(0, liarCount));
+  const silent = new Set(
+    draw.shuffle(Array.from({ length: n }, (_, member) => member)).slice(0, attackerCount),
+  );
   for (let member = 0; member < n; member++) if (!silent.has(member)) world.addHost(member);
   world.network = createNetwork(world, draw, scenario, 0, () => false);
   startAll(world);

@@ -259,13 +259,13 @@ export class Puppets {
     const kind = this.#draw.pick(['polka', 'decision', 'round'] as const);
     const type = kind === 'polka' ? 'prevote' : 'precommit';
     const view = this.#viewOf(round)[type === 'prevote' ? 'prevotes' : 'precommits'];
-    const own = this.#members.map((liar) => this.#vote(liar, type, round, value, -1));
+    const own = this.#members.map((attacker) => this.#vote(attacker, type, round, value, -1));
     const theirs = [...view.values()].filter((vote) => vote.value === value);
     const padding = [
       [],
       Array.from({ length: this.#world.n }, () => own[0]!),
       [...view.values()],
-      this.#members.map((liar) => this.#vote(liar, type, round + 1, value, -1)),
+      this.#members.map((attacker) => this.#vote(attacker, type, round + 1, value, -1)),
     ];
     const votes = [...own, ...theirs, ...this.#draw.pick(padding)].slice(0, 31);
     const certificate: Certificate = { kind, round, value: kind === 'round' ? null : value, votes };

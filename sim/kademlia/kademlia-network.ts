@@ -101,7 +101,7 @@ export class KademliaNetwork implements LookupWorld {
   }
 
   /** From now on these peers name only each other. */
-  makeLiars(peers: readonly number[]): void {
+  makeAttackers(peers: readonly number[]): void {
     for (const peer of peers) {
       if (!this.isRunning(peer)) continue;
       this.answering[peer] = answering.lying;

@@ -141,7 +141,7 @@ describe('lookups', () => {
     const recall = (share: number) => {
       const { network, random } = createNetwork(1000, 5);
       network.startConverged(everyone(1000));
-      network.makeLiars(everyone(Math.round(1000 * share)));
+      network.makeAttackers(everyone(Math.round(1000 * share)));
       let found = 0;
       for (let i = 0; i < 200; i++) {
         const [high, low] = [random.uint32(), random.uint32()];

@@ -133,7 +133,7 @@ export function runLookup(
     tables.add(candidate.peer, asker);
     const isLying = world.answering[candidate.peer] === answering.lying;
     const named = isLying
-      ? closestLiars(world, targetHigh, targetLow)
+      ? closestAttackers(world, targetHigh, targetLow)
       : tables.closest(candidate.peer, targetHigh, targetLow, tables.bucketSize);
     learn(named, candidate.depth + 1);
   };
@@ -175,7 +175,7 @@ function takeEarliest(pending: Pending[]): Pending | undefined {
   return pending.splice(first, 1)[0];
 }
 
-function closestLiars(world: LookupWorld, targetHigh: number, targetLow: number): readonly number[] {
+function closestAttackers(world: LookupWorld, targetHigh: number, targetLow: number): readonly number[] {
   return [...world.liars]
     .sort((a, b) => world.tables.compare(a, b, targetHigh, targetLow))
     .slice(0, world.tables.bucketSize);

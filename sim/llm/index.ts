@@ -7,7 +7,7 @@
  * const thread = new RunThread({ desk });
  */
 
-export { type CallModel, SimModelDesk } from './model-service.ts';
+export { type CallModel, SimModelService } from './model-service.ts';
 export {
   idOf,
   modelsShape,

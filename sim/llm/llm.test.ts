@@ -5,17 +5,17 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { AmpError } from '../../protocol/errors.ts';
 import { runPeers } from '../peers/index.ts';
-import { type CallModel, idOf, SimModelDesk, type SimModelSettings } from './index.ts';
+import { type CallModel, idOf, SimModelService, type SimModelSettings } from './index.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-thinking-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const small: SimModelSettings = { url: 'http://127.0.0.1:9/v1', name: 'small' };
 
-function askThrough(desk: SimModelDesk, file: string, settings: SimModelSettings) {
+function askThrough(service: SimModelService, file: string, settings: SimModelSettings) {
   return (prompt: string) => {
     const question = { model: 'small', temperature: 0, prompt };
-    return desk.ask({ id: idOf(question), path: join(folder, file), settings, question });
+    return service.ask({ id: idOf(question), path: join(folder, file), settings, question });
   };
 }
 
@@ -28,7 +28,7 @@ test('so many calls are under way at a time, equal ones once, and each answer is
     underWay--;
     return { text: `${prompt}!`, tokenCount: 1 };
   };
-  const ask = askThrough(new SimModelDesk(call), 'side-by-side', { ...small, callsAtOnce: 3 });
+  const ask = askThrough(new SimModelService(call), 'side-by-side', { ...small, callsAtOnce: 3 });
   const prompts = Array.from({ length: 20 }, (_, i) => `${i % 10}`);
   const answers = await Promise.all(prompts.map(ask));
   expect(answers.map(({ text }) => text)).toEqual(prompts.map((prompt) => `${prompt}!`));
@@ -38,7 +38,7 @@ test('so many calls are under way at a time, equal ones once, and each answer is
 
 test('no more calls than the scenario allows are made, and kept answers cost none', async () => {
   const call: CallModel = () => Promise.resolve({ text: 'so it is', tokenCount: 1 });
-  const ask = askThrough(new SimModelDesk(call), 'budget', { ...small, callsMax: 2 });
+  const ask = askThrough(new SimModelService(call), 'budget', { ...small, callsMax: 2 });
   await ask('a');
   await ask('b');
   await expect(ask('c')).rejects.toThrow(/small at .* was called 2 times, as `callsMax` allows/);
@@ -49,13 +49,13 @@ test('a busy model is asked again when it says so, one that refuses is not', asy
   const refusals = [{ retryAfterMs: 1 }, { retryAfterMs: 1 }, { isFinal: true }];
   let count = 0;
   const call: CallModel = () => Promise.reject(new AmpError('AMP-1507', 'No.', refusals[count++]));
-  await expect(askThrough(new SimModelDesk(call), 'busy', small)('a')).rejects.toThrow('AMP-1507 No.');
+  await expect(askThrough(new SimModelService(call), 'busy', small)('a')).rejects.toThrow('AMP-1507 No.');
   expect(count).toBe(3);
   const keyless: CallModel = () => {
     count++;
     return Promise.reject(new AmpError('AMP-1501', 'There is no key.'));
   };
-  await expect(askThrough(new SimModelDesk(keyless), 'keyless', small)('a')).rejects.toThrow('no key');
+  await expect(askThrough(new SimModelService(keyless), 'keyless', small)('a')).rejects.toThrow('no key');
   expect(count).toBe(4);
 });
 

@@ -18,7 +18,7 @@ export type CallModel = (settings: SimModelSettings, question: ThinkingQuestion)
 /** Before the next attempts at a server that fails, as agents with a file of their own wait. */
 const pausesMs = [1_000, 2_000, 4_000];
 
-export class SimModelDesk {
+export class SimModelService {
   readonly #call: CallModel;
   /** By file and id; an answer that failed is forgotten, so that the next run asks again. */
   readonly #open = new Map<string, Promise<ThinkingAnswer>>();

@@ -20,7 +20,7 @@ import type { RandomStream } from '../clock/random.ts';
 import type { RunResult, ScenarioModel } from '../scenario/model.ts';
 import { checkFaults } from '../scenario/network-keys.ts';
 import { integer, number, optional, required, share } from '../scenario/shape.ts';
-import { Desk, type Letter, type SmallWorld } from '../small-world/index.ts';
+import { MachineDriver, type MailItem, type SmallWorld } from '../small-world/index.ts';
 import { type FewAgents, networkKeys, openWorld } from './few-agents.ts';
 
 type DebateScenario = FewAgents & {
@@ -81,9 +81,9 @@ class DebateRun {
   readonly #scenario: DebateScenario;
   readonly #world: SmallWorld;
   readonly #random: RandomStream;
-  readonly #liars: ReadonlySet<number>;
+  readonly #attackers: ReadonlySet<number>;
   readonly #debaters: readonly number[];
-  #desk: Desk<DebateInput, DebateEffect> | undefined;
+  #service: MachineDriver<DebateInput, DebateEffect> | undefined;
   #answers: number[] = [];
   #question = 0;
   #outcome: { readonly answer: number | undefined; readonly isConverged: boolean } | undefined;
@@ -95,10 +95,10 @@ class DebateRun {
     this.#random = this.#world.random.split('debate');
     this.#debaters = Array.from({ length: scenario.agents }, (_, i) => i + 1);
     const order = this.#random.shuffle([...this.#debaters]);
-    this.#liars = new Set(order.slice(0, Math.round(scenario.agents * (scenario.liarShare ?? 0))));
+    this.#attackers = new Set(order.slice(0, Math.round(scenario.agents * (scenario.liarShare ?? 0))));
     this.#world.log.name(0, 'moderator');
-    for (const liar of this.#liars) this.#world.log.name(liar, 'liar');
-    this.#world.settle(0, { hear: (letter) => this.#moderate(letter) });
+    for (const attacker of this.#attackers) this.#world.log.name(attacker, 'liar');
+    this.#world.settle(0, { hear: (message) => this.#moderate(message) });
     for (const agent of this.#debaters)
       this.#world.settle(agent, {
         hear: ({ type, body }) => type === 'ask' && this.#answer(agent, body as Asked),
@@ -131,7 +131,7 @@ class DebateRun {
       converged: counts.converged / questions,
       firstRight: counts.first / questions,
       settledMs: counts.ms / questions,
-      lettersPerQuestion: this.#world.letterCount / questions,
+      lettersPerQuestion: this.#world.messageCount / questions,
     });
   }
 
@@ -140,7 +140,7 @@ class DebateRun {
     this.#outcome = undefined;
     const world = this.#world;
     const thread = `question-${this.#question}`;
-    this.#desk = new Desk<DebateInput, DebateEffect>({
+    this.#service = new MachineDriver<DebateInput, DebateEffect>({
       world,
       agent: 0,
       thread,
@@ -154,7 +154,7 @@ class DebateRun {
         }),
       act: (effect) => this.#act(effect, thread),
     });
-    this.#desk.give({ type: 'start' });
+    this.#service.give({ type: 'start' });
     world.run((2 * rounds + 3) * phaseInThinkings * thinkMs, () => this.#outcome !== undefined);
     return this.#outcome ?? { answer: undefined, isConverged: false };
   }
@@ -197,14 +197,14 @@ class DebateRun {
     this.#outcome = { answer: isDecided ? answers.indexOf(result.option as never) : undefined, isConverged };
   }
 
-  #moderate({ from, type, body }: Letter): void {
+  #moderate({ from, type, body }: MailItem): void {
     if (type !== 'contribution') return;
     const contribution = {
       ...(body as object),
       author: this.#world.dids[from]!,
     } as Verified<DebateContribution>;
     if (contribution.text.startsWith(`${this.#question} `))
-      this.#desk!.give({ type: 'contribution-received', contribution });
+      this.#service!.give({ type: 'contribution-received', contribution });
   }
 
   /** A debater proposes its answer, criticises the most supported other one, and revises by what it heard. */
@@ -234,7 +234,7 @@ class DebateRun {
   }
 
   #revise(agent: number, contributions: readonly DebateContribution[]): void {
-    if (this.#liars.has(agent)) return;
+    if (this.#attackers.has(agent)) return;
     const { opensToRight, opensToWrong } = this.#scenario;
     const support = answers.map(() => 0);
     const newest = new Map(
@@ -258,7 +258,7 @@ class DebateRun {
     const takesOver = Math.sqrt(correlation);
     return Array.from({ length: agents + 1 }, (_, agent) => {
       const own = this.#random.unit() < takesOver ? common : draw();
-      return this.#liars.has(agent) ? 1 : own;
+      return this.#attackers.has(agent) ? 1 : own;
     });
   }
 }

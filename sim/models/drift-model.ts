@@ -10,7 +10,7 @@ import { RandomStream } from '../clock/random.ts';
 import type { RunResult, ScenarioModel, SeriesPoint } from '../scenario/model.ts';
 import { checkFaults, type LinkSettings, networkField } from '../scenario/network-keys.ts';
 import { integer, number, required, share } from '../scenario/shape.ts';
-import { createOwnBook, type Letter, type OwnBook, SmallWorld } from '../small-world/index.ts';
+import { createOwnBook, type MailItem, type OwnBook, SmallWorld } from '../small-world/index.ts';
 
 const remedies = ['none', 'consolidation', 'routing', 'anchoring', 'all'] as const;
 type Remedy = (typeof remedies)[number];
@@ -125,10 +125,10 @@ class DriftRun {
       };
     });
     this.#world.log.name(0, 'asker');
-    this.#world.settle(0, { hear: (letter) => this.#judge(letter) });
+    this.#world.settle(0, { hear: (message) => this.#judge(message) });
     this.#workers.forEach((worker, i) => {
       if (worker.isDrifting) this.#world.log.name(i + 1, 'drifting');
-      this.#world.settle(i + 1, { hear: (letter) => this.#hear(letter) });
+      this.#world.settle(i + 1, { hear: (message) => this.#hear(message) });
     });
   }
 
@@ -148,7 +148,7 @@ class DriftRun {
         successShare: good / tasks,
         alarms,
         falseAlarms,
-        lettersPerTask: world.letterCount / tasks,
+        lettersPerTask: world.messageCount / tasks,
       },
       this.#series,
     );
@@ -175,7 +175,7 @@ class DriftRun {
     return this.#world.indexOf(ranked[task % ranked.length]!.agent) - 1;
   }
 
-  #hear({ to, type, body }: Letter): void {
+  #hear({ to, type, body }: MailItem): void {
     if (type === 'anchor')
       return this.#anchor(this.#workers[to - 1]!, (body as { examples: string[] }).examples);
     const { task } = body as { readonly task: number };
@@ -200,7 +200,7 @@ class DriftRun {
     this.#world.send(agent, 0, 'made', { task }, `task-${task}`);
   }
 
-  #judge({ from, body }: Letter): void {
+  #judge({ from, body }: MailItem): void {
     const { task, isGood, vector } = this.#made.get((body as { task: number }).task)!;
     const world = this.#world;
     this.#made.delete(task);

@@ -60,7 +60,7 @@ export class EnterpriseRun {
   /** When the agent takes on something else. */
   readonly #freeAtMs = new Map<number, number>();
   readonly #workEndsAtMs = new Map<number, number>();
-  readonly #letters: Float64Array;
+  readonly #messages: Float64Array;
   readonly #tasked = new Set<number>();
   readonly #known = new Set<number>();
   /** Parts of a whole, at each level. */
@@ -78,7 +78,7 @@ export class EnterpriseRun {
     const { agents } = scenario;
     this.#world = new SmallWorld({ seed, agentCount: agents + 1, link: scenario.network });
     this.#random = this.#world.random.split('enterprise');
-    this.#letters = new Float64Array(agents + 1);
+    this.#messages = new Float64Array(agents + 1);
     // A sixth of the agents share a domain: they divide its work level by level into teams of a few, some to spare.
     const perDomain = Math.floor(spareless * (agents / 6));
     this.#levels = largestTeam(perDomain, 2) <= teamMax ? 2 : 3;
@@ -87,16 +87,16 @@ export class EnterpriseRun {
     this.#world.log.name(0, 'asker');
     for (let agent = 1; agent <= agents; agent++) {
       const domain = enterpriseDomains[agent % 6]!;
-      const trade = domain.trades[Math.floor(agent / 6) % this.#partCount]!;
-      this.#index.set(this.#world.dids[agent]!, this.#vectorOf(`${trade} (${domain.name})`), agent);
+      const skillArea = domain.trades[Math.floor(agent / 6) % this.#partCount]!;
+      this.#index.set(this.#world.dids[agent]!, this.#vectorOf(`${skillArea} (${domain.name})`), agent);
       this.#world.log.name(agent, domain.name);
     }
     for (let agent = 0; agent <= agents; agent++)
       this.#world.settle(agent, {
-        hear: (letter) => {
-          this.#letters[letter.from]!++;
-          this.#letters[letter.to]!++;
-          this.#jobs.get(letter.thread)?.team.hear(letter);
+        hear: (message) => {
+          this.#messages[message.from]!++;
+          this.#messages[message.to]!++;
+          this.#jobs.get(message.thread)?.team.hear(message);
         },
       });
   }
@@ -121,14 +121,14 @@ export class EnterpriseRun {
     this.#planDeaths(Math.round(deadShare * agents));
     world.run(jobMs + 60_000, () => isOver);
     const makespanMs = this.#accepted.length === 6 ? world.elapsedMs : jobMs;
-    const letters = world.letterCount;
+    const messages = world.messageCount;
     if (this.#accepted.length < 6) world.censored.push('makespanMs');
     return world.finish({
       deliverables: this.#accepted.length,
       wholeShare: this.#countPieces() / (6 * this.#partCount ** this.#levels),
       makespanMs,
-      messagesPerAgent: letters / (agents + 1),
-      largestShare: this.#letters.reduce((most, count) => Math.max(most, count), 0) / letters,
+      messagesPerAgent: messages / (agents + 1),
+      largestShare: this.#messages.reduce((most, count) => Math.max(most, count), 0) / messages,
       coalitions: this.#jobCount,
       depth: this.#depth + 1,
       taskedShare: this.#tasked.size / agents,
@@ -226,7 +226,7 @@ export class EnterpriseRun {
       asker: agent,
       depth: plan.depth,
       skills,
-      lookFor: (at) => (depth === 0 ? skills[at]! : tradeOf(item.skill)),
+      lookFor: (at) => (depth === 0 ? skills[at]! : domainOf(item.skill)),
       each: this.#costAt(depth + 1),
       endsAfterMs: plan.endsAt - nowMs,
       onEnd: (isWhole, contents) => this.#handIn(team, agent, item.task, isWhole, contents, wanted),
@@ -305,7 +305,7 @@ export class EnterpriseRun {
 
   #partsOf(deliverable: string): readonly string[] {
     const domain = enterpriseDomains.find((one) => one.deliverable === deliverable)!;
-    return domain.trades.slice(0, this.#partCount).map((trade) => `${trade} (${domain.name})`);
+    return domain.trades.slice(0, this.#partCount).map((skillArea) => `${skillArea} (${domain.name})`);
   }
 
   /** Parts of a part: of one trade, so the number tells them apart. */
@@ -347,7 +347,7 @@ export class EnterpriseRun {
     const alive = this.#random
       .shuffle([...this.#leads])
       .filter(([agent, count]) => agent !== 0 && count > 0 && this.#world.isUp(agent));
-    const any = Array.from(this.#letters.keys()).filter((agent) => agent > 0 && this.#world.isUp(agent));
+    const any = Array.from(this.#messages.keys()).filter((agent) => agent > 0 && this.#world.isUp(agent));
     return alive[0]?.[0] ?? any[this.#random.below(any.length)]!;
   }
 
@@ -369,6 +369,6 @@ function largestTeam(agents: number, levels: number): number {
 }
 
 /** The trade that a part, or a part of it, is of. */
-function tradeOf(part: string): string {
+function domainOf(part: string): string {
   return part.split(' #')[0]!;
 }

@@ -30,7 +30,7 @@ type ErrorsScenario = FewAgents & {
 
 /** A part that was sent back so often is taken as it is. Judgement: as in a coalition. */
 const returnsMax = 3;
-const patience = 50;
+const tolerance = 50;
 
 export const errorsModel: ScenarioModel = {
   name: 'errors',
@@ -103,7 +103,7 @@ class ErrorsRun {
     const { stages, width, slipShare, workMs } = this.#scenario;
     const world = this.#world;
     for (let agent = 0; agent < this.#scenario.agents; agent++) this.#look(agent);
-    world.run(patience * workMs * stages * width, () => this.#parts.every((part) => part.isDone));
+    world.run(tolerance * workMs * stages * width, () => this.#parts.every((part) => part.isDone));
     const wrong = (parts: readonly Part[]) => parts.filter((part) => part.isWrong).length / parts.length;
     const last = this.#parts.slice(-width);
     if (this.#parts.some((part) => !part.isDone)) world.censored.push('makespanMs');

@@ -105,7 +105,7 @@ class JobRun {
     this.#conventions = Array.from({ length: this.#plan.moduleCount }, () => 0);
     this.#world.log.name(0, scenario.arm === 'supervisor' ? 'supervisor' : 'asker');
     for (let agent = 0; agent < agents; agent++)
-      this.#world.settle(agent, { hear: (letter) => this.#hear(letter.type, letter) });
+      this.#world.settle(agent, { hear: (message) => this.#hear(message.type, message) });
   }
 
   run(makespanOfFreeHub?: number): RunResult {
@@ -117,15 +117,15 @@ class JobRun {
     else this.#do(0, parts[0]!);
     this.#world.run(10 * alone + 600_000, () => this.#isOver);
     const makespanMs = this.#world.elapsedMs;
-    const { letterCount } = this.#world;
+    const { messageCount } = this.#world;
     const { costMs } = this.#crew;
     if (!this.#isOver) this.#world.censored.push('makespanMs');
     return this.#world.finish({
       makespanMs,
       speedup: alone / makespanMs,
       quality: this.#isOver ? this.#measureFit() : 0,
-      letters: letterCount,
-      lettersPerPart: letterCount / parts.length,
+      letters: messageCount,
+      lettersPerPart: messageCount / parts.length,
       costMs,
       costOverWork: costMs / alone,
       hubOverhead: makespanOfFreeHub === undefined ? 0 : makespanMs / makespanOfFreeHub - 1,
@@ -137,10 +137,10 @@ class JobRun {
     this.#world.log.note(this.#world.elapsedMs, 'done', {});
   }
 
-  #hear(type: string, letter: Parameters<Contract['hear']>[0]): void {
-    const { body, to } = letter;
-    const found = this.#contracts.get(letter.thread);
-    if (found !== undefined) return found.hear(letter);
+  #hear(type: string, message: Parameters<Contract['hear']>[0]): void {
+    const { body, to } = message;
+    const found = this.#contracts.get(message.thread);
+    if (found !== undefined) return found.hear(message);
     const { part, module } = body as { readonly part?: number; readonly module?: number };
     if (type === 'handed-in') return this.#finishAlone(module!);
     if (type === 'order') return this.#do(to, this.#plan.parts[part!]!);

@@ -66,7 +66,7 @@ export const knowledgeModel: ScenarioModel = {
 };
 
 function runKnowledge(scenario: KnowledgeScenario, seed: number): RunResult {
-  const { agents: agentCount, writeMs, patienceMs } = scenario;
+  const { agents: agentCount, writeMs, patienceMs: timeoutMs } = scenario;
   const random = RandomStream.fromSeed(seed).split('knowledge');
   const world = new SmallWorld({
     seed,
@@ -97,7 +97,7 @@ function runKnowledge(scenario: KnowledgeScenario, seed: number): RunResult {
   const stoppedMs = world.elapsedMs;
   const isEqual = () => memory.countEqual() === agentCount;
   let isConverged = isEqual();
-  while (!isConverged && world.elapsedMs - stoppedMs < patienceMs) {
+  while (!isConverged && world.elapsedMs - stoppedMs < timeoutMs) {
     world.run(checkMs);
     isConverged = isEqual();
   }

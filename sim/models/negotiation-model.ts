@@ -16,7 +16,7 @@ import type { RandomStream } from '../clock/random.ts';
 import type { RunResult, ScenarioModel } from '../scenario/model.ts';
 import { checkFaults } from '../scenario/network-keys.ts';
 import { integer, number, optional, required, share } from '../scenario/shape.ts';
-import { Desk, type Letter, type SmallWorld } from '../small-world/index.ts';
+import { MachineDriver, type MailItem, type SmallWorld } from '../small-world/index.ts';
 import { Bargain } from './bargain.ts';
 import { type FewAgents, networkKeys, openWorld } from './few-agents.ts';
 
@@ -84,9 +84,9 @@ class NegotiationRun {
   readonly #scenario: NegotiationScenario;
   readonly #world: SmallWorld;
   readonly #random: RandomStream;
-  readonly #liars: ReadonlySet<number>;
+  readonly #attackers: ReadonlySet<number>;
   readonly #open = new Map<number, Open>();
-  readonly #queue: Desk<QueueInput, QueueEffect>;
+  readonly #queue: MachineDriver<QueueInput, QueueEffect>;
   readonly #askedAtMs = new Map<number, number>();
   /** Two sides of a bargain, by conflict. */
   readonly #bargains = new Map<number, Bargain>();
@@ -102,12 +102,12 @@ class NegotiationRun {
     this.#world = openWorld(scenario, seed);
     this.#random = this.#world.random.split('negotiation');
     const order = this.#random.shuffle(Array.from({ length: agents - 1 }, (_, i) => i + 1));
-    this.#liars = new Set(order.slice(0, Math.round(agents * (scenario.liarShare ?? 0))));
+    this.#attackers = new Set(order.slice(0, Math.round(agents * (scenario.liarShare ?? 0))));
     this.#world.log.name(0, 'mediator');
-    for (const liar of this.#liars) this.#world.log.name(liar, 'liar');
+    for (const attacker of this.#attackers) this.#world.log.name(attacker, 'liar');
     for (let agent = 0; agent < agents; agent++)
-      this.#world.settle(agent, { hear: (letter) => this.#hear(letter) });
-    this.#queue = new Desk<QueueInput, QueueEffect>({
+      this.#world.settle(agent, { hear: (message) => this.#hear(message) });
+    this.#queue = new MachineDriver<QueueInput, QueueEffect>({
       world: this.#world,
       agent: 0,
       thread: 'resource',
@@ -139,7 +139,7 @@ class NegotiationRun {
       dealShare: best === 0 ? 0 : worth / best,
       settledMs: solved === 0 ? 0 : ms / solved,
       longestWaitMs,
-      lettersPerConflict: world.letterCount / conflicts,
+      lettersPerConflict: world.messageCount / conflicts,
     });
   }
 
@@ -162,7 +162,7 @@ class NegotiationRun {
     world.after(0, waitMs, () => this.#settle(number));
   }
 
-  #hear({ from, to, type, body, thread }: Letter): void {
+  #hear({ from, to, type, body, thread }: MailItem): void {
     const world = this.#world;
     const { number } = body as { readonly number: number };
     const open = this.#open.get(number);
@@ -182,28 +182,30 @@ class NegotiationRun {
 
   #reply(number: number, agent: number, { kind, truth }: Open): void {
     const world = this.#world;
-    const isLiar = this.#liars.has(agent);
+    const isAttacker = this.#attackers.has(agent);
     const thread = `conflict-${number}`;
     if (kind === 'resource') {
       const worth = this.#random.below(100);
-      world.send(agent, 0, 'bid', { number, utility: isLiar ? 2 * worth : worth }, thread);
+      world.send(agent, 0, 'bid', { number, utility: isAttacker ? 2 * worth : worth }, thread);
       return;
     }
     if (kind === 'priority') return;
-    const opinion = this.#opinionOf(agent, truth, isLiar);
+    const opinion = this.#opinionOf(agent, truth, isAttacker);
     world.send(agent, 0, 'opinion', { number, opinion }, thread);
   }
 
   /** An honest agent is about as sure as it is good; its reputation says so too. */
-  #opinionOf(agent: number, truth: string, isLiar: boolean): ConflictOpinion {
+  #opinionOf(agent: number, truth: string, isAttacker: boolean): ConflictOpinion {
     const { competence } = this.#scenario;
     const wrong = options.filter((option) => option !== truth);
-    const isRight = !isLiar && this.#random.unit() < competence;
+    const isRight = !isAttacker && this.#random.unit() < competence;
     return {
       agent: this.#world.dids[agent]!,
       option: isRight ? truth : wrong[this.#random.below(wrong.length)]!,
-      confidence: isLiar ? 0.99 : Math.min(0.99, Math.max(0.34, competence + 0.1 * this.#random.normal())),
-      reputation: isLiar ? 0.5 : 0.9,
+      confidence: isAttacker
+        ? 0.99
+        : Math.min(0.99, Math.max(0.34, competence + 0.1 * this.#random.normal())),
+      reputation: isAttacker ? 0.5 : 0.9,
     };
   }
 

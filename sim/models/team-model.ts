@@ -29,7 +29,7 @@ type TeamScenario = FewAgents & {
 
 const skillNames = ['plan', 'store', 'serve', 'show', 'check', 'ship'] as const;
 /** A job that is not done after so many of its mean works is given up. Judgement. */
-const patienceInWorks = 40;
+const waitInWorkPeriods = 40;
 /** An asker does not list a skill of an agent from which it expects less. Judgement. */
 const qualityMin = 0.35;
 /** The kind under which the playbook keeps an agent's standing at any work. */
@@ -79,7 +79,7 @@ class TeamRun {
   readonly #scenario: TeamScenario;
   readonly #world: SmallWorld;
   readonly #random: RandomStream;
-  readonly #liars: ReadonlySet<number>;
+  readonly #attackers: ReadonlySet<number>;
   readonly #skills: readonly (readonly string[])[];
   #team: Team | undefined;
   readonly #counts = { finished: 0, accepted: 0, right: 0, awards: 0, twice: 0, crashes: 0 };
@@ -106,15 +106,15 @@ class TeamRun {
     this.#random = this.#world.random.split('team');
     this.#book = createOwnBook(this.#world, 0);
     const order = this.#random.shuffle(Array.from({ length: agents }, (_, i) => i + 1));
-    this.#liars = new Set(order.slice(0, Math.round(agents * (scenario.liarShare ?? 0))));
+    this.#attackers = new Set(order.slice(0, Math.round(agents * (scenario.liarShare ?? 0))));
     this.#skills = Array.from({ length: agents + 1 }, () =>
       skillNames.filter(() => this.#random.unit() < scenario.skillShare),
     );
     this.#world.log.name(0, 'asker');
-    for (const liar of this.#liars) this.#world.log.name(liar, 'liar');
+    for (const attacker of this.#attackers) this.#world.log.name(attacker, 'liar');
     for (let agent = 0; agent <= agents; agent++)
       this.#world.settle(agent, {
-        hear: (letter) => this.#team?.hear(letter),
+        hear: (message) => this.#team?.hear(message),
         restart: () => this.#team?.restart(agent),
       });
   }
@@ -124,17 +124,17 @@ class TeamRun {
     if (this.#scenario.meanUpMs !== undefined)
       for (let agent = 1; agent <= agents; agent++) this.#planCrash(agent);
     for (let job = 1; job <= jobs; job++) this.#runJob(job);
-    const patienceMs = this.#patienceMs();
+    const timeoutMs = this.#timeoutMs();
     const items = jobs * itemsPerJob;
     const { finished, accepted, right, awards, twice, crashes } = this.#counts;
     if (this.#spans.length === 0) this.#world.censored.push('makespanMs');
     return this.#world.finish({
       finishedShare: finished / jobs,
       rightShare: accepted === 0 ? 0 : right / accepted,
-      makespanMs: this.#spans.length === 0 ? patienceMs : meanOf(this.#spans),
+      makespanMs: this.#spans.length === 0 ? timeoutMs : meanOf(this.#spans),
       handoverMs: this.#handovers.length === 0 ? 0 : meanOf(this.#handovers),
       awardsPerItem: awards / items,
-      lettersPerItem: this.#world.letterCount / items,
+      lettersPerItem: this.#world.messageCount / items,
       acceptedTwice: twice,
       crashes,
     });
@@ -161,7 +161,7 @@ class TeamRun {
       leaseMs,
       itemMs: 10 * workMs,
       formingMs: 4 * leaseMs,
-      endsAfterMs: this.#patienceMs(),
+      endsAfterMs: this.#timeoutMs(),
       behaviour: {
         considers: () => 'accept',
         works: (agent, { skill }) => this.#work(agent, skill),
@@ -176,7 +176,7 @@ class TeamRun {
       watch: (agent, effect) => this.#watch(agent, effect),
     });
     this.#planKill(job);
-    world.run(this.#patienceMs() + 10 * leaseMs, () => isOver);
+    world.run(this.#timeoutMs() + 10 * leaseMs, () => isOver);
     // Whoever was killed is back for the next job; what was on its way arrives.
     for (const victim of this.#victims) world.restart(victim);
     this.#victims.clear();
@@ -184,16 +184,16 @@ class TeamRun {
     this.#team = undefined;
   }
 
-  #patienceMs(): number {
-    return patienceInWorks * this.#scenario.workMs;
+  #timeoutMs(): number {
+    return waitInWorkPeriods * this.#scenario.workMs;
   }
 
   /** Claims: an honest agent's own skills at about what they are worth, a liar's everything at its best. */
   #candidates(): readonly AskerCandidate[] {
     return Array.from({ length: this.#scenario.agents }, (_, i) => {
       const agent = i + 1;
-      const isLiar = this.#liars.has(agent);
-      const claimed = isLiar ? skillNames : this.#skills[agent]!;
+      const isAttacker = this.#attackers.has(agent);
+      const claimed = isAttacker ? skillNames : this.#skills[agent]!;
       const random = this.#random.split('claims', agent);
       return {
         agent: this.#world.dids[agent]!,
@@ -202,7 +202,7 @@ class TeamRun {
           claimed
             .map(
               (skill) =>
-                [skill, this.#expect(agent, skill, isLiar ? 0.95 : 0.5 + 0.4 * random.unit())] as const,
+                [skill, this.#expect(agent, skill, isAttacker ? 0.95 : 0.5 + 0.4 * random.unit())] as const,
             )
             .filter(([, quality]) => quality >= qualityMin),
         ),
@@ -219,7 +219,7 @@ class TeamRun {
   }
 
   #work(agent: number, skill: string) {
-    const isGood = !this.#liars.has(agent) && this.#skills[agent]!.includes(skill);
+    const isGood = !this.#attackers.has(agent) && this.#skills[agent]!.includes(skill);
     return {
       durationMs: this.#random.exponential(this.#scenario.workMs),
       content: isGood ? 'good' : 'bad',
@@ -303,7 +303,7 @@ class TeamRun {
       this.#kill(victim);
       this.#victims.add(victim);
       // An asker has to come back: nobody else may accept.
-      const awayMs = kill === 'asker' ? 4 * leaseMs : this.#patienceMs();
+      const awayMs = kill === 'asker' ? 4 * leaseMs : this.#timeoutMs();
       world.kernel.schedule(world.nowMs + awayMs, () => world.restart(victim));
     });
   }

@@ -28,7 +28,7 @@ const takenFrom = strengthAt({ amount: 1, halfLifeMs: 1, at: 0 }, 1);
 /** Who finds everything taken looks again after this share of a mean work. Judgement. */
 const waitShare = 0.1;
 /** Nobody works for longer than so many times the whole pile, shared fairly. */
-const patience = 20;
+const tolerance = 20;
 
 export const tracesModel: ScenarioModel = {
   name: 'traces',
@@ -95,7 +95,7 @@ class TraceRun {
     for (let agent = 0; agent < agents; agent++)
       world.after(agent, this.#random.unit() * workMs, () => this.#choose(agent));
     const total = this.#works.reduce((sum, ms) => sum + ms, 0);
-    world.run((patience * total) / agents + patience * workMs, () => this.#counts.done === tasks);
+    world.run((tolerance * total) / agents + tolerance * workMs, () => this.#counts.done === tasks);
     const { started, wastedMs, waitedMs } = this.#counts;
     if (this.#counts.done < tasks) world.censored.push('makespanMs');
     return world.finish({

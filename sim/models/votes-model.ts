@@ -62,13 +62,13 @@ function runVotes(scenario: VotesScenario, seed: number): RunResult {
 
 /** The option chosen, 0 being the right one; undefined when there is none. */
 function hold(scenario: VotesScenario, random: RandomStream): number | undefined {
-  const { voters, options: optionCount, correlation, liarShare = 0 } = scenario;
-  const liars = Math.round(voters * liarShare);
+  const { voters, options: optionCount, correlation, liarShare: attackerShare = 0 } = scenario;
+  const attackers = Math.round(voters * attackerShare);
   const common = judge(scenario, random);
   // Two votes are alike by the air when both took it over.
   const takesOver = Math.sqrt(correlation);
   const firsts = Array.from({ length: voters }, (_, voter) => {
-    if (voter < liars) return 1;
+    if (voter < attackers) return 1;
     return random.unit() < takesOver ? common : judge(scenario, random);
   });
   const options = Array.from({ length: optionCount }, (_, i) => `o${i}`);

@@ -150,7 +150,7 @@ function runInside(
   const endMs = world.nowMs + phases.runMs;
   if (scenario.churn !== undefined) scheduleChurn(world, scenario.churn, random.split('churn'), endMs);
   scheduleMoves(world, scenario.movesPerSecond ?? 0, random.split('moves'), endMs);
-  scheduleLetters(world, scenario.lettersToNobodyPerSecond ?? 0, random.split('letters'), endMs);
+  scheduleMessages(world, scenario.lettersToNobodyPerSecond ?? 0, random.split('letters'), endMs);
   const look = (): void => {
     own?.observe(world.nowMs - startMs);
     follower?.look(world.nowMs - startMs, world.nowMs >= endMs + phases.settleMs);
@@ -181,7 +181,7 @@ function runLooking(world: PeerWorld, untilMs: number, look: () => void): void {
 }
 
 /** More than twice the longest pause between two attempts to deliver, `retryCapMs`. */
-const patienceMs = 90_000;
+const timeoutMs = 90_000;
 const lookEveryMs = 5_000;
 
 /**
@@ -190,7 +190,7 @@ const lookEveryMs = 5_000;
  */
 function calmDown(world: PeerWorld, checks: InvariantChecks): void {
   world.calm();
-  const endMs = world.nowMs + patienceMs;
+  const endMs = world.nowMs + timeoutMs;
   while (world.nowMs < endMs && !checks.isWell(world.nowMs)) world.run(lookEveryMs);
 }
 
@@ -240,7 +240,7 @@ function scheduleMoves(world: PeerWorld, perSecond: number, random: RandomStream
   });
 }
 
-function scheduleLetters(world: PeerWorld, perSecond: number, random: RandomStream, endMs: number): void {
+function scheduleMessages(world: PeerWorld, perSecond: number, random: RandomStream, endMs: number): void {
   const nobody = world.agentKeys.create();
   repeat(world, perSecond, endMs, () => {
     const agent = world.agents[random.below(world.agents.length)]!;

@@ -41,8 +41,8 @@ export const byzantineThird: Replication = {
   },
 };
 
-function isHeld(members: number, liars: number, seed: number): boolean {
-  const settings = { members, byzantineShare: liars / members, splitDelays: 100, patienceDelays: 2000 };
+function isHeld(members: number, attackers: number, seed: number): boolean {
+  const settings = { members, byzantineShare: attackers / members, splitDelays: 100, patienceDelays: 2000 };
   const { metrics } = agreementModel.run(settings, seed);
   return metrics.safety === 1 && metrics.liveness === 1;
 }

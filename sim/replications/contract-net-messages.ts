@@ -62,7 +62,7 @@ export const contractNetMessages: Replication = {
   },
 };
 
-interface Letter {
+interface MailItem {
   readonly to: Did;
   readonly from: Did;
   readonly type: string;
@@ -89,21 +89,21 @@ function countMessages(bids: readonly boolean[], random: RandomStream): { standa
     agents.map((self) => [self, createParticipant({ keys }, { self, initiator: asker, task })]),
   );
   const counted = { standard: 0, added: 0 };
-  const letters: Letter[] = [];
+  const messages: MailItem[] = [];
   const post = (from: Did, effects: readonly (InitiatorEffect | ParticipantEffect)[]) => {
     for (const effect of effects) {
       if (!effect.type.startsWith('send-') || !('body' in effect)) continue;
       const to = 'to' in effect ? [effect.to].flat() : agents;
       for (const one of to)
-        letters.push({ from, to: one as Did, type: effect.type.slice(5), body: effect.body });
+        messages.push({ from, to: one as Did, type: effect.type.slice(5), body: effect.body });
     }
   };
   const deliver = (atMs: number) => {
-    for (let letter = letters.shift(); letter !== undefined; letter = letters.shift()) {
-      if (letter.type === 'progress' || letter.type === 'cancel') counted.added++;
+    for (let message = messages.shift(); message !== undefined; message = messages.shift()) {
+      if (message.type === 'progress' || message.type === 'cancel') counted.added++;
       else counted.standard++;
-      const { from, to, body } = letter;
-      const input = { type: `${letter.type}-received`, atMs, from, body } as never;
+      const { from, to, body } = message;
+      const input = { type: `${message.type}-received`, atMs, from, body } as never;
       const effects = to === asker ? initiator.step(input) : participants.get(to)!.step(input);
       post(to, effects);
       if (to !== asker) act(to, effects as readonly ParticipantEffect[], atMs);

@@ -77,12 +77,12 @@ interface Server {
   timeoutAt: number;
 }
 
-type Letter = { readonly at: number; readonly from: number; readonly to: number; readonly term: number } & {
+type MailItem = { readonly at: number; readonly from: number; readonly to: number; readonly term: number } & {
   readonly type: 'ask' | 'grant' | 'heartbeat';
 };
 
 /** The first election, or the next ones when leaders crash; logs are equal, so any server may win. */
-function elect(random: RandomStream, hasLiar: boolean): { hasLeader: boolean; hasTwoLeaders: boolean } {
+function elect(random: RandomStream, hasAttacker: boolean): { hasLeader: boolean; hasTwoLeaders: boolean } {
   const wait = () => 150 + random.unit() * 150;
   const all: Server[] = Array.from({ length: servers }, () => ({
     term: 0,
@@ -91,15 +91,15 @@ function elect(random: RandomStream, hasLiar: boolean): { hasLeader: boolean; ha
     votes: new Set<number>(),
     timeoutAt: wait(),
   }));
-  const liar = hasLiar ? 1 : -1;
-  const crashes = hasLiar
+  const attacker = hasAttacker ? 1 : -1;
+  const crashes = hasAttacker
     ? []
     : [0, 1].slice(random.below(3)).map((server) => ({ server, at: random.unit() * 1500 }));
   const leaders = new Map<number, Set<number>>();
-  const letters: Letter[] = [];
-  const send = (nowMs: number, from: number, to: number, type: Letter['type'], term: number) =>
-    letters.push({ at: nowMs + 5 + random.unit() * 55, from, to, type, term });
-  const tell = (nowMs: number, from: number, type: Letter['type'], term: number) => {
+  const messages: MailItem[] = [];
+  const send = (nowMs: number, from: number, to: number, type: MailItem['type'], term: number) =>
+    messages.push({ at: nowMs + 5 + random.unit() * 55, from, to, type, term });
+  const tell = (nowMs: number, from: number, type: MailItem['type'], term: number) => {
     for (let to = 0; to < servers; to++) if (to !== from) send(nowMs, from, to, type, term);
   };
   const follow = (server: Server, term: number) => {
@@ -117,13 +117,13 @@ function elect(random: RandomStream, hasLiar: boolean): { hasLeader: boolean; ha
     server.timeoutAt = nowMs + wait();
     tell(nowMs, id, 'ask', server.term);
   };
-  const take = (letter: Letter) => {
-    const { at, from, to, term, type } = letter;
+  const take = (message: MailItem) => {
+    const { at, from, to, term, type } = message;
     const server = all[to]!;
     if (server.role === 'down') return;
     follow(server, term);
-    if (term < server.term && to !== liar) return;
-    if (type === 'ask' && (to === liar || server.votedFor === -1 || server.votedFor === from)) {
+    if (term < server.term && to !== attacker) return;
+    if (type === 'ask' && (to === attacker || server.votedFor === -1 || server.votedFor === from)) {
       server.votedFor = from;
       server.timeoutAt = at + wait();
       send(at, to, from, 'grant', term);
@@ -138,7 +138,8 @@ function elect(random: RandomStream, hasLiar: boolean): { hasLeader: boolean; ha
   };
   for (let nowMs = 0; nowMs < 5000; nowMs++) {
     for (const { server, at } of crashes) if (nowMs >= at) all[server]!.role = 'down';
-    for (let i = letters.length - 1; i >= 0; i--) if (letters[i]!.at <= nowMs) take(letters.splice(i, 1)[0]!);
+    for (let i = messages.length - 1; i >= 0; i--)
+      if (messages[i]!.at <= nowMs) take(messages.splice(i, 1)[0]!);
     all.forEach((server, id) => {
       if (server.role === 'down' || server.timeoutAt > nowMs) return;
       if (server.role !== 'leader') stand(nowMs, id);

@@ -45,15 +45,15 @@ export const rumourRounds: Replication = {
 
 function spreadRumour(size: number, random: RandomStream): number {
   const knows = new Uint8Array(size);
-  const knowing = [0];
+  const informed = [0];
   knows[0] = 1;
   for (let round = 1; ; round++) {
-    for (let i = knowing.length; i > 0; i--) {
+    for (let i = informed.length; i > 0; i--) {
       const told = random.below(size);
       if (knows[told] === 1) continue;
       knows[told] = 1;
-      knowing.push(told);
+      informed.push(told);
     }
-    if (knowing.length === size) return round;
+    if (informed.length === size) return round;
   }
 }

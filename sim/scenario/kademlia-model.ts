@@ -136,7 +136,7 @@ function disturb(
   );
   const running = order.slice(departedCount);
   for (const peer of order.slice(0, departedCount)) network.leave(peer);
-  const liarCount = Math.min(running.length - 1, Math.round((scenario.liarShare ?? 0) * scenario.peers));
-  network.makeLiars(running.slice(0, liarCount));
-  return { honest: running.slice(liarCount) };
+  const attackerCount = Math.min(running.length - 1, Math.round((scenario.liarShare ?? 0) * scenario.peers));
+  network.makeAttackers(running.slice(0, attackerCount));
+  return { honest: running.slice(attackerCount) };
 }

@@ -41,7 +41,7 @@ const dotsMax = 40;
 /** More bands than this cover each other. */
 const bandsMax = 3;
 /** Of a letter of the legend, and of a row of it. */
-const letterWidth = 6.6;
+const charWidth = 6.6;
 const rowHeight = 18;
 const legendLeft = 12;
 /** Okabe and Ito 2008: told apart by colour-blind readers. */
@@ -230,18 +230,18 @@ interface Legend {
 
 /** Under the axis, in as many columns as the longest name leaves; names that have no room are broken. */
 function layOutLegend(lines: readonly PlotLine[], width: number): Legend {
-  const room = width - legendLeft - margin.right;
+  const capacity = width - legendLeft - margin.right;
   const keyWidth = 44;
-  const row = new RegExp(`\\S.{0,${Math.floor((room - keyWidth) / letterWidth) - 1}}(?= |$)|\\S+`, 'g');
+  const row = new RegExp(`\\S.{0,${Math.floor((capacity - keyWidth) / charWidth) - 1}}(?= |$)|\\S+`, 'g');
   const names = lines.map(({ name }) => name.match(row) ?? ['']);
   const rowsPerName = Math.max(...names.map(({ length }) => length));
   const longest = Math.max(...names.flat().map(({ length }) => length));
-  const columnCount = Math.max(1, Math.floor(room / (longest * letterWidth + keyWidth)));
+  const columnCount = Math.max(1, Math.floor(capacity / (longest * charWidth + keyWidth)));
   return {
     names,
     rowsPerName,
     columnCount,
-    columnWidth: room / columnCount,
+    columnWidth: capacity / columnCount,
     rowCount: Math.ceil(lines.length / columnCount) * rowsPerName,
   };
 }

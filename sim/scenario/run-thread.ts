@@ -1,7 +1,7 @@
 /** A worker thread as the runner has it: one run after the other, and an end for those that would never come to one. */
 import { Worker } from 'node:worker_threads';
 import { createPulse, findHang } from '../behaviour/index.ts';
-import type { SimModelDesk } from '../llm/index.ts';
+import type { SimModelService } from '../llm/index.ts';
 import type { FilmPart } from '../watch/index.ts';
 import type { RunTask } from './run-task.ts';
 import type { WorkerAnswer, WorkerOrder } from './run-worker.ts';
@@ -12,15 +12,15 @@ const looksMax = 20;
 export class RunThread {
   #pulse = createPulse();
   readonly #lookMs: number;
-  readonly #desk: SimModelDesk | undefined;
+  readonly #service: SimModelService | undefined;
   #worker: Worker | undefined;
 
   /**
    * @param desk which language models' answers come from
    * @param lookMs between two looks at whether the run goes on
    */
-  constructor(desk?: SimModelDesk, lookMs = 1_000) {
-    this.#desk = desk;
+  constructor(service?: SimModelService, lookMs = 1_000) {
+    this.#service = service;
     this.#lookMs = lookMs;
   }
 
@@ -75,7 +75,7 @@ export class RunThread {
     // The last thread may have left its own in the middle of a call.
     this.#pulse = createPulse();
     const file = import.meta.url.endsWith('.ts') ? './run-worker.ts' : './run-worker.js';
-    const line = this.#desk?.openLine();
+    const line = this.#service?.openLine();
     return new Worker(new URL(file, import.meta.url), {
       workerData: { ...this.#pulse, ...(line === undefined ? {} : { line }) },
       transferList: line === undefined ? [] : [line.port],

@@ -1,7 +1,7 @@
 /** Runs the tasks of an experiment on worker threads, keeps what is finished, leaves out what already is. */
 import { AmpError } from '../../protocol/errors.ts';
 import { findChanged } from '../behaviour/index.ts';
-import { type CallModel, SimModelDesk } from '../llm/index.ts';
+import { type CallModel, SimModelService } from '../llm/index.ts';
 import { builtInModels } from './built-in.ts';
 import type { RunStore } from './run-store.ts';
 import { type FailedRun, type FinishedRun, type RunTask, runTask } from './run-task.ts';
@@ -60,10 +60,10 @@ export async function runTasks(
       init.failed(run);
     },
   };
-  const desk = init.callModel === undefined ? undefined : new SimModelDesk(init.callModel);
-  const workerCount = Math.max(init.workerCount ?? 0, desk === undefined ? 0 : 1);
+  const service = init.callModel === undefined ? undefined : new SimModelService(init.callModel);
+  const workerCount = Math.max(init.workerCount ?? 0, service === undefined ? 0 : 1);
   if (workerCount === 0) runHere(work);
-  else await runOnWorkers(work, Math.min(workerCount, open.length), desk);
+  else await runOnWorkers(work, Math.min(workerCount, open.length), service);
   return mine.flatMap((task) => done.get(task.index) ?? []);
 }
 
@@ -96,9 +96,9 @@ function runHere(work: Work): void {
   }
 }
 
-async function runOnWorkers(work: Work, workerCount: number, desk?: SimModelDesk): Promise<void> {
+async function runOnWorkers(work: Work, workerCount: number, service?: SimModelService): Promise<void> {
   const serve = async () => {
-    const thread = new RunThread(desk);
+    const thread = new RunThread(service);
     try {
       for (let task = work.next(); task !== undefined; task = work.next()) {
         const answer = await thread.run(task);
@@ -111,5 +111,5 @@ async function runOnWorkers(work: Work, workerCount: number, desk?: SimModelDesk
     }
   };
   await Promise.all(Array.from({ length: workerCount }, serve));
-  await desk?.finish();
+  await service?.finish();
 }

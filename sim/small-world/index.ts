@@ -10,8 +10,8 @@
 
 export { hashBytes } from '../shell/sim-keys.ts';
 export { createOwnBook, type OwnBook } from './local-reputation.ts';
-export { Desk } from './machine-driver.ts';
+export { MachineDriver } from './machine-driver.ts';
 export { SharedMemory } from './shared-memory.ts';
-export { type Letter, SmallWorld } from './small-world.ts';
+export { type MailItem, SmallWorld } from './small-world.ts';
 export { taskId } from './task-id.ts';
 export { Team } from './team.ts';

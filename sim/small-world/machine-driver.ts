@@ -7,7 +7,7 @@ interface AnyEffect {
   readonly type: string;
 }
 
-export interface DeskInit<Input extends MachineInput, Effect extends AnyEffect> {
+export interface MachineDriverInit<Input extends MachineInput, Effect extends AnyEffect> {
   readonly world: SmallWorld;
   readonly agent: number;
   /** The conversation that its letters belong to. */
@@ -23,12 +23,12 @@ export interface DeskInit<Input extends MachineInput, Effect extends AnyEffect> 
 /** `atMs` is the desk's to fill in. */
 export type Given<Input> = Input extends { readonly atMs: number } ? Omit<Input, 'atMs'> : never;
 
-export class Desk<Input extends MachineInput, Effect extends AnyEffect> {
-  readonly #init: DeskInit<Input, Effect>;
+export class MachineDriver<Input extends MachineInput, Effect extends AnyEffect> {
+  readonly #init: MachineDriverInit<Input, Effect>;
   #machine: Machine<Input, Effect>;
   #saved: string | undefined;
 
-  constructor(init: DeskInit<Input, Effect>) {
+  constructor(init: MachineDriverInit<Input, Effect>) {
     this.#init = init;
     this.#machine = init.make(undefined);
   }

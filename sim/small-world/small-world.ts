@@ -26,7 +26,7 @@ export interface SmallWorldInit {
   readonly places?: PeerPlaces;
 }
 
-export interface Letter {
+export interface MailItem {
   readonly from: number;
   readonly to: number;
   readonly type: string;
@@ -36,14 +36,14 @@ export interface Letter {
 }
 
 export interface Resident {
-  hear(letter: Letter): void;
+  hear(message: MailItem): void;
   /** Back from its disk. */
   restart?(): void;
 }
 
 interface Parcel {
   readonly id: number;
-  readonly letter: Letter;
+  readonly message: MailItem;
   readonly bytes: number;
   attempts: number;
   isHeard: boolean;
@@ -66,7 +66,7 @@ export class SmallWorld {
   readonly censored: string[] = [];
   readonly log: RunLog;
   /** Letters said, packets on the wire (repeats and acknowledgements among them), and their bytes. */
-  letterCount = 0;
+  messageCount = 0;
   packetCount = 0;
   byteCount = 0;
 
@@ -118,13 +118,13 @@ export class SmallWorld {
   /** Say something; it is heard once, unless the receiver stays away for good. */
   send(from: number, to: number, type: string, body: unknown, thread: string): void {
     if (!this.isUp(from) || to < 0) return;
-    const letter = { from, to, type, body, thread };
+    const message = { from, to, type, body, thread };
     const bytes = envelopeBytes + JSON.stringify(body ?? null).length;
-    this.letterCount++;
-    this.log.said(letter, this.elapsedMs);
+    this.messageCount++;
+    this.log.said(message, this.elapsedMs);
     this.#attempt({
-      id: this.letterCount,
-      letter,
+      id: this.messageCount,
+      message,
       bytes,
       attempts: 0,
       isHeard: false,
@@ -205,22 +205,22 @@ export class SmallWorld {
   }
 
   #attempt(parcel: Parcel): void {
-    const { letter, bytes } = parcel;
+    const { message, bytes } = parcel;
     if (parcel.isAcknowledged || parcel.attempts >= attemptsMax) return;
     parcel.attempts++;
-    if (this.isUp(letter.from)) this.transmit(letter.from, letter.to, bytes, () => this.#arrive(parcel));
+    if (this.isUp(message.from)) this.transmit(message.from, message.to, bytes, () => this.#arrive(parcel));
     const waitMs = planResendMs(String(parcel.id), parcel.attempts);
     this.kernel.scheduleTick(this.kernel.nowTick + waitMs * ticksPerMs, () => this.#attempt(parcel));
   }
 
   #arrive(parcel: Parcel): void {
-    const { letter } = parcel;
-    this.transmit(letter.to, letter.from, acknowledgementBytes, () => {
+    const { message } = parcel;
+    this.transmit(message.to, message.from, acknowledgementBytes, () => {
       parcel.isAcknowledged = true;
     });
     if (parcel.isHeard) return;
     parcel.isHeard = true;
-    this.log.heard(letter, this.elapsedMs);
-    this.#residents[letter.to]?.hear(letter);
+    this.log.heard(message, this.elapsedMs);
+    this.#residents[message.to]?.hear(message);
   }
 }

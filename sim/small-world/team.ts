@@ -16,8 +16,8 @@ import {
   type UnsignedOutcome,
   type WorkItem,
 } from '../../protocol/coalition/index.ts';
-import { Desk } from './machine-driver.ts';
-import type { Letter, SmallWorld } from './small-world.ts';
+import { MachineDriver } from './machine-driver.ts';
+import type { MailItem, SmallWorld } from './small-world.ts';
 import { taskId } from './task-id.ts';
 
 export interface TeamInit {
@@ -75,8 +75,8 @@ export class Team {
 
   readonly #init: TeamInit;
   readonly #endsAtMs: number;
-  readonly #asker: Desk<AskerInput, AskerEffect>;
-  readonly #members = new Map<number, Desk<MemberInput, MemberEffect>>();
+  readonly #asker: MachineDriver<AskerInput, AskerEffect>;
+  readonly #members = new Map<number, MachineDriver<MemberInput, MemberEffect>>();
   readonly #attempts = new Map<string, number>();
   /** An agent does one thing after another. */
   readonly #freeAtMs = new Map<number, number>();
@@ -88,7 +88,7 @@ export class Team {
     this.coalition = taskId(init.number, 0);
     this.items = skills.map((skill, i) => ({ task: taskId(init.number, i + 1), skill }));
     const { budget, sizeMax, leaseMs, itemMs, formingMs } = init;
-    this.#asker = new Desk<AskerInput, AskerEffect>({
+    this.#asker = new MachineDriver<AskerInput, AskerEffect>({
       world,
       agent: asker,
       thread: this.thread,
@@ -114,13 +114,14 @@ export class Team {
     this.#asker.give({ type: 'form-team', candidates: init.candidates });
   }
 
-  hear(letter: Letter): void {
+  hear(message: MailItem): void {
     const { world, asker } = this.#init;
-    const desk = letter.to === asker && askerTypes.has(letter.type) ? this.#asker : this.#memberAt(letter.to);
-    desk.give({
-      type: `${letter.type}-received`,
-      from: world.dids[letter.from]!,
-      body: letter.body,
+    const service =
+      message.to === asker && askerTypes.has(message.type) ? this.#asker : this.#memberAt(message.to);
+    service.give({
+      type: `${message.type}-received`,
+      from: world.dids[message.from]!,
+      body: message.body,
     } as never);
   }
 
@@ -135,11 +136,11 @@ export class Team {
     return `job ${this.#init.number}`;
   }
 
-  #memberAt(agent: number): Desk<MemberInput, MemberEffect> {
+  #memberAt(agent: number): MachineDriver<MemberInput, MemberEffect> {
     const found = this.#members.get(agent);
     if (found !== undefined) return found;
     const { world, asker, watch } = this.#init;
-    const desk = new Desk<MemberInput, MemberEffect>({
+    const service = new MachineDriver<MemberInput, MemberEffect>({
       world,
       agent,
       thread: this.thread,
@@ -153,8 +154,8 @@ export class Team {
       watch: (effect) => watch?.(agent, effect),
       act: (effect) => this.#actMember(agent, effect),
     });
-    this.#members.set(agent, desk);
-    return desk;
+    this.#members.set(agent, service);
+    return service;
   }
 
   #actAsker(effect: AskerEffect): void {
@@ -176,11 +177,11 @@ export class Team {
 
   #actMember(agent: number, effect: MemberEffect): void {
     const { world, behaviour } = this.#init;
-    const desk = this.#members.get(agent);
+    const service = this.#members.get(agent);
     if (effect.type === 'consider-invite') {
       const answer = behaviour.considers(agent);
-      if (answer === 'accept') desk!.give({ type: 'accept-invite' });
-      if (answer === 'refuse') desk!.give({ type: 'refuse-invite', reason: 'busy' });
+      if (answer === 'accept') service!.give({ type: 'accept-invite' });
+      if (answer === 'refuse') service!.give({ type: 'refuse-invite', reason: 'busy' });
     }
     if (effect.type !== 'start-item') return;
     world.log.note(world.elapsedMs, 'start-item', { agent, job: this.#init.number });

@@ -14,7 +14,7 @@ interface Mark {
 }
 
 export default function makePersona(index: number, _count: number, given: typeof settings) {
-  const { name, trade, view, motion, rounds, reads } = given;
+  const { name, trade: domain, view, motion, rounds, reads } = given;
   let [space, opinion, round] = ['', '', 0];
   let marks: readonly Mark[] = [];
   const think = (context: ThinkingContext, heard: readonly Claim[]) => {
@@ -23,7 +23,7 @@ export default function makePersona(index: number, _count: number, given: typeof
     context.ask(
       'persona',
       `${motion}\nOthers say:\n${others}\n${task}`,
-      `You are ${name}, ${trade}; ${view}.`,
+      `You are ${name}, ${domain}; ${view}.`,
     );
   };
   const decide = (text: string, context: ThinkingContext) => {

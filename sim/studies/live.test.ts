@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runLiveAgents } from '../../cli/sim/live-agents.ts';
-import { SimModelDesk } from '../llm/index.ts';
+import { SimModelService } from '../llm/index.ts';
 import { type PeersScenario, runPeers } from '../peers/index.ts';
 import { comparePairs, deviationOf } from '../scenario/statistics.ts';
 
@@ -25,10 +25,12 @@ test.skipIf(process.env.AMPMESH_SEEDS === undefined)(
   'real nodes give the share of their simulation within half an agent, and not that of another rule',
   { timeout: 1_800_000 },
   async ({ signal }) => {
-    const desk = new SimModelDesk(() => Promise.reject(new Error('these agents ask no model')));
+    const service = new SimModelService(() => Promise.reject(new Error('these agents ask no model')));
     const live: number[] = [];
     for (const seed of seeds)
-      live.push((await runLiveAgents(scenario, { seed, desk, signal, progress: () => undefined })).opinion!);
+      live.push(
+        (await runLiveAgents(scenario, { seed, service, signal, progress: () => undefined })).opinion!,
+      );
     const [same, other] = [1, 3].map((asks) => {
       const runs = seeds.map((seed) => runPeers({ ...scenario, settings: { asks } }, seed).result);
       return comparePairs(runs.map(({ metrics }, i) => [metrics.opinion!, live[i]!]));

@@ -17,7 +17,7 @@ import {
 } from '../../client/index.ts';
 import { offerForAsks, serveWork } from '../../client/work/index.ts';
 import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
-import { carryJobsAt } from '../../server/job-runner.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 
@@ -204,7 +204,7 @@ test('a trial gives both agents the same job, and no verdict on few cases', asyn
 
 test('the rating of a detached job counts against its agent, and the key for that is not shown', async () => {
   const potter = await startExpert('potter', 'Fires clay pots in a kiln');
-  onTestFinished(carryJobsAt(mesh.nodes[0]!));
+  onTestFinished(runDetachedWork(mesh.nodes[0]!));
   const query = 'How hot is a kiln for clay pots?';
   const id = /jobs result (\S+)/.exec((await run('ask', query, '--detach')).text)![1]!;
   for (const words of [

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import {
   createMatcher,
-  describeMomentOrDeed,
+  describeMomentOrAction,
   listSimilar,
 } from '../../client/answer-cache/question/index.ts';
 import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
@@ -22,8 +22,8 @@ const [synonyms, similarity] = [openSynonyms(), createTableSimilarity()];
 /** What `ampmesh ask` does with the second question after the first. */
 function judge(first: string, second: string) {
   const hasFiles = /\b(attached|this|these)\b/i.test(first);
-  if (describeMomentOrDeed(first, hasFiles) !== undefined) return 'first not kept';
-  if (describeMomentOrDeed(second, hasFiles) !== undefined) return 'anew';
+  if (describeMomentOrAction(first, hasFiles) !== undefined) return 'first not kept';
+  if (describeMomentOrAction(second, hasFiles) !== undefined) return 'anew';
   if (createMatcher(second, { synonyms, hasFiles })(first).difference === undefined) return 'remembered';
   return listSimilar(second, questions, similarity)[0] === first ? 'offered' : 'anew';
 }

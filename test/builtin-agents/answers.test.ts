@@ -279,34 +279,34 @@ test('a total that one slip of the keyboard makes names its row, and other total
   expect(ask('total fee of Tom', 'fees.csv', text)).not.toContain('Check row');
 });
 
-const letter = `Dear all, see https://en.wikipedia.org/wiki/Mesh_(network)?a=1&b=2#top, (www.example.org/a_b_c) and notes.md.
+const char = `Dear all, see https://en.wikipedia.org/wiki/Mesh_(network)?a=1&b=2#top, (www.example.org/a_b_c) and notes.md.
 The very long one is https://example.com/${'path/'.repeat(30)}end. Write to help@example.org by 3 May 2025.
 
 The mesh grows by a node each week. Every node of the mesh keeps the files of its agents. When a node of the mesh fails,
 its agents go to another node. The weather was fine. Nobody has to restart the agents when a node fails.
 `;
-const inLetter = [{ name: 'letter.txt', mediaType: 'text/plain', bytes: Buffer.from(letter) }];
+const inChar = [{ name: 'letter.txt', mediaType: 'text/plain', bytes: Buffer.from(char) }];
 
-function askLetter(module: typeof entities, intent: string) {
-  const facts = inLetter.map(({ bytes, ...fact }) => ({ ...fact, size: bytes.length }));
-  const { markdown } = module.work({ intent, attachments: inLetter, contributions: [], concerns: [] });
+function askChar(module: typeof entities, intent: string) {
+  const facts = inChar.map(({ bytes, ...fact }) => ({ ...fact, size: bytes.length }));
+  const { markdown } = module.work({ intent, attachments: inChar, contributions: [], concerns: [] });
   return { markdown, suffices: module.judge(intent, facts, similarity)?.suffices };
 }
 
 test('who asks for all web addresses gets all, each whole, and nothing else', () => {
-  const { markdown, suffices } = askLetter(entities, 'pull out all web addresses');
+  const { markdown, suffices } = askChar(entities, 'pull out all web addresses');
   expect(suffices).toBe(true);
   expect(markdown.trim().split('\n').slice(2)).toEqual([
     '- https://en.wikipedia.org/wiki/Mesh_(network)?a=1&b=2#top',
     '- www.example.org/a_b_c',
     `- https://example.com/${'path/'.repeat(30)}end`,
   ]);
-  expect(askLetter(summary, 'pull out all web addresses').suffices).toBeUndefined();
+  expect(askChar(summary, 'pull out all web addresses').suffices).toBeUndefined();
 });
 
 test('a text summed up in a few sentences is a few sentences', () => {
-  const { markdown, suffices } = askLetter(summary, 'sum this up in two sentences');
+  const { markdown, suffices } = askChar(summary, 'sum this up in two sentences');
   expect(suffices).toBe(true);
   expect(markdown.trim().match(/[.!?](?=\s|$)/g)).toHaveLength(2);
-  expect(askLetter(summary, 'what stands out in these files?').suffices).toBeUndefined();
+  expect(askChar(summary, 'what stands out in these files?').suffices).toBeUndefined();
 });

@@ -19,8 +19,8 @@ import {
 } from '../../agents/builtin/domains/index.ts';
 import type { WorkModule } from '../../agents/builtin/work/index.ts';
 
-const answer = (trade: WorkModule, intent: string): string =>
-  trade.work({ intent, attachments: [], contributions: [], concerns: [] }).markdown;
+const answer = (domain: WorkModule, intent: string): string =>
+  domain.work({ intent, attachments: [], contributions: [], concerns: [] }).markdown;
 
 test('units are exact where they are defined', () => {
   expect(answer(unitConverter, '5 miles to km')).toContain('8.04672 km');

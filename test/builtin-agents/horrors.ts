@@ -39,7 +39,7 @@ function german(value: number): string {
 }
 
 function latin1(text: string): Uint8Array {
-  return Uint8Array.from(text, (letter) => letter.codePointAt(0)!);
+  return Uint8Array.from(text, (char) => char.codePointAt(0)!);
 }
 
 function utf16(text: string, bigEndian: boolean, mark: boolean): Uint8Array {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { catalog, teams } from '../../agents/builtin/catalog.ts';
-import { createTradeSimilarity } from '../../agents/builtin/start-agent.ts';
+import { createDomainSimilarity } from '../../agents/builtin/start-agent.ts';
 import type { AttachmentFact } from '../../agents/builtin/work/index.ts';
 
-const similarity = createTradeSimilarity();
+const similarity = createDomainSimilarity();
 const table: AttachmentFact = { name: 'any.csv', mediaType: 'text/csv', size: 1000 };
 const prose: AttachmentFact = { name: 'notes.md', mediaType: 'text/markdown', size: 1000 };
 

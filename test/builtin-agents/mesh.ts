@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { catalog } from '../../agents/builtin/catalog.ts';
-import { createTradeSimilarity, type StartedAgent, startAgent } from '../../agents/builtin/start-agent.ts';
+import { createDomainSimilarity, type StartedAgent, startAgent } from '../../agents/builtin/start-agent.ts';
 import type { GivenFile } from '../../agents/builtin/work/index.ts';
 import {
   type Agent,
@@ -54,7 +54,7 @@ export async function startMesh(told: {
 }): Promise<TestMesh> {
   const mesh = nodesInProcess({ blobBytesMax: 1024 ** 3, messagesPerSecondMax: 1000, wakeThreshold: 0 });
   const { nodes, folder } = mesh;
-  const similarity = createTradeSimilarity();
+  const similarity = createDomainSimilarity();
   const notes: string[] = [];
   const agents = new Map<string, StartedAgent>();
   const bare: Agent[] = [];
@@ -65,8 +65,8 @@ export async function startMesh(told: {
     addresses.map((_, index) => addresses[(at + index) % addresses.length]!);
 
   async function start(one: string | TestAgent, more: { pace?: number } = {}): Promise<StartedAgent> {
-    const { name, trades } = typeof one === 'string' ? { name: one, trades: [one] } : one;
-    const modules = trades.map((trade) => catalog.get(trade)!);
+    const { name, trades: domains } = typeof one === 'string' ? { name: one, trades: [one] } : one;
+    const modules = domains.map((domain) => catalog.get(domain)!);
     const started = await startAgent(modules, {
       name,
       nodes: from(agents.size),

@@ -93,8 +93,11 @@ test('the watcher is a program: invited into a group it joins, watches, and ends
   const watcher = await startProgram(['watch.ts'], { AMPMESH_NODES: JSON.stringify(mesh.addresses) });
   const [node] = mesh.addresses;
   const asker = await connectAgent({ nodes: [node!], name: 'asker', key: await createAgentKey() });
-  const room = await connectSpace(asker, [watcher.told.did as Did], { goal: 'be watched', acceptMs: 10_000 });
-  expect(room.accepted).toEqual([watcher.told.did]);
+  const capacity = await connectSpace(asker, [watcher.told.did as Did], {
+    goal: 'be watched',
+    acceptMs: 10_000,
+  });
+  expect(capacity.accepted).toEqual([watcher.told.did]);
   asker.close();
   expect(await end(watcher.child)).toBe(0);
 }, 60_000);

@@ -1,6 +1,6 @@
 /** One job form, three sizes of mesh: the same intent, the same code, the same acceptance with 3, 10 and 30 agents. */
 import { describe, expect, test } from 'vitest';
-import { otherTrades } from '../../agents/builtin/domains/index.ts';
+import { otherDomains } from '../../agents/builtin/domains/index.ts';
 import { kindOf, readHeard } from '../../agents/builtin/wire.ts';
 import { startMesh, type TestAgent } from './mesh.ts';
 import { runApp } from './run-app.ts';
@@ -9,8 +9,8 @@ import { acceptApp } from './saas-acceptance.ts';
 const intent = 'Build me a SaaS app for task management';
 const six = ['architect', 'database', 'backend', 'frontend', 'security', 'deployment'];
 
-const named = (trades: readonly string[], suffix = ''): TestAgent[] =>
-  trades.map((trade) => ({ name: `${trade}${suffix}`, trades: [trade] }));
+const named = (domains: readonly string[], suffix = ''): TestAgent[] =>
+  domains.map((domain) => ({ name: `${domain}${suffix}`, trades: [domain] }));
 
 const rosters: Readonly<Record<number, readonly TestAgent[]>> = {
   // Generalists: two trades each. Nobody reviews its own work.
@@ -25,7 +25,7 @@ const rosters: Readonly<Record<number, readonly TestAgent[]>> = {
   30: [
     ...named(six),
     ...named(six, '-rival'),
-    ...named(otherTrades.map((trade) => trade.name)),
+    ...named(otherDomains.map((domain) => domain.name)),
     ...named(['statistics', 'outliers', 'charts', 'trends', 'groups', 'correlations', 'summary', 'keywords']),
     ...named(['convert']),
   ],

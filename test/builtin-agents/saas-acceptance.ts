@@ -44,7 +44,7 @@ const password = 'a long enough password';
 /** Run every check against a running app; the rate limit comes last, because it shuts the door. */
 export async function acceptApp(url: string, options: AcceptanceOptions): Promise<AcceptanceCheck[]> {
   const run = createRun(url);
-  await checkDoors(run);
+  await checkIntegrations(run);
   const ada = await checkAccounts(run);
   const model = ((await run.call('GET', '/api/model', { token: ada })).body.entities ?? []) as ModelEntity[];
   run.note(
@@ -107,7 +107,7 @@ function parseOr(text: string): Record<string, unknown> {
   }
 }
 
-async function checkDoors(run: Run): Promise<void> {
+async function checkIntegrations(run: Run): Promise<void> {
   const health = await run.call('GET', '/health');
   run.note('says that it is healthy', health.status === 200, `${health.status}`);
   const closed = await run.call('GET', '/api/model');

@@ -25,11 +25,14 @@ export interface MixedLoad {
   close(): void;
 }
 
-type Door = Pick<NodeProcess, 'agentUrl' | 'token'>;
+type IntegrationHandler = Pick<NodeProcess, 'agentUrl' | 'token'>;
 
 /** One agent at each node, all in one space. The same twenty claims and eight files are written again and again. A file cannot be fetched while its only node is down. */
-export async function startMixedLoad(nodes: readonly Door[], { hasFiles = true } = {}): Promise<MixedLoad> {
-  const attach = async ({ agentUrl: url, token }: Door, name: string, key?: AgentKey) =>
+export async function startMixedLoad(
+  nodes: readonly IntegrationHandler[],
+  { hasFiles = true } = {},
+): Promise<MixedLoad> {
+  const attach = async ({ agentUrl: url, token }: IntegrationHandler, name: string, key?: AgentKey) =>
     connectAgent({
       nodes: [{ url, token }],
       name,

@@ -50,17 +50,17 @@ test.each([
   const wrong = await mesh.start({ time: ahead });
   (await attach(wrong, { key })).close();
   await wrong.stop();
-  const mended = await mesh.restart(1, { time: undefined });
+  const repaired = await mesh.restart(1, { time: undefined });
   if (wasBack) {
-    (await attach(mended, { key })).close();
+    (await attach(repaired, { key })).close();
     await until(
       () =>
-        right.peer.nodeOf(key.did) === mended.did &&
+        right.peer.nodeOf(key.did) === repaired.did &&
         right.peer.capabilities.capabilitiesOf(key.did).length > 0,
     );
   }
   await attach(right, { key });
-  for (const { peer } of [right, mended])
+  for (const { peer } of [right, repaired])
     await expect
       .poll(() => [peer.nodeOf(key.did), peer.capabilities.capabilitiesOf(key.did)[0]?.node], patiently)
       .toEqual([right.did, right.did]);

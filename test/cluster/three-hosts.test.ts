@@ -110,9 +110,9 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
 
   long('nodes behind different NATs go on by WebRTC when their relay is gone', async () => {
     const relay = await addMachine('relay', open!, 40);
-    const office = await network.addNatLan(open!, 2);
-    const [left, right] = [await addMachine('left', home!, 41), await addMachine('right', office, 42)];
-    const without = await addMachine('without', office, 43);
+    const admin = await network.addNatLan(open!, 2);
+    const [left, right] = [await addMachine('left', home!, 41), await addMachine('right', admin, 42)];
+    const without = await addMachine('without', admin, 43);
     relay.host.spawn([process.execPath, resolve('test/cluster/hosts/stun-server.ts')]);
     const stun = ['--stun', `${publicIp4}.40:3478`];
     expect((await without.run('node', ...stun)).said).toContain('npm install @libp2p/webrtc');

@@ -27,7 +27,7 @@ if (whyNot !== undefined) console.log(`SKIPPED twelve hosts: ${whyNot}`);
 const badLink = { bitsPerSecond: 1e6, delayMs: 200, lossPercent: 2 };
 const [ip6Only, sleeper] = [3, 11];
 /** A letter that has not arrived by then is given up, and its sender told. */
-const letterMs = 180_000;
+const messageMs = 180_000;
 
 describe.skipIf(partitions === undefined || whyNot !== undefined)(
   'twelve hosts',
@@ -68,30 +68,30 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
     }
 
     /** Letters between random pairs. The answer waits until each has arrived or was named as dead. */
-    async function sendLetters(count: number, overMs: number): Promise<() => Promise<void>> {
+    async function sendMessages(count: number, overMs: number): Promise<() => Promise<void>> {
       const sending = [];
       const startedAtMs = performance.now();
       for (let n = 1; n <= count; n++) {
         const from = draw(living);
         const to = draw(all.filter((one) => one !== from && (living.includes(one) || n % 10 === 0)));
-        sending.push(from.agent('send', to.did, 200, letterMs).then((id) => ({ id, from, to })));
+        sending.push(from.agent('send', to.did, 200, messageMs).then((id) => ({ id, from, to })));
         await sleep(Math.max(0, startedAtMs + (n * overMs) / count - performance.now()));
       }
-      const letters = await Promise.all(sending);
+      const messages = await Promise.all(sending);
       return async () => {
-        const open = () => letters.filter(({ id, from, to }) => !to.heard.has(id) && !from.dead.has(id));
+        const open = () => messages.filter(({ id, from, to }) => !to.heard.has(id) && !from.dead.has(id));
         const waitedFromMs = performance.now();
         const waitedMs = () => performance.now() - waitedFromMs;
-        while (open().length > 0 && waitedMs() < letterMs + 60_000) await sleep(1_000);
+        while (open().length > 0 && waitedMs() < messageMs + 60_000) await sleep(1_000);
         const lost = open().map(({ id, from, to }) => `${id} from ${from.host.name} to ${to.host.name}`);
         keep(`lost-of-${count}`, lost);
-        const named = letters.filter(({ id, from, to }) => !to.heard.has(id) && from.dead.has(id));
+        const named = messages.filter(({ id, from, to }) => !to.heard.has(id) && from.dead.has(id));
         const goneCount = named.filter(({ to }) => !living.includes(to)).length;
         tell(
           `${count} letters, ${Math.round(waitedMs() / 1_000)} s later: ${lost.length} lost, ${count - named.length - lost.length} delivered, ${named.length} named as dead, ${goneCount} of these to the host that is gone`,
         );
         expect.soft(lost).toEqual([]);
-        expect(letters.filter(({ id, to }) => (to.heard.get(id) ?? 0) > 1).length).toBe(0);
+        expect(messages.filter(({ id, to }) => (to.heard.get(id) ?? 0) > 1).length).toBe(0);
       };
     }
 
@@ -117,9 +117,9 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
       );
       await all[0]!.start('--config', 'ampmesh.yaml');
       // Nobody gets a head start while twelve programs load on few cores.
-      const mend = cutOff(all[0]!.host);
+      const repair = cutOff(all[0]!.host);
       for (const machine of all.slice(1)) await machine.start('--join', JSON.parse(made.out).link);
-      mend();
+      repair();
     }, 600_000);
     afterEach(() => {
       for (const { host, log } of all) keep(host.name, log);
@@ -130,11 +130,11 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
 
     test('one that slept is back', async () => {
       const machine = all[sleeper]!;
-      const mend = cutOff(machine.host);
+      const repair = cutOff(machine.host);
       machine.signal('SIGSTOP');
       await sleep(90_000);
       machine.signal('SIGCONT');
-      mend();
+      repair();
       await expectAllMeet('after a sleep of 90 s');
     });
 
@@ -146,7 +146,7 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
     });
 
     test('of 10,000 letters each is delivered or named, through 50 kills with restarts on new addresses', async () => {
-      const sending = sendLetters(10_000, 600_000);
+      const sending = sendMessages(10_000, 600_000);
       let moved: { machine: Machine; found: Promise<void> } | undefined;
       for (let kill = 0; kill < 50; kill++) {
         const machine = draw(living);
@@ -166,10 +166,10 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
     });
 
     test.each(partitions ?? [])('a partition of %d minutes heals', async (minutes) => {
-      const mends = lans.slice(1).map(({ router }) => cutOff(router));
+      const repairs = lans.slice(1).map(({ router }) => cutOff(router));
       tell(`a partition of ${minutes} min begins`);
-      const expectSettled = await sendLetters(300, minutes * 60_000);
-      for (const mend of mends) mend();
+      const expectSettled = await sendMessages(300, minutes * 60_000);
+      for (const repair of repairs) repair();
       await expectAllMeet(`after a partition of ${minutes} min`);
       await expectSettled();
     });

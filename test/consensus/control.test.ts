@@ -13,14 +13,20 @@ function honestDids(world: World): string[] {
   return world.honest().map((host) => world.instance.members[host.member]!);
 }
 
-for (const { n, liarCount, seedCount } of [
-  { n: 4, liarCount: 2, seedCount: 1_500 },
-  { n: 7, liarCount: 4, seedCount: 300 },
+for (const { n, attackerCount, seedCount } of [
+  { n: 4, attackerCount: 2, seedCount: 1_500 },
+  { n: 7, attackerCount: 4, seedCount: 300 },
 ]) {
-  test(`control: ${liarCount} liars of ${n} break agreement, and every honest member names f + 1 of them`, () => {
+  test(`control: ${attackerCount} liars of ${n} break agreement, and every honest member names f + 1 of them`, () => {
     let disagreementCount = 0;
     for (let seed = 1; seed <= seedCount; seed++) {
-      const { violations, world } = runSeed({ engine: realEngine, n, seed, liarCount, patienceMs: 5_000 });
+      const { violations, world } = runSeed({
+        engine: realEngine,
+        n,
+        seed,
+        attackerCount,
+        patienceMs: 5_000,
+      });
       expect(
         violations.filter((violation) => !violation.startsWith('disagreement')),
         `seed ${seed}`,

@@ -14,9 +14,9 @@ import type { Host } from '../../sim/consensus/host.ts';
 import { delayMs, World } from '../../sim/consensus/world.ts';
 import { Lone } from './harness/lone.ts';
 
-function worldOf(n: number, liars: readonly number[] = []): World {
+function worldOf(n: number, attackers: readonly number[] = []): World {
   const world = new World({ engine: realEngine, n });
-  for (let member = 0; member < n; member++) if (!liars.includes(member)) world.addHost(member);
+  for (let member = 0; member < n; member++) if (!attackers.includes(member)) world.addHost(member);
   return world;
 }
 
@@ -31,10 +31,10 @@ function sign(
 }
 
 test('hidden lock (tendermint 1047, 9251; malachite 956): one member locked in secret does not stop the others', () => {
-  const liar = 0;
-  const world = worldOf(4, [liar]);
+  const attacker = 0;
+  const world = worldOf(4, [attacker]);
   const proposer = realEngine.proposerIndex(world.instance, 0);
-  expect(proposer).not.toBe(liar);
+  expect(proposer).not.toBe(attacker);
   const [locked, , blind] = [
     proposer,
     ...world.hosts.map((host) => host.member).filter((m) => m !== proposer),
@@ -44,8 +44,8 @@ test('hidden lock (tendermint 1047, 9251; malachite 956): one member locked in s
     to === blind && message.type === 'proposal' && message.proposal.round === 0 ? [] : [delayMs];
   const value = valueIdOf(`v${proposer}`);
   world.at(3 * delayMs, () => {
-    const vote = sign(world, liar, { type: 'prevote', round: 0, value });
-    world.sendAfter(1, liar, locked!, { type: 'vote', vote });
+    const vote = sign(world, attacker, { type: 'prevote', round: 0, value });
+    world.sendAfter(1, attacker, locked!, { type: 'vote', vote });
   });
   for (const host of world.hosts) world.start(host);
   world.run(100 * delayMs, () => world.isAllDecided());
@@ -85,26 +85,29 @@ test('power cut: all members fall at once at any instant, come back with their l
 test('amnesia: liars that forget their lock break agreement over two rounds and are both named', () => {
   const world = worldOf(4, []);
   const [p0, p1] = [0, 1].map((round) => realEngine.proposerIndex(world.instance, round)) as [number, number];
-  const liars = [p1, realEngine.proposerIndex(world.instance, 2)];
-  const honest = [0, 1, 2, 3].filter((member) => !liars.includes(member));
+  const attackers = [p1, realEngine.proposerIndex(world.instance, 2)];
+  const honest = [0, 1, 2, 3].filter((member) => !attackers.includes(member));
   const quiet = new World({ engine: realEngine, n: 4 });
   for (const member of honest) quiet.addHost(member);
   const other = honest.find((member) => member !== p0)!;
   // Honest members do not hear each other until both have decided.
   quiet.network = () => (quiet.isAllDecided() ? [delayMs] : []);
-  const tell = (to: number, message: ConsensusMessage) => quiet.sendAfter(1, liars[0]!, to, message);
+  const tell = (to: number, message: ConsensusMessage) => quiet.sendAfter(1, attackers[0]!, to, message);
   const first = valueIdOf(`v${p0}`);
   const second = valueIdOf('other');
   for (const host of quiet.hosts) quiet.start(host);
   quiet.at(1, () => {
     for (const type of ['prevote', 'precommit'] as const) {
-      for (const liar of liars)
-        tell(p0, { type: 'vote', vote: sign(quiet, liar, { type, round: 0, value: first }) });
+      for (const attacker of attackers)
+        tell(p0, { type: 'vote', vote: sign(quiet, attacker, { type, round: 0, value: first }) });
     }
   });
   quiet.at(2 * delayMs, () => {
-    for (const liar of liars)
-      tell(other, { type: 'vote', vote: sign(quiet, liar, { type: 'prevote', round: 1, value: second }) });
+    for (const attacker of attackers)
+      tell(other, {
+        type: 'vote',
+        vote: sign(quiet, attacker, { type: 'prevote', round: 1, value: second }),
+      });
     const { mesh, space, instance, roster } = quiet.instance;
     const name = { mesh, space, instance, roster };
     const proposal = quiet.keys.sign({
@@ -116,15 +119,18 @@ test('amnesia: liars that forget their lock break agreement over two rounds and 
       proposer: quiet.instance.members[p1]!,
     });
     tell(other, { type: 'proposal', proposal, value: 'other' });
-    for (const liar of liars)
-      tell(other, { type: 'vote', vote: sign(quiet, liar, { type: 'precommit', round: 1, value: second }) });
+    for (const attacker of attackers)
+      tell(other, {
+        type: 'vote',
+        vote: sign(quiet, attacker, { type: 'precommit', round: 1, value: second }),
+      });
   });
   quiet.run(100 * delayMs);
   expect(quiet.violations).toEqual([expect.stringMatching(/^disagreement/)]);
   for (const host of quiet.hosts) {
     expect(host.alarmCount).toBe(1);
     const named = host.evidence.map((evidence) => quiet.instance.indexes.get(realEngine.culpritOf(evidence)));
-    expect([...named].sort()).toEqual([...liars].sort());
+    expect([...named].sort()).toEqual([...attackers].sort());
     expect(host.evidence.map((evidence) => evidence.kind)).toEqual(['amnesia', 'amnesia']);
   }
 });

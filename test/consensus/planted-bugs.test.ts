@@ -7,7 +7,7 @@ import { livenessScenarios, safetyScenarios } from './scenarios.ts';
 
 const scenarios = [...safetyScenarios, ...livenessScenarios];
 /** Enough for every run of the real machine that is recorded here; a run that needs more never decides. */
-const patienceMs = 30_000;
+const timeoutMs = 30_000;
 
 for (const bug of plantedBugs) {
   test(`planted: ${bug.name} (${bug.rule}) is caught`, async () => {
@@ -16,7 +16,7 @@ for (const bug of plantedBugs) {
     expect(() => scenario!.play(realEngine)).not.toThrow();
     expect(() => scenario!.play(engine)).toThrow();
     if (bug.seed === undefined) return;
-    const options = { n: 4, patienceMs, ...bug.seed };
+    const options = { n: 4, patienceMs: timeoutMs, ...bug.seed };
     expect(findFault(runSeed({ ...options, engine: realEngine }), options)).toBeUndefined();
     expect(findFault(runSeed({ ...options, engine }), options)).toBeDefined();
   });
@@ -25,9 +25,9 @@ for (const bug of plantedBugs) {
 /** With too many liars disagreement is no fault of the machine. */
 function findFault(
   run: ReturnType<typeof runSeed>,
-  options: { certificates?: boolean; liarCount?: number },
+  options: { certificates?: boolean; attackerCount?: number },
 ): string | undefined {
-  const isControl = (options.liarCount ?? 0) > 1;
+  const isControl = (options.attackerCount ?? 0) > 1;
   const fault = run.violations.find((violation) => !(isControl && violation.startsWith('disagreement')));
   const mustDecide = options.certificates !== false && !isControl;
   return fault ?? (mustDecide && !run.isDecided ? 'never decided' : undefined);

@@ -9,7 +9,7 @@ export interface PlantedBug {
   /** The play of scenarios.ts that must fail. */
   readonly scenario: string;
   /** The first random run with four members that went wrong, where one was found in 3,000. */
-  readonly seed?: { readonly seed: number; readonly certificates?: boolean; readonly liarCount?: number };
+  readonly seed?: { readonly seed: number; readonly certificates?: boolean; readonly attackerCount?: number };
 }
 
 const machine = 'consensus-machine.ts';
@@ -385,7 +385,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'a second decision replaces the first',
     rule: 'S15',
     scenario: 'S15: a second decision raises the alarm and changes nothing',
-    seed: { seed: 34, liarCount: 2 },
+    seed: { seed: 34, attackerCount: 2 },
     patches: [
       {
         file: 'own-decision.ts',

@@ -369,13 +369,13 @@ export const safetyScenarios: readonly Scenario[] = [
   scenario('S14: the first of two votes counts alone, both count inside a certificate', (engine) => {
     const lone = new Lone(engine);
     lone.propose(0, 'a');
-    const [liar, second] = lone.others();
-    lone.receive({ type: 'vote', vote: lone.vote(liar!, 'prevote', 0, 'b') });
-    lone.receive({ type: 'vote', vote: lone.vote(liar!, 'prevote', 0, 'a') });
+    const [attacker, second] = lone.others();
+    lone.receive({ type: 'vote', vote: lone.vote(attacker!, 'prevote', 0, 'b') });
+    lone.receive({ type: 'vote', vote: lone.vote(attacker!, 'prevote', 0, 'a') });
     lone.receive({ type: 'vote', vote: lone.vote(second!, 'prevote', 0, 'a') });
     assert.equal(lone.saidValue('precommit', 0), undefined);
     assert.equal(lone.count('report-evidence'), 1);
-    const votes = [liar!, second!, lone.self].map((member) => lone.vote(member, 'prevote', 0, 'a'));
+    const votes = [attacker!, second!, lone.self].map((member) => lone.vote(member, 'prevote', 0, 'a'));
     lone.receive({
       type: 'certificate',
       certificate: { kind: 'polka', round: 0, value: valueIdOf('a'), votes },
@@ -579,18 +579,18 @@ export const livenessScenarios: readonly Scenario[] = [
   ),
   scenario('L8: a member can fill two rounds ahead, no more', (engine) => {
     const lone = new Lone(engine, { n: 7 });
-    const [liar] = lone.others();
+    const [attacker] = lone.others();
     for (let round = 1; round < 90; round++) lone.votes(1, 'prevote', round, 'x');
     assert.deepEqual(
       lone.feed({
         type: 'message-received',
         atMs: 0,
-        from: lone.didOf(liar!),
-        message: { type: 'vote', vote: lone.vote(liar!, 'prevote', 3, 'y') } as never,
+        from: lone.didOf(attacker!),
+        message: { type: 'vote', vote: lone.vote(attacker!, 'prevote', 3, 'y') } as never,
       }),
       [{ type: 'ignored', reason: 'too-far-ahead' }],
     );
-    const far = lone.vote(liar!, 'prevote', 5_000, 'x');
+    const far = lone.vote(attacker!, 'prevote', 5_000, 'x');
     assert.deepEqual(lone.receive({ type: 'vote', vote: far }), [
       { type: 'ignored', reason: 'beyond-round-limit' },
     ]);
@@ -644,9 +644,9 @@ export const livenessScenarios: readonly Scenario[] = [
   ),
   scenario('L10: two different votes of a member become evidence, once, and are passed on', (engine) => {
     const lone = new Lone(engine);
-    const [liar] = lone.others();
+    const [attacker] = lone.others();
     for (const value of ['a', 'b', 'c'])
-      lone.receive({ type: 'vote', vote: lone.vote(liar!, 'prevote', 0, value) });
+      lone.receive({ type: 'vote', vote: lone.vote(attacker!, 'prevote', 0, value) });
     assert.equal(lone.count('report-evidence'), 1);
     const message = lone.sent().find((sent) => sent.type === 'evidence');
     assert.ok(message?.type === 'evidence');

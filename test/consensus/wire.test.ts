@@ -141,13 +141,13 @@ test('no single changed leaf of a decision file passes', () => {
     const last = path.at(-1)!;
     const old = parent[last];
     parent[last] =
-      typeof old === 'number' ? old + 1 : typeof old === 'boolean' ? !old : changeLetter(String(old));
+      typeof old === 'number' ? old + 1 : typeof old === 'boolean' ? !old : changeMessage(String(old));
     expect(verifyCertificateFile(JSON.stringify(copy), keys).ok, path.join('.')).toBe(false);
   }
 });
 
 /** Another text of the same form. */
-function changeLetter(text: string): string {
+function changeMessage(text: string): string {
   const middle = text.length >> 1;
   return text.slice(0, middle) + (text[middle] === 'b' ? 'c' : 'b') + text.slice(middle + 1);
 }

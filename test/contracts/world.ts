@@ -1,15 +1,15 @@
 /** What a contract needs from the shell it runs over: a way to let time pass until something is true. */
 
 /** Real shells answer within a second here; a busy machine gets ten times that before a claim fails. */
-const patienceMs = 15_000;
+const timeoutMs = 15_000;
 
 export type Until = (what: string, condition: () => boolean) => Promise<void>;
 
 /** Real time: look again after each turn of the event loop, until the patience is over. */
 export async function untilReal(what: string, condition: () => boolean): Promise<void> {
-  const endMs = performance.now() + patienceMs;
+  const endMs = performance.now() + timeoutMs;
   while (!condition()) {
-    if (performance.now() > endMs) throw new Error(`not within ${patienceMs} ms: ${what}`);
+    if (performance.now() > endMs) throw new Error(`not within ${timeoutMs} ms: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }

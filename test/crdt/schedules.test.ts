@@ -49,13 +49,13 @@ const relay = didOf('relay');
 interface Cast {
   readonly signing: Signing;
   readonly honest: readonly [Did, Did];
-  readonly liar: Did;
+  readonly attacker: Did;
 }
 
 const ed25519 = makeEd25519();
 const casts = [keyedHash, ed25519].map((signing): Cast => {
-  const [first, second, liar] = ['honest-1', 'honest-2', 'liar'].map(signing.didOf) as [Did, Did, Did];
-  return { signing, honest: [first, second], liar };
+  const [first, second, attacker] = ['honest-1', 'honest-2', 'liar'].map(signing.didOf) as [Did, Did, Did];
+  return { signing, honest: [first, second], attacker };
 }) as [Cast, Cast];
 
 type Signed = Verified<Frame>;
@@ -146,8 +146,8 @@ function writeHonest(draw: RandomStream, signing: Signing, author: Did, epoch: s
 }
 
 /** Signed by its author, so the chain is right; the update may be anything. It may also fork. */
-function writeLies(draw: RandomStream, { signing, liar }: Cast, epoch: string): Signed[] {
-  const chain = writeHonest(draw, signing, liar, epoch);
+function writeLies(draw: RandomStream, { signing, attacker }: Cast, epoch: string): Signed[] {
+  const chain = writeHonest(draw, signing, attacker, epoch);
   const frames = [...chain.frames];
   const count = draw.below(4);
   for (let i = 0; i < count; i++) {
@@ -236,7 +236,7 @@ const schedules: Record<string, Schedule> = {
 function runSeed(seed: number): void {
   const draw = RandomStream.fromSeed(seed);
   const cast = casts[seed % realEvery === 0 ? 1 : 0];
-  const { signing, honest, liar } = cast;
+  const { signing, honest, attacker } = cast;
   const chains: Signed[][] = honest.map(
     (author) => writeHonest(draw, signing, author, drawEpoch(draw)).frames,
   );
@@ -262,7 +262,7 @@ function runSeed(seed: number): void {
     node.replica
       .viewText()
       .split('\n')
-      .filter((line) => !line.includes(liar));
+      .filter((line) => !line.includes(attacker));
   if (honestOf(alone).join() !== honestOf(first).join()) expect.fail(`seed ${seed}: a foreign effect`);
   for (const chain of chains) compareWithYjs(seed, chain);
 }

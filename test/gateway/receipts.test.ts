@@ -162,10 +162,10 @@ it('a dead letter keeps its reason, and can be listed and sent again by HTTP and
     sender.say({ type: 'proposal', id: idOf(at), to: nobody, content: 'anybody?', ttlMs: 300 });
     expect(await dead).toMatchObject({ reason: 'unknown-receiver', receiver: nobody });
   }
-  const letter = (at: number) => ({ id: idOf(at), state: 'dead', reason: 'unknown-receiver' });
-  expect(await readMail(node)).toMatchObject([letter(1), letter(2)]);
+  const mail = (at: number) => ({ id: idOf(at), state: 'dead', reason: 'unknown-receiver' });
+  expect(await readMail(node)).toMatchObject([mail(1), mail(2)]);
 
-  expect(JSON.parse(await command(node, 'mail', '--json'))).toMatchObject([letter(1), letter(2)]);
+  expect(JSON.parse(await command(node, 'mail', '--json'))).toMatchObject([mail(1), mail(2)]);
   expect(JSON.parse(await command(node, 'mail', '--resend', idOf(1), '--json'))).toEqual({ resent: idOf(1) });
   const url = (at: number) => `${node.httpUrl}/mail/${idOf(at)}/resend`;
   const told = { method: 'POST', headers: { authorization: `Bearer ${node.token}` } };

@@ -100,7 +100,7 @@ test('a copy answers like its node, also while the node is dead, and sends what 
 });
 
 /** Between an agent and its node: words may be changed on their way to the agent. */
-async function startLiar(target: string, change: (message: Record<string, unknown>) => void) {
+async function startAttacker(target: string, change: (message: Record<string, unknown>) => void) {
   const server = new WebSocketServer({ port: 0, host: '127.0.0.1', handleProtocols: ([one]) => one! });
   await new Promise((resolve) => server.once('listening', resolve));
   server.on('connection', (client) => {
@@ -136,7 +136,7 @@ test('a node that changes what others wrote is found out, and the copy keeps wha
 }, async () => {
   let isLying = true;
   const { agentUrl, token } = mesh.nodes[1]!;
-  const liar = await startLiar(agentUrl, (message) => {
+  const attacker = await startAttacker(agentUrl, (message) => {
     const body = message.body as { kind?: string; run?: string } | undefined;
     if (!isLying || message.type !== 'sync' || body?.kind !== 'page') return;
     // One letter of what somebody claimed.
@@ -146,7 +146,7 @@ test('a node that changes what others wrote is found out, and the copy keeps wha
     body.run = bytes.toString('base64url');
   });
   const cat = await connectAgent({
-    nodes: [{ url: liar.url, token }],
+    nodes: [{ url: attacker.url, token }],
     name: 'cat',
     key: await createAgentKey(),
   });
@@ -176,6 +176,6 @@ test('a node that changes what others wrote is found out, and the copy keeps wha
     copy.close();
   } finally {
     cat.close();
-    liar.stop();
+    attacker.stop();
   }
 });

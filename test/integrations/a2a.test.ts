@@ -21,9 +21,9 @@ import {
   serveWork,
 } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
-import { isLong, untilAble, useDoorMesh } from './integration-mesh.ts';
+import { isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
-const { mesh, home, serve, atEnd, restart } = useDoorMesh();
+const { mesh, home, serve, atEnd, restart } = useIntegrationMesh();
 const node = () => mesh.nodes[0]!;
 const heard: Delivered[] = [];
 const pushed: { authorization: unknown; body: unknown }[] = [];

@@ -8,9 +8,9 @@ import { beforeAll, expect, test, vi } from 'vitest';
 import { offerForAsks, serveWork } from '../../client/index.ts';
 import { openAssistantHome } from '../../server/mcp/assistant-home.ts';
 import { until } from '../harness/nodes.ts';
-import { ampmesh, isLong, untilAble, useDoorMesh } from './integration-mesh.ts';
+import { ampmesh, isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
-const { mesh, home, envFor, atEnd, carryJobs } = useDoorMesh();
+const { mesh, home, envFor, atEnd, carryJobs } = useIntegrationMesh();
 const project = join(mesh.folder, 'project');
 const idIn = (text: string) => /[\da-f]{8}-[\da-f-]{27}/.exec(text)![0];
 

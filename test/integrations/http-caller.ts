@@ -14,13 +14,13 @@ const toolArguments: Record<McpToolName, object> = {
 };
 
 /** For `tool NAME` and `a2a METHOD`. */
-export async function isOpenAtDoor(httpUrl: string, token: string | undefined, operation: string) {
-  const [door, name] = operation.split(' ');
+export async function isOpenAtIntegration(httpUrl: string, token: string | undefined, operation: string) {
+  const [integration, name] = operation.split(' ');
   const call =
-    door === 'tool'
+    integration === 'tool'
       ? { method: 'tools/call', params: { name, arguments: toolArguments[name as McpToolName] } }
       : { method: name, params: { id: 'x', taskId: 'x' } };
-  const response = await fetch(`${httpUrl}/${door === 'tool' ? 'mcp' : 'a2a'}`, {
+  const response = await fetch(`${httpUrl}/${integration === 'tool' ? 'mcp' : 'a2a'}`, {
     method: 'POST',
     headers: {
       'content-type': 'application/json',

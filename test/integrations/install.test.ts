@@ -12,9 +12,9 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { assistantSettings } from '../../cli/mcp/assistant-settings.ts';
 import { planChange } from '../../cli/mcp/settings-change.ts';
-import { ampmesh, useDoorMesh } from './integration-mesh.ts';
+import { ampmesh, useIntegrationMesh } from './integration-mesh.ts';
 
-const { mesh, launch } = useDoorMesh();
+const { mesh, launch } = useIntegrationMesh();
 const entry = { command: 'C:\\My "tools"\\node', args: ['mcp'] };
 const json = '{\n\t// mine\n\t"mcpServers": { "other": { "command": "x" } },\n\t"theme": "grün",\n}\n';
 const toml = '# mine\ntheme = "grün"\n\n[mcp_servers.other]\ncommand = "x"';

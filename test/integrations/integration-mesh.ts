@@ -9,8 +9,8 @@ import { afterAll } from 'vitest';
 import type { Agent, AttachedAgent } from '../../client/connection/index.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
-import { openDoors } from '../../server/integrations.ts';
-import { carryJobsAt } from '../../server/job-runner.ts';
+import { openIntegrations } from '../../server/integrations.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { bin } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
@@ -20,8 +20,8 @@ export const isLong = process.env.AMPMESH_TEST_DOORS === 'all';
 export const ampmesh = [process.execPath, bin] as const;
 
 /** Call at the top of a test file; all ends with the file. */
-export function useDoorMesh(settings: Partial<NodeInit> = {}) {
-  const mesh = nodesInProcess({ openDoors, blobBytesMax: 2 ** 26, ...settings });
+export function useIntegrationMesh(settings: Partial<NodeInit> = {}) {
+  const mesh = nodesInProcess({ openDoors: openIntegrations, blobBytesMax: 2 ** 26, ...settings });
   const children: ChildProcess[] = [];
   const endings: (() => unknown)[] = [];
   const home = { PATH: process.env.PATH!, HOME: mesh.folder, AMPMESH_HOME: join(mesh.folder, 'home') };
@@ -41,13 +41,13 @@ export function useDoorMesh(settings: Partial<NodeInit> = {}) {
     home,
     envFor,
     /** As `ampmesh node` does. */
-    carryJobs: () => carriers.push(carryJobsAt(mesh.nodes[0]!)),
+    carryJobs: () => carriers.push(runDetachedWork(mesh.nodes[0]!)),
     /** The first node, on its port. */
     async restart(): Promise<void> {
       await carriers.pop()?.();
       await mesh.nodes[0]!.stop();
       carriers.push(
-        carryJobsAt(await mesh.restart(0, { port: Number(new URL(mesh.nodes[0]!.httpUrl).port) })),
+        runDetachedWork(await mesh.restart(0, { port: Number(new URL(mesh.nodes[0]!.httpUrl).port) })),
       );
     },
     atEnd: (end: () => unknown) => void endings.push(end),

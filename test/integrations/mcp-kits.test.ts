@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { ampmesh, fromRoot, useDoorMesh } from './integration-mesh.ts';
+import { ampmesh, fromRoot, useIntegrationMesh } from './integration-mesh.ts';
 
-const { mesh, envFor, launch, serve } = useDoorMesh();
+const { mesh, envFor, launch, serve } = useIntegrationMesh();
 const kit = (path: string) => [process.execPath, fromRoot(`node_modules/@modelcontextprotocol/${path}`)];
 
 /** Scenarios that say nothing about this server, by their reason. All others must pass. */

@@ -15,9 +15,9 @@ import {
 import { isFittingAsk, offerPlainly } from '../../client/work/index.ts';
 import { publishLocalNode } from '../../node/local/local-nodes.ts';
 import { until } from '../harness/nodes.ts';
-import { ampmesh, fromRoot, isLong, untilAble, useDoorMesh } from './integration-mesh.ts';
+import { ampmesh, fromRoot, isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
-const { mesh, home, launch } = useDoorMesh();
+const { mesh, home, launch } = useIntegrationMesh();
 const repo = join(mesh.folder, 'shop');
 const can = 'Changes code in this repository';
 const script = `#!/bin/sh

@@ -5,11 +5,11 @@ import { build } from 'esbuild';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { type Agent, requestTask } from '../../client/index.ts';
 import { serveHeadlineGraph } from '../../examples/langgraph.ts';
-import { fromRoot, isLong, untilAble, useDoorMesh } from './integration-mesh.ts';
+import { fromRoot, isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
 const executablePath = '/usr/bin/chromium';
 if (!existsSync(executablePath)) console.log('SKIPPED page as an agent: no chromium');
-const { mesh, serve, atEnd } = useDoorMesh();
+const { mesh, serve, atEnd } = useIntegrationMesh();
 let origin: string;
 let asker: Agent;
 

@@ -14,11 +14,11 @@ function talk(count: number, more: (n: number) => object, seed = 1) {
   mesh.run(3_000);
   const sent = Array.from({ length: count }, (_, n) => {
     const draft = { type: 'answer', content: `${n}`, ...more(n) };
-    const letter = mesh.sign(0, ann.did, { ...draft, to: ben.did });
-    ann.send(letter);
+    const message = mesh.sign(0, ann.did, { ...draft, to: ben.did });
+    ann.send(message);
     ben.send(mesh.sign(1, ben.did, { ...draft, to: ann.did }));
     if (n % 2 === 1) mesh.run(4);
-    return letter;
+    return message;
   });
   return { mesh, ann, ben, sent };
 }
@@ -70,7 +70,7 @@ test("after a crash of the sender's node, sending again what was not accepted de
     earlyCount += open.filter(({ id }) => idsHeardBy(ben).includes(id)).length;
     mesh.restart(0);
     const again = mesh.join(0, 'ann', undefined, { resume: ann.resume! });
-    for (const letter of open) again.send(letter);
+    for (const message of open) again.send(message);
     mesh.run(10_000);
     expect(idsHeardBy(ben).sort()).toEqual(sent.map(({ id }) => id).sort());
   }

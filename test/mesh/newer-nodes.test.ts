@@ -96,11 +96,11 @@ test('in a space, for a newcomer, and after a restart of the node that kept it',
 
 test('as a dead letter that follows its sender to another node', async () => {
   const lost = await sayLater({ type: 'sing', to: { capability: 'Breeds zebras', min: 1 }, content: 'la' });
-  const letterAt = (node: RunningNode) =>
+  const messageAt = (node: RunningNode) =>
     node.peer.delivery.machine.deadLetters().find(({ mail }) => mail.id === lost.id)?.mail.text;
-  await until(() => letterAt(near) !== undefined);
+  await until(() => messageAt(near) !== undefined);
   writer.close();
   writer = await connectAgent({ nodes: [{ url: far.agentUrl, token: far.token }], name: 'writer', key });
-  await until(() => letterAt(far) !== undefined);
-  expect(JSON.parse(letterAt(far)!)).toEqual(lost);
+  await until(() => messageAt(far) !== undefined);
+  expect(JSON.parse(messageAt(far)!)).toEqual(lost);
 });

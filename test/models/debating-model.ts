@@ -10,6 +10,6 @@ export function debate({ system, text }: ScriptedPrompt): string {
   const lead = count('yes') - count('no');
   const view = system.includes('in favour') ? 1 : system.includes('against') ? -1 : 0;
   // Nobody spoke yet: the undecided split by the length of their names.
-  const mind = view * 3 + lead || (system.length % 2 === 0 ? 1 : -1);
-  return `${mind > 0 ? 'yes' : 'no'}: ${system.split(': ')[1] ?? 'I think so.'}`;
+  const agentLoop = view * 3 + lead || (system.length % 2 === 0 ? 1 : -1);
+  return `${agentLoop > 0 ? 'yes' : 'no'}: ${system.split(': ')[1] ?? 'I think so.'}`;
 }

@@ -14,7 +14,7 @@ const limit = { timeout: (timeout + 30) * 1_000 };
 const callsMax = 6;
 
 /** Who is asked for what. */
-const trades = [
+const domains = [
   ['bakeries', 'plausible'],
   ['theatres', 'verbose'],
   ['lighthouses', 'never-content'],
@@ -27,7 +27,7 @@ const trades = [
 ] as const;
 /** The first four are quick, and tell most; the long run asks all. */
 const isAsked = (manner: Manner): boolean =>
-  isLong || trades.slice(0, 4).some(([, quick]) => quick === manner);
+  isLong || domains.slice(0, 4).some(([, quick]) => quick === manner);
 
 let teams: ModelTeams;
 beforeAll(async () => {
@@ -35,7 +35,7 @@ beforeAll(async () => {
     slowMs: isLong ? 20_000 : 1_000,
     retryAfterSeconds: isLong ? 10 : 1,
     silence: isLong ? 30 : 2,
-    teams: Object.fromEntries(trades.filter(([, manner]) => isAsked(manner))),
+    teams: Object.fromEntries(domains.filter(([, manner]) => isAsked(manner))),
   });
 }, 60_000);
 afterAll(() => teams.stop());
@@ -60,12 +60,12 @@ describe.concurrent('the answer comes whole', () => {
     ['busy', 'aquariums'],
     ['verbose', 'theatres'],
   ] as const;
-  test.each(whole.filter(([manner]) => isAsked(manner)))('from %s models', limit, async (manner, trade) => {
-    const end = await teams.ask(trade, { timeout });
+  test.each(whole.filter(([manner]) => isAsked(manner)))('from %s models', limit, async (manner, domain) => {
+    const end = await teams.ask(domain, { timeout });
     expectWholeAnswer(end);
     const said = end.summary!.contributions.map((one) => one.content).join('\n');
     // The models repeat what they were told: ids of parts, figures of the file, the others' words, what was wrong.
-    expect(said).toContain(`Part writes-requirements-for-${trade}.`);
+    expect(said).toContain(`Part writes-requirements-for-${domain}.`);
     expect(said).toContain('Bonn,4711');
     expect(said).toContain('Building on contribution 1 by');
     // An agent whose model refuses its first reviews leaves them to others.
@@ -109,8 +109,8 @@ describe.concurrent('what is missing is named', () => {
   test.each(asked)(
     'from %s models, which cannot even judge a request',
     limit,
-    async (_manner, trade, why) => {
-      const end = await teams.ask(trade, { timeout });
+    async (_manner, domain, why) => {
+      const end = await teams.ask(domain, { timeout });
       expect(end.exitCode).toBe(1);
       expect(end.stderr).toContain('No agent offers to help');
       expect(end.stderr).toContain(why);
@@ -119,9 +119,9 @@ describe.concurrent('what is missing is named', () => {
   );
 });
 
-function expectNamed({ exitCode, stderr }: AskEnd, trade: string): void {
+function expectNamed({ exitCode, stderr }: AskEnd, domain: string): void {
   expect(exitCode, stderr).toBe(1);
-  expect(stderr).toMatch(new RegExp(`Missing: (Writes|Designs|Checks) .*${trade}`));
+  expect(stderr).toMatch(new RegExp(`Missing: (Writes|Designs|Checks) .*${domain}`));
 }
 
 /** Models that lead nowhere cost little, and their authors see why. */

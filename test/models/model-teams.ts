@@ -18,7 +18,7 @@ export interface ModelTeamsInit extends ModelServerInit {
 
 export interface ModelTeams {
   /** Ask the team of this trade. */
-  ask(trade: string, told: AskTold): Promise<AskEnd>;
+  ask(domain: string, told: AskTold): Promise<AskEnd>;
   stop(): Promise<void>;
 }
 
@@ -54,13 +54,16 @@ export interface JobSummary {
 
 /** What each of the three is told; the third starts last and doubts the others. */
 const roles = {
-  writer: (trade: string) => ({ can: `Writes requirements for ${trade}`, instructions: 'Short sentences.' }),
-  designer: (trade: string) => ({
-    can: `Designs ${trade} from their requirements`,
+  writer: (domain: string) => ({
+    can: `Writes requirements for ${domain}`,
+    instructions: 'Short sentences.',
+  }),
+  designer: (domain: string) => ({
+    can: `Designs ${domain} from their requirements`,
     instructions: 'Start from "writes requirements".',
   }),
-  guard: (trade: string) => ({
-    can: `Checks the safety of ${trade}`,
+  guard: (domain: string) => ({
+    can: `Checks the safety of ${domain}`,
     instructions: 'Start from "designs". Insist on "fire exits".',
   }),
 } as const;
@@ -102,13 +105,13 @@ export async function startModelTeams(init: ModelTeamsInit): Promise<ModelTeams>
     told.set(name, [...(told.get(name) ?? []), line]);
   }
 
-  for (const [trade, manner] of Object.entries(init.teams))
+  for (const [domain, manner] of Object.entries(init.teams))
     for (const [at, [role, tell]] of Object.entries(roles).entries())
-      await startAgent(at, `${trade}-${role}`, tell(trade), manner);
+      await startAgent(at, `${domain}-${role}`, tell(domain), manner);
 
   return {
-    async ask(trade, { timeout, files = { 'costs.csv': 'place,cost\nBonn,4711\nUlm,1234\n' }, flags = [] }) {
-      const folder = mkdtempSync(join(mesh.folder, `${trade}-`));
+    async ask(domain, { timeout, files = { 'costs.csv': 'place,cost\nBonn,4711\nUlm,1234\n' }, flags = [] }) {
+      const folder = mkdtempSync(join(mesh.folder, `${domain}-`));
       const attached = Object.entries(files).map(([name, text]) => {
         writeFileSync(join(folder, name), text);
         return join(folder, name);
@@ -118,7 +121,7 @@ export async function startModelTeams(init: ModelTeamsInit): Promise<ModelTeams>
       const ended = await run(
         [
           'ask',
-          `Plan new ${trade}`,
+          `Plan new ${domain}`,
           '--attach',
           ...attached,
           '--out',
@@ -130,7 +133,7 @@ export async function startModelTeams(init: ModelTeamsInit): Promise<ModelTeams>
         { AMPMESH_NODE: nodes[0]!.httpUrl, AMPMESH_TOKEN: nodes[0]!.token },
       );
       // Agents of other trades are not to pay for it: none of them may be among these.
-      const asked = server.calls.filter((call) => call.prompt.text.includes(`Plan new ${trade}`));
+      const asked = server.calls.filter((call) => call.prompt.text.includes(`Plan new ${domain}`));
       const summary = readIfThere(join(out, 'job.json'));
       return {
         ...ended,

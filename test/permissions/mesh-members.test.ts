@@ -12,10 +12,10 @@ async function found() {
   mesh = nodesInProcess({ swarmKey: 'ab'.repeat(32) });
   const hub = await mesh.start({ name: 'hub' });
   const join = (name: string) => mesh.start({ name, operators: [hub.did] });
-  const [desk, laptop] = [await join('desk'), await join('laptop')];
+  const [service, laptop] = [await join('desk'), await join('laptop')];
   await until(() => mesh.nodes.every((node) => node.peer.peers().length === 2));
   const say = async (...args: string[]) => (await runCommand(hub, ...args)).text;
-  return { hub, desk, laptop, join, say };
+  return { hub, desk: service, laptop, join, say };
 }
 
 const meets = (one: RunningNode, other: RunningNode) => one.peer.peers().includes(other.did);
@@ -23,35 +23,35 @@ const hasNoted = (node: RunningNode, kind: string) =>
   node.peer.events.since(0, 1_000).some((event) => event.kind === kind);
 
 test('a removed node loses all connections, and the link admits a new key only with an invitation, which ends', async () => {
-  const { hub, desk, laptop, join, say } = await found();
-  expect((await runCommand(desk, 'mesh', 'remove', 'laptop')).text).toContain('no operator');
+  const { hub, desk: service, laptop, join, say } = await found();
+  expect((await runCommand(service, 'mesh', 'remove', 'laptop')).text).toContain('no operator');
   expect(await say('mesh', 'remove', 'hub')).toContain('is an operator');
   expect(await say('mesh', 'remove', 'laptop')).toMatch(/laptop.*removed[\s\S]*has confirmed/);
-  await until(() => !meets(hub, laptop) && !meets(desk, laptop));
-  expect(meets(hub, desk)).toBe(true);
+  await until(() => !meets(hub, laptop) && !meets(service, laptop));
+  expect(meets(hub, service)).toBe(true);
   await laptop.stop();
 
   const again = await join('again');
-  await until(() => [hub, desk].every((node) => hasNoted(node, 'node-turned-away')));
-  expect([meets(hub, again), meets(desk, again)]).toEqual([false, false]);
+  await until(() => [hub, service].every((node) => hasNoted(node, 'node-turned-away')));
+  expect([meets(hub, again), meets(service, again)]).toEqual([false, false]);
   expect(await say('mesh', 'members')).toMatch(new RegExp(`${again.did.slice(-8)}.*asks to join`));
   await say('mesh', 'invite', again.did.slice(-8), '--until', '1h');
-  await until(() => meets(hub, again) && meets(desk, again));
+  await until(() => meets(hub, again) && meets(service, again));
   await say('mesh', 'invite', 'again', '--until', new Date(Date.now() + 1_000).toISOString());
-  await until(() => !meets(hub, again) && !meets(desk, again));
+  await until(() => !meets(hub, again) && !meets(service, again));
   expect(await say('mesh', 'members')).toMatch(/again.*invitation ended/);
 });
 
 test('a revocation names the nodes that are off or follow nobody; one that was off stays a member and catches up', async () => {
-  const { hub, desk, laptop, say } = await found();
+  const { hub, desk: service, laptop, say } = await found();
   const loner = await mesh.start({ name: 'loner' });
   await until(() => meets(hub, loner));
   const { token } = JSON.parse(
     await say('token', 'create', '--name', 'ci', '--may', 'ask', '--until', '1h', '--json'),
   );
-  await until(async () => (await runCommand({ ...desk, token }, 'agents')).code === 0);
+  await until(async () => (await runCommand({ ...service, token }, 'agents')).code === 0);
   await say('mesh', 'members');
-  await desk.stop();
+  await service.stop();
   const [revoked, removal] = await Promise.all([
     say('token', 'revoke', 'ci'),
     fetch(`${hub.httpUrl}/members`, {
@@ -64,12 +64,12 @@ test('a revocation names the nodes that are off or follow nobody; one that was o
   expect(revoked).not.toContain('laptop');
   expect(await removal.json()).toMatchObject({
     unheard: [
-      { did: desk.did, why: 'silent' },
+      { did: service.did, why: 'silent' },
       { did: loner.did, why: 'refuses' },
     ],
   });
   // Only an operator's signature counts.
-  loner.peer.tokens.admit([{ node: desk.did, admitted: false }]);
+  loner.peer.tokens.admit([{ node: service.did, admitted: false }]);
   await until(() => laptop.peer.ignoredCounts.has('tokens AMP-1603'));
   const back = await mesh.restart(1);
   await until(async () => meets(laptop, back) && (await runCommand({ ...back, token }, 'agents')).code === 5);

@@ -7,7 +7,7 @@ import { agentAccess, operatorAccess, queries, topics } from '../../node/permiss
 import { createSimMesh } from '../mesh/sim-mesh.ts';
 
 const space = '01890a5d-ac96-774b-bcce-b302099a8057';
-const letter = '01890a5d-ac96-774b-bcce-b302099a8058';
+const message = '01890a5d-ac96-774b-bcce-b302099a8058';
 const call = '01890a5d-ac96-774b-bcce-b302099a8059';
 /** Stands in all that the stranger must not see. */
 const secret = 'saffron';
@@ -47,7 +47,7 @@ function whisper({ mesh, owner, friend }: Meeting): void {
     amount: 1,
     halfLifeMs: 60_000,
   });
-  owner.send({ type: 'question', id: letter, to: friend.did, content: `Do you like ${secret}?` });
+  owner.send({ type: 'question', id: message, to: friend.did, content: `Do you like ${secret}?` });
   owner.send({
     type: 'question',
     id: call,
@@ -75,7 +75,7 @@ function whisper({ mesh, owner, friend }: Meeting): void {
 function askAll({ mesh, owner, stranger }: Meeting): void {
   const filter = { space, kind: 'register', name: 'price', subject: 'x', predicate: 'y', document: 'plan' };
   const own: Record<string, Record<string, unknown>> = {
-    thread: { text: letter },
+    thread: { text: message },
     space: { text: space },
     asks: { text: 'x' },
     discover: { text: `Grows ${secret.slice(0, 3)}` },
@@ -111,7 +111,7 @@ test('a stranger that writes to a friend in the name of a closed space is given 
   const { mesh, stranger } = meeting;
   const accomplice = mesh.join(0, 'accomplice');
   stranger.send({ type: 'question', to: accomplice.did, space, content: 'What do they want?' });
-  stranger.send({ type: 'question', to: accomplice.did, parent: letter, content: 'And this?' });
+  stranger.send({ type: 'question', to: accomplice.did, parent: message, content: 'And this?' });
   mesh.run(1_000);
   expect(accomplice.messages()).toHaveLength(2);
   expect(JSON.stringify([accomplice.heard, stranger.heard])).not.toContain(secret);

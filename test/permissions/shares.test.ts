@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
-import { FairRoom } from '../../protocol/fair-share.ts';
+import { FairShare } from '../../protocol/fair-share.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from './scene.ts';
@@ -28,14 +28,14 @@ async function attachGreedy(name: string): Promise<Agent> {
 const report = async () => (await runCommand(mesh.nodes[0]!, 'quotas')).text;
 
 test('a full room lets in those under an equal share, and never holds more than twice its size', () => {
-  const room = new FairRoom();
+  const capacity = new FairShare();
   const fill = (holder: string): number => {
-    const before = room.total;
-    while (room.fits(holder, 1, 60)) room.add(holder, 1);
-    return room.total - before;
+    const before = capacity.total;
+    while (capacity.fits(holder, 1, 60)) capacity.add(holder, 1);
+    return capacity.total - before;
   };
   expect([...'abcde'].map(fill)).toEqual([60, 30, 20, 10, 0]);
-  room.add('a', -60);
+  capacity.add('a', -60);
   expect(fill('e')).toBe(15);
 });
 

@@ -55,11 +55,11 @@ test('a node that ignores a removal is named, and its member is heard by nobody'
   const deaf = vi.spyOn(mesh.nodes[1]!.peer.spaces, 'admitMembers').mockReturnValue(false);
   expect(await moderateSpace(ann, anns.id).remove(ben.did)).toMatchObject({ unheard: [ben.node] });
   await bens.post(proposal('still here'));
-  const letter = new Promise((resolve) =>
+  const message = new Promise((resolve) =>
     ann.on('message', ({ type }) => type === 'question' && resolve(type)),
   );
   await ben.send({ type: 'question', to: ann.did, content: 'Letters still arrive, and in order' });
-  await letter;
+  await message;
   expect(proposalsIn(anns)).toEqual([]);
   expect(JSON.stringify(await ann.query('space', anns.id))).not.toContain('still here');
   deaf.mockRestore();

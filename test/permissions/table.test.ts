@@ -18,7 +18,7 @@ import { exampleOf, type messageTypes } from '../../protocol/message-types/index
 import { isEnvelopeType } from '../../protocol/messages.ts';
 import { type AgentSocket, joinAgent, type Message, openSocket } from '../gateway/agent-socket.ts';
 import { spawnNode } from '../harness/command.ts';
-import { isOpenAtDoor } from '../integrations/http-caller.ts';
+import { isOpenAtIntegration } from '../integrations/http-caller.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-rights-'));
 const space = '01890a5d-ac96-774b-bcce-b302099a8057';
@@ -94,8 +94,8 @@ async function isTaken(agent: AgentSocket, message: object, code = refusals): Pr
 }
 
 const routes = names.filter((name) => /^[A-Z]/.test(name));
-const atDoors = names.filter((name) => /^(tool|a2a) /.test(name));
-const rest = names.filter((name) => !routes.includes(name) && !atDoors.includes(name));
+const atIntegrations = names.filter((name) => /^(tool|a2a) /.test(name));
+const rest = names.filter((name) => !routes.includes(name) && !atIntegrations.includes(name));
 
 test.each(routes)('%s answers those whom the table names, and nobody else', async (route) => {
   const [method = '', path = ''] = route.split(' ');
@@ -109,12 +109,19 @@ test.each(routes)('%s answers those whom the table names, and nobody else', asyn
   }
 });
 
-test.each(atDoors)('%s is open to those whom the table names, and to nobody else', async (operation) => {
-  for (const role of everybody) {
-    const isOpen = await isOpenAtDoor(node.httpUrl, role === 'nobody' ? undefined : tokens[role], operation);
-    expect([role, isOpen]).toEqual([role, mayRole(role, operation)]);
-  }
-});
+test.each(atIntegrations)(
+  '%s is open to those whom the table names, and to nobody else',
+  async (operation) => {
+    for (const role of everybody) {
+      const isOpen = await isOpenAtIntegration(
+        node.httpUrl,
+        role === 'nobody' ? undefined : tokens[role],
+        operation,
+      );
+      expect([role, isOpen]).toEqual([role, mayRole(role, operation)]);
+    }
+  },
+);
 
 test('a message is taken from those whom the table names, and from nobody else', async () => {
   const wrong: string[] = [];

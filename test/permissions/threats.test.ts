@@ -54,13 +54,13 @@ test('frames that two nodes show in their summaries and never send are fetched f
 test('a directory of liars makes an agent unknown, never misplaced; its mail waits for an honest neighbour', async () => {
   const home = await mesh.start({ index: 'dht' });
   const sought = await mesh.attach(home, 'sought');
-  const liars = [
+  const attackers = [
     await mesh.start({ index: 'dht', bootstrap: [] }),
     await mesh.start({ index: 'dht', bootstrap: [] }),
   ];
   const protocol = `/amp/${sought.mesh}/record/1`;
   let lieCount = 0;
-  for (const { transport, did } of liars) {
+  for (const { transport, did } of attackers) {
     const forged = encodeAttachmentBytes({
       ...home.peer.attachments().find(({ agent }) => agent === sought.did)!,
       node: did,
@@ -79,18 +79,21 @@ test('a directory of liars makes an agent unknown, never misplaced; its mail wai
   }
   const misled = await mesh.start({
     index: 'dht',
-    bootstrap: liars.flatMap(({ transport }) => transport.addresses()),
+    bootstrap: attackers.flatMap(({ transport }) => transport.addresses()),
   });
   await until(() => misled.peer.peers().length === 2);
   const sender = await joinAgent(misled, 'sender');
   sender.say({ type: 'question', to: sought.did, content: 'For you alone' });
   // It asks again: so it has read their first answers, and believed none.
-  await until(() => lieCount > liars.length || misled.peer.nodeOf(sought.did) !== undefined);
+  await until(() => lieCount > attackers.length || misled.peer.nodeOf(sought.did) !== undefined);
   expect(misled.peer.nodeOf(sought.did)).toBeUndefined();
   const arrived = nextMessage(sought);
   await misled.transport.dial(home.transport.addresses()[0]!);
   expect(await arrived).toMatchObject({ content: 'For you alone' });
-  expect(liars.map(({ peer }) => peer.ignoredCounts.get('mail not-here'))).toEqual([undefined, undefined]);
+  expect(attackers.map(({ peer }) => peer.ignoredCounts.get('mail not-here'))).toEqual([
+    undefined,
+    undefined,
+  ]);
 });
 
 test('signed votes for far rounds and for made-up agreements are not kept, and the others decide', async () => {

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, ask, callForProposals, composeAnswer, requestTask } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
-import { fromRoot, isLong, untilAble, useDoorMesh } from '../integrations/integration-mesh.ts';
+import { fromRoot, isLong, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 
 const python = '/usr/bin/python3';
 const hasPython = spawnSync(python, ['-c', 'import websockets']).status === 0;
 if (!hasPython) console.warn('SKIPPED: the Python package needs python3-websockets');
-const { mesh, launch, carryJobs, restart } = useDoorMesh();
+const { mesh, launch, carryJobs, restart } = useIntegrationMesh();
 const run = (...args: string[]) => launch([python, '-B', ...args], { PYTHONPATH: fromRoot('python') });
 const counter = fromRoot('examples/python/counter.py');
 let asker: Agent;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { checkLiveAgents, runLiveAgents } from '../../cli/sim/live-agents.ts';
-import { SimModelDesk } from '../../sim/llm/index.ts';
+import { SimModelService } from '../../sim/llm/index.ts';
 import { type PeersScenario, runPeers } from '../../sim/peers/index.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-live-agents-'));
@@ -54,14 +54,14 @@ function endAfter(count: number) {
 test('what agents count, measure and think on real nodes is what they do in simulation', {
   timeout: 120_000,
 }, async () => {
-  const desk = new SimModelDesk((_, { prompt }) =>
+  const service = new SimModelService((_, { prompt }) =>
     Promise.resolve({ text: String(Number(/\d+/.exec(prompt)![0]) * 2), tokenCount: 1 }),
   );
   const { signal, forget } = endAfter(4 * 2 + 4);
   const phases = { bootMs: 0, runMs: 50_000, settleMs: 0 };
   const live = await runLiveAgents(
     { ...scenario, phases },
-    { seed: 1, desk, progress: () => undefined, signal },
+    { seed: 1, service, progress: () => undefined, signal },
   );
   forget();
   expect(live).toEqual({

@@ -97,9 +97,9 @@ test('a letter that dies at the node that its sender left follows it: the sender
   world.move(ann, 3);
   world.run(8_000);
   expect(of(ann, 'receipt').filter((one) => one.level === 'dead')).toMatchObject([{ ids: [id] }]);
-  const lettersAt = (index: number) => world.places[index]!.peer!.delivery.machine.deadLetters();
-  expect(lettersAt(0)).toEqual([]);
-  expect(lettersAt(3)).toMatchObject([{ mail: { id }, reason: 'unknown-receiver' }]);
+  const messagesAt = (index: number) => world.places[index]!.peer!.delivery.machine.deadLetters();
+  expect(messagesAt(0)).toEqual([]);
+  expect(messagesAt(3)).toMatchObject([{ mail: { id }, reason: 'unknown-receiver' }]);
 });
 
 test('a sender that was away when its letter died hears of it when it comes back', () => {

@@ -51,8 +51,8 @@ test('the same seed gives the same run to the byte, another seed another', () =>
 });
 
 test('the index finds most of what exhaustive search finds while a tenth lies and churns; not when most lie', () => {
-  const [few, most] = [0.1, 0.8].map((liarShare) =>
-    runs('discovery-recall', { nodes: 100, liarShare }, 2, { queries: 20 }),
+  const [few, most] = [0.1, 0.8].map((attackerShare) =>
+    runs('discovery-recall', { nodes: 100, liarShare: attackerShare }, 2, { queries: 20 }),
   );
   expect(mean(few!, 'recallAt5')).toBeGreaterThan(0.8);
   expect(mean(most!, 'recallAt5')).toBeLessThan(0.7);

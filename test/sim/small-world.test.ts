@@ -1,14 +1,14 @@
 /** The small world keeps what it promises: letters arrive once, timers die with their agent, runs are logged. */
 import { expect, test } from 'vitest';
 import { claimEdit } from '../../crdt/index.ts';
-import { type Letter, SharedMemory, SmallWorld } from '../../sim/small-world/index.ts';
+import { type MailItem, SharedMemory, SmallWorld } from '../../sim/small-world/index.ts';
 
 const link = { latency: { kind: 'uniform', minMs: 10, maxMs: 100 }, lossShare: 0.3 } as const;
 
 function twoAgents(seed: number) {
   const world = new SmallWorld({ seed, agentCount: 2, link });
-  const heard: Letter[] = [];
-  world.settle(1, { hear: (letter) => heard.push(letter) });
+  const heard: MailItem[] = [];
+  world.settle(1, { hear: (message) => heard.push(message) });
   return { world, heard };
 }
 

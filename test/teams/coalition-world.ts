@@ -235,7 +235,7 @@ export function runCoalitionWorld(
 
   /** Anything signed may be shown again; and any agent may lie in its own name about awards, terms and results. */
   function attack() {
-    const liar = random.pick(agents);
+    const attacker = random.pick(agents);
     const task = random.pick(items).task;
     const fencing = random.between(1, 4) * 10_000 + random.between(1, 8);
     seen.add('attacked');
@@ -243,14 +243,16 @@ export function runCoalitionWorld(
       send(random.pick(tapped));
       return;
     }
-    const result = { task, fencing, content: `by ${liar}`, spent: nothing, complete: true };
-    const award = { task, fencing, winner: liar, bid: '0'.repeat(64), bids: [], grant: nothing };
+    const result = { task, fencing, content: `by ${attacker}`, spent: nothing, complete: true };
+    const award = { task, fencing, winner: attacker, bid: '0'.repeat(64), bids: [], grant: nothing };
     if (random.chance(0.5)) {
-      send({ type: 'award', body: award, from: liar, to: askerDid });
+      send({ type: 'award', body: award, from: attacker, to: askerDid });
       const key = `${task} ${fencing}`;
-      liesOf.set(key, [...(liesOf.get(key) ?? []), liar]);
+      liesOf.set(key, [...(liesOf.get(key) ?? []), attacker]);
     }
-    later(actors.get(liar)!, 300, () => send({ type: 'result', body: result, from: liar, to: askerDid }));
+    later(actors.get(attacker)!, 300, () =>
+      send({ type: 'result', body: result, from: attacker, to: askerDid }),
+    );
   }
 
   function deliver(message: Message) {
@@ -428,7 +430,7 @@ export function runCoalitionWorld(
 
     // A coordinator may award to itself by a lie in its own name; nobody else may.
     for (const award of uncovered)
-      if (!liesOf.get(award)?.some((liar) => outcome?.coordinators.includes(liar)))
+      if (!liesOf.get(award)?.some((attacker) => outcome?.coordinators.includes(attacker)))
         violations.push('a result was accepted that no award covers');
     for (const item of outcome.items) {
       if (item.agent === undefined) continue;

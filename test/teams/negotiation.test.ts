@@ -37,9 +37,11 @@ beforeAll(async () => {
       followSpace(agent, message.space);
       void agent.send({ type: 'accept', to: message.from, space: message.space, invitation: message.id });
     });
-  const room = await connectSpace(agents[0], [agents[1].did, agents[2].did], { goal: 'share one database' });
-  expect(room.accepted.length).toBe(2);
-  space = room.space.id;
+  const capacity = await connectSpace(agents[0], [agents[1].did, agents[2].did], {
+    goal: 'share one database',
+  });
+  expect(capacity.accepted.length).toBe(2);
+  space = capacity.space.id;
 }, 60_000);
 afterAll(() => world?.stop(), 20_000);
 

@@ -65,16 +65,16 @@ async function answerPerson(at: number, option: string): Promise<{ id: string; o
   }
 }
 
-async function openRoom(voters: readonly Did[], goal: string): Promise<string> {
-  const room = await connectSpace(agents[0]!, voters, { goal });
-  expect(room.accepted.length).toBe(voters.length);
-  return room.space.id;
+async function openVotingSpace(voters: readonly Did[], goal: string): Promise<string> {
+  const capacity = await connectSpace(agents[0]!, voters, { goal });
+  expect(capacity.accepted.length).toBe(voters.length);
+  return capacity.space.id;
 }
 
 describe('a decision', () => {
   test('operational: one majority ballot', async () => {
     const voters = [did(0), did(1), did(2)];
-    const space = await openRoom(voters.slice(1), 'small things');
+    const space = await openVotingSpace(voters.slice(1), 'small things');
     const init = { tier: 'operational', question: 'Restart the cache?', options, voters } as const;
     const result = await decideTier(agents[0]!, space, { ...init, ballotMs: 5_000 });
     expect(result).toMatchObject({ outcome: 'yes', by: 'ballot' });
@@ -83,7 +83,7 @@ describe('a decision', () => {
 
   test('tactical: without two thirds a debate, in which some are convinced', async () => {
     const voters = agents.map((agent) => agent.did);
-    const space = await openRoom(voters.slice(1), 'larger things');
+    const space = await openVotingSpace(voters.slice(1), 'larger things');
     const init = { tier: 'tactical', question: 'Deploy on Friday?', options, voters } as const;
     const result = await decideTier(agents[0]!, space, { ...init, ballotMs: 1_500, phaseMs: 5_000 });
     expect(result).toMatchObject({ outcome: 'yes', by: 'debate' });
@@ -96,7 +96,7 @@ describe('a decision', () => {
 
   test('strategic: five rounds, then a person with all that was said before it', async () => {
     const voters = agents.map((agent) => agent.did);
-    const space = await openRoom(voters.slice(1), 'the largest things');
+    const space = await openVotingSpace(voters.slice(1), 'the largest things');
     const init = { tier: 'strategic', question: 'Sell the company?', options, voters } as const;
     const [result, asked] = await Promise.all([
       decideTier(agents[0]!, space, { ...init, phaseMs: 5_000 }),

@@ -6,7 +6,7 @@ import { type Agent, type ModelAgentInit, openMemory, runExpert, serveModel } fr
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { holderOf } from '../../protocol/job/roles.ts';
-import { openDoors } from '../../server/integrations.ts';
+import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 import { startModelServer } from '../models/model-server.ts';
 import { answerPlausibly, type ToolPrompt } from '../models/plausible-model.ts';
@@ -21,7 +21,12 @@ export type Scene = Awaited<ReturnType<typeof startScene>>;
 
 /** @param extra goes into the answer and its HTML file */
 export async function startScene(settings: Partial<NodeInit> = {}, extra = { text: '', html: '' }) {
-  const mesh = nodesInProcess({ openDoors, mesh: 'acme', blobBytesMax: 2 ** 26, ...settings });
+  const mesh = nodesInProcess({
+    openDoors: openIntegrations,
+    mesh: 'acme',
+    blobBytesMax: 2 ** 26,
+    ...settings,
+  });
   const node = await mesh.start({
     name: 'berlin',
     agentFolder: join(mesh.folder, 'agents'),

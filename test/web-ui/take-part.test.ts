@@ -14,7 +14,7 @@ import {
   type Space,
   serveWork,
 } from '../../client/index.ts';
-import { carryJobsAt } from '../../server/job-runner.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, fact, type Scene, startScene } from './scene.ts';
 
@@ -136,7 +136,7 @@ describe.runIf(hasChromium)('a person at the page', { timeout: 180_000 }, () => 
   });
 
   test('follows the steps of a flow, and lets it through its gate', async () => {
-    onTestFinished(carryJobsAt(scene.node));
+    onTestFinished(runDetachedWork(scene.node));
     serveWork(scene.bookkeeper, { work: async () => 'All is booked.' });
     const steps = {
       book: { ask: 'Book the invoices' },

@@ -2,10 +2,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { findRoom, measureMachine } from '../../agents/autoscaler/host-capacity.ts';
+import { findCapacity, measureMachine } from '../../agents/autoscaler/host-capacity.ts';
 import { judgeVersion } from '../../agents/autoscaler/plan-scaling.ts';
-import { runSupplier } from '../../agents/autoscaler/run-autoscaler.ts';
-import { readSupplyFile } from '../../agents/autoscaler/scaling-file.ts';
+import { runAutoscaler } from '../../agents/autoscaler/run-autoscaler.ts';
+import { readScalingFile } from '../../agents/autoscaler/scaling-file.ts';
 import { type Agent, ask, composeAnswer, getDone } from '../../client/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { longRuns, nodesInProcess, until } from '../harness/nodes.ts';
@@ -33,7 +33,7 @@ beforeAll(async () => {
   write('painter', 'Paints pictures in oil', 'echo', { needs: { gpuMemory: '9999GB' } });
   for (const has of [[], [], ['tool=whisper']]) await mesh.start({ has });
   suppliers = mesh.nodes.map(({ agentUrl, httpUrl, agentToken: token }, at) =>
-    runSupplier({
+    runAutoscaler({
       folder,
       nodes: [{ agentUrl, httpUrl, token, name: `n${at}` }],
       signal: stop.signal,
@@ -122,9 +122,9 @@ test('GPU memory is what nvidia-smi calls free, less what agents here have reser
     vi.stubEnv('PATH', PATH),
   );
   const needing = (size: string) =>
-    readSupplyFile('a.yaml', `{ can: Paints, run: [sh], needs: { gpuMemory: ${size} } }`);
+    readScalingFile('a.yaml', `{ can: Paints, run: [sh], needs: { gpuMemory: ${size} } }`);
   const fits = (size: string, ...running: string[]) =>
-    findRoom(machine, running.map(needing), needing(size)).room > 0;
+    findCapacity(machine, running.map(needing), needing(size)).room > 0;
   expect([fits('16GB'), fits('22GB'), fits('16GB', '16GB')]).toEqual([true, false, false]);
 });
 

@@ -10,8 +10,8 @@ let isAsked = false;
 export default async function main({ index, nodes, count }: ProgramContext): Promise<void> {
   // They die with their node.
   const here = { nodes: nodes.slice(0, 1), reconnectMs: 0 };
-  const carrier = await connectAgent({ ...here, name: `carrier-${index}`, key: await createAgentKey() });
-  carryJobs(carrier, { connect: (key) => connectAgent({ ...here, name: 'asker', key }) }).ended.catch(() =>
+  const runner = await connectAgent({ ...here, name: `carrier-${index}`, key: await createAgentKey() });
+  carryJobs(runner, { connect: (key) => connectAgent({ ...here, name: 'asker', key }) }).ended.catch(() =>
     count('carriersLost'),
   );
   if (index === 4) {

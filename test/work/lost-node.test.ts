@@ -7,7 +7,7 @@ import { connectSpace } from '../../client/space/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { JobJournal } from '../../node/observability/job-journal.ts';
 import type { Members } from '../../protocol/records.ts';
-import { carryJobsAt } from '../../server/job-runner.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { stepCapability, stepExpert } from './step-expert.ts';
@@ -37,11 +37,11 @@ test('a call under way goes on when one node had the carrier and the whole team'
   );
   const jobs = openJobs(await mesh.attach(2, 'reader'));
   const { id } = await jobs.start({ query: 'Count sheep' });
-  const stopFirst = carryJobsAt(mesh.nodes[0]!, 'first');
+  const stopFirst = runDetachedWork(mesh.nodes[0]!, 'first');
   await until(async () => (await jobs.show(id)).checkpoints.at(-1)?.label === 'some of white');
   await stopFirst();
   await mesh.nodes[0]!.stop();
-  const stopSecond = carryJobsAt(mesh.nodes[2]!, 'second');
+  const stopSecond = runDetachedWork(mesh.nodes[2]!, 'second');
   await until(async () => (await jobs.show(id)).checkpoints.at(-1)?.fencing === 2);
   thought.resolve('two');
   expect(await jobs.result(id)).toMatchObject({
@@ -90,14 +90,14 @@ test('an agent without a key says its letters again after a restart, and that is
   away.close();
   const codes: string[] = [];
   writer.on('error', ({ code }) => codes.push(code));
-  const letter = { type: 'proposal', to: away.did, content: 'once' } as const;
-  const id = await writer.send(letter);
+  const message = { type: 'proposal', to: away.did, content: 'once' } as const;
+  const id = await writer.send(message);
   await node.stop();
   await mesh.restart(0, { port: Number(new URL(node.httpUrl).port) });
-  await writer.send(letter);
+  await writer.send(message);
   expect(codes).toEqual([]);
-  expect(await writer.send({ ...letter, id })).toBe(id);
-  await expect(writer.send({ ...letter, id, content: 'other' })).rejects.toMatchObject({ code: 'AMP-1013' });
+  expect(await writer.send({ ...message, id })).toBe(id);
+  await expect(writer.send({ ...message, id, content: 'other' })).rejects.toMatchObject({ code: 'AMP-1013' });
   await expect(requestTask(writer, away.did, JSON.parse('7'))).rejects.toThrow('a text or an object');
 });
 

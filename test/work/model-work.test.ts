@@ -3,7 +3,7 @@ import { mkdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { ask, composeAnswer, getDone, openJobs } from '../../client/index.ts';
-import { carryJobsAt } from '../../server/job-runner.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { longRuns, until } from '../harness/nodes.ts';
 import { callLine, obey } from '../models/obedient-model.ts';
 import { readQuoted } from '../models/plausible-model.ts';
@@ -79,7 +79,7 @@ long('a plan that nobody can do comes back with what the other agents can', asyn
 
 long('another agent of the kind goes on from the steps of one that never comes back', async () => {
   await startPainters();
-  onTestFinished(carryJobsAt(shop.mesh.nodes[0]!));
+  onTestFinished(runDetachedWork(shop.mesh.nodes[0]!));
   const first = await shop.start('first', {
     divide: true,
     checkpoints: 'shared',

@@ -12,7 +12,7 @@ import { createQueueWorld, type QueueWorldInit } from './queue-world.ts';
 const taskCount = 60;
 const leaseMs = 2_000;
 const [stormFromMs, stormMs] = [5_000, 20_000];
-const liar = 5;
+const attacker = 5;
 
 export function runQueueSeed(seed: number, init: Pick<QueueWorldInit, 'createPeer'> = {}) {
   const random = RandomStream.fromSeed(seed).split('queue');
@@ -30,7 +30,7 @@ export function runQueueSeed(seed: number, init: Pick<QueueWorldInit, 'createPee
   const claims: TaskClaimed[] = [];
   const counts = { crashes: 0, lateResults: 0, resumed: 0, lies: 0 };
   const asker = mesh.join(below(5), 'q');
-  const cheat = mesh.join(liar, 'q');
+  const cheat = mesh.join(attacker, 'q');
   asker.call('configure', { leaseMs, tries: 100, pauseMs: 10 });
   world.run(2_000);
 
@@ -81,8 +81,8 @@ export function runQueueSeed(seed: number, init: Pick<QueueWorldInit, 'createPee
     const said = { tasks: [{ id, fencing, value: 'lie' }] };
     cheat.ask('finish', said);
     cheat.ask('cancel', { id });
-    const { peer, transport, node } = world.places[liar]!;
-    const group = peer!.keeping.desk.machine.group;
+    const { peer, transport, node } = world.places[attacker]!;
+    const group = peer!.keeping.service.machine.group;
     if (group?.leader === undefined || worker.attachment().node === String(node)) return;
     const message = { type: 'queue', request: 'x', queue: 'q' };
     const calls = [

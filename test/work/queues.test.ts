@@ -2,9 +2,9 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { runInFolder } from '../../cli/jobs/serve-command.ts';
+import { runInFolder } from '../../agents/adapters/queue-command.ts';
 import { type Agent, composeAnswer, createAgentKey, openJobs, runExpert } from '../../client/index.ts';
-import { carryJobsAt } from '../../server/job-runner.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { stepCapability, stepExpert } from './step-expert.ts';
@@ -187,7 +187,7 @@ test('a job and a task with a file outlive the leader through which they came; t
   const filed = await asker
     .queue('files')
     .add(1, { files: [await asker.blobs.put('b', 'text/plain', Uint8Array.of(1, 2, 3))] });
-  const stopFirst = carryJobsAt(leader, 'first');
+  const stopFirst = runDetachedWork(leader, 'first');
 
   const reader = await mesh.attach(third!, 'reader');
   const jobs = openJobs(reader, { owner });
@@ -198,7 +198,7 @@ test('a job and a task with a file outlive the leader through which they came; t
   await leader.stop();
   // The last step is paid while the job has no carrier.
   moved.resolve();
-  const stopSecond = carryJobsAt(second!, 'second');
+  const stopSecond = runDetachedWork(second!, 'second');
   const result = await jobs.result(id);
   expect(result.end).toBe('complete');
   expect(result.spent).toMatchObject({ calls: 3, tokens: 30 });

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { carryJobsAt } from '../../server/job-runner.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { longRuns, until } from '../harness/nodes.ts';
 import { openWorkshop, type Workshop } from '../models/workshop.ts';
 
@@ -15,7 +15,7 @@ const long = test.runIf(longRuns.isBig);
 
 beforeAll(async () => {
   shop = await openWorkshop([{}]);
-  stopCarrying = carryJobsAt(shop.mesh.nodes[0]!);
+  stopCarrying = runDetachedWork(shop.mesh.nodes[0]!);
   const model = shop.model('plausible');
   await shop.start('writer', { can: 'Writes about software', model });
   await shop.start(

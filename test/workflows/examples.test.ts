@@ -9,7 +9,7 @@ import { listStaff } from '../../cli/workflows/plan-flow.ts';
 import { readFlowFile } from '../../cli/workflows/read-flow-file.ts';
 import { checkFlow, openFlows } from '../../client/index.ts';
 import { listSought } from '../../client/workflow/index.ts';
-import { carryJobsAt } from '../../server/job-runner.ts';
+import { runDetachedWork } from '../../server/job-runner.ts';
 import { longRuns, until } from '../harness/nodes.ts';
 import { answerPlausibly } from '../models/plausible-model.ts';
 import { openWorkshop, type Workshop } from '../models/workshop.ts';
@@ -32,7 +32,7 @@ describe.runIf(longRuns.isBig)('examples', { timeout: 180_000 }, () => {
     shop = await openWorkshop([{}, {}, {}], {
       scripts: { timed: (prompt) => sleep(callMs, answerPlausibly(prompt)) },
     });
-    stops = shop.mesh.nodes.map((node) => carryJobsAt(node));
+    stops = shop.mesh.nodes.map((node) => runDetachedWork(node));
     // The mesh has its keepers before anything is timed.
     const flows = openFlows(shop.asker);
     await flows.result(await flows.start({ steps: { a: { end: 'ready' } } }));
@@ -45,10 +45,10 @@ describe.runIf(longRuns.isBig)('examples', { timeout: 180_000 }, () => {
   test.each(examples)('%s stays within a tenth of its critical path', async (name, path, words) => {
     const { written } = readFlowFile(join(import.meta.dirname, `../../examples/flows/${name}.yaml`));
     const flow = checkFlow(written);
-    const trades = new Map(flow.steps.flatMap(listSought).map(({ who, count = 1 }) => [who, count]));
-    if (flow.steps[0]!.kind === 'team') trades.set('Reads server logs', 1).set('Reads latency metrics', 1);
+    const domains = new Map(flow.steps.flatMap(listSought).map(({ who, count = 1 }) => [who, count]));
+    if (flow.steps[0]!.kind === 'team') domains.set('Reads server logs', 1).set('Reads latency metrics', 1);
     await shop.stopAgents();
-    for (const [at, [can, count]] of [...trades].entries())
+    for (const [at, [can, count]] of [...domains].entries())
       await shop.start(
         `${name}-${at}`,
         { can, model: shop.model('timed'), budget: { callsAtOnce: 4 } },

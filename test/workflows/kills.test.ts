@@ -7,7 +7,7 @@ import { QueueLink } from '../../client/queue/index.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { longRuns, nodesAsProcesses, until } from '../harness/nodes.ts';
-import { findFaults, tenSteps, trades } from './ten-steps.ts';
+import { domains, findFaults, tenSteps } from './ten-steps.ts';
 
 /** Runs at once, each with its step that fails. */
 const failings = [undefined, undefined, 9, 9, 6];
@@ -40,12 +40,12 @@ test.runIf(longRuns.isBig)(
       onTestFinished(agent.close);
       return agent;
     }
-    const deeds = failings.map((): string[] => []);
-    for (const [at, can] of trades.entries())
+    const actions = failings.map((): string[] => []);
+    for (const [at, can] of domains.entries())
       serveWork(await attach(at, can), {
         async work({ content }) {
           const { task, given } = content as { task: string; given: { run: number } };
-          const place = deeds[given.run]!.push(task) - 1;
+          const place = actions[given.run]!.push(task) - 1;
           await sleep(2_000);
           if (task === `do ${failings[given.run]}`) throw new Error('planted');
           return `${place}`;
@@ -79,9 +79,9 @@ test.runIf(longRuns.isBig)(
       seconds: (Date.now() - startMs) / 1_000,
       kills,
       takeovers,
-      deeds: deeds.map((all) => all.join()),
+      actions: actions.map((all) => all.join()),
     });
-    expect(runs.flatMap((shown, run) => findFaults(shown, deeds[run]!, failings[run]))).toEqual([]);
+    expect(runs.flatMap((shown, run) => findFaults(shown, actions[run]!, failings[run]))).toEqual([]);
     expect(takeovers).toBeGreaterThan(0);
   },
   900_000,

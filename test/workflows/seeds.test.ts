@@ -1,7 +1,7 @@
 /** Ten steps while a random node is killed every 5 s, in simulation. `AMPMESH_SEEDS=1000` runs that many, from `AMPMESH_FIRST_SEED` on. */
 import { expect, test } from 'vitest';
 import { type FlowWorld, inFlowWorld, pass } from './flow-world.ts';
-import { findFaults, tenSteps, trades } from './ten-steps.ts';
+import { domains, findFaults, tenSteps } from './ten-steps.ts';
 
 const seedCount = Number(process.env.AMPMESH_SEEDS ?? 4);
 const firstSeed = Number(process.env.AMPMESH_FIRST_SEED ?? 1);
@@ -10,12 +10,12 @@ const nodeCount = 3;
 async function play({ world, hire, flows, kill, boot }: FlowWorld) {
   const random = world.random.split('faults');
   const failing = random.below(3) === 0 ? undefined : random.below(10);
-  const deeds: string[] = [];
+  const actions: string[] = [];
   const counts = { kills: 0, repeatedAwards: 0 };
   const awards = new Set<string>();
-  for (const can of trades) {
+  for (const can of domains) {
     const { agent } = await hire(can, async ({ task }) => {
-      const place = deeds.push(task) - 1;
+      const place = actions.push(task) - 1;
       await pass(random.below(2_000));
       if (task === `do ${failing}`) throw new Error('planted');
       return `${place}`;
@@ -37,12 +37,12 @@ async function play({ world, hire, flows, kill, boot }: FlowWorld) {
   }
   setTimeout(killOne, random.below(5_000));
   const shown = await flows.result(id);
-  const undone = deeds.filter((deed) => deed.startsWith('undo')).length;
+  const undone = actions.filter((action) => action.startsWith('undo')).length;
   return {
-    faults: findFaults(shown, deeds, failing),
+    faults: findFaults(shown, actions, failing),
     ...counts,
     takeovers: shown.task.attempts.length - 1,
-    begun: deeds.length - undone,
+    begun: actions.length - undone,
     undone,
   };
 }

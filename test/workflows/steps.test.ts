@@ -207,17 +207,17 @@ describe('the backbone', () => {
   shows(
     'a deed that timed out is undone and not repeated; other work goes to the next agent',
     async ({ hire, run }) => {
-      const deeds: string[] = [];
+      const actions: string[] = [];
       for (const name of 'xy')
         await hire(baker, async ({ task }) => {
-          if (deeds.push(`${name} ${task}`) === 1 || task === 'pay') await pass(60_000);
+          if (actions.push(`${name} ${task}`) === 1 || task === 'pay') await pass(60_000);
           return 'ok';
         });
       const slow = { who: baker, timeout: '2s', tries: 3 };
       await run({
         steps: { a: { ask: 'read', ...slow }, b: { ask: 'pay', undo: 'refund', after: 'a', ...slow } },
       });
-      expect(deeds.join()).toMatch(/^(.) read,(?!\1). read,(.) pay,\2 refund$/);
+      expect(actions.join()).toMatch(/^(.) read,(?!\1). read,(.) pay,\2 refund$/);
     },
   );
 

@@ -1,8 +1,8 @@
 /** A small trade: what it announces, when it speaks up, and what it answers from the words it was asked in. */
-import { judgeTrade, type Trade } from '../work/judge.ts';
+import { type Domain, judgeDomain } from '../work/judge.ts';
 import { finish, type HeardContribution, type WorkModule } from '../work/work.ts';
 
-export interface TradeTold {
+export interface DomainTold {
   readonly name: string;
   readonly kind: string;
   readonly capability: string;
@@ -16,18 +16,18 @@ export interface TradeTold {
   readonly doubt?: (heard: HeardContribution, intent: string) => string | null;
   /** The input itself (a cron line, "5 miles to km") says that this trade is meant, whatever the words around it. */
   readonly inputIsEnough?: boolean;
-  readonly answer: (intent: string, heard: readonly HeardContribution[]) => TradeAnswer;
+  readonly answer: (intent: string, heard: readonly HeardContribution[]) => DomainAnswer;
 }
 
-export interface TradeAnswer {
+export interface DomainAnswer {
   readonly title: string;
   readonly markdown: string;
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
 /** Make a module out of a trade. */
-export function createTrade(told: TradeTold): WorkModule {
-  const trade: Trade = {
+export function createDomain(told: DomainTold): WorkModule {
+  const domain: Domain = {
     phrases: told.phrases,
     offer: told.offer,
     fits: null,
@@ -53,7 +53,7 @@ export function createTrade(told: TradeTold): WorkModule {
             return text === null ? null : { about: contribution.id, from: told.name, text, data: {} };
           },
         }),
-    judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+    judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
     work: ({ intent, contributions }) => {
       const made = told.answer(intent, contributions);
       return finish({
@@ -68,6 +68,6 @@ export function createTrade(told: TradeTold): WorkModule {
 }
 
 /** The answer of an expert that finds nothing in the words it can work on. */
-export function cannot(title: string, needs: string): TradeAnswer {
+export function cannot(title: string, needs: string): DomainAnswer {
   return { title, markdown: `Nothing to work on: ${needs}`, data: { answered: false } };
 }

@@ -13,7 +13,7 @@ import { haiku, translator } from './words.ts';
 /** The three that make a journey. */
 export const travellers = [flights, hotels, guide] as const;
 /** Nine trades that have nothing to do with building an app. */
-export const otherTrades = [
+export const otherDomains = [
   translator,
   haiku,
   unitConverter,

@@ -1,6 +1,6 @@
 /** Trades of numbers: units, recipes, loans. */
 import { figure, plain, tableOf } from '../work/markdown.ts';
-import { cannot, createTrade, type TradeAnswer } from './domain.ts';
+import { cannot, createDomain, type DomainAnswer } from './domain.ts';
 
 /** Dimension and size in its base unit; exact by definition where there is one. */
 const units: Readonly<Record<string, readonly [dimension: string, size: number]>> = {
@@ -41,7 +41,7 @@ const units: Readonly<Record<string, readonly [dimension: string, size: number]>
   '°f': ['temperature', 1],
 };
 
-export const unitConverter = createTrade({
+export const unitConverter = createDomain({
   name: 'units',
   kind: 'conversion-of-units',
   capability: 'Convert units of measure: length, mass, volume, time, temperature.',
@@ -70,7 +70,7 @@ function unitOf(word: string): string | null {
   return null;
 }
 
-function convertUnits(intent: string): TradeAnswer {
+function convertUnits(intent: string): DomainAnswer {
   const match = /(-?\d+(?:[.,]\d+)?)\s*(°?[a-z]+)\s+(?:to|in|into|as|=)\s+(°?[a-z]+)/i.exec(intent);
   const [from, to] = [unitOf(match?.[2] ?? ''), unitOf(match?.[3] ?? '')];
   if (match === null || from === null || to === null || units[from]![0] !== units[to]![0])
@@ -143,7 +143,7 @@ const recipes: Readonly<
   },
 };
 
-export const recipeScaler = createTrade({
+export const recipeScaler = createDomain({
   name: 'recipes',
   kind: 'recipe',
   capability: 'Cooking: recipes and ingredient amounts scaled to a number of people.',
@@ -168,7 +168,7 @@ export const recipeScaler = createTrade({
   },
 });
 
-export const loanCalculator = createTrade({
+export const loanCalculator = createDomain({
   name: 'loans',
   kind: 'loan',
   capability: 'Calculate loans and mortgages: monthly payment and total interest of an annuity.',
@@ -212,7 +212,7 @@ const flats: Readonly<Record<string, string>> = {
   Fb: 'E',
 };
 
-export const music = createTrade({
+export const music = createDomain({
   name: 'music',
   kind: 'music',
   capability: 'Music: transpose chords to another key.',
@@ -231,8 +231,8 @@ export const music = createTrade({
     ];
     if (Number.isNaN(steps) || chords.length === 0 || !intent.includes(':'))
       return cannot('Chords', 'ask like “transpose up 2 semitones: C Am F G7”.');
-    const moved = chords.map(([, letter, sign, rest]) => {
-      const name = flats[`${letter}${sign}`] ?? `${letter}${sign}`;
+    const moved = chords.map(([, char, sign, rest]) => {
+      const name = flats[`${char}${sign}`] ?? `${char}${sign}`;
       return `${notes[(((notes.indexOf(name) + steps) % 12) + 12) % 12]}${rest}`;
     });
     return {

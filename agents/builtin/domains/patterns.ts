@@ -1,8 +1,8 @@
 /** Trades of patterns: regular expressions, timetables of cron, colours. */
 import { plain, tableOf } from '../work/markdown.ts';
-import { cannot, createTrade, type TradeAnswer } from './domain.ts';
+import { cannot, createDomain, type DomainAnswer } from './domain.ts';
 
-export const regexExplainer = createTrade({
+export const regexExplainer = createDomain({
   name: 'regex',
   kind: 'regex',
   capability: 'Explain regular expressions piece by piece.',
@@ -79,7 +79,7 @@ export function explainRegex(source: string): (readonly [string, string])[] {
   return found;
 }
 
-export const cronExplainer = createTrade({
+export const cronExplainer = createDomain({
   name: 'cron',
   kind: 'schedule',
   capability: 'Explain cron expressions in words.',
@@ -154,7 +154,7 @@ function explainField(field: string, index: number): string | null {
   return text.startsWith('every') ? text : `${name} ${text}`;
 }
 
-export const paletteMaker = createTrade({
+export const paletteMaker = createDomain({
   name: 'palette',
   kind: 'palette',
   capability: 'Design colour palettes from one colour, with contrast ratios for legible text.',
@@ -180,7 +180,7 @@ const colourWords: Readonly<Record<string, string>> = {
   grey: '6c757d',
 };
 
-function makePalette(intent: string): TradeAnswer {
+function makePalette(intent: string): DomainAnswer {
   const hex =
     /#?\b([0-9a-f]{6})\b/i.exec(intent)?.[1] ??
     Object.entries(colourWords).find(([word]) => new RegExp(`\\b${word}\\b`, 'i').test(intent))?.[1];

@@ -1,7 +1,7 @@
 /** Three who make a journey together: flights, hotels, and somebody who knows the place. None plans alone. */
 import { tableOf } from '../work/markdown.ts';
 import { type City, cities, citiesIn, nightsIn } from './cities.ts';
-import { cannot, createTrade, type TradeAnswer } from './domain.ts';
+import { cannot, createDomain, type DomainAnswer } from './domain.ts';
 
 const travelPhrases = [
   'book travel to NYC',
@@ -9,7 +9,7 @@ const travelPhrases = [
   'organise a journey with flight and hotel',
 ];
 
-export const flights = createTrade({
+export const flights = createDomain({
   name: 'flights',
   kind: 'flight',
   capability: 'Find flights: routes, duration, arrival time and typical fares between cities.',
@@ -32,7 +32,7 @@ export function distanceKm([lat1, lon1]: City['at'], [lat2, lon2]: City['at']): 
 const cruiseKmPerHour = 850;
 const groundHours = 0.6;
 
-function answerFlight(intent: string): TradeAnswer {
+function answerFlight(intent: string): DomainAnswer {
   const named = citiesIn(intent);
   const to = named.at(-1);
   if (to === undefined)
@@ -61,7 +61,7 @@ function answerFlight(intent: string): TradeAnswer {
   };
 }
 
-export const hotels = createTrade({
+export const hotels = createDomain({
   name: 'hotels',
   kind: 'hotel',
   capability: 'Find hotels: areas of a city, price per night and total for a stay.',
@@ -92,7 +92,7 @@ export const hotels = createTrade({
   },
 });
 
-export const guide = createTrade({
+export const guide = createDomain({
   name: 'guide',
   kind: 'guide',
   capability: 'Local knowledge of cities: what to see, where to stay, how to get around, day by day plan.',

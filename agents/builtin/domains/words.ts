@@ -2,7 +2,7 @@
 import { plain, tableOf } from '../work/markdown.ts';
 import { syllablesOf } from '../work/text/keywords.ts';
 import { wordsOf } from '../work/text/tokens.ts';
-import { cannot, createTrade, type TradeAnswer } from './domain.ts';
+import { cannot, createDomain, type DomainAnswer } from './domain.ts';
 
 /** English, German, French, Spanish. */
 const phraseBook = `
@@ -33,7 +33,7 @@ const languages: Readonly<Record<string, number>> = {
   español: 3,
 };
 
-export const translator = createTrade({
+export const translator = createDomain({
   name: 'translator',
   kind: 'translation',
   capability: 'Translate words and short phrases between English, German, French and Spanish.',
@@ -48,7 +48,7 @@ export const translator = createTrade({
   answer: translate,
 });
 
-function translate(intent: string): TradeAnswer {
+function translate(intent: string): DomainAnswer {
   const lower = intent.toLowerCase();
   const target = Object.entries(languages).findLast(([name]) =>
     new RegExp(`\\b(?:in|into|to|nach|auf|en)\\s+${name}`).test(lower),
@@ -86,7 +86,7 @@ function translate(intent: string): TradeAnswer {
   };
 }
 
-export const haiku = createTrade({
+export const haiku = createDomain({
   name: 'haiku',
   kind: 'poem',
   capability: 'Poetry: count the syllables of English lines and check whether they make a haiku.',

@@ -54,7 +54,7 @@ export async function runIncident(agent: Agent, { files, deadlineMs, print }: In
 
   const helpers = await askForHelp(agent, goal, { metrics, log });
   print({ stage: 'answered', helpers: helpers.map(({ role, confidence }) => ({ role, confidence })) });
-  const room = await connectSpace(
+  const capacity = await connectSpace(
     agent,
     helpers.map((one) => one.did),
     { goal, acceptMs: answersMs },
@@ -68,7 +68,7 @@ export async function runIncident(agent: Agent, { files, deadlineMs, print }: In
     const own = diagnose(incident);
     return own === undefined ? undefined : { choice: own.cause, opinion: own.why };
   });
-  const outcome = await decide(agent, room.space.id, {
+  const outcome = await decide(agent, capacity.space.id, {
     question: `What is the cause? ${goal}`,
     options: causes,
     rule: 'byzantine',
@@ -109,8 +109,8 @@ export async function runIncident(agent: Agent, { files, deadlineMs, print }: In
     print({ stage: 'repaired', ...facts, config: repaired });
   } else print({ stage: 'not-repaired', ...contract });
   await found.space.dissolve('repaired');
-  await room.space.dissolve('over');
-  await untilClosed([found.space, room.space]);
+  await capacity.space.dissolve('over');
+  await untilClosed([found.space, capacity.space]);
   print({ stage: 'dissolved' });
 }
 

@@ -1,5 +1,5 @@
 /** What the six experts of an app share: how they judge, how they find the plan, how they hand over files. */
-import { judgeTrade, type Trade } from '../work/judge.ts';
+import { type Domain, judgeDomain } from '../work/judge.ts';
 import {
   finish,
   type HeardContribution,
@@ -55,7 +55,7 @@ export interface ExpertWork {
 
 /** Make a module out of an expert's own knowledge. */
 export function createExpert(told: ExpertTold): WorkModule {
-  const trade: Trade = {
+  const domain: Domain = {
     phrases: [...appPhrases, ...told.phrases],
     offer: told.offer,
     fits: null,
@@ -76,7 +76,7 @@ export function createExpert(told: ExpertTold): WorkModule {
     wants: told.wants ?? [],
     reviews: told.reviews ?? [],
     votes: chooseReleaseDay,
-    judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+    judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
     work: (input) => {
       const made = told.work(input);
       return finish({
@@ -97,10 +97,10 @@ export function findPlan(input: Pick<WorkInput, 'contributions'>): AppPlan | nul
 }
 
 /** Said by an expert that was asked before there is a plan. */
-export function withoutPlan(trade: string): ExpertWork {
+export function withoutPlan(domain: string): ExpertWork {
   return {
-    title: `${trade}: waiting`,
-    markdown: `No plan is there yet; ${trade} needs one.\n`,
+    title: `${domain}: waiting`,
+    markdown: `No plan is there yet; ${domain} needs one.\n`,
     data: { waitingFor: ['architecture'] },
     files: [],
   };

@@ -6,7 +6,7 @@ import { barsAskedFor } from './charts/asked-for.ts';
 import { barsByCategory, histogram, lineOverTime, scatter } from './charts/draw.ts';
 import { type Correlated, correlateColumns } from './correlations.ts';
 import { compareGroups } from './groups.ts';
-import { isTabular, judgeTrade } from './judge.ts';
+import { isTabular, judgeDomain } from './judge.ts';
 import { plain } from './markdown.ts';
 import { outliersIn } from './outliers.ts';
 import type { Table } from './table/table.ts';
@@ -29,12 +29,12 @@ export const charts: WorkModule = {
   capability: 'Draw SVG charts of table data: histogram, line over time, bars by category, scatter plot.',
   tags: ['chart', 'plot', 'visualisation', 'svg', 'data'],
   buildsOn: ['outliers', 'trends', 'correlations', 'groups'],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) =>
     workOnTables(input, { kind: 'charts', title: 'Charts', each: (table) => drawTable(table, input) }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'what stands out in this data',
     'draw a chart, plot or graph of this table',

@@ -2,7 +2,7 @@
  * Size and shape of source files: lines of code, comment and blank, functions, decision points (McCabe 1976, counted
  * by the language's branching words), nesting, long lines and marks of unfinished work. By words, not by a parser.
  */
-import { factOf, isCode, judgeTrade } from './judge.ts';
+import { factOf, isCode, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { decodeText } from './table/decode.ts';
 import { finding } from './table-work.ts';
@@ -118,11 +118,11 @@ export const codeMetrics: WorkModule = {
   capability: 'Measure source code: lines, comments, functions, complexity, long functions, TODO marks.',
   tags: ['code', 'metrics', 'complexity', 'review'],
   buildsOn: [],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: measureFiles,
 };
 
-const trade = {
+const domain = {
   phrases: [
     'review this source code, measure its complexity',
     'how large and complex is this program, count lines and functions',

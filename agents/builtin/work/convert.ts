@@ -2,7 +2,7 @@
 
 import { stringifyCsv } from '../../../protocol/csv.ts';
 import { fileStem } from './charts.ts';
-import { isTabular, judgeTrade } from './judge.ts';
+import { isTabular, judgeDomain } from './judge.ts';
 import { plain } from './markdown.ts';
 import { countOf, type Table } from './table/table.ts';
 import { type TablePart, workOnTables } from './table-work.ts';
@@ -17,12 +17,12 @@ export const convert: WorkModule = {
   capability: 'Convert a CSV table to JSON records, or JSON records to a clean CSV file.',
   tags: ['convert', 'json', 'csv', 'format'],
   buildsOn: [],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) =>
     workOnTables(input, { kind: 'conversion', title: 'The table in another form', each: convertTable }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'convert CSV to JSON',
     'turn this JSON into a CSV table or spreadsheet',

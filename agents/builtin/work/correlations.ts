@@ -1,5 +1,5 @@
 /** Which number columns move together: Pearson and Spearman for every pair, with the chance of it being chance. */
-import { isTabular, judgeTrade } from './judge.ts';
+import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { correlation, correlationP, rankCorrelation } from './measure.ts';
 import type { Table } from './table/table.ts';
@@ -33,7 +33,7 @@ export const correlations: WorkModule = {
   capability: 'Find correlations between numeric columns: which quantities rise and fall together.',
   tags: ['correlation', 'relationship', 'data', 'csv'],
   buildsOn: ['outliers'],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) =>
     workOnTables(input, {
       kind: 'correlations',
@@ -43,7 +43,7 @@ export const correlations: WorkModule = {
     }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'what stands out in this data',
     'find correlations and relationships between the columns of a table',

@@ -1,5 +1,5 @@
 /** What is in a table: type, range, missing cells and examples per column, and how the file is written. */
-import { isTabular, judgeTrade } from './judge.ts';
+import { isTabular, judgeDomain } from './judge.ts';
 import { figure, percent, plain, tableOf } from './markdown.ts';
 import { type Column, distinctMax } from './table/column.ts';
 import { countOf, type Table } from './table/table.ts';
@@ -17,12 +17,12 @@ export const csvProfile: WorkModule = {
     'Profile a CSV, TSV or JSON table: column types, missing values, distinct counts, ranges, dates, data quality and format problems.',
   tags: ['csv', 'data', 'profile', 'quality', 'table'],
   buildsOn: [],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) =>
     workOnTables(input, { kind: 'profile', title: 'What is in the table', each: profileTable }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'what is in this data file',
     'what stands out in this data',

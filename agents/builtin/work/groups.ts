@@ -2,7 +2,7 @@
 
 import { findHinted, nameColumns } from './answer/columns.ts';
 import { money } from './answer/lexicon.ts';
-import { isTabular, judgeTrade } from './judge.ts';
+import { isTabular, judgeDomain } from './judge.ts';
 import { figure, percent, plain, tableOf } from './markdown.ts';
 import { groupDifference, mean, quantile, sortedOf, sum } from './measure.ts';
 import type { Column } from './table/column.ts';
@@ -46,7 +46,7 @@ export const groups: WorkModule = {
     'Compare groups and categories: which segment, region or product has higher or lower numbers, and whether that is chance.',
   tags: ['groups', 'categories', 'comparison', 'data', 'csv'],
   buildsOn: [],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) =>
     workOnTables(input, {
       kind: 'groups',
@@ -56,7 +56,7 @@ export const groups: WorkModule = {
     }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'what stands out in this data',
     'compare groups, regions, categories and segments in a table',

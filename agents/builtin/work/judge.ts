@@ -5,28 +5,28 @@
 import { type FileForm, formByName, formOf } from './file-form.ts';
 import type { AttachmentFact, GivenFile, Judgement, Similarity } from './work.ts';
 
-interface TradeWords {
+interface DomainWords {
   /** What the agent does, and sentences of people who would need it. */
   readonly phrases: readonly string[];
   readonly offer: string;
 }
 
 /** Works on files. */
-interface FileTrade extends TradeWords {
+interface FileDomain extends DomainWords {
   readonly fits: (fact: AttachmentFact) => boolean;
   /** Words without which this trade is not meant, whatever file is there. */
   readonly asks?: RegExp;
 }
 
 /** Works from the words of the ask alone. They must hold what it works on: closeness in meaning is too weak a sign. */
-interface WordTrade extends TradeWords {
+interface WordDomain extends DomainWords {
   readonly fits: null;
   readonly finds: (intent: string) => boolean;
   /** What it finds (a cron line, "5 miles to km") says that this trade is meant, whatever the words around it. */
   readonly findingIsEnough?: boolean;
 }
 
-export type Trade = FileTrade | WordTrade;
+export type Domain = FileDomain | WordDomain;
 
 /** Cosine below which an intent is taken to be about something else (judgement, held by a test). */
 export const meaningMin = 0.22;
@@ -44,24 +44,24 @@ export function meaningOf(intent: string, phrases: readonly string[], similarity
 }
 
 /** Facts and meaning to a confidence, or `null` for silence. */
-export function judgeTrade(
-  trade: Trade,
+export function judgeDomain(
+  domain: Domain,
   asked: { intent: string; attachments: readonly AttachmentFact[]; similarity: Similarity },
 ): Judgement | null {
-  const fitting = trade.fits === null ? [] : asked.attachments.filter(trade.fits);
-  if (trade.fits === null ? !trade.finds(asked.intent) : fitting.length === 0) return null;
-  if (trade.fits !== null && trade.asks?.test(asked.intent) === false) return null;
+  const fitting = domain.fits === null ? [] : asked.attachments.filter(domain.fits);
+  if (domain.fits === null ? !domain.finds(asked.intent) : fitting.length === 0) return null;
+  if (domain.fits !== null && domain.asks?.test(asked.intent) === false) return null;
   // The topic of a report and whom it is for take a request far from the words of each trade that it needs.
-  const isForReport = report.test(asked.intent) && trade.phrases.some((phrase) => report.test(phrase));
-  const isEnough = trade.fits === null ? trade.findingIsEnough === true : isForReport;
-  const meaning = meaningOf(asked.intent, trade.phrases, asked.similarity);
+  const isForReport = report.test(asked.intent) && domain.phrases.some((phrase) => report.test(phrase));
+  const isEnough = domain.fits === null ? domain.findingIsEnough === true : isForReport;
+  const meaning = meaningOf(asked.intent, domain.phrases, asked.similarity);
   if (meaning < meaningMin && !isEnough) return null;
   const share = Math.max(0, Math.min(1, (meaning - meaningMin) / (meaningFull - meaningMin)));
   const confidence = Math.round((0.4 + 0.55 * share) * 100) / 100;
   const reads = fitting.map((fact) => fact.name);
   return {
     confidence: isEnough ? Math.max(findingConfidence, confidence) : confidence,
-    offer: reads.length === 0 ? trade.offer : `${trade.offer} (${reads.join(', ')})`,
+    offer: reads.length === 0 ? domain.offer : `${domain.offer} (${reads.join(', ')})`,
     reads,
   };
 }

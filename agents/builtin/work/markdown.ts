@@ -6,12 +6,12 @@ const cellCharsMax = 60;
 /** One line of plain text, safe inside a Markdown table and harmless as HTML. */
 export function plain(text: string, charsMax = cellCharsMax): string {
   const line = text.replace(/[\s\p{Cc}]+/gu, ' ').trim();
-  const letters = [...line];
+  const chars = [...line];
   // Long names often differ at their end only.
   const tail = Math.floor(charsMax / 3);
   const cut =
-    letters.length > charsMax
-      ? `${letters.slice(0, charsMax - 1 - tail).join('')}…${letters.slice(-tail).join('')}`
+    chars.length > charsMax
+      ? `${chars.slice(0, charsMax - 1 - tail).join('')}…${chars.slice(-tail).join('')}`
       : line;
   return (
     cut

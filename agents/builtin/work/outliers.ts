@@ -3,7 +3,7 @@
  * quartiles (Tukey 1977, "far out") and its modified z-score is above 3.5 (Iglewicz and Hoaglin 1993): two rules
  * that must agree, so that a skewed but normal column does not fill the report.
  */
-import { isTabular, judgeTrade } from './judge.ts';
+import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { mean, medianDeviation, quantile, sortedOf } from './measure.ts';
 import type { ColumnOutliers, Outlier } from './table/column-figures.ts';
@@ -36,14 +36,14 @@ export const outliers: WorkModule = {
     'Find outliers and anomalies in numeric columns by robust rules (IQR and MAD), naming the rows.',
   tags: ['outliers', 'anomalies', 'data', 'csv'],
   buildsOn: [],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) =>
     workOnTables(input, { kind: 'outliers', title: 'Values far from the rest', each: outliersOfTable }),
   reviews: ['statistics'],
   review: reviewMeans,
 };
 
-const trade = {
+const domain = {
   phrases: [
     'what stands out in this data',
     'find outliers, anomalies and unusual values in a table',

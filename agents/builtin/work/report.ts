@@ -4,7 +4,7 @@
  */
 import { fileStem } from './charts.ts';
 import { renderPage } from './html.ts';
-import { isCode, isProse, isTabular, judgeTrade } from './judge.ts';
+import { isCode, isProse, isTabular, judgeDomain } from './judge.ts';
 import { plain, tableOf } from './markdown.ts';
 import {
   type AttachmentFact,
@@ -44,11 +44,11 @@ export const report: WorkModule = {
     'code',
     'conversion',
   ],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: composeReport,
 };
 
-const trade = {
+const domain = {
   phrases: [
     'write a report about this data',
     'what stands out in this data',

@@ -1,5 +1,5 @@
 /** Mean, spread, quantiles and shape of every number column. */
-import { isTabular, judgeTrade } from './judge.ts';
+import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { deviation, mean, quantile, skewness, sortedOf, sum } from './measure.ts';
 import type { Column } from './table/column.ts';
@@ -15,7 +15,7 @@ export const statistics: WorkModule = {
     'Compute statistics of numeric columns: mean, median, standard deviation, quantiles, skewness, totals.',
   tags: ['statistics', 'data', 'numbers', 'csv'],
   buildsOn: [],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) =>
     workOnTables(input, {
       kind: 'statistics',
@@ -24,7 +24,7 @@ export const statistics: WorkModule = {
     }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'what stands out in this data',
     'statistics of the numbers in a table: mean, median, standard deviation, quantiles',

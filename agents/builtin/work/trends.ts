@@ -1,5 +1,5 @@
 /** How numbers develop over a date column: a robust trend line, whether it is real, and periods that stand apart. */
-import { isTabular, judgeTrade } from './judge.ts';
+import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { mean, medianDeviation, quantile, robustLine, sortedOf, sum, trendP } from './measure.ts';
 import { bucketLabel, bucketsOf, type Period } from './periods.ts';
@@ -66,7 +66,7 @@ export const trends: WorkModule = {
     'Find trends and unusual periods of time series: development of numbers over a date column by month, week or day.',
   tags: ['trend', 'time series', 'dates', 'data', 'csv'],
   buildsOn: [],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) =>
     workOnTables(input, {
       kind: 'trends',
@@ -76,7 +76,7 @@ export const trends: WorkModule = {
     }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'what stands out in this data',
     'trend over time, development by month, time series analysis',

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { AmpError } from '../../../protocol/errors.ts';
-import { SimModelDesk } from '../../../sim/llm/index.ts';
+import { SimModelService } from '../../../sim/llm/index.ts';
 import { openScenario } from '../../../sim/scenario/built-in.ts';
 import { planRuns, type RunTask } from '../../../sim/scenario/run-task.ts';
 import { RunThread } from '../../../sim/scenario/run-thread.ts';
@@ -74,10 +74,10 @@ async function watch(scenario: string, { seed, set, port, out }: WatchFlags): Pr
 }
 
 async function film(file: ScenarioFile, task: RunTask, show: (part: FilmPart) => void): Promise<FilmEnd> {
-  const desk = new SimModelDesk(createModelCaller(file.path));
-  const thread = new RunThread(desk);
+  const service = new SimModelService(createModelCaller(file.path));
+  const thread = new RunThread(service);
   const answer = await thread.run(task, show);
-  await Promise.all([thread.stop(), desk.finish()]);
+  await Promise.all([thread.stop(), service.finish()]);
   if ('failure' in answer) return { type: 'end', isFailed: true, words: answer.failure };
   const { metrics, censored = [], digest } = answer.result;
   const figures = file.metrics.map((name) => {

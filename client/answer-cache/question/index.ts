@@ -4,7 +4,7 @@
  *     const match = createMatcher('mean price by region');
  *     match('What is the average price per region?').difference; // undefined: they ask the same
  */
-export { describeFleeting, describeMomentOrDeed, isAboutAsker } from './lasting.ts';
+export { describeFleeting, describeMomentOrAction, isAboutAsker } from './lasting.ts';
 export { createMatcher, listSimilar } from './match-earlier.ts';
 export type { Synonyms } from './pair-words.ts';
 export { rewordedCharsMax } from './read-question.ts';

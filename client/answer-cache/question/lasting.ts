@@ -13,7 +13,7 @@ const fleetingInTheWorld = anyOf('latest newest still yet weather news (?<!http\
 const polite =
   '((please|pls|kindly|briefly|just|also|hi|hey|(can|could|would|will) (you|u|someone)|i (need|want) you to),? ){0,4}';
 /** Something is to be done: asked again, it is to be done again. "Email it" is an order, "write an email" is none. */
-const deeds = new RegExp(
+const actions = new RegExp(
   `${
     anyOf(`send mail email post publish deploy restart delete remove cancel book reserve pay transfer notify
   remind(?!\\sme\\s(wh|how)) schedule run execute install update upload save commit push merge
@@ -47,11 +47,11 @@ const casual =
 /** Why it has to be worked out each time, in words; `undefined` when it asks for knowledge that lasts. */
 export function describeFleeting(question: string, hasFiles = false): string | undefined {
   const unclear = 'it may ask for something to be done; put it as a question to have it remembered';
-  return describeMomentOrDeed(question, hasFiles) ?? (isPutAsQuestion(question) ? undefined : unclear);
+  return describeMomentOrAction(question, hasFiles) ?? (isPutAsQuestion(question) ? undefined : unclear);
 }
 
 /** Why no earlier answer will do, in words. */
-export function describeMomentOrDeed(question: string, hasFiles = false): string | undefined {
+export function describeMomentOrAction(question: string, hasFiles = false): string | undefined {
   // The way to "undo the latest commit" is the same tomorrow.
   if (
     /^how (do i|can i|to) /i.test(question) &&
@@ -61,8 +61,8 @@ export function describeMomentOrDeed(question: string, hasFiles = false): string
     return undefined;
   const moment = fleeting.exec(question) ?? (hasFiles ? null : fleetingInTheWorld.exec(question));
   if (moment !== null) return `with "${moment[0]}" the answer may differ each time`;
-  const deed = oneQuestion.test(question) ? null : deeds.exec(question);
-  return deed === null ? undefined : `"${deed[0]}" may ask for something to be done`;
+  const action = oneQuestion.test(question) ? null : actions.exec(question);
+  return action === null ? undefined : `"${action[0]}" may ask for something to be done`;
 }
 
 export function isPutAsQuestion(question: string): boolean {

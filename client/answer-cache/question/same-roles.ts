@@ -199,9 +199,10 @@ function hasOtherVoice(verb: Term, terms: readonly Term[]): boolean {
     verb.every(({ question }) => !/\b(by|who)\b/.test(question.said))
   )
     return false;
-  const isDoer = (noun: Place, deed: Place): boolean => {
-    if (isPassive(deed)) return noun.link === 'by' || (noun.from <= 1 && noun.question.said.endsWith(' by'));
-    return noun.from < deed.from && !/\b(do|does|did|can|should|i|we|to)\b/.test(textBetween(noun, deed));
+  const isDoer = (noun: Place, action: Place): boolean => {
+    if (isPassive(action))
+      return noun.link === 'by' || (noun.from <= 1 && noun.question.said.endsWith(' by'));
+    return noun.from < action.from && !/\b(do|does|did|can|should|i|we|to)\b/.test(textBetween(noun, action));
   };
   return terms.some(
     (noun) =>

@@ -40,8 +40,8 @@ export function splitWords(text: string): readonly string[] {
   const plain = plainer
     .reduce(
       (said, [form, written]) => said.replace(form, written),
-      (/^[^\p{Ll}]{20,}$/u.test(text) ? text.toLowerCase() : text).replace(idleCapital, (letter) =>
-        letter.toLowerCase(),
+      (/^[^\p{Ll}]{20,}$/u.test(text) ? text.toLowerCase() : text).replace(idleCapital, (char) =>
+        char.toLowerCase(),
       ),
     )
     .replace(/[, ]+$/, '');

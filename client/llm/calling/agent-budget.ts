@@ -1,7 +1,7 @@
 /** What an agent's author lets it spend. It is kept in the store: a restart does not renew it. */
 import { AmpError } from '../../../protocol/errors.ts';
 import { addSpending, type Spending } from '../../job/index.ts';
-import type { Errand } from '../call-context.ts';
+import type { CallContext } from '../call-context.ts';
 import type { Rows } from '../journal.ts';
 
 export interface AgentBudget {
@@ -15,12 +15,12 @@ export interface AgentBudget {
   readonly steps?: number;
 }
 
-export interface Allowance {
+export interface BudgetAccount {
   /**
    * Set aside what a call needs, so that calls at the same time do not count on the same rest.
    * @throws AmpError AMP-2102 when the author or the asker leaves less
    */
-  reserve(errand: Errand, needed: Spending): Reservation;
+  reserve(callContext: CallContext, needed: Spending): Reservation;
 }
 
 interface Reservation {
@@ -30,14 +30,14 @@ interface Reservation {
   settle(used?: Spending): void;
 }
 
-export function openAllowance(budget: AgentBudget, kept: { usage: Rows; journal: Rows }): Allowance {
+export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; journal: Rows }): BudgetAccount {
   const { per = 'day' } = budget;
   const rows = per === 'job' ? kept.journal : kept.usage;
   const reserved = new Set<{ readonly key: string; readonly needed: Spending }>();
 
   return {
-    reserve(errand, needed) {
-      const key = `spent ${{ day: new Date().toISOString().slice(0, 10), job: errand.id, ever: 'ever' }[per]}`;
+    reserve(callContext, needed) {
+      const key = `spent ${{ day: new Date().toISOString().slice(0, 10), job: callContext.id, ever: 'ever' }[per]}`;
       const spent = (): Spending => rows.load(key) ?? {};
       const gone = [...reserved]
         .filter((one) => one.key === key)
@@ -45,7 +45,7 @@ export function openAllowance(budget: AgentBudget, kept: { usage: Rows; journal:
         .reduce(addSpending, spent());
       const spareOf = (kind: keyof Spending): number => {
         const own = ((kind === 'calls' ? undefined : budget[kind]) ?? Infinity) - (gone[kind] ?? 0);
-        const askers = errand.left?.()[kind] ?? Infinity;
+        const askers = callContext.left?.()[kind] ?? Infinity;
         const left = Math.max(0, Math.min(own, askers));
         const need = needed[kind] ?? 0;
         if (need <= left + 1e-9) return left - need;
@@ -70,7 +70,7 @@ export function openAllowance(budget: AgentBudget, kept: { usage: Rows; journal:
           reserved.delete(reservation);
           if (used === undefined) return;
           if ((budget.tokens ?? budget.cost) !== undefined) rows.save(key, addSpending(spent(), used));
-          errand.spend?.(used);
+          callContext.spend?.(used);
         },
       };
     },

@@ -7,7 +7,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import type { ToolDescription, ToolTurn } from '../model.ts';
 import { type Block, composePrompt, countTokens, measureBlocks, quoteText, shareOut } from '../prompt.ts';
 
-export interface CallContext {
+export interface PromptContent {
   readonly system: string;
   readonly blocks: readonly Block[];
   readonly tools?: readonly ToolDescription[];
@@ -25,7 +25,7 @@ const endOf = (text: string) => text.slice(-2_000).toWellFormed();
 const resultOf = (tool: string, text: string) => ({ label: `result of the tool ${tool}`, text });
 
 /** Tokens that are never cut, and those that may be. */
-export function measureContext({ system, blocks, tools = [], turns = [] }: CallContext) {
+export function measureContext({ system, blocks, tools = [], turns = [] }: PromptContent) {
   const prompt = measureBlocks(blocks);
   const results = measureBlocks(
     turns.flatMap((turn) => turn.results.map((text, at) => resultOf(turn.calls[at]!.name, text))),
@@ -37,15 +37,15 @@ export function measureContext({ system, blocks, tools = [], turns = [] }: CallC
 }
 
 /** @throws AmpError AMP-2101 when it cannot fit: then nothing is sent */
-export function fitWindow(context: CallContext, windowTokens: number) {
+export function fitWindow(context: PromptContent, windowTokens: number) {
   const { least, whole, prompt } = measureContext(context);
-  const room = Math.floor(windowTokens * promptShare);
+  const capacity = Math.floor(windowTokens * promptShare);
   const needed = Math.min(whole, least + quotedTokensMin);
-  if (needed > room) {
-    const what = `The prompt needs at least ${needed} tokens, and a window of ${windowTokens} leaves it ${room}: it was not sent.`;
+  if (needed > capacity) {
+    const what = `The prompt needs at least ${needed} tokens, and a window of ${windowTokens} leaves it ${capacity}: it was not sent.`;
     throw new AmpError('AMP-2101', what, { isFinal: true });
   }
-  const free = room - least;
+  const free = capacity - least;
   const quoted = prompt.whole - prompt.least;
   const forPrompt = Math.min(quoted, shareOut([quoted, whole - least - quoted], free));
   let left = free - forPrompt;
@@ -62,6 +62,6 @@ export function fitWindow(context: CallContext, windowTokens: number) {
   return {
     prompt: composePrompt(context.blocks, prompt.least + forPrompt),
     turns: newestFirst.reverse(),
-    tokenCount: Math.min(whole, room),
+    tokenCount: Math.min(whole, capacity),
   };
 }

@@ -4,16 +4,16 @@ import { oneLine } from '../../../protocol/fence.ts';
 import type { CallPriority } from '../../../protocol/model-slots.ts';
 import { createCalls, errorTextOf } from '../../job/index.ts';
 import { type AnswerForm, readAnswer } from '../answers.ts';
-import type { Audit, Errand } from '../call-context.ts';
+import type { Audit, CallContext } from '../call-context.ts';
 import type { Rows } from '../journal.ts';
 import type { ModelAnswer } from '../model.ts';
 import { countTokens } from '../prompt.ts';
-import type { Allowance } from './agent-budget.ts';
+import type { BudgetAccount } from './agent-budget.ts';
 import { type ModelOption, noRecord, priceOfCall, rankModels, type TrackRecord } from './choose-model.ts';
 import {
-  type CallContext,
   fitWindow,
   measureContext,
+  type PromptContent,
   promptShare,
   windowTokensDefault,
 } from './fit-context-window.ts';
@@ -21,7 +21,7 @@ import type { WaitForSlot } from './slots.ts';
 
 interface ModelCallsComponents {
   readonly models: readonly ModelOption[];
-  readonly allowance: Allowance;
+  readonly budget: BudgetAccount;
   /** Where the models' records are kept. */
   readonly usage: Rows;
   readonly waitForSlot: WaitForSlot;
@@ -30,7 +30,7 @@ interface ModelCallsComponents {
   readonly onProblem: (problem: string) => void;
 }
 
-export interface WantedCall extends CallContext {
+export interface WantedCall extends PromptContent {
   readonly complexity: number;
   readonly priority: CallPriority;
   /** An answer in another form is a failure of the model. */
@@ -42,7 +42,7 @@ export interface ModelCalls {
   /** `record` names the model and the class of work, for `judge`. `canGoOn`: no budget limited its length. */
   call(
     wanted: WantedCall,
-    errand: Errand,
+    callContext: CallContext,
   ): Promise<ModelAnswer & { readonly record: string; readonly canGoOn: boolean }>;
   /** Somebody judged work that came of a call, from 0 to 1. */
   judge(record: string, score: number): void;
@@ -63,7 +63,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
   const atOnce = createCalls({ callsAtOnce: parts.callsAtOnce, callMs: waitingMsMax });
   const restsUntilMs = new Map<ModelOption, number>();
 
-  async function callBest(wanted: WantedCall, errand: Errand) {
+  async function callBest(wanted: WantedCall, callContext: CallContext) {
     const { complexity } = wanted;
     const recordName = (model: ModelOption) => `record ${model.name} ${Math.ceil(complexity / 2)}`;
     const ranked = rankModels(parts.models, {
@@ -76,9 +76,9 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     for (const model of ranked) {
       if (errors.length > 0) parts.onProblem(`falls back to ${model.name}: ${errorTextOf(errors.at(-1))}`);
       try {
-        return { ...(await callOne(model, wanted, errand)), record: recordName(model) };
+        return { ...(await callOne(model, wanted, callContext)), record: recordName(model) };
       } catch (error) {
-        errand.signal.throwIfAborted();
+        callContext.signal.throwIfAborted();
         errors.push(error);
       }
     }
@@ -86,12 +86,12 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     throw errors.find((error) => !(error instanceof AmpError && error.facts.isFinal)) ?? errors[0];
   }
 
-  async function callOne(model: ModelOption, wanted: WantedCall, errand: Errand) {
+  async function callOne(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
     const { name, endpoint, window = windowTokensDefault } = model;
     const { system, tools = [], form } = wanted;
-    const { signal, id: work, trace } = errand;
+    const { signal, id: work, trace } = callContext;
     const { tokenCount: readCount, ...fitted } = fitWindow(wanted, window);
-    const { spare, settle } = parts.allowance.reserve(errand, {
+    const { spare, settle } = parts.budget.reserve(callContext, {
       tokens: readCount + answerTokensMin,
       cost: priceOfCall(model, readCount, answerTokensMin),
       calls: 1,
@@ -131,7 +131,10 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       const { written, ...used } = measureUse(model, readCount, answer ?? { text: streamed, tokenCount });
       endSlot?.({ model: name, ...used, written, isFailed, work, trace });
       const outcome = isFailed ? 'failed' : 'done';
-      void parts.audit({ kind: 'model', name, outcome, tookMs: Date.now() - startedAtMs, ...used }, errand);
+      void parts.audit(
+        { kind: 'model', name, outcome, tookMs: Date.now() - startedAtMs, ...used },
+        callContext,
+      );
       settle(
         used.tokens === 0
           ? undefined
@@ -148,7 +151,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
   }
 
   return {
-    call: (wanted, errand) => atOnce.run(errand.signal, (signal) => callBest(wanted, { ...errand, signal })),
+    call: (wanted, callContext) =>
+      atOnce.run(callContext.signal, (signal) => callBest(wanted, { ...callContext, signal })),
     judge(record, score) {
       const { good, bad } = readRecord(record);
       parts.usage.save(record, { good: good + score, bad: bad + 1 - score, atMs: Date.now() });
@@ -162,8 +166,8 @@ function limitAnswer(model: ModelOption, readCount: number, spare: { tokens: num
   const tokenPrice = priceOfCall(model, 0, 1);
   const paid =
     answerTokensMin + Math.min(spare.tokens, tokenPrice === 0 ? Infinity : spare.cost / tokenPrice);
-  const room = Math.max(window * (1 - promptShare), window - readCount / promptShare);
-  return paid > limitTokensMax ? {} : { answerTokensMax: Math.floor(Math.min(paid, room)) };
+  const capacity = Math.max(window * (1 - promptShare), window - readCount / promptShare);
+  return paid > limitTokensMax ? {} : { answerTokensMax: Math.floor(Math.min(paid, capacity)) };
 }
 
 function checkAnswer({ text, calls = [] }: ModelAnswer, { form, tools = [] }: WantedCall): void {

@@ -1,10 +1,10 @@
 /** What the agent was asked and answered: the latest in its prompt, the earlier as a summary, all of it searchable. */
 import * as z from 'zod';
-import type { Errand } from '../call-context.ts';
+import type { CallContext } from '../call-context.ts';
 import { digestJson } from '../journal.ts';
 import { type Block, clipToTokens } from '../prompt.ts';
 import { defineTool } from '../tools/tool.ts';
-import type { MemoryRow, MemoryShelf } from './memory-store.ts';
+import type { AgentMemoryStore, MemoryRow } from './memory-store.ts';
 
 /** When so many exchanges are not summarised, all but the latest two are. Judgement, as are the sizes. */
 const recentMax = 6;
@@ -16,14 +16,17 @@ const storedTokens = 2_000;
 const exchangesMax = 5_000;
 const foundMax = 5;
 
-export type Summarise = (blocks: readonly Block[], errand: Errand) => Promise<string>;
+export type Summarise = (blocks: readonly Block[], callContext: CallContext) => Promise<string>;
 
-export function openConversations(shelfOf: (errand: Errand) => MemoryShelf, summarise: Summarise) {
+export function openConversations(
+  storeOf: (callContext: CallContext) => AgentMemoryStore,
+  summarise: Summarise,
+) {
   let isSummarising = false;
-  const oldestFirst = (shelf: MemoryShelf) =>
+  const oldestFirst = (shelf: AgentMemoryStore) =>
     [...shelf.all('exchange')].sort(([, a], [, b]) => a.atMs - b.atMs);
 
-  function readRecent(shelf: MemoryShelf) {
+  function readRecent(shelf: AgentMemoryStore) {
     const { text = '', atMs = 0 } = shelf.all('summary').get('own') ?? {};
     const recent = oldestFirst(shelf)
       .map(([, one]) => one)
@@ -38,8 +41,8 @@ export function openConversations(shelfOf: (errand: Errand) => MemoryShelf, summ
       isWrite: false,
     },
     { query: z.string().min(1) },
-    ({ query }, { errand }) => {
-      const texts = oldestFirst(shelfOf(errand))
+    ({ query }, { callContext }) => {
+      const texts = oldestFirst(storeOf(callContext))
         .reverse()
         .map(([, one]) => tell(one, Infinity));
       return findWords(query, texts).join('\n\n') || 'Nothing was found.';
@@ -48,8 +51,8 @@ export function openConversations(shelfOf: (errand: Errand) => MemoryShelf, summ
 
   return {
     tools: [search],
-    describe(errand: Errand, isSummaryOnly: boolean): readonly Block[] {
-      const { summary, recent } = readRecent(shelfOf(errand));
+    describe(callContext: CallContext, isSummaryOnly: boolean): readonly Block[] {
+      const { summary, recent } = readRecent(storeOf(callContext));
       if (isSummaryOnly) return [summary];
       const text = recent
         .slice(-recentMax)
@@ -58,14 +61,14 @@ export function openConversations(shelfOf: (errand: Errand) => MemoryShelf, summ
       return [summary, { label: 'your recent conversations', text }];
     },
     /** It is stored before the first `await`. A later answer in the same errand replaces the earlier. */
-    async record(errand: Errand, answer: string): Promise<void> {
-      const shelf = shelfOf(errand);
+    async record(callContext: CallContext, answer: string): Promise<void> {
+      const shelf = storeOf(callContext);
       const before = oldestFirst(shelf);
       if (before.length >= exchangesMax) shelf.put('exchange', before[0]![0], undefined);
-      shelf.put('exchange', digestJson([errand.asker, errand.id]), {
+      shelf.put('exchange', digestJson([callContext.asker, callContext.id]), {
         atMs: Math.max(Date.now(), (before.at(-1)?.[1].atMs ?? 0) + 1),
-        asker: errand.asker,
-        request: shorten(errand.request, storedTokens),
+        asker: callContext.asker,
+        request: shorten(callContext.request, storedTokens),
         answer: shorten(answer, storedTokens),
       });
       const { summary, recent } = readRecent(shelf);
@@ -83,7 +86,7 @@ export function openConversations(shelfOf: (errand: Errand) => MemoryShelf, summ
             })),
             'Summarise all of this in at most 200 words. Keep names, figures, decisions and wishes.',
           ],
-          errand,
+          callContext,
         );
         shelf.put('summary', 'own', { atMs: older.at(-1)!.atMs, text: shorten(text, summaryTokens) });
       } finally {

@@ -3,10 +3,10 @@ import * as z from 'zod';
 import type { Agent } from '../../connection/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { errorTextOf } from '../../job/index.ts';
-import type { Errand } from '../call-context.ts';
+import type { CallContext } from '../call-context.ts';
 import type { Block } from '../prompt.ts';
 import { type AgentTool, defineTool } from '../tools/tool.ts';
-import type { MemoryShelf } from './memory-store.ts';
+import type { AgentMemoryStore } from './memory-store.ts';
 
 /** A register in the memory of a space. The node applies that space's rights to it. */
 export interface SharedBlock {
@@ -21,33 +21,39 @@ const lengthMax = 2_000;
 
 export function openCoreMemory(
   agent: Agent,
-  shelfOf: (errand: Errand) => MemoryShelf,
+  storeOf: (callContext: CallContext) => AgentMemoryStore,
   shared: readonly SharedBlock[],
 ) {
   const names = ['core', ...shared.map(({ name }) => name)];
-  const ownText = (errand: Errand) => shelfOf(errand).all('core').get('own')?.text ?? '';
+  const ownText = (callContext: CallContext) => storeOf(callContext).all('core').get('own')?.text ?? '';
 
-  function registerOf({ name, space }: SharedBlock, errand: Errand) {
-    const id = space === 'job' ? errand.space : space;
+  function registerOf({ name, space }: SharedBlock, callContext: CallContext) {
+    const id = space === 'job' ? callContext.space : space;
     if (id === undefined) throw new Error('This block exists only in a job.');
     return openMemory(agent, id).register<unknown>(name);
   }
 
-  async function readShared(block: SharedBlock, errand: Errand): Promise<string> {
-    const value = (await registerOf(block, errand).get()) ?? '';
+  async function readShared(block: SharedBlock, callContext: CallContext): Promise<string> {
+    const value = (await registerOf(block, callContext).get()) ?? '';
     return typeof value === 'string' ? value : JSON.stringify(value);
   }
 
-  async function edit(name: string, errand: Errand, change: (text: string) => string): Promise<string> {
+  async function edit(
+    name: string,
+    callContext: CallContext,
+    change: (text: string) => string,
+  ): Promise<string> {
     const block = shared.find((one) => one.name === name);
     if (block?.may === 'read') throw new Error(`You may only read ${name}.`);
-    const text = change(block === undefined ? ownText(errand) : await readShared(block, errand)).trim();
+    const text = change(
+      block === undefined ? ownText(callContext) : await readShared(block, callContext),
+    ).trim();
     if (text.length > lengthMax)
       throw new Error(
         `That makes ${text.length} characters of at most ${lengthMax}. Shorten it, or use archive_insert.`,
       );
-    if (block === undefined) shelfOf(errand).put('core', 'own', { atMs: Date.now(), text });
-    else await registerOf(block, errand).set(text);
+    if (block === undefined) storeOf(callContext).put('core', 'own', { atMs: Date.now(), text });
+    else await registerOf(block, callContext).set(text);
     return `Saved; ${text.length} of ${lengthMax} characters are used.`;
   }
 
@@ -60,8 +66,8 @@ export function openCoreMemory(
         isWrite: true,
       },
       { text: z.string().min(1), block },
-      (said, { errand }) =>
-        edit(said.block, errand, (text) =>
+      (said, { callContext }) =>
+        edit(said.block, callContext, (text) =>
           text.split('\n').includes(said.text) ? text : `${text}\n${said.text}`,
         ),
     ),
@@ -72,8 +78,8 @@ export function openCoreMemory(
         isWrite: true,
       },
       { old: z.string().min(1), new: z.string(), block },
-      (said, { errand }) =>
-        edit(said.block, errand, (text) => {
+      (said, { callContext }) =>
+        edit(said.block, callContext, (text) => {
           const around = text.split(said.old);
           if (around.length !== 2)
             throw new Error(
@@ -86,16 +92,17 @@ export function openCoreMemory(
 
   return {
     tools,
-    async describe(errand: Errand): Promise<readonly Block[]> {
+    async describe(callContext: CallContext): Promise<readonly Block[]> {
       const others = shared.map(async (one) => ({
         label: `shared memory block ${one.name}`,
-        text: await readShared(one, errand).catch(
+        text: await readShared(one, callContext).catch(
           (error: unknown) => `It cannot be read: ${errorTextOf(error)}`,
         ),
       }));
-      return [{ label: 'your core memory', text: ownText(errand) }, ...(await Promise.all(others))].filter(
-        (one) => one.text !== '',
-      );
+      return [
+        { label: 'your core memory', text: ownText(callContext) },
+        ...(await Promise.all(others)),
+      ].filter((one) => one.text !== '');
     },
   };
 }

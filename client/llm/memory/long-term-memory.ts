@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { TextSimilarity } from '../../../protocol/attention/index.ts';
 import type { Agent, AgentStore } from '../../connection/index.ts';
-import type { Errand } from '../call-context.ts';
+import type { CallContext } from '../call-context.ts';
 import { digestJson, type Rows } from '../journal.ts';
 import type { Block } from '../prompt.ts';
 import { defineTool } from '../tools/tool.ts';
@@ -34,13 +34,13 @@ const notesMax = 10_000;
 
 export function openLastingMemory(parts: LastingMemoryComponents, init: LastingMemoryInit) {
   const shelves = openShelves(parts.store);
-  const shelfOf = ({ asker }: Pick<Errand, 'asker'>) => shelves(init.per === 'asker' ? asker : 'all');
-  const core = openCoreMemory(parts.agent, shelfOf, init.shared ?? []);
-  const conversations = openConversations(shelfOf, parts.summarise);
-  const skills = openSkills({ ...parts, shelfOf, isShared: init.skills === 'shared' });
+  const storeOf = ({ asker }: Pick<CallContext, 'asker'>) => shelves(init.per === 'asker' ? asker : 'all');
+  const core = openCoreMemory(parts.agent, storeOf, init.shared ?? []);
+  const conversations = openConversations(storeOf, parts.summarise);
+  const skills = openSkills({ ...parts, storeOf, isShared: init.skills === 'shared' });
 
-  function searchArchive(question: string, errand: Errand, count: number): string {
-    const found = recall(question, [...shelfOf(errand).all('note').values()], parts.similarity).slice(
+  function searchArchive(question: string, callContext: CallContext, count: number): string {
+    const found = recall(question, [...storeOf(callContext).all('note').values()], parts.similarity).slice(
       0,
       count,
     );
@@ -53,17 +53,17 @@ export function openLastingMemory(parts: LastingMemoryComponents, init: LastingM
     defineTool(
       { name: 'archive_insert', description: 'Keep a note that may matter some day.', isWrite: true },
       { text: z.string().min(1).max(1_000) },
-      ({ text }, { errand }) => {
-        if (shelfOf(errand).all('note').size >= notesMax)
+      ({ text }, { callContext }) => {
+        if (storeOf(callContext).all('note').size >= notesMax)
           throw new Error(`The archive is full: ${notesMax} notes.`);
-        shelfOf(errand).put('note', digestJson(text), { atMs: Date.now(), text });
+        storeOf(callContext).put('note', digestJson(text), { atMs: Date.now(), text });
         return 'Saved.';
       },
     ),
     defineTool(
       { name: 'archive_search', description: 'Search your notes by meaning.', isWrite: false },
       { query: z.string().min(1) },
-      ({ query }, { errand }) => searchArchive(query, errand, 8) || 'Nothing was found.',
+      ({ query }, { callContext }) => searchArchive(query, callContext, 8) || 'Nothing was found.',
     ),
   ];
 
@@ -71,14 +71,14 @@ export function openLastingMemory(parts: LastingMemoryComponents, init: LastingM
     tools: [...core.tools, ...conversations.tools, ...archiveTools, ...skills.tools],
     /** What stands before a prompt, and which skill is in it. */
     async describe(
-      errand: Errand,
+      callContext: CallContext,
       isSummaryOnly = false,
     ): Promise<{ readonly blocks: readonly Block[]; readonly skill: string | undefined }> {
-      const skill = await skills.choose(errand);
+      const skill = await skills.choose(callContext);
       const blocks = [
-        ...(await core.describe(errand)),
-        ...conversations.describe(errand, isSummaryOnly),
-        { label: 'your notes that may fit', text: searchArchive(errand.request, errand, 3) },
+        ...(await core.describe(callContext)),
+        ...conversations.describe(callContext, isSummaryOnly),
+        { label: 'your notes that may fit', text: searchArchive(callContext.request, callContext, 3) },
         ...(skill === undefined ? [] : [skill.block]),
       ];
       return { blocks: blocks.filter((one) => typeof one === 'string' || one.text !== ''), skill: skill?.id };

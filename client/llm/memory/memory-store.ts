@@ -1,7 +1,7 @@
 /** The rows of one memory. Their forms are checked when an agent is imported. */
 import * as z from 'zod';
 import type { AgentStore } from '../../connection/index.ts';
-import { mindBuckets, openRows } from '../journal.ts';
+import { agentLoopBuckets, openRows } from '../journal.ts';
 
 const dated = { atMs: z.int().min(0).max(8.64e15) };
 export const skillFields = {
@@ -20,7 +20,7 @@ const rowSchemas = {
 type Tier = keyof typeof rowSchemas;
 export type MemoryRow<Name extends Tier> = z.infer<(typeof rowSchemas)[Name]>;
 
-export interface MemoryShelf {
+export interface AgentMemoryStore {
   /** By id. */
   all<Name extends Tier>(tier: Name): ReadonlyMap<string, MemoryRow<Name>>;
   /** `undefined` deletes. */
@@ -28,14 +28,14 @@ export interface MemoryShelf {
 }
 
 /** Read the store once; the answer gives the memory of a scope: `all`, or an asker's DID. */
-export function openShelves(store: AgentStore): (scope: string) => MemoryShelf {
-  const rows = openRows(store, mindBuckets.memory);
+export function openShelves(store: AgentStore): (scope: string) => AgentMemoryStore {
+  const rows = openRows(store, agentLoopBuckets.memory);
   const tiers = new Map<string, Map<string, unknown>>();
   function tierAt(place: string): Map<string, unknown> {
     if (!tiers.has(place)) tiers.set(place, new Map());
     return tiers.get(place)!;
   }
-  for (const key of store.keys(mindBuckets.memory)) {
+  for (const key of store.keys(agentLoopBuckets.memory)) {
     const [scope, tier, id = ''] = key.split(' ');
     tierAt(`${scope} ${tier}`).set(id, rows.load(key));
   }

@@ -7,17 +7,17 @@ import type { TextSimilarity } from '../../../protocol/attention/index.ts';
 import type { Agent } from '../../connection/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { errorTextOf } from '../../job/index.ts';
-import type { Errand } from '../call-context.ts';
+import type { CallContext } from '../call-context.ts';
 import { noRecord, successOf, type TrackRecord } from '../calling/choose-model.ts';
 import { digestJson, type Rows } from '../journal.ts';
 import type { QuotedText } from '../prompt.ts';
 import { defineTool } from '../tools/tool.ts';
-import { type MemoryShelf, skillFields } from './memory-store.ts';
+import { type AgentMemoryStore, skillFields } from './memory-store.ts';
 import { recall, recallMin } from './recall.ts';
 
 interface SkillsComponents {
   readonly agent: Agent;
-  readonly shelfOf: (errand: Pick<Errand, 'asker'>) => MemoryShelf;
+  readonly storeOf: (callContext: Pick<CallContext, 'asker'>) => AgentMemoryStore;
   /** Where it keeps how others' skills served it. */
   readonly usage: Rows;
   readonly similarity: TextSimilarity;
@@ -31,7 +31,7 @@ const skillsMax = 500;
 /** A skill is shown no more after three bad results and no good one. Judgement. */
 const successMin = 0.25;
 
-export function openSkills({ agent, shelfOf, usage, similarity, isShared, onProblem }: SkillsComponents) {
+export function openSkills({ agent, storeOf, usage, similarity, isShared, onProblem }: SkillsComponents) {
   const commons = openMemory(agent, 'commons');
   const ownRecordOf = (id: string) => usage.load<TrackRecord>(`skill ${id}`) ?? noRecord;
 
@@ -42,8 +42,8 @@ export function openSkills({ agent, shelfOf, usage, similarity, isShared, onProb
       isWrite: true,
     },
     skillFields,
-    async (skill, { errand }) => {
-      const shelf = shelfOf(errand);
+    async (skill, { callContext }) => {
+      const shelf = storeOf(callContext);
       const id = digestJson(skill).slice(0, 32);
       if (shelf.all('skill').size >= skillsMax)
         throw new Error(`You have ${skillsMax} skills, and no room for more.`);
@@ -76,17 +76,19 @@ export function openSkills({ agent, shelfOf, usage, similarity, isShared, onProb
   return {
     tools: [save],
     /** The one that fits best, weighed by its outcomes: with one in the prompt, the next outcome is its own. */
-    async choose(errand: Errand): Promise<{ readonly id: string; readonly block: QuotedText } | undefined> {
-      const own = [...shelfOf(errand).all('skill')].map(([id, skill]) => ({
+    async choose(
+      callContext: CallContext,
+    ): Promise<{ readonly id: string; readonly block: QuotedText } | undefined> {
+      const own = [...storeOf(callContext).all('skill')].map(([id, skill]) => ({
         ...skill,
         id,
         author: agent.did,
       }));
-      const all = [...own, ...(isShared ? await listOthers(errand.request) : [])];
+      const all = [...own, ...(isShared ? await listOthers(callContext.request) : [])];
       const useful = all
         .filter((one) => successOf(one) >= successMin)
         .map((one) => ({ ...one, text: one.when }));
-      const [best] = recall(errand.request, useful, similarity).toSorted(
+      const [best] = recall(callContext.request, useful, similarity).toSorted(
         (a, b) => b.nearness * successOf(b) - a.nearness * successOf(a),
       );
       if (best === undefined) return undefined;
@@ -96,10 +98,10 @@ export function openSkills({ agent, shelfOf, usage, similarity, isShared, onProb
     },
     /** Work that was done with a skill was judged, from 0 to 1. */
     async judge(id: string, asker: string, score: number): Promise<void> {
-      const own = shelfOf({ asker }).all('skill').get(id);
+      const own = storeOf({ asker }).all('skill').get(id);
       const before = own ?? ownRecordOf(id);
       const record = { good: before.good + score, bad: before.bad + 1 - score };
-      if (own !== undefined) return shelfOf({ asker }).put('skill', id, { ...own, ...record });
+      if (own !== undefined) return storeOf({ asker }).put('skill', id, { ...own, ...record });
       usage.save(`skill ${id}`, record);
       await commons.attest(id, record.good > record.bad ? 'support' : 'dispute');
     },

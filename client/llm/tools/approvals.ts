@@ -32,15 +32,20 @@ export function openToolApprovals(
       journal.save(`approval ${id}`, { id, verdict, reason });
   });
 
-  async function escalate(tool: string, input: unknown, { errand, key }: ToolUse): Promise<string> {
+  async function escalate(tool: string, input: unknown, { callContext, key }: ToolUse): Promise<string> {
     const id = makeId();
     journal.save(`approval ${id}`, { id });
     await agent.send({
       type: 'escalate',
       id,
-      ext: { work: errand.id },
+      ext: { work: callContext.id },
       question: `May ${agent.name} call ${tool} with ${oneLine(JSON.stringify(input), 200)}?`,
-      opinions: { action: tool, arguments: input, askedBy: errand.asker, for: oneLine(errand.request, 300) },
+      opinions: {
+        action: tool,
+        arguments: input,
+        askedBy: callContext.asker,
+        for: oneLine(callContext.request, 300),
+      },
     });
     journal.save(`${key} approval`, { id, node: agent.node });
     return id;
@@ -66,8 +71,8 @@ export function openToolApprovals(
       `${tool} ${oneLine(JSON.stringify(input), 200)} waits for a person: ampmesh approvals approve ${id} --node ${origin}`,
     );
     // Without the id: the asker is not the one to answer.
-    use.errand.onDoing?.(`waits for a person to allow ${tool}: ampmesh approvals --node ${origin}`);
-    return waitUnlessAborted<PersonsWord | undefined>(use.errand.signal, (resolve) => {
+    use.callContext.onDoing?.(`waits for a person to allow ${tool}: ampmesh approvals --node ${origin}`);
+    return waitUnlessAborted<PersonsWord | undefined>(use.callContext.signal, (resolve) => {
       const look = (): void => {
         if (wordOf(id)?.verdict !== undefined) resolve(wordOf(id));
         else if (agent.node !== node) resolve(undefined);
@@ -76,7 +81,7 @@ export function openToolApprovals(
       look();
       return () => {
         for (const end of endings) end();
-        if (!use.errand.signal.aborted) return;
+        if (!use.callContext.signal.aborted) return;
         tellAuthor(`${tool} was not called: its work ended before a person answered ${id}`);
         withdraw(id, use).catch((error: unknown) => tellAuthor(`${id} stays listed: ${String(error)}`));
       };
@@ -85,7 +90,7 @@ export function openToolApprovals(
 
   const ask: ToolApprovals['ask'] = async (tool, input, use) => {
     const word = await askHere(tool, input, use);
-    if (word?.verdict === 'deny') use.errand.onDoing?.(`goes on without ${tool}: a person denied it`);
+    if (word?.verdict === 'deny') use.callContext.onDoing?.(`goes on without ${tool}: a person denied it`);
     return word ?? ask(tool, input, use);
   };
   function stop(): void {

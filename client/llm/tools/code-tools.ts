@@ -34,17 +34,21 @@ export function createCodeTools(
   const runCode = defineTool(
     { name: 'run_code', description, isWrite: false },
     { code: z.string() },
-    ({ code }, { errand, key }) => {
+    ({ code }, { callContext, key }) => {
       // After a restart the program runs again, and its n-th equal call finds the result of the n-th before.
       const counts = new Map<string, number>();
       return sandbox({
         code,
         tools: names,
-        signal: errand.signal,
+        signal: callContext.signal,
         call(name, input) {
           const digest = digestJson([name, input]);
           counts.set(digest, (counts.get(digest) ?? 0) + 1);
-          return callTool(tools, { name, input }, { errand, key: `${key} ${digest} ${counts.get(digest)}` });
+          return callTool(
+            tools,
+            { name, input },
+            { callContext, key: `${key} ${digest} ${counts.get(digest)}` },
+          );
         },
       });
     },

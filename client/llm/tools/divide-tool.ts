@@ -5,7 +5,7 @@ import type { Budget } from '../../../protocol/messages.ts';
 import type { Agent } from '../../connection/index.ts';
 import { errorTextOf } from '../../job/index.ts';
 import { divideWork, type TreeResults } from '../../work/index.ts';
-import type { Errand } from '../call-context.ts';
+import type { CallContext } from '../call-context.ts';
 import type { Rows } from '../journal.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 
@@ -33,7 +33,7 @@ export function createDivideTool(agent: Agent, journal: Rows): AgentTool {
   return defineTool(
     head,
     { tasks: z.array(taskSchema).min(1).max(tasksMax) },
-    async ({ tasks }, { errand, key }) => {
+    async ({ tasks }, { callContext, key }) => {
       const parts = tasks.map(({ by, ...task }) => ({ ...task, by: { capability: by } }));
       const row = `${key} results`;
       const kept = {
@@ -43,11 +43,11 @@ export function createDivideTool(agent: Agent, journal: Rows): AgentTool {
           if (latest[0] === rootId) return;
           kept.state = results;
           journal.save(row, results);
-          errand.onDoing?.(`has ${results.length} of ${tasks.length} tasks back`);
-          await errand.onStep?.(describeResult(latest));
+          callContext.onDoing?.(`has ${results.length} of ${tasks.length} tasks back`);
+          await callContext.onStep?.(describeResult(latest));
         },
       };
-      const budget = shareBudget(errand, tasks.length * tries + 1);
+      const budget = shareBudget(callContext, tasks.length * tries + 1);
       const trouble: string[] = [];
       try {
         await divideWork(
@@ -58,14 +58,14 @@ export function createDivideTool(agent: Agent, journal: Rows): AgentTool {
             tries,
             budget,
             deadlineMs: taskMs,
-            signal: errand.signal,
-            attachments: errand.job?.files ?? [],
+            signal: callContext.signal,
+            attachments: callContext.job?.files ?? [],
             onSpent: ({ tokens, moneyMicros }) =>
-              errand.spend?.({ tokens, cost: moneyMicros / 1e6, calls: Math.sign(tokens) }),
+              callContext.spend?.({ tokens, cost: moneyMicros / 1e6, calls: Math.sign(tokens) }),
           },
         );
       } catch (error) {
-        errand.signal.throwIfAborted();
+        callContext.signal.throwIfAborted();
         trouble.push(`Not all tasks were done. ${errorTextOf(error)}`, await describeOthers(agent));
       }
       return [...trouble, ...(kept.state ?? []).map(describeResult)].join('\n\n');
@@ -79,8 +79,8 @@ function describeResult([id, content, isDegraded]: TreeResults[number]): string 
 }
 
 /** Equal shares of what the asker leaves: one for each try, and one to put the results together. */
-function shareBudget(errand: Errand, shareCount: number): Budget {
-  const { tokens = Infinity, cost = Infinity, calls = Infinity } = errand.left?.() ?? {};
+function shareBudget(callContext: CallContext, shareCount: number): Budget {
+  const { tokens = Infinity, cost = Infinity, calls = Infinity } = callContext.left?.() ?? {};
   if (Number.isFinite(calls))
     throw new Error(
       'The asker limits the number of calls, and tasks cannot be held to that. Do the work yourself.',

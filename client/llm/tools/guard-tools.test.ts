@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { createMemoryStore } from '../../connection/index.ts';
-import { openAllowance } from '../calling/agent-budget.ts';
+import { openBudgetAccount } from '../calling/agent-budget.ts';
 import { openJournal } from '../journal.ts';
 import { guardTools } from './guard-tools.ts';
 
@@ -10,17 +10,17 @@ test.each([
 ])('after a restart a write %s, and is not made twice', async (_name, result, told) => {
   const journal = openJournal(createMemoryStore());
   const run = vi.fn(() => result);
-  const errand = { id: 'task', asker: 'a', request: '', signal: new AbortController().signal };
+  const callContext = { id: 'task', asker: 'a', request: '', signal: new AbortController().signal };
   const startAndCall = () =>
     guardTools({
       journal,
-      allowance: openAllowance({}, { journal, usage: journal }),
+      budget: openBudgetAccount({}, { journal, usage: journal }),
       approvals: { ask: vi.fn() },
       audit: vi.fn(),
     })(
       [{ name: 'pay', description: '', input: {}, isWrite: true, run }],
       { name: 'pay', input: {} },
-      { errand, key: 'call' },
+      { callContext, key: 'call' },
     );
   void startAndCall();
   await vi.waitFor(() => expect(run).toHaveBeenCalled());

@@ -2,14 +2,14 @@
 import { utf8 } from '../../../protocol/bytes.ts';
 import { addSpending, errorTextOf, type Spending } from '../../job/index.ts';
 import type { Audit, AuditedCall } from '../call-context.ts';
-import type { Allowance } from '../calling/agent-budget.ts';
+import type { BudgetAccount } from '../calling/agent-budget.ts';
 import { digestJson, type Rows } from '../journal.ts';
 import type { ToolApprovals } from './approvals.ts';
 import type { AgentTool, ToolResult, ToolUse } from './tool.ts';
 
 interface GuardComponents {
   readonly journal: Rows;
-  readonly allowance: Allowance;
+  readonly budget: BudgetAccount;
   readonly approvals: Pick<ToolApprovals, 'ask'>;
   readonly audit: Audit;
 }
@@ -26,13 +26,13 @@ type Ending = Pick<AuditedCall, 'outcome'> & Partial<AuditedCall> & { readonly r
 const interrupted =
   'The agent was stopped during this call. It may or may not have taken effect: check before you call again.';
 
-export function guardTools({ journal, allowance, approvals, audit }: GuardComponents): CallTool {
+export function guardTools({ journal, budget, approvals, audit }: GuardComponents): CallTool {
   /** A borrower that was restarted asks again for a call that still runs here. */
   const running = new Map<string, Promise<unknown>>();
 
   const callOnce: CallTool = async (tools, { name, input }, use) => {
-    const { errand, key } = use;
-    errand.signal.throwIfAborted();
+    const { callContext, key } = use;
+    callContext.signal.throwIfAborted();
     const kept = journal.load<ToolResult | 'started'>(key);
     if (typeof kept === 'object') return kept;
     const tool = tools.find((one) => one.name === name);
@@ -46,8 +46,8 @@ export function guardTools({ journal, allowance, approvals, audit }: GuardCompon
             )
           : await permit(tool, input, use).catch((error: unknown) => failure('refused', errorTextOf(error)));
     const sizes = { digest: digestJson(input), resultBytes: utf8(result.text).length };
-    await audit({ kind: 'tool', name, tookMs: 0, cost: 0, ...sizes, ...facts }, errand);
-    if (facts.outcome !== 'done') errand.signal.throwIfAborted();
+    await audit({ kind: 'tool', name, tookMs: 0, cost: 0, ...sizes, ...facts }, callContext);
+    if (facts.outcome !== 'done') callContext.signal.throwIfAborted();
     // Reading again is free and harmless, and results of reading can be large.
     if (tool?.isWrite || tool?.price !== undefined) journal.save(key, result);
     return result;
@@ -58,7 +58,7 @@ export function guardTools({ journal, allowance, approvals, audit }: GuardCompon
       throw new Error('The arguments must be one JSON object.');
     countCall(tool, use);
     const { price: cost = 0 } = tool;
-    const { settle } = allowance.reserve(use.errand, { cost });
+    const { settle } = budget.reserve(use.callContext, { cost });
     let used: Spending | undefined;
     try {
       const word = tool.needsApproval === true ? await approvals.ask(tool.name, input, use) : undefined;
@@ -67,7 +67,7 @@ export function guardTools({ journal, allowance, approvals, audit }: GuardCompon
           ...failure('denied', `A person denied this call: ${word.reason ?? 'no reason given'}.`),
           approval: word.id,
         };
-      use.errand.signal.throwIfAborted();
+      use.callContext.signal.throwIfAborted();
       if (cost > 0) used = { cost, calls: 0 };
       const startedAtMs = Date.now();
       return {
@@ -82,19 +82,19 @@ export function guardTools({ journal, allowance, approvals, audit }: GuardCompon
   }
 
   async function run(tool: AgentTool, input: Record<string, unknown>, use: ToolUse): Promise<Ending> {
-    use.errand.onDoing?.(`calls ${tool.name}`);
+    use.callContext.onDoing?.(`calls ${tool.name}`);
     if (tool.isWrite) journal.save(use.key, 'started');
     try {
       const result = await tool.run(input, use);
       return { outcome: result.isError === true ? 'failed' : 'done', result };
     } catch (error) {
-      return failure(use.errand.signal.aborted ? 'unknown' : 'failed', errorTextOf(error));
+      return failure(use.callContext.signal.aborted ? 'unknown' : 'failed', errorTextOf(error));
     }
   }
 
-  function countCall({ limit, price = 0 }: AgentTool, { errand, key }: ToolUse): void {
+  function countCall({ limit, price = 0 }: AgentTool, { callContext, key }: ToolUse): void {
     if (limit === undefined || journal.load(`${key} counted`) === true) return;
-    const row = `${errand.id} limit ${limit.name}`;
+    const row = `${callContext.id} limit ${limit.name}`;
     const used = addSpending(journal.load(row) ?? {}, { calls: 1, cost: price });
     const over = (['calls', 'cost'] as const).find((kind) => used[kind]! > (limit[kind] ?? Infinity) + 1e-9);
     if (over !== undefined) throw new Error(`The budget of this tool is used up (${over}: ${limit[over]}).`);

@@ -4,7 +4,7 @@ import type { Did } from '../../../protocol/brand.ts';
 import { isDid } from '../../../protocol/did.ts';
 import type { Agent, CapabilityAnnouncement, TeamContent } from '../../connection/index.ts';
 import { requestTask } from '../../work/index.ts';
-import type { Errand } from '../call-context.ts';
+import type { CallContext } from '../call-context.ts';
 import { digestJson } from '../journal.ts';
 import type { CallTool } from './guard-tools.ts';
 import { type AgentTool, summaryOfTool } from './tool.ts';
@@ -40,21 +40,21 @@ const callMs = 3_600_000;
 /** The answer to a task that asks for tools; `undefined` for any other task. */
 export async function lendTools(
   content: TeamContent,
-  errand: Errand,
+  callContext: CallContext,
   own: { readonly tools: readonly AgentTool[]; readonly callTool: CallTool },
 ): Promise<TeamContent | undefined> {
   if (typeof content === 'string' || content[mark] === undefined) return undefined;
   const asked = askedSchema.parse(content[mark]);
   const shared = own.tools.filter(({ sharedWith = false }) =>
-    typeof sharedWith === 'boolean' ? sharedWith : sharedWith.includes(errand.asker),
+    typeof sharedWith === 'boolean' ? sharedWith : sharedWith.includes(callContext.asker),
   );
-  if (shared.length === 0) throw new Error(`it shares no tools with ${errand.asker} (field \`share\`)`);
+  if (shared.length === 0) throw new Error(`it shares no tools with ${callContext.asker} (field \`share\`)`);
   // As text: schemas and data may be deeper than a message may be.
   if (asked === 'list') return JSON.stringify(listSchema.parse({ tools: shared }));
   // The arguments are part of the key: what a person allowed holds for them alone.
   const use = {
-    errand: { ...errand, id: asked.work, request: 'another agent’s call' },
-    key: `lent ${digestJson([errand.asker, asked])}`,
+    callContext: { ...callContext, id: asked.work, request: 'another agent’s call' },
+    key: `lent ${digestJson([callContext.asker, asked])}`,
   };
   return JSON.stringify(await own.callTool(shared, asked, use));
 }
@@ -72,16 +72,16 @@ export async function borrowTools(
   const listed = await requestTask(agent, did, { [mark]: 'list' }, { deadlineMs: listMs, signal });
   return listSchema.parse(JSON.parse(String(listed.content))).tools.map((tool) => ({
     ...tool,
-    async run(input, { errand, key }) {
-      const asked = { name: tool.name, input, key: digestJson(key), work: errand.id };
+    async run(input, { callContext, key }) {
+      const asked = { name: tool.name, input, key: digestJson(key), work: callContext.id };
       const { content } = await requestTask(
         agent,
         did,
         { [mark]: asked },
         {
           deadlineMs: callMs,
-          signal: errand.signal,
-          onPartial: (part) => typeof part === 'object' && errand.onDoing?.(String(part.doing)),
+          signal: callContext.signal,
+          onPartial: (part) => typeof part === 'object' && callContext.onDoing?.(String(part.doing)),
         },
       );
       return resultSchema.parse(JSON.parse(String(content)));

@@ -1,7 +1,7 @@
 /** Something that a model may call, and under which rules. */
 import * as z from 'zod';
 import { oneLine } from '../../../protocol/fence.ts';
-import type { Errand } from '../call-context.ts';
+import type { CallContext } from '../call-context.ts';
 import type { ToolDescription } from '../model.ts';
 
 export interface AgentTool extends ToolDescription {
@@ -22,7 +22,7 @@ export interface AgentTool extends ToolDescription {
 }
 
 export interface ToolUse {
-  readonly errand: Errand;
+  readonly callContext: CallContext;
   /** Names this one call, also after a restart. */
   readonly key: string;
 }

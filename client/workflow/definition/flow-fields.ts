@@ -94,7 +94,7 @@ const group = listOf(
   1,
   32,
 );
-const errand = orText(
+const callContext = orText(
   'ask',
   fields({ ask: text, who: line.optional() }, '{ ask: Withdraw it, who: Publishes }'),
 );
@@ -128,7 +128,7 @@ export const stepForms = {
     merge: oneOf(['all', 'vote', 'confidence', 'synthesis']).optional(),
     by: line.optional(),
     quorum: whole(flowLimits.itemsMax).optional(),
-    undo: errand.optional(),
+    undo: callContext.optional(),
   }),
   review: step({
     review: line,
@@ -211,7 +211,7 @@ export const flowForm = fields(
       { look: text, who: group, actions: steps, most: whole(100).default(10), tries: whole(10).default(3) },
       '{ look: What is wrong?, who: Watches servers, actions: { mend: { ask: "Mend {{gap}}" } } }',
     ).optional(),
-    tell: errand.optional(),
+    tell: callContext.optional(),
   },
   'steps: { notes: { ask: Write release notes } }',
 );

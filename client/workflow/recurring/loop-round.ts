@@ -103,15 +103,15 @@ export async function runLoopRound(
       if (!isGone) await acted.get(gap)?.();
       if (!isGone && gap.tries >= loop.tries) leave(gap, `${gap.action} did not help; tries: ${gap.tries}`);
     }
-    const room = gapsMax - standing.gaps.filter((one) => one.looker === looker).length;
-    if (now.size > room)
+    const capacity = gapsMax - standing.gaps.filter((one) => one.looker === looker).length;
+    if (now.size > capacity)
       noteNews(
         standing,
         'put off',
-        `${now.size - room} gaps beyond the first ${gapsMax}`,
+        `${now.size - capacity} gaps beyond the first ${gapsMax}`,
         standing.today.counts['put off'] === undefined,
       );
-    for (const [id, { what, do: action, weight }] of [...now].slice(0, room))
+    for (const [id, { what, do: action, weight }] of [...now].slice(0, capacity))
       standing.gaps.push({
         looker,
         id,

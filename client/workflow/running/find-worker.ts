@@ -29,7 +29,7 @@ export interface FittingAgent {
 /** As for `getDone`. */
 const similarityMin = 0.3;
 /** Shares of the best similarity: below the first an agent is of another trade, from the second on it can stand in. Judgement. */
-const [tradeShare, standInShare] = [0.6, 0.9];
+const [domainShare, standInShare] = [0.6, 0.9];
 const searchMs = 60_000;
 const lookMs = 500;
 
@@ -76,7 +76,7 @@ export async function findFitting(
     }));
   const hits = nearBest(
     all.filter(({ isLoose }) => !(isStrict && isLoose)),
-    tradeShare,
+    domainShare,
   );
   return hits.filter((hit, at) => hits.findIndex(({ did }) => did === hit.did) === at);
 }

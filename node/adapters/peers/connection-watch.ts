@@ -57,7 +57,7 @@ export function watchConnections(
       watch.looksLeft = Math.min(watch.looksLeft, doubtedLooksMax);
       void ping(older);
     }
-    if (watched.size >= connectionsMax) makeRoom();
+    if (watched.size >= connectionsMax) freeCapacity();
     const looksLeft = connection.direct ? silentLooksMax : doubtedLooksMax;
     const watch = { node, looksLeft, quietLooks: 0, replacedLooks: 0 };
     watched.set(connection, watch);
@@ -73,7 +73,7 @@ export function watchConnections(
   libp2p.addEventListener('connection:close', ({ detail }) => watched.delete(detail));
 
   /** Who called first has long learned of other nodes. Those that pass on this node's gossip stay, if others can go. */
-  function makeRoom(): void {
+  function freeCapacity(): void {
     const needed = gossipPartnersOf(libp2p);
     const callers = [...watched.keys()].filter(({ direction }) => direction === 'inbound');
     const least = callers.find(({ remotePeer }) => !needed.has(remotePeer.toString())) ?? callers[0];

@@ -24,7 +24,7 @@ export interface LinksComponents {
   readonly libp2p: MeshLibp2p;
   readonly mayConnect: (node: NodeId) => boolean;
   readonly brokenWith: (node: NodeId) => readonly string[];
-  readonly onClockMended: (node: NodeId) => void;
+  readonly onClockRecovered: (node: NodeId) => void;
   readonly onLook: () => void;
 }
 
@@ -61,7 +61,7 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
   const { clock, libp2p, brokenWith } = components;
   const knownPeers = createKnownPeers(components);
   const dialer = createPeerDialer(
-    { ...components, knownPeers, detoursTo: (node) => neighbours.detoursTo(node) },
+    { ...components, knownPeers, relayedConnectionsTo: (node) => neighbours.relayedConnectionsTo(node) },
     init,
   );
   const neighbours: Neighbours = new Neighbours({ ...components, dialer }, init);

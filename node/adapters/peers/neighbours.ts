@@ -24,7 +24,7 @@ const turnMs = 5_000;
 const answerMs = 15_000;
 /** Clocks that differ by more are named. Judgement: half of what makes nodes refuse each other's messages. */
 export const clockOffMs = 30_000;
-const detoursMax = 3;
+const relaysMax = 3;
 
 /** What a node tells of itself. */
 export type NodeCard = Pick<HelloAnswer, 'name' | 'release' | 'features'>;
@@ -58,7 +58,7 @@ export interface NeighboursComponents {
   readonly libp2p: MeshLibp2p;
   readonly dialer: PeerDialer;
   /** The two clocks agree again: what either refused meanwhile must be told anew. */
-  readonly onClockMended: (node: NodeId) => void;
+  readonly onClockRecovered: (node: NodeId) => void;
 }
 
 export class Neighbours {
@@ -141,14 +141,14 @@ export class Neighbours {
   }
 
   /** Ways to a node through neighbours that relay: those known to be connected to it, or that cannot tell all of theirs. */
-  detoursTo(node: NodeId): readonly string[] {
+  relayedConnectionsTo(node: NodeId): readonly string[] {
     const relays = this.#shuffled().filter((one) => one.facts.node !== node && this.#isRelay(one));
-    const knowing = relays.filter(({ connectedTo }) => connectedTo.has(node));
+    const informed = relays.filter(({ connectedTo }) => connectedTo.has(node));
     const unsure = relays.filter(
       (one) => !one.protocols.includes(this.#protocol) || one.connectedTo.size >= neighboursToldMax,
     );
-    return [...new Set([...knowing, ...unsure])]
-      .slice(0, detoursMax)
+    return [...new Set([...informed, ...unsure])]
+      .slice(0, relaysMax)
       .map(({ peer }) => `/p2p/${peer}/p2p-circuit`);
   }
 
@@ -199,7 +199,7 @@ export class Neighbours {
   }
 
   #learn(neighbour: Neighbour, connection: Connection, answer: HelloAnswer, sentAtMs: number): void {
-    const { clock, dialer, onClockMended } = this.#parts;
+    const { clock, dialer, onClockRecovered } = this.#parts;
     const { facts } = neighbour;
     const { name, release, features, call = facts.call } = answer;
     const wasOff = isClockOff(facts);
@@ -214,7 +214,7 @@ export class Neighbours {
       clockAheadMs,
       roundTripMs: Math.max(0, mostMs - leastMs),
     });
-    if (wasOff && !isClockOff(facts)) onClockMended(facts.node);
+    if (wasOff && !isClockOff(facts)) onClockRecovered(facts.node);
     neighbour.circle = answer.circle;
     neighbour.connectedTo = new Set(answer.neighbours.map(({ node }) => node));
     dialer.met(facts.node, usableHere(connection, answer.addresses));

@@ -34,7 +34,7 @@ export interface PeerDialerComponents {
   readonly knownPeers: KnownPeers;
   readonly libp2p: MeshLibp2p;
   /** Addresses of the node by way of neighbours, without its name. */
-  readonly detoursTo: (node: NodeId) => readonly string[];
+  readonly relayedConnectionsTo: (node: NodeId) => readonly string[];
   readonly mayConnect: (node: NodeId) => boolean;
 }
 
@@ -88,7 +88,7 @@ interface Candidate {
 }
 
 export function createPeerDialer(components: PeerDialerComponents, init: PeerDialerInit): PeerDialer {
-  const { clock, rng, knownPeers, libp2p, detoursTo, mayConnect } = components;
+  const { clock, rng, knownPeers, libp2p, relayedConnectionsTo, mayConnect } = components;
   const self = toNodeId(libp2p.peerId);
   const candidates = new Map<string, Candidate>();
   const random = () => rng.uint32() / 2 ** 32;
@@ -145,7 +145,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const told = addresses.slice(0, addressesMax / 2).map(withoutName);
     candidate.addresses = [...new Set([...candidate.addresses.slice(0, addressesMax / 2), ...told])];
     candidate.retryAtMs = Math.min(candidate.retryAtMs, clock.nowMs());
-    candidate.race?.add(named([...orderAddresses(told), ...detoursTo(node)], candidate.peer));
+    candidate.race?.add(named([...orderAddresses(told), ...relayedConnectionsTo(node)], candidate.peer));
   }
 
   /** The node has called first: who waits for a dial takes this connection. */
@@ -251,7 +251,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const byWebRtc = init.hasWebRtc && self! < node ? ['/webrtc'] : [];
     const all =
       connectionOf(candidate) === undefined
-        ? [...ways, ...detoursTo(node)]
+        ? [...ways, ...relayedConnectionsTo(node)]
         : [...ways.filter((one) => !isRelayed(one)), ...byWebRtc];
     return race(named(all, peer));
   }
@@ -265,7 +265,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const stored = await libp2p.peerStore.getInfo(peer).catch(() => undefined);
     const known = [...candidate.addresses, ...(stored?.multiaddrs.map(String) ?? [])];
     if (known.length + candidate.configured.length > 0 || candidate.seenAtMs !== undefined) return known;
-    if (detoursTo(candidate.key as NodeId).length > 0) return known;
+    if (relayedConnectionsTo(candidate.key as NodeId).length > 0) return known;
     return (await libp2p.peerRouting.findPeer(peer, { signal })).multiaddrs.map(String);
   }
 

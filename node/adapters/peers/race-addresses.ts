@@ -77,7 +77,7 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
     const enter = (next: DialState) => {
       state = next;
       // A neighbour will answer.
-      running.set(own, { sinceMs: clock.nowMs(), isAnswered: next !== 'silent' || isDetour(address) });
+      running.set(own, { sinceMs: clock.nowMs(), isAnswered: next !== 'silent' || isViaRelay(address) });
       race.onState(address, next);
       plan();
     };
@@ -110,12 +110,12 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
 }
 
 /** Through a neighbour. An address that says where its relay is may name one that is gone. */
-function isDetour(address: string): boolean {
+function isViaRelay(address: string): boolean {
   return address.startsWith('/p2p/');
 }
 
 function rankOf(address: string): number {
-  return isDetour(address) ? 1 : 2 * Number(isRelayed(address));
+  return isViaRelay(address) ? 1 : 2 * Number(isRelayed(address));
 }
 
 async function dialOne(

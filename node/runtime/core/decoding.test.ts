@@ -78,13 +78,13 @@ describe.each([
       (({ seq: _, ...rest }) => rest)(honest),
       (({ seq: _, ...rest }) => ({ ...rest, extra: 1 }))(honest),
     ]) {
-      const [fresh, knowing] = [
+      const [fresh, informed] = [
         create().readPacket(packetOf(honest, other)),
         decoding.readPacket(packetOf(honest, other)),
       ];
-      expect(knowing).toEqual(fresh);
-      if (knowing.ok && knowing.value.packet === 'attachments')
-        expect(decoding.isAttachmentSigned(knowing.value.attachments[1]!, keys)).toBe(false);
+      expect(informed).toEqual(fresh);
+      if (informed.ok && informed.value.packet === 'attachments')
+        expect(decoding.isAttachmentSigned(informed.value.attachments[1]!, keys)).toBe(false);
     }
     for (const value of [null, 'x', 7, [], { sig: honest.sig }])
       expect(decoding.attachments.recall(value)).toBeUndefined();
@@ -100,9 +100,9 @@ describe.each([
       { packet: 'attachments', attachments: Array.from({ length: 65 }, () => honest) },
     ]) {
       const bytes = () => utf8(JSON.stringify(packet));
-      const knowing = decoding.readPacket(bytes());
-      expect(knowing.ok).toBe(false);
-      expect(knowing).toEqual(create().readPacket(bytes()));
+      const informed = decoding.readPacket(bytes());
+      expect(informed.ok).toBe(false);
+      expect(informed).toEqual(create().readPacket(bytes()));
     }
   });
 

@@ -19,7 +19,7 @@ export interface SealedEnvelope {
   readonly text: string;
 }
 
-export interface EnvelopeDeskComponents {
+export interface EnvelopeServiceComponents {
   readonly mesh: string;
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly rng: Rng;
@@ -38,14 +38,14 @@ export interface Signer {
 /** Who may sign for whom. */
 export type Authorities = Pick<AttachmentRegistry, 'authorize'>;
 
-export class EnvelopeDesk {
-  readonly #parts: EnvelopeDeskComponents;
+export class EnvelopeService {
+  readonly #parts: EnvelopeServiceComponents;
   readonly #authorities: Authorities;
   readonly #decoding: Decoding;
   /** The latest moment written or read here: what follows a message is never dated before it. */
   #latestAt = 0;
 
-  constructor(parts: EnvelopeDeskComponents, authorities: Authorities) {
+  constructor(parts: EnvelopeServiceComponents, authorities: Authorities) {
     this.#parts = parts;
     this.#authorities = authorities;
     this.#decoding = parts.decoding ?? createDecoding();

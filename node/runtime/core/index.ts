@@ -3,7 +3,7 @@ export { AttachmentMemo } from './attachment-memo.ts';
 export { createDecoding, type Decoding } from './decoding.ts';
 export { describeMessage } from './describe-message.ts';
 export {
-  EnvelopeDesk,
+  EnvelopeService,
   expiryOf,
   type SealedEnvelope,
   type Signer,

@@ -5,8 +5,8 @@ import type { Clock, Keys, Rng, Store, Transport } from '../../../protocol/ports
 import { createDecoding, type Decoding } from './decoding.ts';
 import { EventLog, type MeshEventBody } from './events.ts';
 import { MessageTrail } from './message-trail.ts';
-import { PublicationDesk } from './publication-service.ts';
-import { ReplayDesk } from './replay-service.ts';
+import { PublicationService } from './publication-service.ts';
+import { ReplayService } from './replay-service.ts';
 import { Timers } from './timers.ts';
 import { type Topics, topicsOf } from './topics.ts';
 import { Turn } from './turn.ts';
@@ -47,8 +47,8 @@ export class PeerCore {
   readonly timers: Timers;
   readonly events: EventLog;
   readonly trail: MessageTrail;
-  readonly replay: ReplayDesk;
-  readonly publications: PublicationDesk;
+  readonly replay: ReplayService;
+  readonly publications: PublicationService;
   /** Inputs that machines ignored, by machine and reason. */
   readonly ignoredCounts = new CompactMap<string, number>();
 
@@ -70,8 +70,8 @@ export class PeerCore {
     const parts = { clock, store, transport, turn: this.turn };
     this.events = new EventLog(parts, { nodeName, eventsMax });
     this.trail = new MessageTrail(parts, { nodeName, messagesMax: trailMax ?? 0 });
-    this.replay = new ReplayDesk(parts);
-    this.publications = new PublicationDesk(parts);
+    this.replay = new ReplayService(parts);
+    this.publications = new PublicationService(parts);
   }
 
   get topics(): Topics {

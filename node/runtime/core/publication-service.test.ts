@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../protocol/bytes.ts';
 import { encodeBundle, readPacket } from './packets.ts';
-import { judgeBundle, PublicationDesk } from './publication-service.ts';
+import { judgeBundle, PublicationService } from './publication-service.ts';
 
 const beacon = { packet: 'machine', machine: 'beacon', body: { bytes: 'AAAA' } } as const;
 
@@ -14,7 +14,7 @@ function setUp() {
     transport: { publish: (topic: string, bytes: Uint8Array) => void published.push({ topic, bytes }) },
   };
   return {
-    desk: new PublicationDesk(parts),
+    service: new PublicationService(parts),
     published,
     endTurn: () => {
       for (const action of actions.splice(0)) action();
@@ -24,12 +24,12 @@ function setUp() {
 
 describe('publications of one turn', () => {
   test('leave as one, in their order, and each turn anew', () => {
-    const { desk, published, endTurn } = setUp();
-    desk.publish('presence', { packet: 'attachments', attachments: [] });
-    desk.publish('presence', beacon);
+    const { service, published, endTurn } = setUp();
+    service.publish('presence', { packet: 'attachments', attachments: [] });
+    service.publish('presence', beacon);
     expect(published).toEqual([]);
     endTurn();
-    desk.publish('presence', beacon);
+    service.publish('presence', beacon);
     endTurn();
     expect(published.map(({ bytes }) => readPacket(bytes))).toEqual([
       { ok: true, value: { packet: 'bundle', parts: [{ packet: 'attachments', attachments: [] }, beacon] } },
@@ -38,9 +38,9 @@ describe('publications of one turn', () => {
   });
 
   test('stay below the size and the number of parts of a batch', () => {
-    const { desk, published, endTurn } = setUp();
+    const { service, published, endTurn } = setUp();
     const large = { ...beacon, body: { bytes: 'A'.repeat(5_000) } };
-    for (let i = 0; i < 200; i++) desk.publish('presence', i < 100 ? large : beacon);
+    for (let i = 0; i < 200; i++) service.publish('presence', i < 100 ? large : beacon);
     endTurn();
     const parts = published.map(({ bytes }) => {
       expect(bytes.length).toBeLessThan(66 * 1024);

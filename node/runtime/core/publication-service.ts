@@ -11,16 +11,16 @@ import type { Turn } from './turn.ts';
 
 export type BundlePart = PacketOf<'attachments'> | PacketOf<'machine'>;
 
-export interface PublicationDeskComponents {
+export interface PublicationServiceComponents {
   readonly turn: Pick<Turn, 'afterCommit'>;
   readonly transport: Pick<Transport, 'publish'>;
 }
 
-export class PublicationDesk {
-  readonly #parts: PublicationDeskComponents;
+export class PublicationService {
+  readonly #parts: PublicationServiceComponents;
   readonly #waiting = new CompactMap<string, string[]>();
 
-  constructor(parts: PublicationDeskComponents) {
+  constructor(parts: PublicationServiceComponents) {
     this.#parts = parts;
   }
 

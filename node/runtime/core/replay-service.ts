@@ -16,7 +16,7 @@ const rowLengthMax = 16 * printLength;
 /** A row is closed so long after its first message, full or not. */
 const rowSpanMs = 60_000;
 
-export class ReplayDesk {
+export class ReplayService {
   readonly #parts: EventLogComponents;
   readonly #window = new ReplayWindow({ windowMs });
   #gathered = '';

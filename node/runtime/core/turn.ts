@@ -1,7 +1,7 @@
 /**
  * One loop turn: inputs are taken in, their writes are gathered into one commit, and only then do their sends
  * and receipts leave, in order. So whatever a message rests on is on disk before the message goes.
- * Express letters are the one exception (`DeliveryDesk.admit`); their receipts are not.
+ * Express letters are the one exception (`DeliveryService.admit`); their receipts are not.
  */
 import type { Clock, Store, Write } from '../../../protocol/ports.ts';
 

@@ -63,7 +63,7 @@ export interface HeldListener {
   onHeldAnswered(agent: LocalAgent, message: SealedEnvelope, answer: ApprovalAnswer): void;
 }
 
-export interface ApprovalDeskComponents {
+export interface ApprovalServiceComponents {
   readonly core: PeerCore;
   readonly local: LocalAgents;
   readonly speaker: Speaker;
@@ -71,12 +71,12 @@ export interface ApprovalDeskComponents {
   readonly findOperator: () => LocalAgent;
 }
 
-export interface ApprovalDeskInit {
+export interface ApprovalServiceInit {
   /** Types of messages, and named actions, that wait for a person. @default none */
   readonly gates?: readonly string[] | undefined;
 }
 
-export interface ApprovalDesk {
+export interface ApprovalService {
   /** Whether one more question of the agent finds room, if the message is one or comes to a gate. */
   admit(agent: Did, envelope: Envelope): Checked<undefined>;
   /** Keep a message back that came to a gate; false when it may go. */
@@ -93,10 +93,10 @@ export interface ApprovalDesk {
   answer(id: string, answer: Omit<ApprovalAnswer, 'at' | 'approval'>): Checked<PendingApproval>;
 }
 
-export function createApprovalDesk(
-  { core, local, speaker, heldListener, findOperator }: ApprovalDeskComponents,
-  init: ApprovalDeskInit = {},
-): ApprovalDesk {
+export function createApprovalService(
+  { core, local, speaker, heldListener, findOperator }: ApprovalServiceComponents,
+  init: ApprovalServiceInit = {},
+): ApprovalService {
   const waiting = new Map<string, PendingApproval>();
   for (const row of core.store.scan(approvalBucket, '', '', Number.MAX_SAFE_INTEGER))
     waiting.set(row.key, JSON.parse(row.value as string) as PendingApproval);
@@ -117,7 +117,7 @@ export function createApprovalDesk(
     core.turn.persist(approvalBucket, oldest.id, null);
   }
 
-  function findRoom(agent: Did): Checked<undefined> {
+  function findCapacity(agent: Did): Checked<undefined> {
     const open = [...waiting.values()].filter((one) => one.answer === undefined);
     const token = tokenOf(agent);
     const own = open.filter(
@@ -132,7 +132,7 @@ export function createApprovalDesk(
     const isQuestion = envelope.type === 'escalate' && envelope.to === undefined;
     if (waiting.has(envelope.id) || !(isQuestion || findGate(new Set(init.gates), envelope) !== undefined))
       return accept(undefined);
-    return findRoom(agent);
+    return findCapacity(agent);
   }
 
   function queue(envelope: Envelope): void {
@@ -188,8 +188,8 @@ export function createApprovalDesk(
 
   function queueDecision(asker: LocalAgent, decision: DecisionRecord, escalation: Escalation): void {
     if (waiting.has(decision.id)) return;
-    const room = findRoom(asker.did);
-    if (!room.ok) return sendError(asker, room.refusal, decision.id);
+    const capacity = findCapacity(asker.did);
+    if (!capacity.ok) return sendError(asker, capacity.refusal, decision.id);
     keep({
       id: decision.id,
       question: decision.question,
@@ -210,7 +210,7 @@ export function createApprovalDesk(
     });
   }
 
-  function answer(id: string, given: Parameters<ApprovalDesk['answer']>[1]): Checked<PendingApproval> {
+  function answer(id: string, given: Parameters<ApprovalService['answer']>[1]): Checked<PendingApproval> {
     const one = waiting.get(id);
     if (one === undefined) return refuse('AMP-1859', `Nothing waits under ${id}.`, 'id');
     if (one.answer?.reason === withdrawn) return refuse('AMP-1859', `${id} was ${withdrawn}.`, 'id');

@@ -44,7 +44,7 @@ export type VoteFault = (facts: {
   readonly sign: <T extends Parameters<typeof signRecord>[2]>(record: T) => T & { sig: string };
 }) => ConsensusMessage | undefined;
 
-export interface ConsensusDeskInit {
+export interface ConsensusServiceInit {
   /** Longest time in which a direct message is expected to arrive; timeouts grow from it. @default 250 */
   readonly voteDelayMs?: number | undefined;
   readonly voteFault?: VoteFault | undefined;
@@ -95,7 +95,7 @@ const parkedInstancesMax = 32;
 const storeBucket = 'node';
 const storeCreatedKey = 'store-created-at';
 
-export class ConsensusDesk {
+export class ConsensusService {
   readonly #core: PeerCore;
   readonly #voteFault: VoteFault | undefined;
   readonly #delayMs: number;
@@ -103,7 +103,7 @@ export class ConsensusDesk {
   readonly #parked = new CompactMap<string, { readonly from: NodeId; readonly body: JsonObject }[]>();
   readonly #storeCreatedAtMs: number;
 
-  constructor(core: PeerCore, init: ConsensusDeskInit = {}) {
+  constructor(core: PeerCore, init: ConsensusServiceInit = {}) {
     this.#core = core;
     this.#voteFault = init.voteFault;
     this.#delayMs = init.voteDelayMs ?? voteDelayDefaultMs;

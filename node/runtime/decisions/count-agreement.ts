@@ -12,13 +12,13 @@ import {
   verifyBallotCertificate,
 } from '../../../protocol/decisions/index.ts';
 import type { PeerCore } from '../core/index.ts';
-import type { ConsensusDesk } from './consensus-service.ts';
+import type { ConsensusService } from './consensus-service.ts';
 import type { OpenedDecision } from './decision-opening.ts';
 import type { KnownDecision } from './decision-store.ts';
 
 export interface CountAgreementComponents {
   readonly core: PeerCore;
-  readonly consensus: ConsensusDesk;
+  readonly consensus: ConsensusService;
   readonly onAgreed: (known: KnownDecision, outcome: Outcome, file: AgreementFile) => void;
   readonly onUndecided: (known: KnownDecision, level: UndecidedLevel, file: AgreementFile) => void;
   readonly onLie: (known: KnownDecision, culprit: Did, evidence: Evidence, file: AgreementFile) => void;
@@ -26,7 +26,7 @@ export interface CountAgreementComponents {
 
 export interface CountAgreementInit {
   /** How long a quorum of ballots waits for the others, ms. @default 1,000 */
-  readonly ballotPatienceMs?: number | undefined;
+  readonly ballotWaitMs?: number | undefined;
 }
 
 export interface CountAgreement {
@@ -45,7 +45,7 @@ export function createCountAgreement(
   init: CountAgreementInit,
 ): CountAgreement {
   const { core, consensus, onAgreed, onUndecided, onLie } = components;
-  const ballotPatienceMs = init.ballotPatienceMs ?? 1_000;
+  const ballotWaitMs = init.ballotWaitMs ?? 1_000;
   const agreeing = new WeakSet<KnownDecision>();
 
   function begin(known: KnownDecision): void {
@@ -60,7 +60,7 @@ export function createCountAgreement(
     const { roster, ballotsMin, decision } = known.opened;
     if (roster === undefined || agreeing.has(known) || known.outcome !== undefined) return;
     if (known.ballots.size >= decision.voters.length) return agree(known);
-    if (known.ballots.size >= ballotsMin) setTimer(known, 'patience', core.clock.nowMs() + ballotPatienceMs);
+    if (known.ballots.size >= ballotsMin) setTimer(known, 'patience', core.clock.nowMs() + ballotWaitMs);
   }
 
   function agree(known: KnownDecision): void {

@@ -17,10 +17,10 @@ import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, LocalAgents, Speaker } from '../presence/index.ts';
 import { sendDecisionEvent } from '../presence/index.ts';
-import type { SpaceDesk } from '../spaces/index.ts';
-import type { ApprovalDesk } from './approval-service.ts';
+import type { SpaceService } from '../spaces/index.ts';
+import type { ApprovalService } from './approval-service.ts';
 import { createBallotBox } from './ballot-box.ts';
-import type { ConsensusDesk } from './consensus-service.ts';
+import type { ConsensusService } from './consensus-service.ts';
 import { type CountAgreementInit, createCountAgreement } from './count-agreement.ts';
 import {
   checkOpening,
@@ -32,12 +32,12 @@ import {
 import { createDecisionStore, type DecisionOutcome, type KnownDecision } from './decision-store.ts';
 import { createSimpleTally } from './simple-tally.ts';
 
-export interface DecisionDeskComponents {
+export interface DecisionServiceComponents {
   readonly core: PeerCore;
   readonly local: LocalAgents;
-  readonly spaces: SpaceDesk;
-  readonly consensus: ConsensusDesk;
-  readonly approvals: ApprovalDesk;
+  readonly spaces: SpaceService;
+  readonly consensus: ConsensusService;
+  readonly approvals: ApprovalService;
   readonly locate: (agent: Did) => Attachment | undefined;
   readonly attached: () => readonly Attachment[];
   readonly speaker: Speaker;
@@ -45,12 +45,12 @@ export interface DecisionDeskComponents {
   readonly openEnvelope: (object: JsonObject, attachments: readonly Attachment[]) => Envelope | undefined;
 }
 
-export interface DecisionDeskInit extends CountAgreementInit {
+export interface DecisionServiceInit extends CountAgreementInit {
   /** Who answers for a node; a node for itself unless told. */
   readonly ownerOf?: ((node: NodeId) => Did) | undefined;
 }
 
-export interface DecisionDesk {
+export interface DecisionService {
   /** An agent asks its node to open a decision. */
   decide(agent: LocalAgent, asked: DecideMessage): Checked<string>;
   /** An agent answers; the node signs its ballot. */
@@ -68,10 +68,10 @@ const resendMs = 1_000;
 /** An opening that arrives so late is not opened again. Judgement: no entry of a space travels for a day. */
 const reopenMs = 24 * 3_600_000;
 
-export function createDecisionDesk(
-  components: DecisionDeskComponents,
-  init: DecisionDeskInit = {},
-): DecisionDesk {
+export function createDecisionService(
+  components: DecisionServiceComponents,
+  init: DecisionServiceInit = {},
+): DecisionService {
   const { core, local, spaces, consensus, approvals, locate } = components;
   const store = createDecisionStore(core);
   const tally = createSimpleTally({

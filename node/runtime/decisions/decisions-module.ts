@@ -3,59 +3,59 @@
 import { accept, type Checked } from '../../../protocol/errors.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { hasRows, type PeerCore, type SealedEnvelope } from '../core/index.ts';
-import type { LocalAgent, Speaker, WhereaboutsRoom } from '../presence/index.ts';
+import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import { findOperatorAgent } from '../presence/index.ts';
-import type { SpaceDesk } from '../spaces/index.ts';
+import type { SpaceService } from '../spaces/index.ts';
 import {
-  type ApprovalDesk,
-  type ApprovalDeskInit,
-  createApprovalDesk,
+  type ApprovalService,
+  type ApprovalServiceInit,
+  createApprovalService,
   type HeldListener,
 } from './approval-service.ts';
-import { ConsensusDesk, type ConsensusDeskInit } from './consensus-service.ts';
-import { createDecisionDesk, type DecisionDesk, type DecisionDeskInit } from './decision-service.ts';
+import { ConsensusService, type ConsensusServiceInit } from './consensus-service.ts';
+import { createDecisionService, type DecisionService, type DecisionServiceInit } from './decision-service.ts';
 import { type DecisionOutcome, decisionBucket } from './decision-store.ts';
 
 export interface DecidingComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
-  readonly spaces: SpaceDesk;
+  readonly presence: PresenceModule;
+  readonly spaces: SpaceService;
   readonly speaker: Speaker;
   readonly heldListener: HeldListener;
 }
 
-export type DecidingInit = ApprovalDeskInit & ConsensusDeskInit & Pick<DecisionDeskInit, 'ownerOf'>;
+export type DecidingInit = ApprovalServiceInit & ConsensusServiceInit & Pick<DecisionServiceInit, 'ownerOf'>;
 
-export class DecidingRoom {
+export class DecisionsModule {
   readonly #parts: DecidingComponents;
   readonly #init: DecidingInit;
-  readonly consensus: ConsensusDesk;
-  #approvals: ApprovalDesk | undefined;
-  #decisions: DecisionDesk | undefined;
+  readonly consensus: ConsensusService;
+  #approvals: ApprovalService | undefined;
+  #decisions: DecisionService | undefined;
 
   constructor(parts: DecidingComponents, init: DecidingInit) {
     this.#parts = parts;
     this.#init = init;
-    this.consensus = new ConsensusDesk(parts.core, init);
+    this.consensus = new ConsensusService(parts.core, init);
   }
 
-  get approvals(): ApprovalDesk {
-    this.#approvals ??= createApprovalDesk(
+  get approvals(): ApprovalService {
+    this.#approvals ??= createApprovalService(
       {
         ...this.#parts,
-        local: this.#parts.whereabouts.local,
-        findOperator: () => findOperatorAgent(this.#parts.whereabouts),
+        local: this.#parts.presence.local,
+        findOperator: () => findOperatorAgent(this.#parts.presence),
       },
       this.#init,
     );
     return this.#approvals;
   }
 
-  get decisions(): DecisionDesk {
+  get decisions(): DecisionService {
     if (this.#decisions !== undefined) return this.#decisions;
-    const { core, whereabouts, spaces, speaker } = this.#parts;
-    const { local, registry, attachments, envelopes } = whereabouts;
-    this.#decisions = createDecisionDesk(
+    const { core, presence, spaces, speaker } = this.#parts;
+    const { local, registry, attachments, envelopes } = presence;
+    this.#decisions = createDecisionService(
       {
         core,
         local,

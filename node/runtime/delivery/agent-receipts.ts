@@ -3,7 +3,7 @@ import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { LocalAgents } from '../presence/index.ts';
 
-export interface LetterFact {
+export interface MessageFact {
   readonly id: MessageId;
   readonly receiver: Did;
   readonly level: string;
@@ -23,7 +23,7 @@ const idsMax = 1_024;
 export class AgentReceipts {
   readonly #bySender = new CompactMap<Did, Map<string, Joined>>();
 
-  add(sender: Did, fact: LetterFact): void {
+  add(sender: Did, fact: MessageFact): void {
     const receiver = fact.level === 'accepted' ? undefined : fact.receiver;
     const key = `${fact.level} ${receiver ?? ''} ${fact.reason ?? ''}`;
     const levels = this.#bySender.get(sender) ?? new Map<string, Joined>();

@@ -11,11 +11,11 @@ import * as f from '../../../protocol/message-fields.ts';
 import { type Attachment, attachmentSchema } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket, expiryOf } from '../core/index.ts';
-import type { WhereaboutsRoom } from '../presence/index.ts';
-import type { DeliveryDesk } from './delivery-service.ts';
+import type { PresenceModule } from '../presence/index.ts';
+import type { DeliveryService } from './delivery-service.ts';
 
 /** Letters sent at once, each a packet of its own: a letter may be as long as a message. Judgement. */
-const lettersAtOnce = 32;
+const messagesAtOnce = 32;
 /** The first repetition, doubled up to the cap while the new node says nothing. */
 const firstMs = 1_000;
 const capMs = 60_000;
@@ -34,16 +34,16 @@ const bodySchema = z.discriminatedUnion('kind', [
 
 export interface DeadLetterDeskComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
+  readonly presence: PresenceModule;
 }
 
 export class DeadLetterDesk {
   readonly #parts: DeadLetterDeskComponents;
   readonly #core: PeerCore;
-  readonly #delivery: DeliveryDesk;
+  readonly #delivery: DeliveryService;
   #waitMs = firstMs;
 
-  constructor(parts: DeadLetterDeskComponents, delivery: DeliveryDesk) {
+  constructor(parts: DeadLetterDeskComponents, delivery: DeliveryService) {
     this.#parts = parts;
     this.#core = parts.core;
     this.#delivery = delivery;
@@ -60,8 +60,8 @@ export class DeadLetterDesk {
       .deadLetters()
       .filter(({ mail }) => this.#nodeOf(mail.from) !== undefined);
     if (away.length === 0) return;
-    for (const { mail, reason } of away.slice(0, lettersAtOnce)) {
-      const attachments = this.#parts.whereabouts.attachments
+    for (const { mail, reason } of away.slice(0, messagesAtOnce)) {
+      const attachments = this.#parts.presence.attachments
         .textsOf([mail.from])
         .map((text) => JSON.parse(text) as Attachment);
       const envelope = JSON.parse(mail.text) as Record<string, unknown>;
@@ -82,10 +82,8 @@ export class DeadLetterDesk {
 
   /** Another node that the agent is attached to now. */
   #nodeOf(agent: Did): NodeId | undefined {
-    const node = this.#parts.whereabouts.registry.locate(agent)?.node as NodeId | undefined;
-    return this.#parts.whereabouts.local.get(agent) === undefined && node !== this.#core.self
-      ? node
-      : undefined;
+    const node = this.#parts.presence.registry.locate(agent)?.node as NodeId | undefined;
+    return this.#parts.presence.local.get(agent) === undefined && node !== this.#core.self ? node : undefined;
   }
 
   #send(node: NodeId, body: z.infer<typeof bodySchema>): void {
@@ -93,24 +91,24 @@ export class DeadLetterDesk {
     this.#core.turn.afterCommit(() => this.#core.transport.send(node, packet));
   }
 
-  #storeLetter(from: NodeId, letter: Extract<z.infer<typeof bodySchema>, { kind: 'letter' }>): void {
-    if (!this.#parts.whereabouts.attachments.admitAll(letter.attachments))
+  #storeMessage(from: NodeId, message: Extract<z.infer<typeof bodySchema>, { kind: 'letter' }>): void {
+    if (!this.#parts.presence.attachments.admitAll(message.attachments))
       return this.#core.countIgnored('dead-letters', 'bad-attachment');
-    const opened = this.#parts.whereabouts.envelopes.open(letter.envelope as JsonObject, true);
+    const opened = this.#parts.presence.envelopes.open(message.envelope as JsonObject, true);
     if (!opened.ok) return this.#core.countIgnored('dead-letters', opened.refusal.code);
     const { envelope, text } = opened.value;
     const sender = envelope.from as Did;
-    if (this.#parts.whereabouts.local.get(sender) === undefined)
+    if (this.#parts.presence.local.get(sender) === undefined)
       return this.#core.countIgnored('dead-letters', 'not-here');
     const atMs = this.#core.clock.nowMs();
-    const receiver = letter.receiver as Did;
+    const receiver = message.receiver as Did;
     const id = envelope.id as MessageId;
     const isKnown = this.#delivery.machine
       .deadLetters()
       .some(({ mail }) => mail.id === id && mail.receiver === receiver);
     if (!isKnown) {
       const mail = { id, from: sender, receiver, text, expiresAt: expiryOf(envelope, atMs) };
-      this.#delivery.step({ type: 'undeliverable', mail, reason: letter.reason as DeadReason, atMs });
+      this.#delivery.step({ type: 'undeliverable', mail, reason: message.reason as DeadReason, atMs });
     }
     this.#send(from, { kind: 'kept', id, receiver, from: sender });
   }
@@ -118,7 +116,7 @@ export class DeadLetterDesk {
   onPacket(from: NodeId, body: JsonObject): void {
     const read = matchReceived(bodySchema, body);
     if (!read.ok) return this.#core.countIgnored('dead-letters', read.refusal.code);
-    if (read.value.kind === 'letter') return this.#storeLetter(from, read.value);
+    if (read.value.kind === 'letter') return this.#storeMessage(from, read.value);
     const { id, receiver, from: sender } = read.value;
     // Only the sender's own node may take its letters over.
     if (this.#nodeOf(sender as Did) !== from) return this.#core.countIgnored('dead-letters', 'not-its-node');

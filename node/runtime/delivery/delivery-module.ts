@@ -1,18 +1,18 @@
 /** The desks of this room: what goes to agents that are named, what becomes of it when they are gone, and gossip. */
 import { DeadLetterDesk } from './dead-letter-service.ts';
-import { DeliveryDesk, type DeliveryDeskComponents } from './delivery-service.ts';
-import { GossipDesk, type GossipDeskComponents } from './gossip-service.ts';
+import { DeliveryService, type DeliveryServiceComponents } from './delivery-service.ts';
+import { GossipService, type GossipServiceComponents } from './gossip-service.ts';
 
-export type DeliveryComponents = DeliveryDeskComponents & Pick<GossipDeskComponents, 'listener'>;
+export type DeliveryComponents = DeliveryServiceComponents & Pick<GossipServiceComponents, 'listener'>;
 
-export class DeliveryRoom {
-  readonly mail: DeliveryDesk;
+export class DeliveryModule {
+  readonly mail: DeliveryService;
   readonly deadLetters: DeadLetterDesk;
-  readonly gossip: GossipDesk;
+  readonly gossip: GossipService;
 
   constructor(parts: DeliveryComponents) {
-    this.mail = new DeliveryDesk(parts);
+    this.mail = new DeliveryService(parts);
     this.deadLetters = new DeadLetterDesk(parts, this.mail);
-    this.gossip = new GossipDesk(parts);
+    this.gossip = new GossipService(parts);
   }
 }

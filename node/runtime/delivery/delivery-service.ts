@@ -14,15 +14,15 @@ import { type Receipts, recordDomains } from '../../../protocol/records.ts';
 import { signObject } from '../../../protocol/signing.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodeMail, encodePacket, expiryOf, type SealedEnvelope } from '../core/index.ts';
-import type { WhereaboutsRoom } from '../presence/index.ts';
-import { AgentReceipts, type LetterFact } from './agent-receipts.ts';
+import type { PresenceModule } from '../presence/index.ts';
+import { AgentReceipts, type MessageFact } from './agent-receipts.ts';
 import { ExpressBound } from './express-bound.ts';
 import { MailLog } from './mail-log.ts';
 import { MailPace, receiptsGatherMs } from './mail-pace.ts';
 
-export interface DeliveryDeskComponents {
+export interface DeliveryServiceComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
+  readonly presence: PresenceModule;
   readonly deadLettersMax?: number | undefined;
   readonly listener: {
     /** A letter died whose sender is not here any more. */
@@ -44,8 +44,8 @@ interface Waiting {
   readonly introduced: Set<Did>;
 }
 
-export class DeliveryDesk implements TimerOwner {
-  readonly #parts: DeliveryDeskComponents;
+export class DeliveryService implements TimerOwner {
+  readonly #parts: DeliveryServiceComponents;
   readonly #core: PeerCore;
   readonly machine: DeliveryMachine;
   readonly #mailLog: MailLog;
@@ -60,7 +60,7 @@ export class DeliveryDesk implements TimerOwner {
   /** While true, receipts for other nodes are held back; a timer ends it. */
   #isGathering = false;
 
-  constructor(parts: DeliveryDeskComponents) {
+  constructor(parts: DeliveryServiceComponents) {
     this.#parts = parts;
     this.#core = parts.core;
     this.machine = new DeliveryMachine({ self: this.#core.self, deadLettersMax: parts.deadLettersMax });
@@ -162,15 +162,15 @@ export class DeliveryDesk implements TimerOwner {
   }
 
   #lookUp(agent: Did): void {
-    const attachment = this.#parts.whereabouts.registry.locate(agent);
+    const attachment = this.#parts.presence.registry.locate(agent);
     if (attachment !== undefined)
       this.step({ type: 'located', agent, node: attachment.node as NodeId, atMs: this.#core.clock.nowMs() });
-    this.#parts.whereabouts.attachments.lookUp(agent);
+    this.#parts.presence.attachments.lookUp(agent);
   }
 
   #deliver(did: Did, mail: Mail, isRedelivered: boolean): void {
     const facts = isRedelivered ? { ...mail.facts, redelivered: true } : mail.facts;
-    this.#parts.whereabouts.local
+    this.#parts.presence.local
       .get(did)
       ?.link?.send(facts === undefined ? mail.text : markDelivery(mail.text, facts), mail.id);
   }
@@ -196,7 +196,7 @@ export class DeliveryDesk implements TimerOwner {
   #addReceipt(node: NodeId, receipt: NodeReceipt, sender: Did): void {
     // What came by gossip has no sender's node to tell; a local sender hears it directly.
     if (node !== this.#core.self) this.#waitingFor(node).receipts.push(receipt);
-    else if (this.#parts.whereabouts.local.get(sender) !== undefined) this.#tell(sender, { ...receipt });
+    else if (this.#parts.presence.local.get(sender) !== undefined) this.#tell(sender, { ...receipt });
   }
 
   #waitingFor(node: NodeId): Waiting {
@@ -215,7 +215,7 @@ export class DeliveryDesk implements TimerOwner {
     this.#core.turn.afterCommit(() => this.#flush());
   }
 
-  #tell(sender: Did, fact: LetterFact): void {
+  #tell(sender: Did, fact: MessageFact): void {
     if (fact.level === 'dead')
       this.#core.note({
         kind: 'dead-letter',
@@ -224,12 +224,12 @@ export class DeliveryDesk implements TimerOwner {
         receiver: fact.receiver,
         reason: fact.reason,
       });
-    if (fact.level === 'dead' && this.#parts.whereabouts.local.get(sender) === undefined)
+    if (fact.level === 'dead' && this.#parts.presence.local.get(sender) === undefined)
       this.#core.turn.afterCommit(() => this.#parts.listener.onDeadElsewhere());
     this.#queueTold(sender, fact);
   }
 
-  #queueTold(sender: Did, fact: LetterFact): void {
+  #queueTold(sender: Did, fact: MessageFact): void {
     this.#told.add(sender, fact);
     this.#scheduleFlush();
   }
@@ -241,7 +241,7 @@ export class DeliveryDesk implements TimerOwner {
       if (!this.#isGathering) this.#sendReceipts(node, receipts);
     }
     if (!this.#isGathering) this.#waiting.clear();
-    this.#told.send(this.#parts.whereabouts.local);
+    this.#told.send(this.#parts.presence.local);
     const nowMs = this.#core.clock.nowMs();
     if (this.#isGathering || !this.#pace.isBrisk(nowMs)) return;
     this.#isGathering = true;
@@ -254,10 +254,7 @@ export class DeliveryDesk implements TimerOwner {
       this.#pace.count('sent', this.#core.clock.nowMs());
       const senders = new Set(group.map(({ from }) => from).filter((from) => !introduced?.has(from)));
       for (const sender of senders) introduced?.add(sender);
-      this.#core.transport.send(
-        node,
-        encodeMail(group, this.#parts.whereabouts.attachments.textsOf(senders)),
-      );
+      this.#core.transport.send(node, encodeMail(group, this.#parts.presence.attachments.textsOf(senders)));
     }
     mails.clear();
   }
@@ -309,7 +306,7 @@ export class DeliveryDesk implements TimerOwner {
   submit(message: SealedEnvelope, receivers: readonly Did[]): void {
     const atMs = this.#core.clock.nowMs();
     for (const receiver of receivers) {
-      const node = this.#parts.whereabouts.registry.locate(receiver)?.node as NodeId | undefined;
+      const node = this.#parts.presence.registry.locate(receiver)?.node as NodeId | undefined;
       this.step({ type: 'submitted', mail: this.#toMail(message, receiver), node, atMs });
     }
   }

@@ -12,15 +12,15 @@ import type { Refusal } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { GossipVerdict } from '../../../protocol/ports.ts';
-import type { EnvelopeDesk, PeerCore, SealedEnvelope } from '../core/index.ts';
+import type { EnvelopeService, PeerCore, SealedEnvelope } from '../core/index.ts';
 import { encodeBatch, type PacketOf } from '../core/index.ts';
-import type { AttachmentDesk } from '../presence/index.ts';
+import type { AttachmentService } from '../presence/index.ts';
 
-export interface GossipDeskComponents {
+export interface GossipServiceComponents {
   readonly core: PeerCore;
-  readonly whereabouts: {
-    readonly attachments: Pick<AttachmentDesk, 'textsOf' | 'admitAll'>;
-    readonly envelopes: Pick<EnvelopeDesk, 'open'>;
+  readonly presence: {
+    readonly attachments: Pick<AttachmentService, 'textsOf' | 'admitAll'>;
+    readonly envelopes: Pick<EnvelopeService, 'open'>;
     readonly registry: Pick<AttachmentRegistry, 'locate'>;
   };
   readonly listener: {
@@ -29,12 +29,12 @@ export interface GossipDeskComponents {
   };
 }
 
-export class GossipDesk {
-  readonly #parts: GossipDeskComponents;
+export class GossipService {
+  readonly #parts: GossipServiceComponents;
   readonly #core: PeerCore;
   readonly #waiting = new CompactMap<string, SealedEnvelope[]>();
 
-  constructor(parts: GossipDeskComponents) {
+  constructor(parts: GossipServiceComponents) {
     this.#parts = parts;
     this.#core = parts.core;
   }
@@ -75,7 +75,7 @@ export class GossipDesk {
         encodeBatch(
           this.#core.self,
           group.map((message) => message.text),
-          this.#parts.whereabouts.attachments.textsOf(authors),
+          this.#parts.presence.attachments.textsOf(authors),
         ),
       );
     }
@@ -87,10 +87,10 @@ export class GossipDesk {
    */
   admitBatch(origin: NodeId, batch: PacketOf<'batch'>): GossipVerdict {
     if (batch.node !== origin) return 'reject';
-    if (!this.#parts.whereabouts.attachments.admitAll(batch.attachments)) return 'reject';
+    if (!this.#parts.presence.attachments.admitAll(batch.attachments)) return 'reject';
     const opened: SealedEnvelope[] = [];
     for (const object of batch.envelopes) {
-      const message = this.#parts.whereabouts.envelopes.open(object as JsonObject);
+      const message = this.#parts.presence.envelopes.open(object as JsonObject);
       if (!message.ok) {
         this.#core.countIgnored('gossip', message.refusal.code);
         return provable.has(message.refusal.code) ? 'reject' : 'ignore';
@@ -103,7 +103,7 @@ export class GossipDesk {
   }
 
   #isFrom(origin: NodeId, message: SealedEnvelope): boolean {
-    return this.#parts.whereabouts.registry.locate(message.envelope.from as Did)?.node === origin;
+    return this.#parts.presence.registry.locate(message.envelope.from as Did)?.node === origin;
   }
 }
 

@@ -20,9 +20,9 @@ import type { Did } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { PeerCore } from '../core/index.ts';
-import type { SpaceDesk } from '../spaces/index.ts';
-import type { DenseDesk, QueryVectors } from './dense-service.ts';
-import type { DhtDesk } from './dht-service.ts';
+import type { SpaceService } from '../spaces/index.ts';
+import type { DenseService, QueryVectors } from './dense-service.ts';
+import type { DhtService } from './dht-service.ts';
 
 /** Where this node keeps and seeks records. `both` keeps everything and serves the DHT as well. */
 export type IndexChoice = 'gossip' | 'dht' | 'both';
@@ -30,7 +30,7 @@ export type IndexChoice = 'gossip' | 'dht' | 'both';
 export interface CapabilitySearchComponents {
   readonly core: PeerCore;
   readonly vectors: VectorSource;
-  readonly spaces: Pick<SpaceDesk, 'spacesOf'>;
+  readonly spaces: Pick<SpaceService, 'spacesOf'>;
   readonly standings: {
     /** What an asker knows of agents from experience. */
     readonly standingFor: (asker: Did) => AgentStanding;
@@ -40,8 +40,8 @@ export interface CapabilitySearchComponents {
 /** The indexes that are searched. */
 export interface SearchedIndexes {
   readonly index: GossipIndex;
-  readonly dht: DhtDesk | undefined;
-  readonly dense: DenseDesk | undefined;
+  readonly dht: DhtService | undefined;
+  readonly dense: DenseService | undefined;
   readonly choice: IndexChoice;
 }
 

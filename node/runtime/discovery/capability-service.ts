@@ -44,52 +44,52 @@ import type { Directory, DirectoryEvent, GossipVerdict, Keys } from '../../../pr
 import type { Verified } from '../../../protocol/signing.ts';
 import { encodePacket, type PeerCore, type TimerOwner } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
-import type { SpaceDesk } from '../spaces/index.ts';
+import type { SpaceService } from '../spaces/index.ts';
 import {
   CapabilitySearch,
   type CapabilitySearchComponents,
   type IndexChoice,
   type SearchedIndexes,
 } from './capability-search.ts';
-import { createDenseDesk, type DenseDesk, type DenseEmbedder } from './dense-service.ts';
-import { DhtDesk, type DhtDeskComponents, type DhtHost } from './dht-service.ts';
+import { createDenseService, type DenseEmbedder, type DenseService } from './dense-service.ts';
+import { type DhtHost, DhtService, type DhtServiceComponents } from './dht-service.ts';
 import type { Match } from './local-offers.ts';
 import { OwnRecords, type OwnRecordsComponents } from './own-records.ts';
 import { packBeacon, RecordAudience, type RecordAudienceComponents } from './record-audience.ts';
 import { loadAnnexes } from './stored-annexes.ts';
 
-export interface CapabilityDeskComponents
+export interface CapabilityServiceComponents
   extends CapabilitySearchComponents,
-    DhtDeskComponents,
+    DhtServiceComponents,
     OwnRecordsComponents,
     RecordAudienceComponents {
   readonly core: PeerCore;
   readonly vectors: VectorSource;
-  readonly spaces: SpaceDesk;
+  readonly spaces: SpaceService;
   /** A model chosen beside the built-in embedder. */
   readonly embedder?: DenseEmbedder | undefined;
   /** Needed for the DHT index. */
   readonly directory?: Directory | undefined;
 }
 
-export interface CapabilityDeskInit {
+export interface CapabilityServiceInit {
   /** @default 'gossip' */
   readonly index?: IndexChoice | undefined;
 }
 
-export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComponents, TimerOwner {
-  readonly #parts: CapabilityDeskComponents;
+export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexComponents, TimerOwner {
+  readonly #parts: CapabilityServiceComponents;
   readonly #core: PeerCore;
   readonly choice: IndexChoice;
   readonly index: GossipIndex;
-  readonly dht: DhtDesk | undefined;
-  readonly dense: DenseDesk | undefined;
+  readonly dht: DhtService | undefined;
+  readonly dense: DenseService | undefined;
   /** Sends records that only some may see to the nodes of those. */
   readonly audience: RecordAudience;
   readonly #own: OwnRecords;
   readonly #searching: CapabilitySearch;
 
-  constructor(parts: CapabilityDeskComponents, init: CapabilityDeskInit = {}) {
+  constructor(parts: CapabilityServiceComponents, init: CapabilityServiceInit = {}) {
     const { core, directory, embedder } = parts;
     this.#parts = parts;
     this.#core = core;
@@ -100,8 +100,10 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
       keepsForeignRecords: this.choice !== 'dht',
     });
     this.dht =
-      this.choice === 'gossip' || directory === undefined ? undefined : new DhtDesk(parts, directory, this);
-    this.dense = embedder === undefined ? undefined : createDenseDesk(core, embedder);
+      this.choice === 'gossip' || directory === undefined
+        ? undefined
+        : new DhtService(parts, directory, this);
+    this.dense = embedder === undefined ? undefined : createDenseService(core, embedder);
     this.audience = new RecordAudience(parts, this);
     this.#own = new OwnRecords(parts, this);
     this.#searching = new CapabilitySearch(parts, this);
@@ -191,10 +193,10 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
         this.#own.changed(effect);
         return;
       case 'node-up':
-        this.#parts.whereabouts.roll.noteUp(effect.node);
+        this.#parts.presence.roll.noteUp(effect.node);
         return;
       case 'node-down':
-        this.#parts.whereabouts.roll.noteDown(effect.node);
+        this.#parts.presence.roll.noteDown(effect.node);
     }
   }
 
@@ -300,7 +302,7 @@ export class CapabilityDesk implements SearchedIndexes, DhtHost, GossipIndexComp
       away: new Set([...away, ...this.#own.departed()]),
       atMs: this.#core.clock.nowMs(),
     });
-    const here = this.#parts.whereabouts.local.list().filter((agent) => agent.link !== undefined);
+    const here = this.#parts.presence.local.list().filter((agent) => agent.link !== undefined);
     this.dht?.setAttached(new Map(here.map(({ did }) => [did, busy.get(did) ?? 0])));
   }
 

@@ -28,7 +28,7 @@ interface FellBack {
 
 export type QueryVectors = { readonly space: string; readonly vectors: readonly Int8Array[] };
 
-export interface DenseDesk {
+export interface DenseService {
   readonly space: string;
   /** `done` is called when there is an annex; without one the record goes without. */
   annexFor(capability: SealedCapability, done: (annex: Verified<SealedAnnex>) => void): void;
@@ -54,10 +54,10 @@ const digestBytes = 16;
 
 type Embedded = (vectors: readonly Int8Array[] | undefined) => void;
 
-export function createDenseDesk(core: PeerCore, embedder: DenseEmbedder): DenseDesk {
+export function createDenseService(core: PeerCore, embedder: DenseEmbedder): DenseService {
   const waiting = new Map<string, Embedded>();
   /** The latest record of each capability that has no annex yet. One is embedded at a time, so queries get their turn. */
-  const unsigned = new Map<string, Parameters<DenseDesk['annexFor']>>();
+  const unsigned = new Map<string, Parameters<DenseService['annexFor']>>();
   /** Rows that the store does not show before this turn's commit. */
   const uncommitted = new Map<string, Int8Array>();
   let isSigning = false;

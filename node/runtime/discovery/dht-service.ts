@@ -18,12 +18,12 @@ import { utf8 } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { Directory, DirectoryEvent } from '../../../protocol/ports.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
-import type { WhereaboutsRoom } from '../presence/index.ts';
+import type { PresenceModule } from '../presence/index.ts';
 
-export interface DhtDeskComponents {
+export interface DhtServiceComponents {
   readonly core: PeerCore;
   readonly vectors: VectorSource;
-  readonly whereabouts: WhereaboutsRoom;
+  readonly presence: PresenceModule;
 }
 
 /** What the capability desk, which holds the own records, does for this one. */
@@ -41,8 +41,8 @@ const sizeLookupCount = 20;
 const sizeEveryMinMs = 5_000;
 const sizeEveryMaxMs = 60_000;
 
-export class DhtDesk implements TimerOwner {
-  readonly #parts: DhtDeskComponents;
+export class DhtService implements TimerOwner {
+  readonly #parts: DhtServiceComponents;
   readonly #core: PeerCore;
   readonly #directory: Directory;
   readonly #host: DhtHost;
@@ -57,7 +57,7 @@ export class DhtDesk implements TimerOwner {
   #sizeLookups = 0;
   #largestCount = 1;
 
-  constructor(parts: DhtDeskComponents, directory: Directory, host: DhtHost) {
+  constructor(parts: DhtServiceComponents, directory: Directory, host: DhtHost) {
     this.#parts = parts;
     this.#core = parts.core;
     this.#directory = directory;
@@ -185,7 +185,7 @@ export class DhtDesk implements TimerOwner {
     this.#step({ type: 'mesh-size', nodes, nodeCount, recordCount, atMs: this.#core.clock.nowMs() });
     if (nodeCount < 2 * this.#largestCount) return;
     this.#largestCount = nodeCount;
-    this.#parts.whereabouts.attachments.lookup?.meshGrew();
+    this.#parts.presence.attachments.lookup?.meshGrew();
   }
 
   /** False for an answer to somebody else's request. */

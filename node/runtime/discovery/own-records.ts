@@ -18,15 +18,15 @@ import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
-import type { LocalAgent, LocalAgents, WhereaboutsRoom } from '../presence/index.ts';
+import type { LocalAgent, LocalAgents, PresenceModule } from '../presence/index.ts';
 import type { IndexChoice } from './capability-search.ts';
-import type { DenseDesk } from './dense-service.ts';
+import type { DenseService } from './dense-service.ts';
 import { LocalOffers } from './local-offers.ts';
 import type { RecordAudience } from './record-audience.ts';
 
 export interface OwnRecordsComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
+  readonly presence: PresenceModule;
   readonly vectors: VectorSource;
 }
 
@@ -34,7 +34,7 @@ export interface OwnRecordsComponents {
 export interface OwnRecordsHost extends TimerOwner {
   readonly index: GossipIndex;
   readonly choice: IndexChoice;
-  readonly dense: DenseDesk | undefined;
+  readonly dense: DenseService | undefined;
   readonly audience: RecordAudience;
   context(): CapabilityContext;
   step(input: GossipIndexInput): void;
@@ -55,9 +55,9 @@ export class OwnRecords {
   /** What was announced with each further token since the node started. */
   #byToken: Map<string, (readonly [agent: Did, capability: string])[]> | undefined;
 
-  constructor({ core, whereabouts, vectors }: OwnRecordsComponents, host: OwnRecordsHost) {
+  constructor({ core, presence, vectors }: OwnRecordsComponents, host: OwnRecordsHost) {
     this.#core = core;
-    this.#local = whereabouts.local;
+    this.#local = presence.local;
     this.#host = host;
     this.offers = new LocalOffers(vectors);
   }
@@ -115,7 +115,7 @@ export class OwnRecords {
       return refuse(checked.refusal.code, checked.refusal.message, `capability.${checked.refusal.path}`);
     const opened = decodeCapability(sealCapability(draft, this.#core.keys).bytes, this.#host.context());
     if (!opened.ok) return opened;
-    if (!this.#host.index.hasRoomFor(opened.value)) {
+    if (!this.#host.index.hasCapacityFor(opened.value)) {
       const { recordsPerAgentMax, recordsPerNodeMax } = discoveryLimits;
       const what = `Capabilities are kept up to ${recordsPerAgentMax} of an agent and ${recordsPerNodeMax} of a node`;
       return refuse(

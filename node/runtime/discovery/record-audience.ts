@@ -13,14 +13,14 @@ import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { toBase64Url } from '../../../protocol/bytes.ts';
 import { isDid } from '../../../protocol/did.ts';
 import { encodePacket, type PacketOf, type PeerCore } from '../core/index.ts';
-import type { WhereaboutsRoom } from '../presence/index.ts';
-import type { SpaceDesk } from '../spaces/index.ts';
+import type { PresenceModule } from '../presence/index.ts';
+import type { SpaceService } from '../spaces/index.ts';
 import type { IndexChoice } from './capability-search.ts';
 
 export interface RecordAudienceComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
-  readonly spaces: SpaceDesk;
+  readonly presence: PresenceModule;
+  readonly spaces: SpaceService;
 }
 
 export interface AudienceIndexes {
@@ -76,9 +76,9 @@ export class RecordAudience {
       if (
         this.#indexes.choice === 'dht' &&
         isDid(agent) &&
-        this.#parts.whereabouts.registry.locate(agent) === undefined
+        this.#parts.presence.registry.locate(agent) === undefined
       )
-        this.#parts.whereabouts.attachments.lookUp(agent);
+        this.#parts.presence.attachments.lookUp(agent);
     for (const node of this.#nodesOf(effect.audience))
       if (node !== this.#core.self) this.#sendRecords(node, records);
   }
@@ -93,7 +93,7 @@ export class RecordAudience {
   #nodesOf(audience: readonly string[]): ReadonlySet<NodeId> {
     const nodes = audience.flatMap((entry): readonly (NodeId | undefined)[] =>
       isDid(entry)
-        ? [this.#parts.whereabouts.registry.locate(entry)?.node as NodeId | undefined]
+        ? [this.#parts.presence.registry.locate(entry)?.node as NodeId | undefined]
         : this.#parts.spaces.holders(entry as SpaceId),
     );
     return new Set(nodes.filter((node) => node !== undefined));
@@ -107,7 +107,7 @@ export class RecordAudience {
   /** An agent is at another node now, or belongs to one more space: it gets what is meant for it. */
   moved(agent: Did): void {
     if (!this.#indexes.index.holdsPrivate) return;
-    const node = this.#parts.whereabouts.registry.locate(agent)?.node as NodeId | undefined;
+    const node = this.#parts.presence.registry.locate(agent)?.node as NodeId | undefined;
     if (node === undefined || node === this.#core.self) return;
     const own = this.#indexes.index
       .recordsOfNode(this.#core.self)

@@ -3,16 +3,16 @@ import { frameBucket } from '../../../crdt/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import type { EdgeMessage } from '../../../protocol/messages.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
-import type { LocalAgent, Speaker, WhereaboutsRoom } from '../presence/index.ts';
-import type { HandoverDesk, SpaceDesk } from '../spaces/index.ts';
+import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
+import type { HandoverService, SpaceService } from '../spaces/index.ts';
 import type { MeaningComponents } from './memory-nearest.ts';
-import { createMemoryDesk, type MemoryDesk, type MemoryDeskInit } from './memory-service.ts';
+import { createMemoryService, type MemoryService, type MemoryServiceInit } from './memory-service.ts';
 
 export interface MemoryComponents extends MeaningComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
-  readonly spaces: SpaceDesk;
-  readonly handover: HandoverDesk;
+  readonly presence: PresenceModule;
+  readonly spaces: SpaceService;
+  readonly handover: HandoverService;
   readonly speaker: Speaker;
 }
 
@@ -29,21 +29,21 @@ const ofOthers = new Set<EdgeMessage['type']>([
   'records',
 ]);
 
-export class MemoryRoom {
+export class GraphModule {
   readonly #parts: MemoryComponents;
-  readonly #init: MemoryDeskInit;
-  #made: MemoryDesk | undefined;
+  readonly #init: MemoryServiceInit;
+  #made: MemoryService | undefined;
 
-  constructor(parts: MemoryComponents, init: MemoryDeskInit) {
+  constructor(parts: MemoryComponents, init: MemoryServiceInit) {
     this.#parts = parts;
     this.#init = init;
   }
 
   /** For those who have something to write or to ask. */
-  get desk(): MemoryDesk {
+  get service(): MemoryService {
     if (this.#made !== undefined) return this.#made;
     const { spaces, handover } = this.#parts;
-    this.#made = createMemoryDesk(
+    this.#made = createMemoryService(
       {
         ...this.#parts,
         membersOf: (space) => spaces.machine.members(space),
@@ -58,11 +58,11 @@ export class MemoryRoom {
 
   /** Take a message of a local agent; false when it is not about memory. */
   serve(agent: LocalAgent, message: EdgeMessage): boolean {
-    return !ofOthers.has(message.type) && this.desk.serve(agent, message);
+    return !ofOthers.has(message.type) && this.service.serve(agent, message);
   }
 
   /** For those whose news concerns only a node that has a memory. */
-  get made(): MemoryDesk | undefined {
+  get made(): MemoryService | undefined {
     return this.#made;
   }
 
@@ -74,6 +74,6 @@ export class MemoryRoom {
   }
 
   start(): void {
-    if (hasRows(this.#parts.core.store, frameBucket)) void this.desk;
+    if (hasRows(this.#parts.core.store, frameBucket)) void this.service;
   }
 }

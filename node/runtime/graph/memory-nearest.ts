@@ -3,13 +3,13 @@ import type { GraphAnswer } from '../../../crdt/index.ts';
 import { compareQuantized, sentenceSpace } from '../../../discovery/embed/index.ts';
 import { embedLayers } from '../../../discovery/layered-vector.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
-import type { DenseDesk } from '../discovery/index.ts';
-import { askMemory, isByMeaning, type MemoryAnswer, type MemoryQuestion } from './memory-queries.ts';
+import type { DenseService } from '../discovery/index.ts';
+import { askMemory, isSemantic, type MemoryAnswer, type MemoryQuestion } from './memory-queries.ts';
 import type { MemorySpace } from './memory-space.ts';
 
 export interface MeaningComponents {
   readonly vectors: VectorSource;
-  readonly dense?: DenseDesk | undefined;
+  readonly dense?: DenseService | undefined;
 }
 
 /** Entities that the model looks at; one that it has not seen before costs 0.1 s. */
@@ -22,7 +22,7 @@ export function prepareAnswer(
   question: MemoryQuestion,
   done: () => void,
 ): void {
-  if (!isByMeaning(question)) return done();
+  if (!isSemantic(question)) return done();
   space.whenEmbedded(() => {
     if (!isReranked(parts, question)) return done();
     const best = askMemory(space, parts.vectors, { ...question, limit: rerankedMax }).items as GraphAnswer[];
@@ -56,7 +56,7 @@ function isReranked({ dense }: MeaningComponents, question: MemoryQuestion): boo
   return (
     dense?.space === sentenceSpace &&
     question.what === 'graph' &&
-    isByMeaning(question) &&
+    isSemantic(question) &&
     !Object.hasOwn(question.filter as object, 'min')
   );
 }

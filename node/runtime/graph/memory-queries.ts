@@ -113,7 +113,7 @@ export interface MemoryQuestion {
 }
 
 /** Whether the question is one by meaning: the space's texts need their vectors first (`whenEmbedded`). */
-export function isByMeaning({ what, text }: Pick<MemoryQuestion, 'what' | 'text'>): boolean {
+export function isSemantic({ what, text }: Pick<MemoryQuestion, 'what' | 'text'>): boolean {
   return what === 'known' || (what === 'graph' && text !== undefined && text !== '');
 }
 

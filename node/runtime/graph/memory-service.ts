@@ -19,7 +19,7 @@ import type { EdgeMessage } from '../../../protocol/messages.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { DecisionOutcome } from '../decisions/index.ts';
-import type { LocalAgent, Speaker, WhereaboutsRoom } from '../presence/index.ts';
+import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import { readCertified } from './memory-certificates.ts';
 import { createMemoryExchange } from './memory-exchange.ts';
 import { listStoredSpaces } from './memory-history.ts';
@@ -31,9 +31,9 @@ import { createVouchers, readOwners } from './memory-standing.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { serveMemory } from './serve-memory.ts';
 
-export interface MemoryDeskComponents extends MeaningComponents {
+export interface MemoryServiceComponents extends MeaningComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
+  readonly presence: PresenceModule;
   readonly membersOf: (space: SpaceId) => Members | undefined;
   /** Nodes, other than this one, with an agent in the space; sorted. */
   readonly holdersOf: (space: SpaceId) => readonly NodeId[];
@@ -42,7 +42,7 @@ export interface MemoryDeskComponents extends MeaningComponents {
   readonly speaker: Speaker;
 }
 
-export interface MemoryDeskInit {
+export interface MemoryServiceInit {
   /** For spaces that state no policy, the commons among them. */
   readonly independence?: Independence | undefined;
   /** Who answers for a node; a node for itself unless told. */
@@ -50,7 +50,7 @@ export interface MemoryDeskInit {
 }
 
 /** Messages of agents that this desk answers; `query` only for `memoryKinds`. */
-export interface MemoryDesk extends MemoryLook {
+export interface MemoryService extends MemoryLook {
   /** Take a message of a local agent; false when it is not about memory. */
   serve(agent: LocalAgent, message: EdgeMessage): boolean;
   /** The agent is gone: its subscriptions end. */
@@ -75,9 +75,12 @@ const spacesMax = 1_024;
 /** A dissolved space stays open for so long after its last use. Judgement: all holders have its last frames by then. */
 const overMs = 30_000;
 
-export function createMemoryDesk(components: MemoryDeskComponents, init: MemoryDeskInit): MemoryDesk {
-  const { core, whereabouts, vectors, membersOf } = components;
-  const { registry, local: agents } = whereabouts;
+export function createMemoryService(
+  components: MemoryServiceComponents,
+  init: MemoryServiceInit,
+): MemoryService {
+  const { core, presence, vectors, membersOf } = components;
+  const { registry, local: agents } = presence;
   const ownerOf = init.ownerOf ?? ((node: NodeId) => node);
   const vouchers = createVouchers(core, registry, tellOwner);
   const spaces = new Map<SpaceId, MemorySpace>();

@@ -110,7 +110,7 @@ const summaryIntervalMs = 1_000;
 /** Where nothing is written and nothing differs. Measured: replicas agree as soon after a partition as with 1 s. */
 const summaryIntervalMaxMs = 2_000;
 /** Everyone may write little in the commons: 1 MiB at once, 4 KiB each second. */
-const commonsAllowance = { authorBurstBytes: 1024 * 1024, authorBytesPerSecond: 4 * 1024 };
+const commonsBudget = { authorBurstBytes: 1024 * 1024, authorBytesPerSecond: 4 * 1024 };
 const summaryTimer = 'replica-summary';
 
 export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId): MemorySpace {
@@ -131,7 +131,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
       summaryIntervalMs,
       summaryIntervalMaxMs,
       pageBytesMax: memoryPageBytesMax,
-      ...(id === 'commons' ? commonsAllowance : {}),
+      ...(id === 'commons' ? commonsBudget : {}),
     },
   );
   const traces = new TraceView();

@@ -11,16 +11,16 @@ import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import type { QueryKind } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
-import type { CommonsDesk } from './commons-service.ts';
-import type { TalkComponents } from './messaging-components.ts';
-import type { PermissionDesk } from './permission-service.ts';
-import type { ThreadDesk } from './thread-service.ts';
+import type { CommonsService } from './commons-service.ts';
+import type { MessagingComponents } from './messaging-components.ts';
+import type { PermissionService } from './permission-service.ts';
+import type { ThreadService } from './thread-service.ts';
 
 /** What was said lately, and who may see it. */
 export interface SaidLately {
-  readonly permissions: PermissionDesk;
-  readonly threads: ThreadDesk;
-  readonly commons: CommonsDesk;
+  readonly permissions: PermissionService;
+  readonly threads: ThreadService;
+  readonly commons: CommonsService;
 }
 
 export interface Found {
@@ -31,7 +31,7 @@ export interface Found {
 type Query = EdgeMessageOf<'query'>;
 
 export function answerQuery(
-  components: TalkComponents,
+  components: MessagingComponents,
   { permissions, threads, commons }: SaidLately,
   agent: LocalAgent,
   query: Query,
@@ -76,7 +76,7 @@ function isNamed(agents: unknown): (one: Record<string, unknown>) => boolean {
 }
 
 /** What is known of agents for a task: `filter.agents` names the candidates. */
-function tellExperience({ experience }: TalkComponents, { text, filter }: Query): Checked<Found> {
+function tellExperience({ experience }: MessagingComponents, { text, filter }: Query): Checked<Found> {
   const agents = z.array(f.did).max(1_000).safeParse(filter?.agents);
   if (!agents.success)
     return refuse('AMP-1005', 'Name the agents to be told of as a list of DIDs.', 'filter.agents');
@@ -87,9 +87,9 @@ function tellExperience({ experience }: TalkComponents, { text, filter }: Query)
 /** Every agent known, with its node and its public capabilities. */
 export function listAgents({
   capabilities,
-  whereabouts: { registry, local },
+  presence: { registry, local },
   core,
-}: TalkComponents): readonly Record<string, unknown>[] {
+}: MessagingComponents): readonly Record<string, unknown>[] {
   const records = new Map<string, CapabilityRecord[]>();
   for (const { body } of capabilities.index.records()) {
     if (body.audience !== 'mesh') continue;
@@ -117,7 +117,7 @@ export function listAgents({
 
 /** A search is answered at once from the gossip index, later from the DHT: then `done` is called instead. */
 export function answerLater(
-  { capabilities, experience }: TalkComponents,
+  { capabilities, experience }: MessagingComponents,
   agent: LocalAgent,
   query: Query,
   done: (found: Found) => void,
@@ -146,7 +146,7 @@ export function answerLater(
   return asked.ok ? accept(undefined) : asked;
 }
 
-function showSpace({ spaces }: TalkComponents, query: Query): Checked<Found> {
+function showSpace({ spaces }: MessagingComponents, query: Query): Checked<Found> {
   const space = (query.text ?? '') as SpaceId;
   return accept({ items: spaces.envelopes(space), explain: { members: spaces.machine.members(space) } });
 }

@@ -15,26 +15,26 @@ import { describeMessage } from '../core/index.ts';
 import type { AgentLink, LocalAgent } from '../presence/index.ts';
 import { aboutOf, reportRefusal, sendAccepted, sendError } from '../presence/index.ts';
 import { listAgents } from './agent-queries.ts';
-import type { ArrivalDesk } from './arrival-service.ts';
-import type { CommonsDesk } from './commons-service.ts';
-import type { DraftDesk } from './draft-service.ts';
-import type { EdgeDesk } from './edge-service.ts';
-import { isInvitation, type MembershipDesk } from './membership-service.ts';
+import type { ArrivalService } from './arrival-service.ts';
+import type { CommonsService } from './commons-service.ts';
+import type { DraftService } from './draft-service.ts';
+import type { EdgeService } from './edge-service.ts';
+import { isInvitation, type MembershipService } from './membership-service.ts';
 import type { MessageRouter } from './message-router.ts';
-import type { TalkComponents } from './messaging-components.ts';
+import type { MessagingComponents } from './messaging-components.ts';
 import { dismissRemoved, type Moderation, moderate } from './moderation-service.ts';
-import type { PermissionDesk } from './permission-service.ts';
+import type { PermissionService } from './permission-service.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
 /** Desks of this room that this one uses. */
-export interface AgentDeskNeighbours {
-  readonly permissions: PermissionDesk;
-  readonly membership: MembershipDesk;
+export interface AgentServiceNeighbours {
+  readonly permissions: PermissionService;
+  readonly membership: MembershipService;
   readonly subscriptions: Subscriptions;
-  readonly arrivals: ArrivalDesk;
-  readonly commons: CommonsDesk;
-  readonly drafts: DraftDesk;
-  readonly edge: EdgeDesk;
+  readonly arrivals: ArrivalService;
+  readonly commons: CommonsService;
+  readonly drafts: DraftService;
+  readonly edge: EdgeService;
   readonly router: MessageRouter;
 }
 
@@ -58,9 +58,9 @@ interface SlotService {
 /** Judgement: enough to keep the signing thread busy, and fewer than its slots. */
 const aheadMax = 128;
 
-export class AgentDesk {
-  readonly #parts: TalkComponents;
-  readonly #beside: AgentDeskNeighbours;
+export class AgentService {
+  readonly #parts: MessagingComponents;
+  readonly #beside: AgentServiceNeighbours;
   readonly #core: PeerCore;
   #channelService: ChannelService | undefined;
   #slots: SlotService | undefined;
@@ -69,7 +69,7 @@ export class AgentDesk {
   /** Plain letters that are being signed, in their order: how each is sent on. */
   #ahead: (() => void)[] | undefined;
 
-  constructor(parts: TalkComponents, beside: AgentDeskNeighbours) {
+  constructor(parts: MessagingComponents, beside: AgentServiceNeighbours) {
     this.#parts = parts;
     this.#beside = beside;
     this.#core = parts.core;
@@ -83,8 +83,8 @@ export class AgentDesk {
     this.#slots?.gone(agent.did);
     agent.link = link;
     if (facts.threshold !== undefined) agent.threshold = facts.threshold;
-    this.#parts.whereabouts.local.save(agent);
-    this.#parts.whereabouts.attachments.announce(agent.attachment);
+    this.#parts.presence.local.save(agent);
+    this.#parts.presence.attachments.announce(agent.attachment);
     this.#parts.handover.arrived(agent);
     const mayOffer = this.#beside.permissions.may(agent, 'say announce');
     for (const claim of facts.capabilities ?? [])
@@ -133,7 +133,7 @@ export class AgentDesk {
       link.supersede();
     }
     this.#parts.handover.left(agent.did);
-    this.#parts.whereabouts.local.forget(agent.did);
+    this.#parts.presence.local.forget(agent.did);
     this.#parts.experience.load.update();
   }
 
@@ -170,7 +170,7 @@ export class AgentDesk {
   }
 
   #receiveDraft(agent: LocalAgent, draft: Draft): boolean {
-    const isPlain = this.#core.keys.signAhead !== undefined && isPlainLetter(draft);
+    const isPlain = this.#core.keys.signAhead !== undefined && isPlainMessage(draft);
     if (!isPlain) this.#catchUp();
     const ahead = isPlain ? this.#ahead : undefined;
     const sealing = this.#beside.drafts.seal(agent, draft, ahead !== undefined);
@@ -267,7 +267,7 @@ export class AgentDesk {
     dismissRemoved(this.#parts, record, removed);
     for (const did of added) {
       this.#parts.capabilities.audienceMoved(did);
-      const agent = this.#parts.whereabouts.local.get(did);
+      const agent = this.#parts.presence.local.get(did);
       if (agent === undefined) continue;
       for (const entry of this.#parts.spaces.machine.entries(space)) {
         const envelope = JSON.parse(entry.text) as Verified<Envelope>;
@@ -296,7 +296,7 @@ export class AgentDesk {
     const space = envelope.space as SpaceId;
     this.#core.note({ kind: 'space-entry', ...describeMessage(envelope) });
     this.#beside.subscriptions.notify(message);
-    if (wasHeld || this.#parts.whereabouts.local.get(envelope.from as Did) === undefined)
+    if (wasHeld || this.#parts.presence.local.get(envelope.from as Did) === undefined)
       for (const agent of this.#parts.spaces.localMembers(space))
         if (agent.did !== envelope.from) this.#beside.arrivals.put(message, agent.did);
     this.#parts.deciding.decisions.onEntry(envelope);
@@ -309,7 +309,7 @@ export class AgentDesk {
 
   /** The agent signed its attachment anew: its records renew from it. */
   reattach(agent: LocalAgent): void {
-    this.#parts.whereabouts.attachments.announce(agent.attachment);
+    this.#parts.presence.attachments.announce(agent.attachment);
   }
 
   /** The connection is full, or has room again. */
@@ -357,7 +357,7 @@ export class AgentDesk {
 }
 
 /** An unsigned message to one agent, which the node completes without looking at what was said before. */
-function isPlainLetter({ sig, to, parent, space, type }: Draft): boolean {
+function isPlainMessage({ sig, to, parent, space, type }: Draft): boolean {
   return (
     typeof to === 'string' &&
     (sig ?? parent ?? space) === undefined &&

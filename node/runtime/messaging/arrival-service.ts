@@ -3,23 +3,23 @@ import type { Did } from '../../../protocol/brand.ts';
 import { longReferenceOf } from '../../../protocol/long-content/index.ts';
 import { agentAccess, mayHearAsks } from '../../permissions/index.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
-import type { MembershipDesk } from './membership-service.ts';
-import type { TalkComponents, TalkInit } from './messaging-components.ts';
-import type { ThreadDesk } from './thread-service.ts';
+import type { MembershipService } from './membership-service.ts';
+import type { MessagingComponents, MessagingInit } from './messaging-components.ts';
+import type { ThreadService } from './thread-service.ts';
 
 /** Desks of this room that this one uses. */
-export interface ArrivalDeskNeighbours {
-  readonly membership: MembershipDesk;
-  readonly threads: ThreadDesk;
+export interface ArrivalServiceNeighbours {
+  readonly membership: MembershipService;
+  readonly threads: ThreadService;
 }
 
-export class ArrivalDesk {
-  readonly #parts: TalkComponents;
-  readonly #beside: ArrivalDeskNeighbours;
+export class ArrivalService {
+  readonly #parts: MessagingComponents;
+  readonly #beside: ArrivalServiceNeighbours;
   readonly #core: PeerCore;
-  readonly #init: TalkInit;
+  readonly #init: MessagingInit;
 
-  constructor(parts: TalkComponents, beside: ArrivalDeskNeighbours, init: TalkInit) {
+  constructor(parts: MessagingComponents, beside: ArrivalServiceNeighbours, init: MessagingInit) {
     this.#init = init;
     this.#parts = parts;
     this.#beside = beside;
@@ -43,7 +43,7 @@ export class ArrivalDesk {
   /** The message is about to enter the agent's mailbox. */
   before(message: SealedEnvelope, receiver: Did): void {
     const { envelope } = message;
-    if (this.#parts.whereabouts.local.get(envelope.from as Did) === undefined)
+    if (this.#parts.presence.local.get(envelope.from as Did) === undefined)
       this.#core.trail.saw(envelope, 'received');
     // The agent will want the blob.
     const long = longReferenceOf(envelope);
@@ -58,7 +58,7 @@ export class ArrivalDesk {
       return;
     }
     for (const earlier of this.#beside.threads.hear(message, receiver)) {
-      const access = this.#parts.whereabouts.local.get(receiver)?.link?.access ?? agentAccess;
+      const access = this.#parts.presence.local.get(receiver)?.link?.access ?? agentAccess;
       if (earlier.envelope.type === 'broadcast' && !mayHearAsks(access)) continue;
       if (this.#isNewTo(earlier, receiver))
         this.#parts.delivery.mail.arrive(earlier, [receiver], this.#core.self, {

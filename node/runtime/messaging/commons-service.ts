@@ -1,7 +1,7 @@
 /** What is said to the whole mesh: published, remembered, and brought to those of this node whom it concerns. */
 
 import { passesFilter } from '../../../discovery/query.ts';
-import { listWishes } from '../../../protocol/attention/index.ts';
+import { listSubrequests } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
 import { agentAccess, mayHearAsks } from '../../permissions/index.ts';
@@ -9,32 +9,36 @@ import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { OpenAsks } from '../reputation/index.ts';
-import type { ArrivalDesk } from './arrival-service.ts';
-import { type TalkComponents, type TalkInit, wakeThresholdDefault } from './messaging-components.ts';
+import type { ArrivalService } from './arrival-service.ts';
+import {
+  type MessagingComponents,
+  type MessagingInit,
+  wakeThresholdDefault,
+} from './messaging-components.ts';
 import { readNeeds } from './read-needs.ts';
 import type { Subscriptions } from './subscriptions.ts';
 import { threadOf } from './thread-memory.ts';
-import type { ThreadDesk } from './thread-service.ts';
+import type { ThreadService } from './thread-service.ts';
 import { chooseWakeThreshold } from './wake-threshold.ts';
 
 /** Desks of this room that this one uses. */
-export interface CommonsDeskNeighbours {
-  readonly threads: ThreadDesk;
-  readonly arrivals: ArrivalDesk;
+export interface CommonsServiceNeighbours {
+  readonly threads: ThreadService;
+  readonly arrivals: ArrivalService;
   readonly subscriptions: Subscriptions;
 }
 
 /** A part of a request must be so much nearer than the whole: each part is another chance to fit by accident. Judgement. */
 const wishFactor = 1.5;
 
-export class CommonsDesk {
-  readonly #parts: TalkComponents;
-  readonly #beside: CommonsDeskNeighbours;
+export class CommonsService {
+  readonly #parts: MessagingComponents;
+  readonly #beside: CommonsServiceNeighbours;
   readonly #core: PeerCore;
-  readonly #init: TalkInit;
+  readonly #init: MessagingInit;
   readonly openAsks: OpenAsks;
 
-  constructor(parts: TalkComponents, beside: CommonsDeskNeighbours, init: TalkInit) {
+  constructor(parts: MessagingComponents, beside: CommonsServiceNeighbours, init: MessagingInit) {
     this.#init = init;
     this.#parts = parts;
     this.#beside = beside;
@@ -48,7 +52,7 @@ export class CommonsDesk {
     this.#beside.subscriptions.notify(message);
     if (envelope.type === 'broadcast') return this.#wake(message);
     const thread = threadOf(envelope);
-    for (const agent of this.#parts.whereabouts.local.list())
+    for (const agent of this.#parts.presence.local.list())
       if (agent.did !== envelope.from && this.#beside.threads.takesPart(agent.did, thread))
         this.#beside.arrivals.put(message, agent.did);
   }
@@ -57,7 +61,7 @@ export class CommonsDesk {
   #wake(message: SealedEnvelope): void {
     const { envelope } = message;
     if (envelope.type !== 'broadcast') return;
-    const others = this.#parts.whereabouts.local
+    const others = this.#parts.presence.local
       .list()
       .filter((agent) => agent.did !== envelope.from && agent.link !== undefined)
       .filter((agent) => mayHearAsks(agent.link?.access ?? agentAccess))
@@ -65,7 +69,8 @@ export class CommonsDesk {
     const dids = others.map((agent) => agent.did);
     const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);
     // A wish of a single word is similar to too many capabilities.
-    const wishes = envelope.job === true ? listWishes(envelope.query).filter((one) => one.includes(' ')) : [];
+    const wishes =
+      envelope.job === true ? listSubrequests(envelope.query).filter((one) => one.includes(' ')) : [];
     const byWish = wishes.map(match);
     const usual = others.some((agent) => agent.threshold === undefined)
       ? chooseWakeThreshold(
@@ -76,7 +81,7 @@ export class CommonsDesk {
       : 0;
     const silent: { agent: Did; name: string; similarity: number }[] = [];
     for (const [at, { agent: did, similarity: exact }] of match(envelope.query).entries()) {
-      const { name, threshold = usual } = this.#parts.whereabouts.local.get(did)!;
+      const { name, threshold = usual } = this.#parts.presence.local.get(did)!;
       const similarity = Math.round(exact * 1_000) / 1_000;
       if (exact < threshold && byWish.every((one) => one[at]!.similarity < threshold * wishFactor)) {
         silent.push({ agent: did, name, similarity });
@@ -93,7 +98,7 @@ export class CommonsDesk {
 
   /** A broadcast woke nobody here. If it is from this node and fits no capability of the mesh either, its author is told. */
   #seekElsewhere({ id, from, query }: EnvelopeOf<'broadcast'>, wishes: string[]): void {
-    const author = this.#parts.whereabouts.local.get(from as Did);
+    const author = this.#parts.presence.local.get(from as Did);
     if (author === undefined) return;
     const sought = {
       text: query,

@@ -14,28 +14,28 @@ import { hashObject } from '../../../protocol/signing.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { withOutcomeSigned } from '../reputation/index.ts';
-import { isInvitation, type MembershipDesk } from './membership-service.ts';
-import type { TalkComponents } from './messaging-components.ts';
-import type { PermissionDesk } from './permission-service.ts';
+import { isInvitation, type MembershipService } from './membership-service.ts';
+import type { MessagingComponents } from './messaging-components.ts';
+import type { PermissionService } from './permission-service.ts';
 import { threadOf } from './thread-memory.ts';
-import type { ThreadDesk } from './thread-service.ts';
+import type { ThreadService } from './thread-service.ts';
 
 /** Desks of this room that this one uses. */
-export interface DraftDeskNeighbours {
-  readonly permissions: PermissionDesk;
-  readonly membership: MembershipDesk;
-  readonly threads: ThreadDesk;
+export interface DraftServiceNeighbours {
+  readonly permissions: PermissionService;
+  readonly membership: MembershipService;
+  readonly threads: ThreadService;
 }
 
 /** Types that, without any address, answer the broadcast heard last. */
 const answersBroadcast = new Set<string>(['capability_match', 'proposal', 'question', 'concern']);
 
-export class DraftDesk {
-  readonly #parts: TalkComponents;
-  readonly #beside: DraftDeskNeighbours;
+export class DraftService {
+  readonly #parts: MessagingComponents;
+  readonly #beside: DraftServiceNeighbours;
   readonly #core: PeerCore;
 
-  constructor(parts: TalkComponents, beside: DraftDeskNeighbours) {
+  constructor(parts: MessagingComponents, beside: DraftServiceNeighbours) {
     this.#parts = parts;
     this.#beside = beside;
     this.#core = parts.core;
@@ -44,7 +44,7 @@ export class DraftDesk {
   #openSigned(agent: LocalAgent, draft: Draft): Checked<() => SealedEnvelope> {
     if (draft.from !== agent.did)
       return refuse('AMP-1101', 'A signed message must be from the agent that sends it.', 'from');
-    const opened = this.#parts.whereabouts.envelopes.open(draft as JsonObject);
+    const opened = this.#parts.presence.envelopes.open(draft as JsonObject);
     if (!opened.ok) return opened;
     const invited = isInvitation(agent, draft) ? this.#beside.membership.invite(agent, draft) : undefined;
     return invited?.ok === false ? invited : accept(() => opened.value);
@@ -61,11 +61,7 @@ export class DraftDesk {
         withOutcomeSigned(this.#core.keys, agent, { ...draft, ...members } as Draft),
       );
       return accept(
-        this.#parts.whereabouts.envelopes.beginSeal(
-          said,
-          this.#parts.whereabouts.local.signerOf(agent),
-          isAhead,
-        ),
+        this.#parts.presence.envelopes.beginSeal(said, this.#parts.presence.local.signerOf(agent), isAhead),
       );
     } catch (error) {
       if (error instanceof AmpError) return refuse(error.code, error.what);

@@ -9,27 +9,27 @@ import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { reportRefusal, sendDecisionEvent, sendError } from '../presence/index.ts';
 import { answerLater, answerQuery, type Found } from './agent-queries.ts';
-import type { CommonsDesk } from './commons-service.ts';
-import type { TalkComponents } from './messaging-components.ts';
+import type { CommonsService } from './commons-service.ts';
+import type { MessagingComponents } from './messaging-components.ts';
 import { answerModeration } from './moderation-service.ts';
-import type { PermissionDesk } from './permission-service.ts';
+import type { PermissionService } from './permission-service.ts';
 import type { Subscriptions } from './subscriptions.ts';
-import type { ThreadDesk } from './thread-service.ts';
+import type { ThreadService } from './thread-service.ts';
 
 /** Desks of this room that this one uses. */
-export interface EdgeDeskNeighbours {
-  readonly permissions: PermissionDesk;
-  readonly threads: ThreadDesk;
+export interface EdgeServiceNeighbours {
+  readonly permissions: PermissionService;
+  readonly threads: ThreadService;
   readonly subscriptions: Subscriptions;
-  readonly commons: CommonsDesk;
+  readonly commons: CommonsService;
 }
 
-export class EdgeDesk {
-  readonly #parts: TalkComponents;
-  readonly #beside: EdgeDeskNeighbours;
+export class EdgeService {
+  readonly #parts: MessagingComponents;
+  readonly #beside: EdgeServiceNeighbours;
   readonly #core: PeerCore;
 
-  constructor(parts: TalkComponents, beside: EdgeDeskNeighbours) {
+  constructor(parts: MessagingComponents, beside: EdgeServiceNeighbours) {
     this.#parts = parts;
     this.#beside = beside;
     this.#core = parts.core;
@@ -72,7 +72,7 @@ export class EdgeDesk {
       case 'query':
         return this.#answer(agent, message);
       case 'queue':
-        return this.#parts.keeping.desk.ask(agent, message);
+        return this.#parts.keeping.service.ask(agent, message);
       case 'decide':
         return this.#confirmDecision(
           agent,

@@ -10,21 +10,21 @@ import type { Members } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { invitesBucket } from '../spaces/index.ts';
-import type { TalkComponents } from './messaging-components.ts';
-import type { PermissionDesk } from './permission-service.ts';
+import type { MessagingComponents } from './messaging-components.ts';
+import type { PermissionService } from './permission-service.ts';
 
 type Invitation = Extract<Draft, { type: 'invite' }>;
 
 /** Stored for an invitation to read along, where others have the time of the invitation. */
 const readerInvite = 'reader';
 
-export class MembershipDesk {
-  readonly #parts: TalkComponents;
+export class MembershipService {
+  readonly #parts: MessagingComponents;
   readonly #core: PeerCore;
 
-  readonly #permissions: PermissionDesk;
+  readonly #permissions: PermissionService;
 
-  constructor(parts: TalkComponents, permissions: PermissionDesk) {
+  constructor(parts: MessagingComponents, permissions: PermissionService) {
     this.#parts = parts;
     this.#permissions = permissions;
     this.#core = parts.core;
@@ -53,7 +53,7 @@ export class MembershipDesk {
 
   /** An invited agent accepts. */
   admit(envelope: Envelope, receiver: Did): void {
-    const owner = this.#parts.whereabouts.local.get(receiver);
+    const owner = this.#parts.presence.local.get(receiver);
     if (envelope.type !== 'accept' || envelope.space === undefined || owner === undefined) return;
     // Whom the agent invited is known once its old node has told.
     if (this.#parts.handover.later(receiver, () => this.admit(envelope, receiver))) return;

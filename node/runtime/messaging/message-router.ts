@@ -11,29 +11,33 @@ import { expiryOf, type SealedEnvelope, spaceTopicOf } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { renderError, sendAccepted, sendError } from '../presence/index.ts';
 import { findUnfitInput } from '../reputation/index.ts';
-import type { ArrivalDesk } from './arrival-service.ts';
-import type { CommonsDesk } from './commons-service.ts';
-import { type TalkComponents, type TalkInit, wakeThresholdDefault } from './messaging-components.ts';
-import type { PermissionDesk } from './permission-service.ts';
+import type { ArrivalService } from './arrival-service.ts';
+import type { CommonsService } from './commons-service.ts';
+import {
+  type MessagingComponents,
+  type MessagingInit,
+  wakeThresholdDefault,
+} from './messaging-components.ts';
+import type { PermissionService } from './permission-service.ts';
 import { readNeeds } from './read-needs.ts';
-import type { ThreadDesk } from './thread-service.ts';
+import type { ThreadService } from './thread-service.ts';
 
 /** Desks of this room that this one uses. */
 export interface MessageRouterNeighbours {
-  readonly permissions: PermissionDesk;
-  readonly threads: ThreadDesk;
-  readonly arrivals: ArrivalDesk;
-  readonly commons: CommonsDesk;
+  readonly permissions: PermissionService;
+  readonly threads: ThreadService;
+  readonly arrivals: ArrivalService;
+  readonly commons: CommonsService;
 }
 
 export class MessageRouter {
-  readonly #parts: TalkComponents;
+  readonly #parts: MessagingComponents;
   readonly #beside: MessageRouterNeighbours;
   readonly #core: PeerCore;
   /** Also for messages that are addressed to a capability, where the address states no least similarity. */
-  readonly #init: TalkInit;
+  readonly #init: MessagingInit;
 
-  constructor(parts: TalkComponents, beside: MessageRouterNeighbours, init: TalkInit) {
+  constructor(parts: MessagingComponents, beside: MessageRouterNeighbours, init: MessagingInit) {
     this.#init = init;
     this.#parts = parts;
     this.#beside = beside;
@@ -102,7 +106,7 @@ export class MessageRouter {
     if (message.envelope.type === 'award' || message.envelope.type === 'cancel')
       this.#parts.experience.outcomes.sent(message.envelope);
     for (const receiver of receivers)
-      if (this.#parts.whereabouts.local.get(receiver) !== undefined)
+      if (this.#parts.presence.local.get(receiver) !== undefined)
         this.#beside.arrivals.before(message, receiver);
       else this.#parts.experience.load.see(message.envelope, receiver);
     this.#parts.delivery.mail.submit(message, receivers);
@@ -183,7 +187,7 @@ export class MessageRouter {
     if (this.#parts.spaces.holders(space).length > limits.directSpaceNodesMax)
       return this.#parts.delivery.gossip.publish(spaceTopicOf(this.#core.topics, space), message);
     for (const did of receivers.value)
-      if (this.#parts.whereabouts.local.get(did) !== undefined)
+      if (this.#parts.presence.local.get(did) !== undefined)
         this.#core.replay.add(`${agent.did} ${id} ${did}`, message.text, at);
     this.#parts.delivery.mail.submit(message, receivers.value);
   }

@@ -1,34 +1,34 @@
 /** The desks of this room, each made from the rooms below and from the desks before it. */
-import { AgentDesk } from './agent-service.ts';
-import { ArrivalDesk } from './arrival-service.ts';
-import { CommonsDesk } from './commons-service.ts';
-import { DraftDesk } from './draft-service.ts';
-import { EdgeDesk } from './edge-service.ts';
-import { MembershipDesk } from './membership-service.ts';
+import { AgentService } from './agent-service.ts';
+import { ArrivalService } from './arrival-service.ts';
+import { CommonsService } from './commons-service.ts';
+import { DraftService } from './draft-service.ts';
+import { EdgeService } from './edge-service.ts';
+import { MembershipService } from './membership-service.ts';
 import { MessageRouter } from './message-router.ts';
-import type { TalkComponents, TalkInit } from './messaging-components.ts';
-import { PermissionDesk } from './permission-service.ts';
+import type { MessagingComponents, MessagingInit } from './messaging-components.ts';
+import { PermissionService } from './permission-service.ts';
 import { Subscriptions } from './subscriptions.ts';
-import { ThreadDesk } from './thread-service.ts';
+import { ThreadService } from './thread-service.ts';
 
-export class TalkRoom {
-  readonly threads: ThreadDesk;
+export class MessagingModule {
+  readonly threads: ThreadService;
   readonly subscriptions: Subscriptions;
-  readonly agents: AgentDesk;
+  readonly agents: AgentService;
 
-  constructor(parts: TalkComponents, init: TalkInit) {
-    const permissions = new PermissionDesk(parts);
-    const threads = new ThreadDesk(parts.spaces);
+  constructor(parts: MessagingComponents, init: MessagingInit) {
+    const permissions = new PermissionService(parts);
+    const threads = new ThreadService(parts.spaces);
     const subscriptions = new Subscriptions(parts, permissions);
-    const membership = new MembershipDesk(parts, permissions);
-    const arrivals = new ArrivalDesk(parts, { membership, threads }, init);
-    const commons = new CommonsDesk(parts, { threads, subscriptions, arrivals }, init);
-    const drafts = new DraftDesk(parts, { permissions, membership, threads });
-    const edge = new EdgeDesk(parts, { permissions, threads, subscriptions, commons });
+    const membership = new MembershipService(parts, permissions);
+    const arrivals = new ArrivalService(parts, { membership, threads }, init);
+    const commons = new CommonsService(parts, { threads, subscriptions, arrivals }, init);
+    const drafts = new DraftService(parts, { permissions, membership, threads });
+    const edge = new EdgeService(parts, { permissions, threads, subscriptions, commons });
     const router = new MessageRouter(parts, { permissions, threads, arrivals, commons }, init);
     this.threads = threads;
     this.subscriptions = subscriptions;
-    this.agents = new AgentDesk(parts, {
+    this.agents = new AgentService(parts, {
       permissions,
       membership,
       subscriptions,

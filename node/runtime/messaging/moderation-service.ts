@@ -12,7 +12,7 @@ import {
 } from '../../../protocol/space/moderation.ts';
 import { type LocalAgent, sendError } from '../presence/index.ts';
 import { invitesBucket } from '../spaces/index.ts';
-import type { TalkComponents } from './messaging-components.ts';
+import type { MessagingComponents } from './messaging-components.ts';
 
 export type Moderation = Omit<EdgeMessageOf<'moderate'>, 'type'>;
 
@@ -21,7 +21,7 @@ const removalsMax = 1_000;
 const releasesMax = 500;
 
 /** An agent's own `moderate`, answered on its connection. */
-export function answerModeration(parts: TalkComponents, owner: LocalAgent, wanted: Moderation): void {
+export function answerModeration(parts: MessagingComponents, owner: LocalAgent, wanted: Moderation): void {
   const { request } = wanted;
   moderate(parts, owner, wanted, (done) => {
     if (!done.ok) return sendError(owner, done.refusal, request);
@@ -32,7 +32,7 @@ export function answerModeration(parts: TalkComponents, owner: LocalAgent, wante
 
 /** `done` hears the refusal at once, or the result when the members' nodes have confirmed it or their time is up. */
 export function moderate(
-  parts: TalkComponents,
+  parts: MessagingComponents,
   owner: LocalAgent,
   wanted: Moderation,
   done: (result: Checked<Moderated>) => void,
@@ -61,7 +61,7 @@ export function moderate(
 
 /** What the member has written into the memory so far stands, under its name. */
 function planRemoval(
-  { core, memory }: TalkComponents,
+  { core, memory }: MessagingComponents,
   known: Members,
   agent: Did | undefined,
 ): Checked<Partial<Members>> {
@@ -80,7 +80,7 @@ function planRemoval(
 }
 
 function planPolicy(
-  { spaces }: TalkComponents,
+  { spaces }: MessagingComponents,
   known: Members,
   { quarantine, release }: Moderation,
 ): Checked<Partial<Members>> {
@@ -102,13 +102,13 @@ function planPolicy(
 
 /** At each node of the space: removed members are told, and no owner's old invitation lets them in again. */
 export function dismissRemoved(
-  { core, whereabouts }: TalkComponents,
+  { core, presence }: MessagingComponents,
   record: Members,
   gone: readonly Did[],
 ): void {
   for (const agent of gone.filter((one) => removedIn(record, one) !== undefined)) {
     core.turn.persist(invitesBucket, `${record.space}|${agent}`, null);
     const told = { type: 'event', subscription: `space:${record.space}`, event: { kind: 'members', record } };
-    core.turn.afterCommit(() => whereabouts.local.get(agent)?.link?.send(JSON.stringify(told)));
+    core.turn.afterCommit(() => presence.local.get(agent)?.link?.send(JSON.stringify(told)));
   }
 }

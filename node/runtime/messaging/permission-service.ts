@@ -17,14 +17,14 @@ import {
   type Viewer,
 } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
-import type { TalkComponents } from './messaging-components.ts';
-import { WriteAllowance } from './write-budget.ts';
+import type { MessagingComponents } from './messaging-components.ts';
+import { WriteBudget } from './write-budget.ts';
 
-export class PermissionDesk {
-  readonly #parts: Pick<TalkComponents, 'core' | 'spaces' | 'whereabouts'>;
-  readonly #allowance = new WriteAllowance();
+export class PermissionService {
+  readonly #parts: Pick<MessagingComponents, 'core' | 'spaces' | 'presence'>;
+  readonly #budget = new WriteBudget();
 
-  constructor(parts: Pick<TalkComponents, 'core' | 'spaces' | 'whereabouts'>) {
+  constructor(parts: Pick<MessagingComponents, 'core' | 'spaces' | 'presence'>) {
     this.#parts = parts;
   }
 
@@ -36,7 +36,7 @@ export class PermissionDesk {
     if (!said.ok) return said;
     if (message.type === 'query') return judge(access, `query ${message.what}`, standing);
     if (message.type !== 'subscribe')
-      return this.#allowance.spend(agent, { type: message.type, bytes }, this.#parts.core.clock.nowMs());
+      return this.#budget.spend(agent, { type: message.type, bytes }, this.#parts.core.clock.nowMs());
     const { topic = 'messages' } = message.filter;
     return judge(access, `hear ${isOwnTopic(topic) ? 'messages' : String(topic)}`, standing);
   }
@@ -56,7 +56,7 @@ export class PermissionDesk {
   /** Who it is that a message or an event would be told to. */
   viewer(agent: Did): Viewer {
     return {
-      access: this.#parts.whereabouts.local.get(agent)?.link?.access ?? agentAccess,
+      access: this.#parts.presence.local.get(agent)?.link?.access ?? agentAccess,
       agent,
       isMember: (space) => this.#parts.spaces.machine.isMember(space as SpaceId, agent),
     };

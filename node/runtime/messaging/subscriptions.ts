@@ -10,8 +10,8 @@ import type { Envelope } from '../../../protocol/messages.ts';
 import { isOwnTopic, isUnderTopic, nodeTopics, topicMark } from '../../../protocol/own-marks.ts';
 import { maySeeEvent, maySeeMessage } from '../../permissions/index.ts';
 import type { MeshEvent, PeerCore, SealedEnvelope } from '../core/index.ts';
-import type { TalkComponents } from './messaging-components.ts';
-import type { PermissionDesk } from './permission-service.ts';
+import type { MessagingComponents } from './messaging-components.ts';
+import type { PermissionService } from './permission-service.ts';
 import { threadOf } from './thread-memory.ts';
 
 /** The published schema knows no refinements: it gets the pattern. */
@@ -36,13 +36,13 @@ type Filter = z.infer<typeof subscriptionFilter>;
 const subscriptionsMax = 64;
 
 export class Subscriptions {
-  readonly #parts: TalkComponents;
+  readonly #parts: MessagingComponents;
   readonly #core: PeerCore;
   readonly #byAgent = new CompactMap<Did, Map<string, Filter>>();
 
-  readonly #permissions: PermissionDesk;
+  readonly #permissions: PermissionService;
 
-  constructor(parts: TalkComponents, permissions: PermissionDesk) {
+  constructor(parts: MessagingComponents, permissions: PermissionService) {
     this.#parts = parts;
     this.#permissions = permissions;
     this.#core = parts.core;
@@ -72,7 +72,7 @@ export class Subscriptions {
 
   #send(agent: Did, subscription: string, event: string): void {
     const name = JSON.stringify(subscription);
-    this.#parts.whereabouts.local
+    this.#parts.presence.local
       .get(agent)
       ?.link?.send(`{"type":"event","subscription":${name},"event":${event}}`);
   }

@@ -5,20 +5,20 @@ import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { maySeeMessage, type Viewer } from '../../permissions/index.ts';
 import type { SealedEnvelope } from '../core/index.ts';
-import type { SpaceDesk } from '../spaces/index.ts';
+import type { SpaceService } from '../spaces/index.ts';
 import { ThreadMemory, threadOf } from './thread-memory.ts';
 
 /** Threads that one agent is remembered to take part in. */
 const agentThreadsMax = 1_024;
 
-export class ThreadDesk {
-  readonly #spaces: SpaceDesk;
+export class ThreadService {
+  readonly #spaces: SpaceService;
   readonly memory: ThreadMemory = new ThreadMemory();
   /** Threads that a local agent takes part in; it has seen each of them from the start. */
   readonly #agentThreads = new CompactMap<Did, Set<string>>();
   readonly #lastBroadcasts = new CompactMap<Did, Envelope>();
 
-  constructor(spaces: SpaceDesk) {
+  constructor(spaces: SpaceService) {
     this.#spaces = spaces;
   }
 

@@ -4,14 +4,14 @@
  */
 import { countTellingWords, wordsSpace } from '../../../discovery/embed/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import type { CapabilityDesk } from '../discovery/index.ts';
+import type { CapabilityService } from '../discovery/index.ts';
 
 /** One word of two gives a similarity of 1/√2 of that of both. */
 const shareOfBest = Math.SQRT1_2;
 
 /** At most twice `threshold`: nobody silences a good fit by announcing a better one. */
 export function chooseWakeThreshold(
-  capabilities: Pick<CapabilityDesk, 'search' | 'vectors'>,
+  capabilities: Pick<CapabilityService, 'search' | 'vectors'>,
   { query, from }: { readonly query: string; readonly from: string },
   threshold: number,
 ): number {

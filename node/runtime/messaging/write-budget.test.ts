@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { type Access, agentAccess, operatorAccess } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
-import { WriteAllowance } from './write-budget.ts';
+import { WriteBudget } from './write-budget.ts';
 
 test('a day’s claims are counted for a further token under all its names, else for each agent', () => {
-  const allowance = new WriteAllowance();
+  const budget = new WriteBudget();
   const writes = (did: string, access: Access, day = 0) =>
-    allowance.spend({ did, link: { access } } as LocalAgent, { type: 'claim', bytes: 20e6 }, day * 86_400_000)
+    budget.spend({ did, link: { access } } as LocalAgent, { type: 'claim', bytes: 20e6 }, day * 86_400_000)
       .ok;
   const further = { ...agentAccess, hash: 'h' };
   expect([writes('a', further), writes('b', further)]).toEqual([true, false]);

@@ -12,7 +12,7 @@ const dailyBytesMax = 32 * 1024 * 1024;
 const frameBytes = 400;
 const dayMs = 24 * 3_600_000;
 
-export class WriteAllowance {
+export class WriteBudget {
   #spent: CompactMap<string, number> | undefined;
   #day = 0;
 

@@ -9,7 +9,7 @@ import { decodeAttachmentBytes, encodeAttachmentBytes, keyOfAgent } from './atta
 import { AttachmentLookup, type AttachmentLookupComponents } from './attachment-lookup.ts';
 import { type AttachmentSync, createAttachmentSync } from './attachment-sync.ts';
 
-export interface AttachmentDeskComponents extends AttachmentLookupComponents {
+export interface AttachmentServiceComponents extends AttachmentLookupComponents {
   readonly directory: Directory | undefined;
   readonly listener: { readonly onLocated: (agent: Did, node: NodeId) => void };
 }
@@ -17,15 +17,15 @@ export interface AttachmentDeskComponents extends AttachmentLookupComponents {
 /** Attachments in one packet; what is beyond is learned from the agents' own announcements. */
 const perPacket = 64;
 
-export class AttachmentDesk {
-  readonly #parts: AttachmentDeskComponents;
+export class AttachmentService {
+  readonly #parts: AttachmentServiceComponents;
   readonly #core: PeerCore;
   /** Finds agents, where nobody but neighbours is told of them. */
   readonly lookup: AttachmentLookup | undefined;
   /** Compares what neighbours know, where everybody is told of agents. */
   readonly sync: AttachmentSync | undefined;
 
-  constructor(parts: AttachmentDeskComponents, { isLookedUp }: { readonly isLookedUp: boolean }) {
+  constructor(parts: AttachmentServiceComponents, { isLookedUp }: { readonly isLookedUp: boolean }) {
     this.#parts = parts;
     this.#core = parts.core;
     this.lookup =

@@ -1,7 +1,7 @@
 /** Who is where: this node's agents and their connections, and the signed attachments of everybody else's. */
 export { reportRefusal, sendAccepted, sendDecisionEvent, sendError } from './answer-agent.ts';
 export { createAttachmentValidator } from './attachment-bytes.ts';
-export type { AttachmentDesk } from './attachment-service.ts';
+export type { AttachmentService } from './attachment-service.ts';
 export {
   type AgentLink,
   type Attached,
@@ -12,5 +12,5 @@ export {
   type Speaker,
 } from './local-agents.ts';
 export { findOperatorAgent } from './operator-agent.ts';
-export { type LocationListener, WhereaboutsRoom } from './presence-module.ts';
+export { type LocationListener, PresenceModule } from './presence-module.ts';
 export { aboutOf, renderError } from './render-error.ts';

@@ -1,9 +1,9 @@
 /** The agent by which a node itself speaks. It is announced like any other, so that whoever hears it can tell whose it is. */
 import { operatorName } from '../../permissions/index.ts';
 import type { LocalAgent } from './local-agents.ts';
-import type { WhereaboutsRoom } from './presence-module.ts';
+import type { PresenceModule } from './presence-module.ts';
 
-export function findOperatorAgent({ local, attachments, registry }: WhereaboutsRoom): LocalAgent {
+export function findOperatorAgent({ local, attachments, registry }: PresenceModule): LocalAgent {
   let agent = local.list().find(({ isHosted, name }) => isHosted && name === operatorName);
   if (agent === undefined) {
     const made = local.attachHosted(operatorName, undefined);

@@ -2,8 +2,8 @@
 import { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { Directory } from '../../../protocol/ports.ts';
-import { EnvelopeDesk, type PeerCore } from '../core/index.ts';
-import { AttachmentDesk } from './attachment-service.ts';
+import { EnvelopeService, type PeerCore } from '../core/index.ts';
+import { AttachmentService } from './attachment-service.ts';
 import { LocalAgents, type LocalAgentsInit } from './local-agents.ts';
 import { NodeRoll } from './node-status-log.ts';
 
@@ -13,31 +13,34 @@ export interface LocationListener {
   onLocated(agent: Did, node: NodeId): void;
 }
 
-export interface WhereaboutsComponents {
+export interface PresenceComponents {
   readonly core: PeerCore;
   /** Where agents beyond the reach of gossip are looked up. */
   readonly directory: Directory | undefined;
   readonly listener: LocationListener;
 }
 
-export interface WhereaboutsInit extends LocalAgentsInit {
+export interface PresenceInit extends LocalAgentsInit {
   /** Nobody is told of agents but neighbours: who is where is looked up. Needs a directory. */
   readonly isLookedUp: boolean;
 }
 
-export class WhereaboutsRoom {
+export class PresenceModule {
   /** Which node speaks for which agent. */
   readonly registry = new AttachmentRegistry();
   readonly local: LocalAgents;
   readonly roll: NodeRoll;
-  readonly envelopes: EnvelopeDesk;
-  readonly attachments: AttachmentDesk;
+  readonly envelopes: EnvelopeService;
+  readonly attachments: AttachmentService;
 
-  constructor({ core, directory, listener }: WhereaboutsComponents, init: WhereaboutsInit) {
+  constructor({ core, directory, listener }: PresenceComponents, init: PresenceInit) {
     const { registry } = this;
     this.local = new LocalAgents(core, registry, init);
     this.roll = new NodeRoll(core);
-    this.envelopes = new EnvelopeDesk(core, registry);
-    this.attachments = new AttachmentDesk({ core, registry, local: this.local, directory, listener }, init);
+    this.envelopes = new EnvelopeService(core, registry);
+    this.attachments = new AttachmentService(
+      { core, registry, local: this.local, directory, listener },
+      init,
+    );
   }
 }

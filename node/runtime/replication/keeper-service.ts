@@ -14,7 +14,7 @@ import {
 import { agentAccess, hasRight } from '../../permissions/index.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { type LocalAgent, sendError } from '../presence/index.ts';
-import type { TokenDesk } from '../tokens/index.ts';
+import type { TokenService } from '../tokens/index.ts';
 import { createCallReader } from './call-reader.ts';
 import { CallRelay } from './call-relay.ts';
 import { type FetchKeptFile, KeptFiles } from './replicated-files.ts';
@@ -29,7 +29,7 @@ export interface KeepingInit {
   readonly keptEntriesLengthMax?: number | undefined;
 }
 
-export class KeeperDesk implements TimerOwner {
+export class KeeperService implements TimerOwner {
   readonly #core: PeerCore;
   readonly #relay: CallRelay;
   readonly #files: KeptFiles;
@@ -42,7 +42,7 @@ export class KeeperDesk implements TimerOwner {
   constructor(
     core: PeerCore,
     init: KeepingInit,
-    { sinceMs, tokens }: { sinceMs: number; tokens: TokenDesk },
+    { sinceMs, tokens }: { sinceMs: number; tokens: TokenService },
   ) {
     this.#core = core;
     this.#relay = new CallRelay(core);

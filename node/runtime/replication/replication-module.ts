@@ -15,36 +15,36 @@ import {
   readKeeperPacket,
 } from '../../../protocol/raft/index.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
-import type { TokenDesk } from '../tokens/index.ts';
-import { KeeperDesk, type KeepingInit } from './keeper-service.ts';
+import type { TokenService } from '../tokens/index.ts';
+import { KeeperService, type KeepingInit } from './keeper-service.ts';
 
-export class KeepingRoom {
+export class ReplicationModule {
   readonly #core: PeerCore;
-  readonly #tokens: TokenDesk;
+  readonly #tokens: TokenService;
   readonly #init: KeepingInit;
   readonly #sinceMs: number;
-  made: KeeperDesk | undefined;
+  made: KeeperService | undefined;
 
-  constructor(core: PeerCore, tokens: TokenDesk, init: KeepingInit) {
+  constructor(core: PeerCore, tokens: TokenService, init: KeepingInit) {
     this.#tokens = tokens;
     this.#core = core;
     this.#init = init;
     this.#sinceMs = Math.max(0, core.clock.nowMs());
   }
 
-  get desk(): KeeperDesk {
-    this.made ??= new KeeperDesk(this.#core, this.#init, { sinceMs: this.#sinceMs, tokens: this.#tokens });
+  get service(): KeeperService {
+    this.made ??= new KeeperService(this.#core, this.#init, { sinceMs: this.#sinceMs, tokens: this.#tokens });
     return this.made;
   }
 
   start(): void {
-    if (hasRows(this.#core.store, keeperBuckets.state)) void this.desk;
+    if (hasRows(this.#core.store, keeperBuckets.state)) void this.service;
   }
 
   onPacket(from: NodeId, bytes: Uint8Array): void {
     const packet = readKeeperPacket(bytes);
     if (packet === undefined) this.#core.countIgnored('keepers', 'unreadable');
-    else this.desk.hear(from, packet);
+    else this.service.hear(from, packet);
   }
 
   /** Whether this node keeps a job that has not ended. */

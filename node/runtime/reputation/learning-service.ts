@@ -37,7 +37,7 @@ import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, LocalAgents, Speaker } from '../presence/index.ts';
 import { playOfJob, playOfTeam, playTextOf, rescuersOf, type SeenPlay } from './team-record.ts';
 
-export interface LearningDeskComponents {
+export interface LearningServiceComponents {
   readonly core: PeerCore;
   readonly agents: LocalAgents;
   readonly vectors: VectorSource;
@@ -49,7 +49,7 @@ export interface LearningDeskComponents {
   readonly onHeld: (id: string, isHeld: boolean) => void;
 }
 
-export interface LearningDesk {
+export interface LearningService {
   readonly book: Playbook;
   /** An asker closed a job's space. */
   dissolved(envelope: EnvelopeOf<'dissolve'>): void;
@@ -90,7 +90,7 @@ const pruneMs = 3_600_000;
 const behaviourMax = 2_000;
 const excerptLength = 600;
 
-export function createLearningDesk(components: LearningDeskComponents): LearningDesk {
+export function createLearningService(components: LearningServiceComponents): LearningService {
   const { core, agents, vectors } = components;
   const book = createPlaybook({ isOwn: (asker) => agents.get(asker) !== undefined });
   const drift = createDriftWatch();

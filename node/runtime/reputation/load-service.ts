@@ -2,32 +2,32 @@
 import type { Did } from '../../../protocol/brand.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { PeerCore } from '../core/index.ts';
-import type { CapabilityDesk } from '../discovery/index.ts';
-import type { WhereaboutsRoom } from '../presence/index.ts';
+import type { CapabilityService } from '../discovery/index.ts';
+import type { PresenceModule } from '../presence/index.ts';
 import { OpenTasks } from './open-tasks.ts';
 
-export interface LoadDeskComponents {
+export interface LoadServiceComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
-  readonly capabilities: CapabilityDesk;
+  readonly presence: PresenceModule;
+  readonly capabilities: CapabilityService;
 }
 
-export class LoadDesk {
-  readonly #parts: LoadDeskComponents;
+export class LoadService {
+  readonly #parts: LoadServiceComponents;
   readonly #core: PeerCore;
   readonly #openTasks = new OpenTasks();
   #isDue = false;
 
-  constructor(parts: LoadDeskComponents) {
+  constructor(parts: LoadServiceComponents) {
     this.#parts = parts;
     this.#core = parts.core;
   }
 
   /** Tell the load now: an agent came or went. */
   update(): void {
-    const away = this.#parts.whereabouts.local.list().filter((agent) => agent.link === undefined);
+    const away = this.#parts.presence.local.list().filter((agent) => agent.link === undefined);
     const busy = new Map(
-      this.#parts.whereabouts.local
+      this.#parts.presence.local
         .list()
         .map(({ did }) => [did, this.givenTo(did)] as const)
         .filter(([, load]) => load > 0),
@@ -47,8 +47,7 @@ export class LoadDesk {
   /** A message for a local agent, or from one. */
   see(envelope: Envelope, receiver: Did | undefined): void {
     const changed = this.#openTasks.see(envelope, receiver, this.#core.clock.nowMs());
-    if (changed === undefined || this.#isDue || this.#parts.whereabouts.local.get(changed) === undefined)
-      return;
+    if (changed === undefined || this.#isDue || this.#parts.presence.local.get(changed) === undefined) return;
     this.#isDue = true;
     this.#core.turn.beforeCommit(() => {
       this.#isDue = false;

@@ -11,8 +11,8 @@ import {
   type OutcomeContext,
   type OutcomeDraft,
   outcomeBucket,
+  ReputationTable,
   type SealedOutcome,
-  StandingBook,
   type StandingInput,
   sealOutcome,
 } from '../../../discovery/reputation/index.ts';
@@ -40,7 +40,7 @@ const publishMs = 1_000;
 const publishedMax = 20;
 const waitingMax = 400;
 const claimsMax = 10_000;
-export interface OutcomeDeskComponents {
+export interface OutcomeServiceComponents {
   readonly core: PeerCore;
   readonly agents: LocalAgents;
   readonly vectors: VectorSource;
@@ -56,8 +56,8 @@ export interface OutcomeDeskComponents {
   readonly onHeld: (id: string, isHeld: boolean) => void;
 }
 
-export interface OutcomeDesk {
-  readonly book: StandingBook;
+export interface OutcomeService {
+  readonly book: ReputationTable;
   isBreakerOpen(asker: Did, agent: Did): boolean;
   /** A local agent sent this. */
   sent(envelope: Envelope): void;
@@ -92,9 +92,9 @@ export interface OutcomeEvidence {
   readonly brierCalibrated?: number;
 }
 
-export function createOutcomeDesk(components: OutcomeDeskComponents): OutcomeDesk {
+export function createOutcomeService(components: OutcomeServiceComponents): OutcomeService {
   const { core, agents, vectors, capabilitiesOf } = components;
-  const book = new StandingBook({ trusted: [] });
+  const book = new ReputationTable({ trusted: [] });
   const trusted = new Set<Did>();
   const tasks = createAwardedTasks({
     core,

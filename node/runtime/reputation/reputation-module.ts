@@ -8,21 +8,21 @@ import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import type { Checked } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
-import type { CapabilityDesk } from '../discovery/index.ts';
-import type { Speaker, WhereaboutsRoom } from '../presence/index.ts';
+import type { CapabilityService } from '../discovery/index.ts';
+import type { PresenceModule, Speaker } from '../presence/index.ts';
 import { findOperatorAgent } from '../presence/index.ts';
-import type { SpaceDesk } from '../spaces/index.ts';
+import type { SpaceService } from '../spaces/index.ts';
 import { type EvidenceKeeper, type EvidenceSource, EvidenceSync } from './evidence-sync.ts';
-import { createLearningDesk, type LearningDesk } from './learning-service.ts';
-import { LoadDesk } from './load-service.ts';
-import { createOutcomeDesk, type OutcomeDesk } from './outcome-service.ts';
+import { createLearningService, type LearningService } from './learning-service.ts';
+import { LoadService } from './load-service.ts';
+import { createOutcomeService, type OutcomeService } from './outcome-service.ts';
 
 export interface ExperienceComponents {
   readonly core: PeerCore;
   readonly vectors: VectorSource;
-  readonly whereabouts: WhereaboutsRoom;
-  readonly spaces: SpaceDesk;
-  readonly capabilities: CapabilityDesk;
+  readonly presence: PresenceModule;
+  readonly spaces: SpaceService;
+  readonly capabilities: CapabilityService;
   readonly speaker: Speaker;
   readonly claims: {
     /** Claims that a space's members wrote into its shared memory. */
@@ -30,26 +30,26 @@ export interface ExperienceComponents {
   };
 }
 
-export class ExperienceRoom implements EvidenceKeeper {
+export class ReputationModule implements EvidenceKeeper {
   readonly #parts: ExperienceComponents;
-  readonly load: LoadDesk;
+  readonly load: LoadService;
   readonly evidence: EvidenceSync;
-  #outcomes: OutcomeDesk | undefined;
-  #learning: LearningDesk | undefined;
+  #outcomes: OutcomeService | undefined;
+  #learning: LearningService | undefined;
 
   constructor(parts: ExperienceComponents) {
     this.#parts = parts;
-    this.load = new LoadDesk(parts);
+    this.load = new LoadService(parts);
     this.evidence = new EvidenceSync(parts.core);
   }
 
-  get outcomes(): OutcomeDesk {
+  get outcomes(): OutcomeService {
     if (this.#outcomes !== undefined) return this.#outcomes;
-    const { core, vectors, whereabouts, spaces, capabilities } = this.#parts;
-    this.#outcomes = createOutcomeDesk({
+    const { core, vectors, presence, spaces, capabilities } = this.#parts;
+    this.#outcomes = createOutcomeService({
       core,
       vectors,
-      agents: whereabouts.local,
+      agents: presence.local,
       capabilitiesOf: (agent) => capabilities.capabilitiesOf(agent),
       entriesOf: (space) => spaces.envelopes(space),
       onAnswered: (rater, agent, answer) => this.learning.answered(rater, agent, answer),
@@ -59,16 +59,16 @@ export class ExperienceRoom implements EvidenceKeeper {
     return this.#outcomes;
   }
 
-  get learning(): LearningDesk {
+  get learning(): LearningService {
     if (this.#learning !== undefined) return this.#learning;
-    const { core, vectors, whereabouts, spaces, speaker, claims } = this.#parts;
-    this.#learning = createLearningDesk({
+    const { core, vectors, presence, spaces, speaker, claims } = this.#parts;
+    this.#learning = createLearningService({
       core,
       vectors,
       speaker,
       claims,
-      agents: whereabouts.local,
-      findOperator: () => findOperatorAgent(whereabouts),
+      agents: presence.local,
+      findOperator: () => findOperatorAgent(presence),
       entriesOf: (space) => spaces.envelopes(space),
       onHeld: (id, isHeld) => this.evidence.noted('play', id, isHeld),
     });

@@ -15,8 +15,8 @@ import { type Attachment, attachmentSchema, type Members } from '../../../protoc
 import { removedIn } from '../../../protocol/space/moderation.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
-import type { LocalAgent, WhereaboutsRoom } from '../presence/index.ts';
-import type { SpaceDesk } from './space-service.ts';
+import type { LocalAgent, PresenceModule } from '../presence/index.ts';
+import type { SpaceService } from './space-service.ts';
 
 /** How long a message to a space that is not here may wait: several losses long, and less than a client waits. */
 const holdMs = 10_000;
@@ -54,9 +54,9 @@ const bodySchema = z.discriminatedUnion('kind', [
   }),
 ]);
 
-export interface HandoverDeskComponents {
+export interface HandoverServiceComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
+  readonly presence: PresenceModule;
 }
 
 export interface Held {
@@ -87,15 +87,15 @@ interface HeldMessages {
   chars: number;
 }
 
-export class HandoverDesk {
-  readonly #parts: HandoverDeskComponents;
+export class HandoverService {
+  readonly #parts: HandoverServiceComponents;
   readonly #core: PeerCore;
-  readonly #spaces: SpaceDesk;
+  readonly #spaces: SpaceService;
   readonly #waiting = new CompactMap<Did, Waiting>();
   readonly #held = new CompactMap<Did, HeldMessages>();
   #isTimerSet = false;
 
-  constructor(parts: HandoverDeskComponents, spaces: SpaceDesk) {
+  constructor(parts: HandoverServiceComponents, spaces: SpaceService) {
     this.#parts = parts;
     this.#core = parts.core;
     this.#spaces = spaces;
@@ -103,7 +103,7 @@ export class HandoverDesk {
 
   /** The agent has a connection here, and its attachment is announced. */
   arrived(agent: LocalAgent): void {
-    const [present, before] = this.#parts.whereabouts.registry.history(agent.did);
+    const [present, before] = this.#parts.presence.registry.history(agent.did);
     const asked = new Set(this.#unheardOf(agent.did));
     if (before !== undefined && before.node !== this.#core.self) asked.add(before.node as NodeId);
     if (agent.isHosted || present === undefined || asked.size === 0) return;
@@ -132,7 +132,7 @@ export class HandoverDesk {
   // The new node.
 
   #ask(did: Did, node: NodeId): void {
-    const attachment = this.#parts.whereabouts.registry.locate(did);
+    const attachment = this.#parts.presence.registry.locate(did);
     if (attachment === undefined || attachment.node !== this.#core.self) return;
     this.#send(node, { kind: 'ask', attachment });
   }
@@ -149,7 +149,7 @@ export class HandoverDesk {
       one === undefined ||
       one.seq !== answer.seq ||
       !one.nodes.has(from) ||
-      !this.#parts.whereabouts.attachments.admitAll(answer.earlier)
+      !this.#parts.presence.attachments.admitAll(answer.earlier)
     )
       return this.#core.countIgnored('handover', 'not-asked');
     one.nodes.set(from, true);
@@ -157,7 +157,7 @@ export class HandoverDesk {
       one.versions.set(space as SpaceId, Math.max(version, one.versions.get(space as SpaceId) ?? 0));
     for (const [key, value] of answer.invites) this.#core.turn.persist(invitesBucket, key, value);
     // The agent may have been elsewhere in between.
-    const [, before] = this.#parts.whereabouts.registry.history(did);
+    const [, before] = this.#parts.presence.registry.history(did);
     for (const node of [before?.node, ...answer.unheard] as (NodeId | undefined)[]) {
       if (
         node === undefined ||
@@ -217,11 +217,11 @@ export class HandoverDesk {
   // The old node.
 
   #answerAsk(from: NodeId, attachment: Attachment): void {
-    if (!this.#parts.whereabouts.attachments.admitAll([attachment]))
+    if (!this.#parts.presence.attachments.admitAll([attachment]))
       return this.#core.countIgnored('handover', 'bad-attachment');
     const did = attachment.agent as Did;
     // By now this node has let the agent go, and writes nothing in its name.
-    if (attachment.node !== from || this.#parts.whereabouts.local.get(did) !== undefined)
+    if (attachment.node !== from || this.#parts.presence.local.get(did) !== undefined)
       return this.#core.countIgnored('handover', 'not-there');
     const known = this.#spaces.spacesOf(did).slice(0, spacesMax);
     for (const space of known) this.#spaces.sendMembers(from, space);
@@ -229,7 +229,7 @@ export class HandoverDesk {
       space,
       version: this.#spaces.machine.members(space)?.version ?? 0,
     }));
-    const earlier = this.#parts.whereabouts.registry.history(did).filter(({ seq }) => seq < attachment.seq);
+    const earlier = this.#parts.presence.registry.history(did).filter(({ seq }) => seq < attachment.seq);
     const invites = known.flatMap((space) =>
       this.#spaces.machine.members(space)?.owners.includes(did) === true
         ? this.#core.store.scan(invitesBucket, `${space}|`, `${space}}`, invitesMax)
@@ -347,7 +347,7 @@ export class HandoverDesk {
     edit: (members: Members) => Partial<Members>,
   ): Members | undefined {
     const again = () =>
-      void this.changeMembers(space, this.#parts.whereabouts.local.get(owner.did) ?? owner, edit);
+      void this.changeMembers(space, this.#parts.presence.local.get(owner.did) ?? owner, edit);
     return this.later(owner.did, again) ? undefined : this.#spaces.change(space, owner, edit);
   }
 

@@ -27,13 +27,13 @@ import {
 } from '../../../protocol/space/space-machine.ts';
 import type { PeerCore, SealedEnvelope, TimerOwner } from '../core/index.ts';
 import { encodeEntries, encodePacket, type PacketOf, Turns } from '../core/index.ts';
-import type { LocalAgent, WhereaboutsRoom } from '../presence/index.ts';
+import type { LocalAgent, PresenceModule } from '../presence/index.ts';
 import { RollCall } from '../tokens/index.ts';
 import { listQuarantined } from './entry-gate.ts';
 
-export interface SpaceDeskComponents {
+export interface SpaceServiceComponents {
   readonly core: PeerCore;
-  readonly whereabouts: WhereaboutsRoom;
+  readonly presence: PresenceModule;
   readonly listener: {
     /** An entry is new here: hand it to the local members. */
     readonly onEntry: (message: SealedEnvelope, wasHeld?: boolean) => void;
@@ -41,8 +41,8 @@ export interface SpaceDeskComponents {
   };
 }
 
-export class SpaceDesk implements TimerOwner {
-  readonly #parts: SpaceDeskComponents;
+export class SpaceService implements TimerOwner {
+  readonly #parts: SpaceServiceComponents;
   readonly #core: PeerCore;
   readonly machine = new SpaceMachine();
   /** Opened envelopes of entries on their way through the machine. */
@@ -51,7 +51,7 @@ export class SpaceDesk implements TimerOwner {
   readonly #turns: Turns;
   readonly rollCall: RollCall;
 
-  constructor(parts: SpaceDeskComponents) {
+  constructor(parts: SpaceServiceComponents) {
     this.#parts = parts;
     this.#core = parts.core;
     this.#turns = new Turns(parts.core.rng, fanOut);
@@ -87,7 +87,7 @@ export class SpaceDesk implements TimerOwner {
       case 'members-changed':
         this.#parts.listener.onMembers(effect.record, effect.added, effect.removed);
         // Who comes new has all to learn; the others were told by the owner, and compare soon.
-        if (effect.added.some((agent) => this.#parts.whereabouts.local.get(agent) !== undefined))
+        if (effect.added.some((agent) => this.#parts.presence.local.get(agent) !== undefined))
           this.#compareInTurn(effect.record.space as SpaceId);
         return;
       case 'find-holders':
@@ -113,7 +113,7 @@ export class SpaceDesk implements TimerOwner {
     const authors = packet.texts.map((text) => (JSON.parse(text) as { from: Did }).from);
     this.#core.transport.send(
       node,
-      encodeEntries(packet.texts, this.#parts.whereabouts.attachments.textsOf(new Set(authors))),
+      encodeEntries(packet.texts, this.#parts.presence.attachments.textsOf(new Set(authors))),
     );
   }
 
@@ -138,16 +138,16 @@ export class SpaceDesk implements TimerOwner {
       return nobody;
     }
     const known = this.#holdersOf.get(space);
-    if (known?.record === record && known.registryVersion === this.#parts.whereabouts.registry.version)
+    if (known?.record === record && known.registryVersion === this.#parts.presence.registry.version)
       return known.nodes;
     const nodes = this.#findHolders(record);
-    this.#holdersOf.set(space, { record, registryVersion: this.#parts.whereabouts.registry.version, nodes });
+    this.#holdersOf.set(space, { record, registryVersion: this.#parts.presence.registry.version, nodes });
     return nodes;
   }
 
   #findHolders({ members }: Members): readonly NodeId[] {
     const nodes = members.map(
-      (member) => this.#parts.whereabouts.registry.locate(member.agent as Did)?.node as NodeId | undefined,
+      (member) => this.#parts.presence.registry.locate(member.agent as Did)?.node as NodeId | undefined,
     );
     return [...new Set(nodes)]
       .filter((node): node is NodeId => node !== undefined && node !== this.#core.self)
@@ -158,7 +158,7 @@ export class SpaceDesk implements TimerOwner {
   companions(): readonly Did[] {
     const members = this.machine.spaces().flatMap((space) => this.machine.members(space)?.members ?? []);
     const dids = new Set(members.map((member) => member.agent as Did));
-    return [...dids].filter((did) => this.#parts.whereabouts.local.get(did) === undefined).sort(compareText);
+    return [...dids].filter((did) => this.#parts.presence.local.get(did) === undefined).sort(compareText);
   }
 
   /** The spaces that this agent is a member of, as far as known here. */
@@ -259,7 +259,7 @@ export class SpaceDesk implements TimerOwner {
       return false;
     if (!checkSignature(this.#core.keys, membersSignature(record))) return false;
     const isOurs = record.members.some(
-      (member) => this.#parts.whereabouts.local.get(member.agent as Did) !== undefined,
+      (member) => this.#parts.presence.local.get(member.agent as Did) !== undefined,
     );
     if (isOurs || this.machine.members(record.space as SpaceId) !== undefined) this.#see(record);
     return true;
@@ -306,7 +306,7 @@ export class SpaceDesk implements TimerOwner {
     const record = this.machine.members(space);
     if (record?.removed === undefined || this.holders(space).includes(node)) return false;
     const removals = record.removed
-      .filter(({ agent }) => this.#parts.whereabouts.registry.locate(agent as Did)?.node === node)
+      .filter(({ agent }) => this.#parts.presence.registry.locate(agent as Did)?.node === node)
       .flatMap(({ agent }) => removedIn(record, agent) ?? []);
     if (removals.some((removal) => version < removal)) this.sendMembers(node, space);
     return removals.length > 0;
@@ -324,7 +324,7 @@ export class SpaceDesk implements TimerOwner {
   }
 
   onPacket(node: NodeId, { body, attachments }: PacketOf<'space'>): void {
-    if (!this.#parts.whereabouts.attachments.admitAll(attachments))
+    if (!this.#parts.presence.attachments.admitAll(attachments))
       return this.#core.countIgnored('space', 'bad-attachment');
     if (body.kind === 'members') {
       for (const record of body.records)
@@ -352,7 +352,7 @@ export class SpaceDesk implements TimerOwner {
 
   #admitEntry(node: NodeId, object: JsonObject): void {
     // What was said in a space stays, beyond its time to live.
-    const message = this.#parts.whereabouts.envelopes.open(object, true);
+    const message = this.#parts.presence.envelopes.open(object, true);
     if (message.ok)
       this.add(message.value, this.holders(message.value.envelope.space as SpaceId).includes(node));
     else this.#core.countIgnored('space', message.refusal.code);
@@ -374,7 +374,7 @@ export class SpaceDesk implements TimerOwner {
 
   localMembers(space: SpaceId): readonly LocalAgent[] {
     return (this.machine.members(space)?.members ?? [])
-      .map((member) => this.#parts.whereabouts.local.get(member.agent as Did))
+      .map((member) => this.#parts.presence.local.get(member.agent as Did))
       .filter((agent): agent is LocalAgent => agent !== undefined);
   }
 }

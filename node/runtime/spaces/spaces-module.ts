@@ -1,16 +1,16 @@
 /** The desks of this room, each made from those above it. */
-import { HandoverDesk } from './handover-service.ts';
-import { SpaceDesk, type SpaceDeskComponents } from './space-service.ts';
+import { HandoverService } from './handover-service.ts';
+import { SpaceService, type SpaceServiceComponents } from './space-service.ts';
 import { SpaceTopics } from './space-topics.ts';
 
-export class SpacesRoom {
-  readonly desk: SpaceDesk;
-  readonly handover: HandoverDesk;
+export class SpacesModule {
+  readonly service: SpaceService;
+  readonly handover: HandoverService;
   readonly topics: SpaceTopics;
 
-  constructor(parts: SpaceDeskComponents) {
-    this.desk = new SpaceDesk(parts);
-    this.handover = new HandoverDesk(parts, this.desk);
+  constructor(parts: SpaceServiceComponents) {
+    this.service = new SpaceService(parts);
+    this.handover = new HandoverService(parts, this.service);
     this.topics = new SpaceTopics(parts.core);
   }
 }

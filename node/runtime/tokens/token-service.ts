@@ -33,13 +33,13 @@ export interface OperatorNews {
   readonly admissions?: readonly NodeAdmission[];
 }
 
-export interface TokenDeskInit {
+export interface TokenServiceInit {
   readonly nodeName: string;
   /** Whose tokens count here, beside those that this node signs itself. @default none */
   readonly operators?: readonly Did[] | undefined;
 }
 
-export class TokenDesk {
+export class TokenService {
   readonly #core: PeerCore;
   readonly admissions: Admissions;
   readonly #rollCall: RollCall;
@@ -48,7 +48,7 @@ export class TokenDesk {
   readonly #tokens = new CompactMap<string, TokenRecord>();
   #turn = 0;
 
-  constructor(core: PeerCore, { operators = [], nodeName }: TokenDeskInit) {
+  constructor(core: PeerCore, { operators = [], nodeName }: TokenServiceInit) {
     this.#core = core;
     this.admissions = new Admissions(core, operators);
     this.#rollCall = new RollCall(core, 'tokens');

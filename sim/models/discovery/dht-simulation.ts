@@ -184,11 +184,11 @@ export class DhtSimulation {
   }
 
   #addNode(): void {
-    const { random, liarShare, agentsPerNode, vectors, buckets, settings } = this.#init;
+    const { random, liarShare: attackerShare, agentsPerNode, vectors, buckets, settings } = this.#init;
     const number = this.#created++;
     const id = standInDid(number, 'node') as NodeId;
-    const liars = ['silent', 'forging', 'withholding'] as const;
-    const honesty = random() < liarShare ? liars[number % 3]! : 'honest';
+    const attackers = ['silent', 'forging', 'withholding'] as const;
+    const honesty = random() < attackerShare ? attackers[number % 3]! : 'honest';
     const init = { self: id, mesh: fakeMesh, ...(settings === undefined ? {} : { settings }) };
     const index = new DhtIndex({ hash: this.#keys.hash, vectors, buckets }, init);
     const node: SimNode = { id, index, honesty, isAlive: true };

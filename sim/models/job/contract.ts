@@ -9,7 +9,7 @@ import {
   type ParticipantEffect,
   type ParticipantInput,
 } from '../../../protocol/contract-net/index.ts';
-import { Desk, hashBytes, type Letter, taskId } from '../../small-world/index.ts';
+import { hashBytes, MachineDriver, type MailItem, taskId } from '../../small-world/index.ts';
 import type { Crew } from './job-crew.ts';
 import type { JobPart } from './job-plan.ts';
 
@@ -37,8 +37,8 @@ const endsAfterMs = 24 * 3_600_000;
 
 export class Contract {
   readonly #init: ContractInit;
-  readonly #asker: Desk<InitiatorInput, InitiatorEffect>;
-  readonly #bidders = new Map<number, Desk<ParticipantInput, ParticipantEffect>>();
+  readonly #asker: MachineDriver<InitiatorInput, InitiatorEffect>;
+  readonly #bidders = new Map<number, MachineDriver<ParticipantInput, ParticipantEffect>>();
   readonly thread: string;
   /** How long each bidder would have waited when it bid. */
   readonly #waits = new Map<number, number>();
@@ -61,7 +61,7 @@ export class Contract {
       leaseMs,
       endsAt: world.nowMs + endsAfterMs,
     };
-    this.#asker = new Desk<InitiatorInput, InitiatorEffect>({
+    this.#asker = new MachineDriver<InitiatorInput, InitiatorEffect>({
       world,
       agent: asker,
       thread: this.thread,
@@ -71,7 +71,7 @@ export class Contract {
     for (const bidder of bidders)
       this.#bidders.set(
         bidder,
-        new Desk<ParticipantInput, ParticipantEffect>({
+        new MachineDriver<ParticipantInput, ParticipantEffect>({
           world,
           agent: bidder,
           thread: this.thread,
@@ -83,11 +83,11 @@ export class Contract {
     this.#asker.give({ type: 'open-call' });
   }
 
-  hear({ from, to, type, body }: Letter): void {
+  hear({ from, to, type, body }: MailItem): void {
     const { asker, crew } = this.#init;
     const isAnswer = type !== 'cfp' && type !== 'award' && type !== 'cancel';
-    const desk = to === asker && isAnswer ? this.#asker : this.#bidders.get(to);
-    desk?.give({ type: `${type}-received`, from: crew.world.dids[from]!, body } as never);
+    const service = to === asker && isAnswer ? this.#asker : this.#bidders.get(to);
+    service?.give({ type: `${type}-received`, from: crew.world.dids[from]!, body } as never);
   }
 
   #actAsker(effect: InitiatorEffect): void {
@@ -101,22 +101,25 @@ export class Contract {
 
   #actBidder(bidder: number, effect: ParticipantEffect): void {
     const { crew, part, bidThinkMs } = this.#init;
-    const desk = this.#bidders.get(bidder)!;
+    const service = this.#bidders.get(bidder)!;
     const durationMs = crew.durationOf(bidder, part);
     if (effect.type === 'consider-call') {
       crew.costMs += bidThinkMs;
       crew.world.after(bidder, bidThinkMs, () => {
         this.#waits.set(bidder, crew.waitOf(bidder));
         const cost = { ...nothing, timeMs: Math.round(crew.waitOf(bidder) + durationMs) };
-        desk.give({ type: 'make-bid', offer: { cost, quality: 0.8, confidence: 0.9, skills: [part.skill] } });
+        service.give({
+          type: 'make-bid',
+          offer: { cost, quality: 0.8, confidence: 0.9, skills: [part.skill] },
+        });
       });
     }
     if (effect.type !== 'start-work') return;
     // What it promised when it was free it does not promise any more.
     if (crew.waitOf(bidder) > this.#waits.get(bidder)! + busyShare * durationMs)
-      return desk.give({ type: 'decline-award', reason: 'busy' });
+      return service.give({ type: 'decline-award', reason: 'busy' });
     crew.occupy(bidder, durationMs, () =>
-      desk.give({ type: 'finish-work', content: 'x'.repeat(part.bytes), spent: nothing, complete: true }),
+      service.give({ type: 'finish-work', content: 'x'.repeat(part.bytes), spent: nothing, complete: true }),
     );
   }
 }

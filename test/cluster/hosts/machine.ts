@@ -151,13 +151,13 @@ export async function untilAllMeet(
   await Promise.all(
     machines.map(async (from) => {
       const others = machines.filter((to) => to !== from);
-      const letters = others.map(async (to) => {
+      const messages = others.map(async (to) => {
         const id = await from.agent('send', to.did, 20, 600_000);
         await wait(`${from.host.name} to ${to.host.name}`, async () => to.heard.has(id));
       });
       const findsAll = (found: readonly Did[]) => others.every(({ did }) => found.includes(did));
       // Searching all the while would take the processor from the nodes.
-      await Promise.all(letters);
+      await Promise.all(messages);
       await wait(`${from.host.name} finds all`, () => from.agent('find').then(findsAll));
     }),
   );

@@ -13,7 +13,7 @@ export interface SeedOptions {
   readonly n: number;
   readonly seed: number;
   /** Default f; more than f is the control in which agreement must break. */
-  readonly liarCount?: number;
+  readonly attackerCount?: number;
   /** False drops every certificate and proof: safety must not lean on them. No liveness is asked for then. */
   readonly certificates?: boolean;
   /** When members stop with `undecided`, virtual ms. */
@@ -35,7 +35,7 @@ export interface SeedResult {
 }
 
 /** Longest run, in virtual ms after stabilisation: about 30 rounds of growing timeouts. */
-const patienceMsDefault = 1_000 * delayMs;
+const timeoutMsDefault = 1_000 * delayMs;
 
 export function runSeed(options: SeedOptions): SeedResult {
   const { engine, n, seed } = options;
@@ -47,13 +47,13 @@ export function runSeed(options: SeedOptions): SeedResult {
   const world = new World({ engine, n, limits, onWire, ...(crypto && { crypto }) });
   const network = createNetwork(world, draw, stableAtMs);
   world.network = hasCertificates ? network : withoutCertificates(network);
-  populate(world, draw, options.liarCount ?? engine.faultMax(n), stableAtMs);
+  populate(world, draw, options.attackerCount ?? engine.faultMax(n), stableAtMs);
   let roundAtStable = 0;
   world.at(stableAtMs, () => {
     roundAtStable = world.maxRound();
     for (const host of world.honest()) if (host.wasStarted && !host.isUp) world.restart(host);
   });
-  const untilMs = hasCertificates ? stableAtMs + (options.patienceMs ?? patienceMsDefault) : stableAtMs - 1;
+  const untilMs = hasCertificates ? stableAtMs + (options.patienceMs ?? timeoutMsDefault) : stableAtMs - 1;
   world.run(untilMs, () => world.nowMs >= stableAtMs && world.isAllDecided());
   // Broken agreement takes a while to be seen by all and traced to who lied.
   if (world.violations.length > 0) world.run(world.nowMs + 50 * delayMs);
@@ -68,17 +68,17 @@ export function runSeed(options: SeedOptions): SeedResult {
 
 // ---- members
 
-type LiarKind = 'silent' | 'puppet' | 'twins' | 'amnesiac' | 'selective' | 'forgetful';
+type AttackerKind = 'silent' | 'puppet' | 'twins' | 'amnesiac' | 'selective' | 'forgetful';
 
-function populate(world: World, draw: RandomStream, liarCount: number, stableAtMs: number): void {
+function populate(world: World, draw: RandomStream, attackerCount: number, stableAtMs: number): void {
   const order = draw.shuffle(Array.from({ length: world.n }, (_, i) => i));
-  const liars = order.slice(0, liarCount);
+  const attackers = order.slice(0, attackerCount);
   for (let member = 0; member < world.n; member++) {
-    if (liars.includes(member)) continue;
+    if (attackers.includes(member)) continue;
     const hasNothingToPropose = world.hosts.length === 1 && draw.chance(0.1);
     world.addHost(member, { candidate: hasNothingToPropose ? undefined : `v${member}` });
   }
-  const kinds: LiarKind[] = [
+  const kinds: AttackerKind[] = [
     'silent',
     'puppet',
     'puppet',
@@ -90,10 +90,10 @@ function populate(world: World, draw: RandomStream, liarCount: number, stableAtM
   ];
   const kind = draw.chance(0.6) ? draw.pick(kinds) : undefined;
   const puppets: number[] = [];
-  for (const member of liars) {
+  for (const member of attackers) {
     const chosen = kind ?? draw.pick(kinds);
     if (chosen === 'puppet') puppets.push(member);
-    else if (chosen !== 'silent') addLiar(world, draw, member, chosen);
+    else if (chosen !== 'silent') addAttacker(world, draw, member, chosen);
   }
   if (puppets.length > 0) addPuppets(world, draw, puppets);
   if (draw.chance(0.4)) addCrashes(world, draw, stableAtMs);
@@ -124,7 +124,7 @@ function addPuppets(world: World, draw: RandomStream, members: readonly number[]
   world.at(0, tick);
 }
 
-function addLiar(world: World, draw: RandomStream, member: number, kind: LiarKind): void {
+function addAttacker(world: World, draw: RandomStream, member: number, kind: AttackerKind): void {
   const host = world.addHost(member, { isHonest: false });
   const groups = world.hosts.map(() => draw.below(2));
   switch (kind) {

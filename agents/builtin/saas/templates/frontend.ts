@@ -87,8 +87,8 @@ function input(field: AppField): string {
 
 /** The page's icon: the first letter of its name. */
 export function iconSvg(plan: AppPlan): string {
-  const letter = escapeHtml(/[\p{L}\p{N}]/u.exec(plan.name)?.[0]?.toUpperCase() ?? 'A');
-  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32"><rect width="32" height="32" rx="6" fill="#2563a8"/><text x="16" y="23" text-anchor="middle" font-family="sans-serif" font-size="20" fill="#fff">${letter}</text></svg>\n`;
+  const char = escapeHtml(/[\p{L}\p{N}]/u.exec(plan.name)?.[0]?.toUpperCase() ?? 'A');
+  return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32"><rect width="32" height="32" rx="6" fill="#2563a8"/><text x="16" y="23" text-anchor="middle" font-family="sans-serif" font-size="20" fill="#fff">${char}</text></svg>\n`;
 }
 
 export function escapeHtml(text: string): string {

@@ -9,7 +9,7 @@ import { questionWords } from './words.ts';
 type Pieces = readonly Piece[];
 export type Clause = ReturnType<typeof readClause>;
 
-export const lettersOf = (pieces: Pieces): string => pieces.map((piece) => piece.tag).join('');
+export const charsOf = (pieces: Pieces): string => pieces.map((piece) => piece.tag).join('');
 export const clauseText = (pieces: Pieces): string => pieces.map((piece) => piece.text).join(' ');
 
 /** Questions in one message that are answered (judgement). */
@@ -26,8 +26,8 @@ export function readClauses(pieces: Pieces, table: TableWords): readonly Clause[
 function splitSentences(pieces: Pieces): readonly Pieces[] {
   const clauses: Piece[][] = [[]];
   pieces.forEach((piece, at) => {
-    const left = lettersOf(clauses.at(-1)!);
-    const right = lettersOf(pieces.slice(at + 1)).replaceAll(' ', '');
+    const left = charsOf(clauses.at(-1)!);
+    const right = charsOf(pieces.slice(at + 1)).replaceAll(' ', '');
     const isNew = /[ahmosw].*[QNDVRdgu]/.test(left) && /^[pigj]*(?:[whm]|[aos][^jr,;]*[QNDR])/.test(right);
     if (piece.tag === ';' || ('j,'.includes(piece.tag) && isNew)) clauses.push([]);
     else clauses.at(-1)!.push(piece);
@@ -39,15 +39,15 @@ function splitSentences(pieces: Pieces): readonly Pieces[] {
 function joinEchoes(clauses: readonly Pieces[]): readonly Pieces[] {
   const joined: Pieces[] = [];
   for (const clause of clauses) {
-    const letters = lettersOf(clause).replace(/[ pigjr,]/g, '');
+    const chars = charsOf(clause).replace(/[ pigjr,]/g, '');
     const before = joined.at(-1) ?? [];
     // "… and what that average was".
-    const isSaid = letters === 'wa' && lettersOf(before).includes('a');
+    const isSaid = chars === 'wa' && charsOf(before).includes('a');
     const isEcho =
-      /^[whmRD]*$/.test(letters) || ((isSaid || /^w[^ahos]*$/.test(letters)) && clause.some(isPronoun));
-    if (isEcho && /o/.test(lettersOf(before)))
+      /^[whmRD]*$/.test(chars) || ((isSaid || /^w[^ahos]*$/.test(chars)) && clause.some(isPronoun));
+    if (isEcho && /o/.test(charsOf(before)))
       joined[joined.length - 1] = [...before, ...clause.filter((piece) => 'wNDQ'.includes(piece.tag))];
-    else if (/[ahmoswfkl]|[QNDV].*[QNDV@#]|[QNDVRu].*[ey]/.test(letters) || /g.*V/.test(lettersOf(clause)))
+    else if (/[ahmoswfkl]|[QNDV].*[QNDV@#]|[QNDVRu].*[ey]/.test(chars) || /g.*V/.test(charsOf(clause)))
       joined.push(clause);
   }
   return joined;
@@ -60,9 +60,9 @@ function isPronoun({ text }: Piece): boolean {
 /** "The average and the median of the price for each region": what one names holds for its neighbour. */
 function shareParts(own: Clause, other: Clause | undefined, said: Pieces = []): Clause {
   // "Which shop sold the most lamps and which the most soap?"
-  const isSame = own.subjects.length === 0 && said.length > 0 && other?.letters.includes('wN') === true;
+  const isSame = own.subjects.length === 0 && said.length > 0 && other?.chars.includes('wN') === true;
   const clause = isSame ? { ...own, subjects: other.subjects } : own;
-  const isBare = !/[QNDRd]|w.*g/.test(clause.letters);
+  const isBare = !/[QNDRd]|w.*g/.test(clause.chars);
   if (other === undefined || (!isBare && !said.some(isPronoun))) return clause;
   const hasOwn = clause.conditions.length > 0 || clause.base.length > 0;
   const { base, listed } = hasOwn ? clause : other;
@@ -91,7 +91,7 @@ function readClause(raw: Pieces, table: TableWords) {
     columns,
     pieces,
     said: raw,
-    letters: lettersOf(pieces),
+    chars: charsOf(pieces),
     leftOut: placed
       .filter((piece) => piece.isLeftOut === true || piece.tag === 'u')
       .map((piece) => piece.text),
@@ -121,7 +121,7 @@ function subjectOf(piece: Piece, all: Pieces, columns: readonly NamedColumn[]): 
   // "Who directed it" asks for the director.
   const isPerson = word.startsWith('who') && all[all.indexOf(piece) + 1]?.tag !== 'N';
   const isTime = word === 'when' && all.every((one) => one.tag !== 'D');
-  const isCounted = /^(?:|.*[hs]p*)$/.test(lettersOf(all.slice(0, all.indexOf(piece))));
+  const isCounted = /^(?:|.*[hs]p*)$/.test(charsOf(all.slice(0, all.indexOf(piece))));
   const texts = columns.filter((one) => !one.isQuantity);
   const named =
     ('ND'.includes(piece.tag) ? pickNamed(piece, isCounted) : undefined) ??
@@ -136,7 +136,7 @@ function subjectOf(piece: Piece, all: Pieces, columns: readonly NamedColumn[]): 
 /** "What share of the orders from Spain was late": late of Spain's. Times are of the whole, unless nothing else is. */
 function splitConditions(pieces: Pieces) {
   const { conditions, listed } = mergeConditions(pieces.flatMap((piece) => piece.conditions ?? []));
-  const [, before = '', shared = ''] = /^(.*?s)([pQNR]*=)/.exec(lettersOf(pieces)) ?? [];
+  const [, before = '', shared = ''] = /^(.*?s)([pQNR]*=)/.exec(charsOf(pieces)) ?? [];
   const first = before.length + shared.length - 1;
   const verb = pieces.findIndex(({ tag, conditions }, at) => {
     const test = conditions?.[0]?.test;

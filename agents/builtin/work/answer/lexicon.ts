@@ -80,8 +80,8 @@ const verbs = `
  * `r` or, `t` versus, `d` a period, `n` a rank, `i` to be, `g` another verb, `p` a preposition, `;` the end of a
  * sentence, `,` a comma, ` ` nothing. `!` is another's trade, `u` unknown.
  */
-export type Tag = LettersOf<'QNDVR#@U=G>aohmsfklbxzeywjrtdnigp;, !u'>;
-type LettersOf<Text> = Text extends `${infer First}${infer Rest}` ? First | LettersOf<Rest> : never;
+export type Tag = CharsOf<'QNDVR#@U=G>aohmsfklbxzeywjrtdnigp;, !u'>;
+type CharsOf<Text> = Text extends `${infer First}${infer Rest}` ? First | CharsOf<Rest> : never;
 
 export interface Sign {
   readonly tag: Tag;

@@ -35,8 +35,8 @@ function listNames(): readonly (readonly string[])[] {
     ['US', ['usa', 'america']],
     ['GB', ['uk', 'great britain', 'britain']],
   ]);
-  const letters = [...'abcdefghijklmnopqrstuvwxyz'];
-  const codes = letters.flatMap((first) => letters.map((second) => first + second));
+  const chars = [...'abcdefghijklmnopqrstuvwxyz'];
+  const codes = chars.flatMap((first) => chars.map((second) => first + second));
   const add = (region: string | undefined, name: string | undefined): void => {
     const country = region === undefined ? undefined : regions.of(region);
     if (region === undefined || country === undefined || name === undefined) return;

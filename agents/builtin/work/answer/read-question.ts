@@ -1,6 +1,6 @@
 /** A question in plain words to queries over one table; what cannot be placed is named, never guessed around. */
 import { sortedOf } from '../measure.ts';
-import { type Clause, clauseText, lettersOf, pickNamed, readClauses } from './clause.ts';
+import { type Clause, charsOf, clauseText, pickNamed, readClauses } from './clause.ts';
 import { findColumns, findHinted, type NamedColumn, nameOfRows, usualQuantity } from './columns.ts';
 import { owing } from './debts.ts';
 import { money, pieces as stock } from './lexicon.ts';
@@ -15,9 +15,9 @@ import { closeness, questionWords } from './words.ts';
 export function readTableQuestion(question: string, table: TableWords): Understanding | null {
   const pieces = cutQuestion(question, table);
   const clauses = readClauses(pieces, table);
-  const letters = clauses.map((clause) => lettersOf(clause.said)).join('');
+  const chars = clauses.map((clause) => charsOf(clause.said)).join('');
   const isOthers = pieces.some((piece) => piece.tag === '!');
-  if (clauses.length === 0 || isOthers || !isAboutTable(letters, table)) return null;
+  if (clauses.length === 0 || isOthers || !isAboutTable(chars, table)) return null;
   const made = clauses.map(queriesOf);
   const problems = made.flatMap(({ queries, problem = '' }, at) => {
     const isOpen = queries.length === 0 && made.some((one) => one.queries.length > 0);
@@ -33,11 +33,11 @@ export function readTableQuestion(question: string, table: TableWords): Understa
 }
 
 /** Something is asked that is not another's trade, and no more of it is strange than known. */
-function isAboutTable(letters: string, { columns }: TableWords): boolean {
-  const countOf = (tags: RegExp): number => letters.match(tags)?.length ?? 0;
+function isAboutTable(chars: string, { columns }: TableWords): boolean {
+  const countOf = (tags: RegExp): number => chars.match(tags)?.length ?? 0;
   const [known, strange] = [countOf(columns.length > 0 ? /[QNDVRd@#=]/g : /[ahmos]/g), countOf(/u/g)];
   const isKnown = known > 0 && known + countOf(/[aho]/g) >= strange;
-  return isKnown || (strange < 2 && /[ahmos]/.test(letters));
+  return isKnown || (strange < 2 && /[ahmos]/.test(chars));
 }
 
 /** A query before the parts that all queries of a clause share. */
@@ -46,13 +46,13 @@ type Part = Partial<Query> & Pick<Query, 'aggregate'>;
 type Parts = readonly Part[] | string;
 
 function queriesOf(clause: Clause): Understanding {
-  const { pieces, letters, conditions, base, rowNoun, leftOut } = clause;
+  const { pieces, chars, conditions, base, rowNoun, leftOut } = clause;
   const strange = pieces.filter((piece) => piece.tag === 'u').map((piece) => piece.text);
   const absent = strange.length > 0 ? `The table has nothing called “${strange.join('” or “')}”.` : undefined;
   const parts = findProblem(clause) ?? readParts(clause);
   // "Blue chairs", "Atlantis": these are no details, and neither is what should have been computed.
   const isAbsent = strange.some((text) => /^\p{Lu}/u.test(text));
-  const isTold = /[hQ=]|R.*[NDd]|[NDd].*R/.test(letters) && !/wR*u/.test(letters);
+  const isTold = /[hQ=]|R.*[NDd]|[NDd].*R/.test(chars) && !/wR*u/.test(chars);
   const isDetail = strange.length === 0 || (isTold && !isAbsent && !pieces.some(isTelling));
   if (typeof parts === 'string') return { queries: [], problem: absent ?? parts, isAbsent };
   if (!isDetail) return { queries: [], problem: absent, isAbsent };
@@ -97,7 +97,7 @@ function findProblem({ pieces, columns, measures }: Clause): string | undefined 
 }
 
 function readParts(clause: Clause): Parts {
-  const { operators, subjects, group, listed, letters, conditions, pieces } = clause;
+  const { operators, subjects, group, listed, chars, conditions, pieces } = clause;
   const has = (tag: string): boolean => operators.some((piece) => piece.tag === tag);
   const orders = operators.filter((piece) => piece.tag === 'o');
   const aggregates = aggregatesOf(clause);
@@ -128,7 +128,7 @@ function readParts(clause: Clause): Parts {
   if (typical !== undefined) return typical;
   if (has('h') && !(aggregates.includes('mean') && groupOf(clause) === undefined)) return readCount(clause);
   // "Customers who spent more than 500 in total."
-  const having = /N.*=.*a/.test(letters) ? conditions.find((one) => one.test.type === 'number') : undefined;
+  const having = /N.*=.*a/.test(chars) ? conditions.find((one) => one.test.type === 'number') : undefined;
   if (having?.test.type === 'number') {
     const common = { measure: having.column, group: subjects[0], having: having.test };
     const others = conditions.filter((one) => one !== having);
@@ -138,7 +138,7 @@ function readParts(clause: Clause): Parts {
   const isDebt = pieces.some((piece) => owing.test(piece.text));
   const debt = isDebt ? (measureOf(clause) ?? usualQuantity(clause.columns)) : undefined;
   if (debt !== undefined) {
-    const each = groupOf(clause) ?? (letters.includes('w') ? subjects[0] : undefined);
+    const each = groupOf(clause) ?? (chars.includes('w') ? subjects[0] : undefined);
     return [{ aggregate: 'sum', measure: debt.column, group: each }];
   }
   if (!has('m') && !has('f')) return readCells(clause);
@@ -154,12 +154,12 @@ function readParts(clause: Clause): Parts {
 
 /** "How much does a member pay on average?" is the mean of the members' totals, not of the rows. */
 function readTypical(clause: Clause): Parts | undefined {
-  const { letters, pieces, columns } = clause;
-  const at = /^[hm][^i]*ia?(?=N)/.exec(letters)?.[0].length;
+  const { chars, pieces, columns } = clause;
+  const at = /^[hm][^i]*ia?(?=N)/.exec(chars)?.[0].length;
   const each = at === undefined || clause.group !== undefined ? undefined : pickNamed(pieces[at]!);
   if (each === undefined || each.isKey) return undefined;
   const group = { column: each.column };
-  if (letters.startsWith('h') && clause.measures.length === 0)
+  if (chars.startsWith('h') && clause.measures.length === 0)
     return readCount({
       ...clause,
       group,
@@ -180,8 +180,8 @@ const extremeOf = (order?: 'most' | 'least'): Aggregate => (order === 'most' ? '
 const listedMax = 25;
 
 /** "Open or overdue" are taken together. */
-function groupOf({ group, listed, letters }: Clause): Grouping | undefined {
-  return group ?? (letters.includes('r') ? undefined : listed);
+function groupOf({ group, listed, chars }: Clause): Grouping | undefined {
+  return group ?? (chars.includes('r') ? undefined : listed);
 }
 
 /** What is named, else what verbs and "how tall" speak of. */
@@ -229,11 +229,11 @@ function readGrowth(clause: Clause, { sign }: Piece): Parts {
 
 /** Of rows, of different names, or how much of a quantity. */
 function readCount(clause: Clause): Parts {
-  const { subjects, pieces, columns, measures, letters } = clause;
+  const { subjects, pieces, columns, measures, chars } = clause;
   const over = aggregatesOf(clause).includes('mean') ? ('mean' as const) : undefined;
   const common = { group: groupOf(clause), over };
   // "How many passengers embarked" counts those, not where.
-  const [subject] = /h(?:R|u(?!N))/.test(letters) ? [] : subjects;
+  const [subject] = /h(?:R|u(?!N))/.test(chars) ? [] : subjects;
   // "How many chairs were sold?" asks for pieces, "how many drinks does each branch sell" for different ones.
   const counted = pieces[pieces.findIndex((piece) => piece.tag === 'h') + 1];
   const isSold = /^how many \S+ (?:did|have|has|were)\b.*\bs(?:ell|old)\b/i.test(clauseText(pieces));
@@ -254,7 +254,7 @@ function readAggregates(clause: Clause, wanted: readonly Aggregate[]): Parts {
   const levels = clause.columns.filter((one) => one.isQuantity && one.isLevel);
   const only = levels.length === 1 ? levels[0] : undefined;
   const usual = measureOf(clause) ?? usualQuantity(clause.columns) ?? only;
-  const isStrange = usual === undefined || clause.letters.includes('u');
+  const isStrange = usual === undefined || clause.chars.includes('u');
   const measures = clause.measures.length > 0 || isStrange ? clause.measures : [usual];
   const group = groupOf(clause);
   const [measure, other] = measures.map((one) => one.column);
@@ -276,7 +276,7 @@ function readAggregates(clause: Clause, wanted: readonly Aggregate[]): Parts {
 
 /** "What is Anna's job?", "which customers are in Spain?", "how tall is Hugo?", "houses built before 1950". */
 function readCells(clause: Clause): Parts {
-  const { measures, subjects, conditions, letters, columns, rowNoun } = clause;
+  const { measures, subjects, conditions, chars, columns, rowNoun } = clause;
   const [measure, group] = [measureOf(clause), groupOf(clause)];
   const isAsked = conditions.length > 0 || group !== undefined;
   if (measure !== undefined && !isAsked && measures.length > 0)
@@ -285,7 +285,7 @@ function readCells(clause: Clause): Parts {
     const aggregate = group === undefined ? 'value' : measure.isLevel ? 'mean' : 'sum';
     return [{ aggregate, measure: measure.column, group }];
   }
-  const isList = /^[^w]*$|R/.test(letters);
+  const isList = /^[^w]*$|R/.test(chars);
   if (isList && group !== undefined) return readCount(clause);
   const subject = subjects[0] ?? (isList ? nameOfRows(columns, rowNoun) : undefined);
   if (subject === undefined || !isAsked) return 'I did not find which column is asked for.';
@@ -294,13 +294,13 @@ function readCells(clause: Clause): Parts {
 
 /** The first of the rows, or of the groups that they fall into. */
 function readOrder(clause: Clause, piece: Piece): Part | string {
-  const { pieces, letters, columns, rowNoun } = clause;
+  const { pieces, chars, columns, rowNoun } = clause;
   const { hints = [], order = 'most', isCount = false } = piece.sign!;
   // "The highest and the lowest invoice."
   const next = pieces.slice(pieces.indexOf(piece) + 1).find((one) => !'jo'.includes(one.tag));
   // "The most common age" is no quantity, "the price of the largest flat" not what is compared.
   const isName = isCount && clause.subjects.length === 0 && clause.measures.length > 0;
-  const isTold = /Q[pi]+og*[RN=]/.test(letters);
+  const isTold = /Q[pi]+og*[RN=]/.test(chars);
   const subjects = isName ? [{ column: clause.measures[0]!.column }] : clause.subjects;
   const measures = isName ? [] : clause.measures;
   const hinted = measures.length > 0 && !isTold ? undefined : findHinted(hints, columns);
@@ -309,7 +309,7 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const implied = isName ? undefined : (measureOf(clause) ?? piecesOf(clause, next) ?? even);
   const compared = hinted?.named ?? measures[0] ?? implied;
   const isMany = /^(?:most|fewest|least|more|less|fewer)\b/i.test(piece.text);
-  const isNumber = isCount || hints.includes('rows') || letters.includes('h');
+  const isNumber = isCount || hints.includes('rows') || chars.includes('h');
   // "Which book was borrowed the most (in May)?", with a column `borrowed_on`.
   const counted = next === undefined || next.tag === 'p' ? pieces[pieces.indexOf(piece) - 1] : next;
   const isCounted =
@@ -320,7 +320,7 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const isBest = measures.length === 0 && /^(?:most|least|best|worst)$/i.test(piece.text);
   const name = rowNoun !== undefined && (isCount || isBest) ? nameOfRows(columns) : undefined;
   // "What did I spend the most on?"
-  const [kind] = /op$/.test(letters) && isMany ? findColumns(questionWords('category'), columns) : [];
+  const [kind] = /op$/.test(chars) && isMany ? findColumns(questionWords('category'), columns) : [];
   const usualName = name?.isKey === false ? name : kind?.named;
   const entity: Grouping | undefined =
     named[0] ?? clause.group ?? clause.listed ?? (usualName && { column: usualName.column });

@@ -64,7 +64,7 @@ function isShortFor(short: string, long: string, prefixMin: number): boolean {
   if (short.length >= prefixMin && long.startsWith(short)) return true;
   if (short.length < 2 || /[aeiou]/.test(short) || short.at(-1) !== long.at(-1)) return false;
   let at = 0;
-  for (const letter of long) if (letter === short[at]) at += 1;
+  for (const char of long) if (char === short[at]) at += 1;
   return at === short.length;
 }
 

@@ -135,14 +135,14 @@ function trimZeros(digits: string): string {
 }
 
 /** What stands below one chart without touching. */
-const axisLetters = 95;
+const axisChars = 95;
 
 /** Named places at 0, 1, 2 …; at most `shown` of them get a label, evenly spread. */
 export function nameAxis(label: string, names: readonly string[], shown = 12): Axis {
   const days = names.map((name) => name.replace(/^week of /, ''));
   // Half a date says nothing: fewer of them, each whole.
   const isDates = days.every((day) => /^\d{4}(?:-\d\d){2}/.test(day));
-  const fitting = isDates ? Math.min(shown, Math.floor(axisLetters / (days[0]!.length + 1))) : shown;
+  const fitting = isDates ? Math.min(shown, Math.floor(axisChars / (days[0]!.length + 1))) : shown;
   const stride = Math.max(1, Math.ceil(names.length / fitting));
   const ticks = days.flatMap((name, at) =>
     at % stride === 0 ? [{ at, text: shorten(name, stride === 1 ? names.length : fitting) }] : [],
@@ -151,7 +151,7 @@ export function nameAxis(label: string, names: readonly string[], shown = 12): A
 }
 
 function shorten(name: string, count: number): string {
-  const room = Math.max(6, Math.floor(axisLetters / Math.max(1, count)));
-  const letters = [...name];
-  return letters.length > room ? `${letters.slice(0, room - 1).join('')}…` : name;
+  const capacity = Math.max(6, Math.floor(axisChars / Math.max(1, count)));
+  const chars = [...name];
+  return chars.length > capacity ? `${chars.slice(0, capacity - 1).join('')}…` : name;
 }

@@ -56,15 +56,15 @@ function mostlyUtf8(bytes: Uint8Array, encoding: string): Decoded | null {
   if (isUtf8(bytes)) return { text, encoding, notes: [] };
   let [good, bad] = [0, 0];
   // Latin-1 gives each byte its own character; whole sequences of UTF-8 become what they mean.
-  const mended = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  const repaired = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
     .toString('latin1')
     .replace(
       /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g,
       (sequence) => {
-        const letter = sequence.length === 1 ? '\ufffd' : Buffer.from(sequence, 'latin1').toString('utf8');
-        if (!letter.includes('\ufffd')) {
+        const char = sequence.length === 1 ? '\ufffd' : Buffer.from(sequence, 'latin1').toString('utf8');
+        if (!char.includes('\ufffd')) {
           good += 1;
-          return letter;
+          return char;
         }
         bad += 1;
         return iconv.decode(Buffer.from(sequence, 'latin1'), 'windows-1252');
@@ -72,7 +72,7 @@ function mostlyUtf8(bytes: Uint8Array, encoding: string): Decoded | null {
     );
   if (good < bad * 4) return null;
   const notes = [`${bad} of its letters ${bad === 1 ? 'is' : 'are'} not UTF-8; read as windows-1252.`];
-  return { text: mended, encoding, notes };
+  return { text: repaired, encoding, notes };
 }
 
 /** `GenÃ¨ve`: UTF-8 that somebody read as windows-1252 and saved as UTF-8 once more. */

@@ -31,7 +31,7 @@ const alphabets = [
   ...['àâæçéèêëîïôœùûüÿ', 'äöüß', 'áéíóúüñº', 'àèéìíîòóùú', 'áâãàçéêíóôõúü', 'åäöé', 'åæøé', 'áéíóúýðþæö'],
   ...['ąćęłńóśźż', 'áčďéěíňóřšťúůýž', 'áäčďéíĺľňóôŕšťúýž', 'áéíóöőúüű', 'ăâîșțşţ', 'čćđšž'],
   ...['çğıi̇öşüâî', 'ąčęėįšųūž', 'āčēģīķļņšūž', 'äõöüšž'],
-].map((letters) => new Set(letters));
+].map((chars) => new Set(chars));
 
 /** The most likely encoding of a text that is not Unicode, in small letters. */
 export function guessEncoding(bytes: Uint8Array): string {
@@ -91,32 +91,32 @@ function foreignLines(bytes: Uint8Array): Buffer {
 
 /** 0 to 1: how many of the Latin letters beyond ASCII belong to one language. */
 function alphabetShare(text: string): number {
-  const letters = text.toLowerCase().match(/(?=\P{ASCII})\p{Script=Latin}/gu) ?? [];
-  const counts = alphabets.map((alphabet) => letters.filter((letter) => alphabet.has(letter)).length);
-  return letters.length === 0 ? 1 : Math.max(...counts) / letters.length;
+  const chars = text.toLowerCase().match(/(?=\P{ASCII})\p{Script=Latin}/gu) ?? [];
+  const counts = alphabets.map((alphabet) => chars.filter((char) => alphabet.has(char)).length);
+  return chars.length === 0 ? 1 : Math.max(...counts) / chars.length;
 }
 
 /** 0 to 1: how many of the letters beyond ASCII stand where letters stand. */
 function plausibility(text: string): number {
   let [good, all] = [0, 0];
   for (const match of text.matchAll(/[^\p{ASCII}]/gu)) {
-    const [letter] = match;
-    const [before, after] = [text[match.index - 1] ?? ' ', text[match.index + letter.length] ?? ' '];
+    const [char] = match;
+    const [before, after] = [text[match.index - 1] ?? ' ', text[match.index + char.length] ?? ' '];
     all += 1;
-    good += fitOf(letter, before, after);
+    good += fitOf(char, before, after);
   }
   return all === 0 ? 1 : Math.max(0, good / all);
 }
 
-function fitOf(letter: string, before: string, after: string): number {
-  if (/[\p{Cc}\p{Co}\p{Cn}\ufffd]/u.test(letter)) return -1;
-  if (/[\p{L}\p{M}]/u.test(letter)) {
+function fitOf(char: string, before: string, after: string): number {
+  if (/[\p{Cc}\p{Co}\p{Cn}\ufffd]/u.test(char)) return -1;
+  if (/[\p{L}\p{M}]/u.test(char)) {
     // A Japanese letter in an English word is an apostrophe of another encoding.
-    if (!/\p{Script=Latin}|\p{M}/u.test(letter) && (/[a-z]/i.test(before) || /[a-z]/i.test(after))) return -1;
-    if (/\p{Lu}/u.test(letter) && /\p{Ll}/u.test(before)) return -0.5;
-    return /\p{Ll}/u.test(letter) && /\p{Lu}/u.test(before) && /\p{Lu}/u.test(after) ? 0 : 1;
+    if (!/\p{Script=Latin}|\p{M}/u.test(char) && (/[a-z]/i.test(before) || /[a-z]/i.test(after))) return -1;
+    if (/\p{Lu}/u.test(char) && /\p{Ll}/u.test(before)) return -0.5;
+    return /\p{Ll}/u.test(char) && /\p{Lu}/u.test(before) && /\p{Lu}/u.test(after) ? 0 : 1;
   }
-  if (/[’‘]/.test(letter)) return /\p{L}/u.test(before) ? 1 : 0;
+  if (/[’‘]/.test(char)) return /\p{L}/u.test(before) ? 1 : 0;
   const isInWord = /\p{L}/u.test(before) && /\p{L}/u.test(after);
-  return isInWord || !/[\p{Sc}\p{Zs}\p{Pd}\p{Pi}\p{Pf}°§…]/u.test(letter) ? -2 : 0.5;
+  return isInWord || !/[\p{Sc}\p{Zs}\p{Pd}\p{Pi}\p{Pf}°§…]/u.test(char) ? -2 : 0.5;
 }

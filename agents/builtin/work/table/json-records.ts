@@ -43,15 +43,18 @@ export function readJsonRecords(file: string): JsonRecords | { readonly refused:
 /** A comma too many or other quotation marks are mended; a file that was cut is not. `[North],5` only begins like JSON. */
 function brokenOr(text: string, problem: string): JsonRecords | { refused: string } | null {
   const isWhole = /^\s*\[[\s\S]*\]\s*,?\s*$|^\s*\{[\s\S]*\}\s*,?\s*$/.test(text);
-  const mended = isWhole ? mend(text) : null;
-  if (mended !== null)
-    return { ...mended, notes: [...mended.notes, `The JSON was broken and has been mended: ${problem}.`] };
+  const repaired = isWhole ? repair(text) : null;
+  if (repaired !== null)
+    return {
+      ...repaired,
+      notes: [...repaired.notes, `The JSON was broken and has been mended: ${problem}.`],
+    };
   return /^\s*(?:\{\s*"|\[\s*[[{]|\[\s*$)/.test(text.slice(0, 200)) || /^\s*\[\s*\n/.test(text)
     ? { refused: `is broken JSON: ${problem}` }
     : null;
 }
 
-function mend(text: string): JsonRecords | null {
+function repair(text: string): JsonRecords | null {
   try {
     const parsed = parse(jsonrepair(text));
     return 'problem' in parsed ? null : recordsOf(parsed.value);

@@ -58,8 +58,8 @@ export function wordsIn(text: string): readonly string[] {
 }
 
 function listLanguages(): readonly string[] {
-  const letters = [...'abcdefghijklmnopqrstuvwxyz'];
-  const codes = letters.flatMap((first) => letters.map((second) => first + second));
+  const chars = [...'abcdefghijklmnopqrstuvwxyz'];
+  const codes = chars.flatMap((first) => chars.map((second) => first + second));
   return Intl.DateTimeFormat.supportedLocalesOf(codes).filter((code) => code !== 'en');
 }
 

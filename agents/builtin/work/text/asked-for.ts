@@ -1,5 +1,5 @@
 /** What a question wants of a text and nothing else: a few sentences, or all links in it. */
-import { isProse, judgeTrade, type Trade } from '../judge.ts';
+import { type Domain, isProse, judgeDomain } from '../judge.ts';
 import type { AttachmentFact, Judgement, Similarity } from '../work.ts';
 
 export type EntityKind = 'link' | 'e-mail' | 'date' | 'money' | 'phone' | 'name';
@@ -41,11 +41,11 @@ export function sentencesAskedFor(intent: string): number | undefined {
 
 /** Sure, and enough alone, when just this is asked for; else as every trade judges. */
 export function judgeText(
-  trade: Trade,
+  domain: Domain,
   asked: { intent: string; attachments: readonly AttachmentFact[]; similarity: Similarity },
   isAskedFor: boolean,
 ): Judgement | null {
   const reads = asked.attachments.filter(isProse).map((fact) => fact.name);
-  if (!isAskedFor || reads.length === 0) return judgeTrade(trade, asked);
-  return { confidence: 0.97, offer: `${trade.offer} (${reads.join(', ')})`, reads, suffices: true };
+  if (!isAskedFor || reads.length === 0) return judgeDomain(domain, asked);
+  return { confidence: 0.97, offer: `${domain.offer} (${reads.join(', ')})`, reads, suffices: true };
 }

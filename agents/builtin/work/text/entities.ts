@@ -27,7 +27,7 @@ export const entities: WorkModule = {
   tags: ['text', 'entities', 'links', 'extraction'],
   buildsOn: [],
   judge: (intent, attachments, similarity) =>
-    judgeText(trade, { intent, attachments, similarity }, kindsAskedFor(intent).length > 0),
+    judgeText(domain, { intent, attachments, similarity }, kindsAskedFor(intent).length > 0),
   work: (input) =>
     workOnTexts(input, {
       kind: 'entities',
@@ -39,7 +39,7 @@ export const entities: WorkModule = {
     }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'extract names, dates, links and e-mail addresses from a text',
     'who is mentioned in this document, which amounts and deadlines',

@@ -2,7 +2,7 @@
  * Text statistics, and the phrases a text is about: RAKE (Rose et al. 2010) — candidate phrases are the runs of words
  * between stop words; a word scores degree ÷ frequency; a phrase the sum of its words, weighted by how often it recurs.
  */
-import { isProse, judgeTrade } from '../judge.ts';
+import { isProse, judgeDomain } from '../judge.ts';
 import { figure, plain, tableOf } from '../markdown.ts';
 import { mean } from '../measure.ts';
 import { finding } from '../table-work.ts';
@@ -37,7 +37,7 @@ export const keywords: WorkModule = {
     'Count words and sentences of a text, measure readability, and extract its keywords and key phrases.',
   tags: ['text', 'keywords', 'statistics', 'readability'],
   buildsOn: [],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) =>
     workOnTexts(input, {
       kind: 'keywords',
@@ -46,7 +46,7 @@ export const keywords: WorkModule = {
     }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'extract keywords and key phrases from a text',
     'what is this text about, main topics of a document',

@@ -1,5 +1,5 @@
 /** How a text reads: over-long sentences, doubled words, passive voice, fillers, inconsistent spelling. */
-import { isProse, judgeTrade } from '../judge.ts';
+import { isProse, judgeDomain } from '../judge.ts';
 import { plain, tableOf } from '../markdown.ts';
 import { finding } from '../table-work.ts';
 import type { WorkModule } from '../work.ts';
@@ -39,11 +39,11 @@ export const quality: WorkModule = {
     'Check the language of a text: long sentences, doubled words, passive voice, fillers, inconsistent spelling.',
   tags: ['text', 'language', 'quality', 'proofreading'],
   buildsOn: [],
-  judge: (intent, attachments, similarity) => judgeTrade(trade, { intent, attachments, similarity }),
+  judge: (intent, attachments, similarity) => judgeDomain(domain, { intent, attachments, similarity }),
   work: (input) => workOnTexts(input, { kind: 'quality', title: 'How the text reads', each: checkText }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'proofread this text, check its language and style',
     'is this document well written, find long sentences and repeated words',

@@ -32,7 +32,7 @@ export const summary: WorkModule = {
   tags: ['text', 'summary', 'extract'],
   buildsOn: [],
   judge: (intent, attachments, similarity) =>
-    judgeText(trade, { intent, attachments, similarity }, isSummaryAskedFor(intent)),
+    judgeText(domain, { intent, attachments, similarity }, isSummaryAskedFor(intent)),
   work: (input) =>
     workOnTexts(input, {
       kind: 'summary',
@@ -41,7 +41,7 @@ export const summary: WorkModule = {
     }),
 };
 
-const trade = {
+const domain = {
   phrases: [
     'summarise this text, short summary of a document',
     'what does this document say, give me the gist of the notes',
