@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isMap, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
+import { decodeSavedText } from '../../protocol/text/index.ts';
 
 export interface FileValue {
   readonly value: unknown;
@@ -59,17 +60,10 @@ export function readSettingsFile(file: string, names: readonly string[]): Readon
   return values;
 }
 
-/** A small text file, in UTF-8 or in the UTF-16 that Windows tools write. @throws AmpError AMP-1501 */
+/** Reads a small text file in any common encoding. @throws AmpError AMP-1501 */
 export function readSavedText(file: string): string {
   try {
-    const bytes = readFileSync(file === '-' ? 0 : file);
-    const encoding =
-      bytes[0] === 0xff || bytes[1] === 0
-        ? 'utf-16le'
-        : bytes[0] === 0xfe || bytes[0] === 0
-          ? 'utf-16be'
-          : 'utf-8';
-    return new TextDecoder(encoding).decode(bytes).replaceAll('\r\n', '\n');
+    return decodeSavedText(readFileSync(file === '-' ? 0 : file)).replaceAll('\r\n', '\n');
   } catch (error) {
     throw new AmpError(
       'AMP-1501',

@@ -4,8 +4,8 @@ import { basename, dirname, resolve } from 'node:path';
 import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
 import type * as z from 'zod';
 import { errorTextOf } from '../../client/job/index.ts';
-import { decodeSavedText } from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { decodeSavedText } from '../../protocol/text/index.ts';
 import { type AgentFile, agentFields, type ModelChoice, secretForm } from './agent-fields.ts';
 
 /** @throws AmpError AMP-1501 with file, line, column and what to write instead */

@@ -7,7 +7,7 @@ import { checkAttachments, upload } from '../../agents/files/attachments.ts';
 import { type Agent, ask, composeAnswer, rateAnswer } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { decodeFile } from '../../sim/scenario/decode-file.ts';
+import { decodeSavedText } from '../../protocol/text/index.ts';
 import { meanOf, wilsonInterval } from '../../sim/scenario/statistics.ts';
 
 const texts = z.preprocess((said) => [said ?? []].flat(), z.array(z.string().min(1)));
@@ -31,7 +31,7 @@ export function readCases(file: string): readonly TrialCase[] {
   let cases: TrialCase[];
   try {
     // Every value is text: "1.50" stays as it is written.
-    cases = casesSchema.parse(parse(decodeFile(readFileSync(file)), { schema: 'failsafe' }));
+    cases = casesSchema.parse(parse(decodeSavedText(readFileSync(file)), { schema: 'failsafe' }));
   } catch (cause) {
     const what = cause instanceof z.ZodError ? z.prettifyError(cause) : String(cause);
     throw new AmpError(

@@ -11,7 +11,6 @@ export type { ModelOption } from './calling/choose-model.ts';
 export { agentLoopBuckets } from './journal.ts';
 export { isMemoryRow } from './memory/memory-store.ts';
 export type { Model, ModelAnswer, ModelRequest, ToolCall } from './model.ts';
-export { decodeSavedText } from './saved-text.ts';
 export { createModelExpert, type ModelExpertInit, serveModel } from './serve-model.ts';
 export type { Sandbox } from './tools/code-tools.ts';
 export { borrowTools, describeToolCapabilities } from './tools/shared-tools.ts';

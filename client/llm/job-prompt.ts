@@ -3,9 +3,9 @@
 import { oneLine } from '../../protocol/fence.ts';
 import type { Contribution, JobConcern, RequirementStatus } from '../../protocol/job/job-view.ts';
 import type { FileReference } from '../../protocol/messages.ts';
+import { decodeSavedText } from '../../protocol/text/index.ts';
 import type { Situation } from '../job/index.ts';
 import type { Block } from './prompt.ts';
-import { decodeSavedText } from './saved-text.ts';
 
 /** Larger files are named and not read: a model sees the beginning of a few pages at most. Judgement. */
 const fileBytesMax = 4 * 1024 * 1024;

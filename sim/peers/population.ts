@@ -4,8 +4,8 @@ import { parse as parseCsv } from 'csv-parse/sync';
 import { parse as parseYaml } from 'yaml';
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { decodeSavedText } from '../../protocol/text/index.ts';
 import type { RandomStream } from '../clock/random.ts';
-import { decodeFile } from '../scenario/decode-file.ts';
 import {
   type Field,
   integer,
@@ -88,7 +88,7 @@ export function drawSettings({
 function readRows(path: string, readFile: (path: string) => Uint8Array): readonly BehaviourSettings[] {
   let rows: unknown;
   try {
-    const content = decodeFile(readFile(path));
+    const content = decodeSavedText(readFile(path));
     rows = /\.[ct]sv$/i.test(path) ? parseTable(content) : parseYaml(content);
   } catch (error) {
     throw badFile(path, `cannot be read: ${error instanceof Error ? error.message : String(error)}`);

@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { decodeSavedText } from '../../protocol/text/index.ts';
 import { agreementModel } from '../consensus/agreement-model.ts';
 import {
   allocationModel,
@@ -21,7 +22,6 @@ import {
   votesModel,
 } from '../models/index.ts';
 import { peersModel } from '../peers/peers-model.ts';
-import { decodeFile } from './decode-file.ts';
 import { gossipModel } from './gossip-model.ts';
 import { kademliaModel } from './kademlia-model.ts';
 import type { ScenarioModel } from './model.ts';
@@ -55,7 +55,7 @@ export const scenarioFolder = fileURLToPath(new URL('../scenarios', import.meta.
 /** Released names of built-in scenarios, and their current names. */
 const deprecatedNames = new Map([['kademlia-liars', 'kademlia-malicious']]);
 
-const readFile = (path: string) => decodeFile(readFileSync(path));
+const readFile = (path: string) => decodeSavedText(readFileSync(path));
 
 /** Load a file by path, or a built-in scenario by name. @throws AmpError AMP-1902, AMP-1903 */
 export function openScenario(

@@ -1,11 +1,11 @@
 /**
- * Which legacy encoding a text is in, told by its letters: `chardet` knows which letters follow each other in a language,
- * and a wrong reading puts signs and capitals into the middle of words.
+ * Guesses the legacy encoding of a text. `chardet` scores letter sequences. A second score penalizes decodings that put
+ * symbols or capitals in the middle of words, which helps with short texts.
  */
 import { analyse } from 'chardet';
-import iconv from 'iconv-lite';
+import { decodeAs, encodeAs } from './code-pages.ts';
 
-/** Encodings that `chardet` does not know, each with one of the same letters that it does. */
+/** Encodings that `chardet` does not know, each with a known encoding of the same alphabet. */
 const sisters: readonly (readonly [encoding: string, known: string, alike: RegExp])[] = [
   ['cp850', 'windows-1252', /^(windows-1252|iso-8859-1)$/i],
   ['cp852', 'windows-1250', /^(windows-1250|iso-8859-2)$/i],
@@ -13,11 +13,11 @@ const sisters: readonly (readonly [encoding: string, known: string, alike: RegEx
   ['macintosh', 'windows-1252', /^(windows-1252|iso-8859-1)$/i],
   ['maccyrillic', 'windows-1251', /^windows-1251$/i],
 ];
-/** Lines with such letters looked at (judgement: thousands of words, some milliseconds). */
+/** The sample size: thousands of words, scored in a few milliseconds. */
 const probeBytes = 32 * 1024;
-/** A sister's evidence is second-hand: it wins over an equal one only when the letters say so. */
+/** The score of a transcoded sample is indirect evidence, so it loses a tie. */
 const sisterWeight = 0.95;
-/** Words without sentences tell `chardet` little. Then the more usual set is the more likely one (judgement). */
+/** Priors for short texts, where `chardet` has little evidence. */
 const usual: Readonly<Record<string, number>> = {
   'windows-1252': 10,
   'windows-1250': 6,
@@ -33,14 +33,14 @@ const alphabets = [
   ...['çğıi̇öşüâî', 'ąčęėįšųūž', 'āčēģīķļņšūž', 'äõöüšž'],
 ].map((chars) => new Set(chars));
 
-/** The most likely encoding of a text that is not Unicode, in small letters. */
+/** The most likely encoding of a text that is not Unicode, in lower case. */
 export function guessEncoding(bytes: Uint8Array): string {
   const probe = foreignLines(bytes);
   const candidates = analyse(probe)
     .filter(({ name }) => name !== 'ASCII' && !name.startsWith('UTF'))
     .flatMap(({ name, confidence }) => windowsOf(name).map((encoding) => ({ encoding, confidence })));
   for (const [encoding, known, alike] of sisters) {
-    const again = analyse(iconv.encode(iconv.decode(probe, encoding), known));
+    const again = analyse(encodeAs(decodeAs(probe, encoding) ?? '', known));
     const confidence = Math.max(
       0,
       ...again.filter(({ name }) => alike.test(name)).map((one) => one.confidence),
@@ -52,14 +52,15 @@ export function guessEncoding(bytes: Uint8Array): string {
   for (const encoding of Object.keys(usual)) candidates.push({ encoding, confidence: 0 });
   let best = { encoding: 'windows-1252', score: 0 };
   for (const { encoding, confidence } of candidates) {
-    const text = iconv.decode(probe, encoding);
+    const text = decodeAs(probe, encoding);
+    if (text === undefined) continue;
     const score = (confidence + (usual[encoding] ?? 0)) * (plausibility(text) * alphabetShare(text)) ** 3;
     if (score > best.score) best = { encoding, score };
   }
   return best.encoding;
 }
 
-/** Windows' own sets hold the letters of their ISO sisters and more, or differ in a few that may not occur. */
+/** Maps an ISO encoding to the Windows code page that extends it, or to both where they differ. */
 function windowsOf(name: string): readonly string[] {
   const lower = name.toLowerCase();
   const sets: Readonly<Record<string, readonly string[]>> = {
@@ -72,21 +73,20 @@ function windowsOf(name: string): readonly string[] {
   return sets[lower] ?? [lower];
 }
 
-/** Only lines with letters beyond ASCII say anything. */
-function foreignLines(bytes: Uint8Array): Buffer {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const lines: Buffer[] = [];
+/** Samples the lines that have non-ASCII bytes. */
+function foreignLines(bytes: Uint8Array): Uint8Array {
+  const sample = new Uint8Array(2 * probeBytes);
   let size = 0;
-  for (let at = 0; at < buffer.length && size < probeBytes; ) {
-    const end = buffer.indexOf(10, at) < 0 ? buffer.length : buffer.indexOf(10, at) + 1;
-    const line = buffer.subarray(at, Math.min(end, at + probeBytes));
+  for (let at = 0; at < bytes.length && size < probeBytes; ) {
+    const end = bytes.indexOf(10, at) + 1 || bytes.length;
+    const line = bytes.subarray(at, Math.min(end, at + probeBytes));
     if (line.some((byte) => byte > 127)) {
-      lines.push(line);
+      sample.set(line, size);
       size += line.length;
     }
     at = end;
   }
-  return Buffer.concat(lines);
+  return sample.subarray(0, size);
 }
 
 /** 0 to 1: how many of the Latin letters beyond ASCII belong to one language. */
@@ -113,10 +113,12 @@ function fitOf(char: string, before: string, after: string): number {
   if (/[\p{L}\p{M}]/u.test(char)) {
     // A Japanese letter in an English word is an apostrophe of another encoding.
     if (!/\p{Script=Latin}|\p{M}/u.test(char) && (/[a-z]/i.test(before) || /[a-z]/i.test(after))) return -1;
+    // A lone accented letter is more often a dash or a currency sign of another encoding than a word.
+    if (/\p{Script=Latin}/u.test(char) && !/\p{L}/u.test(before + after)) return 0.25;
     if (/\p{Lu}/u.test(char) && /\p{Ll}/u.test(before)) return -0.5;
     return /\p{Ll}/u.test(char) && /\p{Lu}/u.test(before) && /\p{Lu}/u.test(after) ? 0 : 1;
   }
   if (/[’‘]/.test(char)) return /\p{L}/u.test(before) ? 1 : 0;
   const isInWord = /\p{L}/u.test(before) && /\p{L}/u.test(after);
-  return isInWord || !/[\p{Sc}\p{Zs}\p{Pd}\p{Pi}\p{Pf}°§…]/u.test(char) ? -2 : 0.5;
+  return isInWord || !/[\p{Sc}\p{Zs}\p{Pd}\p{Pi}\p{Pf}°§…]/u.test(char) ? -2 : 0.8;
 }
