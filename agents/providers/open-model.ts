@@ -17,7 +17,7 @@ const greetingMs = 30_000;
 const timeoutDefault = 900;
 const answerLengthMax = 8_000_000;
 
-/** What has a part in the answer beside the prompt. Default as the server has it. */
+/** Overrides the sampling settings of the agent file. */
 export interface Sampling {
   readonly temperature?: number;
   readonly seed?: number;
@@ -36,11 +36,31 @@ export async function openModel(
     model: await openProvider(choice, key),
     middleware: ai.extractReasoningMiddleware({ tagName: 'think' }),
   });
-  const { timeout = timeoutDefault } = choice;
+  const {
+    timeout = timeoutDefault,
+    temperature,
+    seed,
+    maxTokens = Infinity,
+    provider,
+    providerOptions,
+  } = choice;
+  const settings = {
+    ...(temperature === undefined ? {} : { temperature }),
+    ...(seed === undefined ? {} : { seed }),
+    ...(providerOptions === undefined
+      ? {}
+      : {
+          providerOptions: {
+            [provider === undefined || provider === 'openai' ? 'model' : provider]: providerOptions,
+          },
+        }),
+    ...sampling,
+  };
   const silenceMs = choice.silence * 1_000;
 
   return async (request) => {
-    const { system, schema, signal, tools = [], answerTokensMax } = request;
+    const { system, schema, signal, tools = [] } = request;
+    const maxOutputTokens = Math.min(maxTokens, request.answerTokensMax ?? Infinity);
     const silence = new AbortController();
     const late = AbortSignal.timeout(Math.ceil(timeout * 1_000));
     const ended = AbortSignal.any([signal, silence.signal, late]);
@@ -54,7 +74,9 @@ export async function openModel(
       const { fullStream } = ai.streamText({
         model,
         ...(system === '' ? {} : { instructions: system }),
-        ...sampling,
+        ...settings,
+        ...(request.temperature === undefined ? {} : { temperature: request.temperature }),
+        ...(request.seed === undefined ? {} : { seed: request.seed }),
         messages: listMessages(request),
         // Without `execute`: the library hands the calls back instead of making them.
         tools: Object.fromEntries(
@@ -63,7 +85,7 @@ export async function openModel(
             { description, inputSchema: ai.jsonSchema(input) },
           ]),
         ),
-        ...(answerTokensMax === undefined ? {} : { maxOutputTokens: answerTokensMax }),
+        ...(maxOutputTokens === Infinity ? {} : { maxOutputTokens }),
         // Whoever calls knows how much time is left, and tries again or not.
         maxRetries: 0,
         abortSignal: ended,
@@ -99,9 +121,12 @@ export async function openModel(
   };
 }
 
-async function openProvider({ provider, url: baseURL, name }: ModelChoice, key: string | undefined) {
+async function openProvider(
+  { provider, url: baseURL, name, headers = {} }: ModelChoice,
+  key: string | undefined,
+) {
   // Never `undefined`: the libraries would look for a key in the environment, and send it to this address.
-  const settings = { baseURL, apiKey: key ?? '' };
+  const settings = { baseURL, apiKey: key ?? '', headers };
   const missing = (cause: unknown): never => {
     const what = `Models of ${provider} need a package beside ampmesh: npm install @ai-sdk/${provider}@4.`;
     throw new AmpError('AMP-1501', what, {}, cause);
@@ -160,7 +185,7 @@ async function readStream(
 ): Promise<ModelAnswer> {
   const calls: ToolCall[] = [];
   let text = '';
-  let end: Omit<ModelAnswer, 'text'> = { tokenCount: 0 };
+  let end: Omit<ModelAnswer, 'text'> | undefined;
   for await (const part of parts) {
     heard();
     if (part.type === 'error') throw part.error;
@@ -175,17 +200,30 @@ async function readStream(
     }
     if (part.type !== 'finish') continue;
     if (part.finishReason === 'content-filter') throw new Error('its content filter stopped the answer');
+    if (!isKnownFinish(part.finishReason, part.rawFinishReason))
+      throw new Error(`its answer is incomplete (finish reason: ${part.rawFinishReason ?? 'none'})`);
     const { totalTokens = 0, outputTokens } = part.totalUsage;
     end = { tokenCount: totalTokens, writtenCount: outputTokens, isCutOff: part.finishReason === 'length' };
   }
+  if (end === undefined) throw new Error('its stream closed before the answer was complete');
   return { text, calls, ...end };
+}
+
+/** The SDK reports `other` for the normal end on Text Generation Inference, Together and Anthropic proxies. */
+const otherNormalEnds = ['eos', 'eos_token', 'stop_sequence', 'end_turn'];
+
+/** Only a known finish reason is a success. `length` is known: the caller continues or marks the answer as cut. */
+function isKnownFinish(reason: string, raw = ''): boolean {
+  return ['stop', 'tool-calls', 'length'].includes(reason)
+    ? raw !== 'pause_turn'
+    : otherNormalEnds.includes(raw);
 }
 
 const listSchema = z.object({ data: z.array(z.object({ id: z.string() })) });
 
 /** What a server of the OpenAI kind offers; `undefined` when nothing answers there. */
-export async function listServedModels(url: string, key?: string) {
-  const headers = key === undefined ? {} : { authorization: `Bearer ${key}` };
+export async function listServedModels(url: string, key?: string, extraHeaders: ModelChoice['headers'] = {}) {
+  const headers = { ...(key === undefined ? {} : { authorization: `Bearer ${key}` }), ...extraHeaders };
   const answer = await fetch(`${url}/models`, { headers, signal: AbortSignal.timeout(greetingMs) }).catch(
     () => undefined,
   );
@@ -196,12 +234,12 @@ export async function listServedModels(url: string, key?: string) {
 
 /** What its author should know before anybody asks the agent for anything. */
 export async function findTrouble(
-  { url, name, provider = 'openai' }: Pick<ModelChoice, 'url'> & Partial<ModelChoice>,
+  { url, name, provider = 'openai', headers }: Pick<ModelChoice, 'url'> & Partial<ModelChoice>,
   key?: string,
 ): Promise<string | undefined> {
   if (provider !== 'openai') return undefined;
   const askedAtMs = Date.now();
-  const served = await listServedModels(url, key);
+  const served = await listServedModels(url, key, headers);
   // Connecting alone gives up after ten seconds; a closed port says so at once.
   if (served === undefined && Date.now() - askedAtMs >= 10_000)
     return `the model server at ${url} did not answer in time: it, or this machine, may be busy.`;
@@ -232,13 +270,19 @@ export function readRetryAfter(header: string | undefined, nowMs: number): numbe
 
 /** What went wrong, without its cause and without the key: some servers repeat it. */
 function failed(
-  { url, name }: ModelChoice,
+  { url, name, headers = {} }: ModelChoice,
   key: string | undefined,
   what: string,
   facts: Readonly<Record<string, unknown>>,
 ): AmpError {
   const said = `The model ${name} at ${url} ${what}`.replace(/[^.]$/, '$&.');
-  return new AmpError('AMP-1507', key === undefined ? said : said.replaceAll(key, '***'), facts);
+  // Short header values are ordinary words, not secrets.
+  const secrets = [...(key ? [key] : []), ...Object.values(headers).filter((value) => value.length >= 8)];
+  return new AmpError(
+    'AMP-1507',
+    secrets.reduce((text, secret) => text.replaceAll(secret, '***'), said),
+    facts,
+  );
 }
 
 function reasonOf(error: unknown): string {

@@ -65,6 +65,17 @@ const modelShape = {
     'must say what a million tokens cost: { in: 0.15, out: 0.60 }',
   ).optional(),
   upTo: whole(1, 10).optional(),
+  temperature: z.number({ error: 'must be a number from 0 to 2' }).min(0).max(2).optional(),
+  maxTokens: whole(1, 10_000_000).optional(),
+  seed: z.int({ error: 'must be a whole number' }).optional(),
+  headers: z
+    .record(z.string().regex(/^[\w!#$%&'*+.^`|~-]+$/), z.coerce.string(), {
+      error: 'must map HTTP header names to values: { X-Team: billing, X-Key: env:MY_KEY }',
+    })
+    .optional(),
+  providerOptions: z
+    .record(z.string(), z.json(), { error: 'must map options of the provider to values: { top_p: 0.9 }' })
+    .optional(),
 };
 
 function withUrl<Said extends z.infer<z.ZodObject<typeof modelShape>>>(said: Said, context: z.RefinementCtx) {

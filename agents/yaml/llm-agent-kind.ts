@@ -30,8 +30,11 @@ export async function openModelKind(
   const models: ModelOption[] = [];
   for (const choice of listModels(file)) {
     const key = secrets.read(choice.key);
-    models.push({ ...choice, endpoint: choice.url, call: await openModel(choice, key) });
-    void findTrouble(choice, key).then((trouble) => trouble !== undefined && warn(trouble));
+    const headers = Object.fromEntries(
+      Object.entries(choice.headers ?? {}).map(([header, value]) => [header, secrets.read(value) ?? value]),
+    );
+    models.push({ ...choice, endpoint: choice.url, call: await openModel({ ...choice, headers }, key) });
+    void findTrouble({ ...choice, headers }, key).then((trouble) => trouble !== undefined && warn(trouble));
     if (file.budget.cost !== undefined && choice.price === undefined)
       warn(
         `budget.cost counts ${choice.name} as free: it has no \`price\`, such as { in: 0.15, out: 0.60 }.`,

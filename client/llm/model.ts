@@ -15,6 +15,9 @@ export interface ModelRequest {
   readonly turns?: readonly ToolTurn[];
   /** Set when a budget leaves less than the window. */
   readonly answerTokensMax?: number;
+  /** Override the model's sampling settings for this call. */
+  readonly temperature?: number;
+  readonly seed?: number;
   /** Hears the answer as it is written. */
   readonly onText?: (piece: string) => void;
   readonly signal: AbortSignal;

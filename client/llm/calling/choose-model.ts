@@ -4,6 +4,8 @@ import { countTokens } from '../prompt.ts';
 import { promptShare, windowTokensDefault } from './fit-context-window.ts';
 
 export interface ModelOption {
+  /** The user's limit on the tokens of one answer. An answer that reaches it is not continued. */
+  readonly maxTokens?: number | undefined;
   readonly name: string;
   readonly call: Model;
   /** The address of its server: calls to one server take turns at the node. @default no turns */

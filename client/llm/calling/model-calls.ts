@@ -6,7 +6,7 @@ import { createCalls, errorTextOf } from '../../job/index.ts';
 import { type AnswerForm, readAnswer } from '../answers.ts';
 import type { Audit, CallContext } from '../call-context.ts';
 import type { Rows } from '../journal.ts';
-import type { ModelAnswer } from '../model.ts';
+import type { ModelAnswer, ModelRequest } from '../model.ts';
 import { countTokens } from '../prompt.ts';
 import type { BudgetAccount } from './agent-budget.ts';
 import { type ModelOption, noRecord, priceOfCall, rankModels, type TrackRecord } from './choose-model.ts';
@@ -35,6 +35,8 @@ export interface WantedCall extends PromptContent {
   readonly priority: CallPriority;
   /** An answer in another form is a failure of the model. */
   readonly form?: AnswerForm<unknown> | undefined;
+  /** Overrides the model's sampling settings, for example to get independent samples. */
+  readonly sampling?: Pick<ModelRequest, 'temperature' | 'seed'> | undefined;
   readonly onText?: ((piece: string) => void) | undefined;
 }
 
@@ -114,6 +116,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         ...fitted,
         ...(form === undefined ? {} : { schema: form.schema }),
         ...limit,
+        ...wanted.sampling,
         onText(piece) {
           streamed += piece;
           wanted.onText?.(piece);
@@ -121,7 +124,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       });
       checkAnswer(answer, wanted);
       isFailed = false;
-      return { ...answer, canGoOn: limit.answerTokensMax === undefined };
+      return { ...answer, canGoOn: (limit.answerTokensMax ?? model.maxTokens) === undefined };
     } catch (error) {
       if (!signal.aborted) restsUntilMs.set(model, Date.now() + restMs);
       throw error;
