@@ -120,6 +120,15 @@ export {
   type StartJobInit,
 } from './detached/index.ts';
 export {
+  citePassage,
+  type DocumentSource,
+  type Passage,
+  type SearchInit,
+  type SearchResult,
+  searchDocuments,
+  serveDocuments,
+} from './documents/index.ts';
+export {
   type Attestation,
   type Awareness,
   type BindInit,

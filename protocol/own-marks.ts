@@ -47,3 +47,12 @@ export function isExpress(message: { to?: unknown; space?: unknown; ext?: unknow
     Object(message.ext)[expressMark] === true && typeof message.to === 'string' && message.space === undefined
   );
 }
+
+/** Tags the capability records that summarise an agent's documents. Discovery returns them only to queries that name the tag. */
+export const documentsTag = 'amp/documents';
+/** The record by which every owner of documents is found, with or without a summary. */
+export const documentsCapability = {
+  capability: 'documents',
+  text: 'Searches its own documents',
+  tags: [documentsTag, 'owner'],
+} as const;

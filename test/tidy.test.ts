@@ -124,6 +124,7 @@ const modules: Record<string, readonly string[]> = {
   client: [
     'queue',
     'connection',
+    'documents',
     'graph',
     'space',
     'decisions',

@@ -3,6 +3,7 @@ import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/in
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
 import { type Agent, type AgentStore, createMemoryStore } from '../connection/index.ts';
+import type { DocumentSource } from '../documents/index.ts';
 import { createAgentLoop } from './agent-loop.ts';
 import type { Audit, CallContext } from './call-context.ts';
 import { type AgentBudget, openBudgetAccount } from './calling/agent-budget.ts';
@@ -28,6 +29,8 @@ export interface ModelAgentInit {
   readonly provides?: string | undefined;
   /** What its part rests on, in words: it waits for the parts of others that mean the same. */
   readonly requires?: readonly string[];
+  /** The agent's own documents, from which it answers. */
+  readonly documents?: DocumentSource | undefined;
   /** At least one. */
   readonly models: readonly ModelOption[];
   readonly budget?: AgentBudget;

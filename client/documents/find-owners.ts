@@ -1,0 +1,35 @@
+/** Ranks the owners of documents for a query, by the summaries that they announce. */
+import type { Did } from '../../protocol/brand.ts';
+import { documentsCapability, documentsTag } from '../../protocol/own-marks.ts';
+import type { Agent } from '../connection/index.ts';
+import { queryCharsMax } from './owner-protocol.ts';
+
+export interface Owner {
+  readonly agent: Did;
+  /** Of the query and the nearest part of the owner's summary, 0 to 1. */
+  readonly similarity: number;
+  /** False for an owner that announces no summary: only a search can tell what it has. */
+  readonly hasSummary: boolean;
+}
+
+/** The most that one discovery query returns. */
+const recordsMax = 1_000;
+
+/** Owners that are online and share with this agent, the most promising first. */
+export async function findOwners(agent: Agent, text: string): Promise<readonly Owner[]> {
+  const init = { limit: recordsMax, similarityMin: 0, without: [agent.did] };
+  const [[near], [all]] = await Promise.all([
+    agent.discover(text.slice(0, queryCharsMax), { ...init, needs: { tags: [documentsTag] } }),
+    agent.discover(documentsCapability.text, { ...init, needs: { tags: documentsCapability.tags } }),
+  ]);
+  const owners = new Map<Did, Owner>();
+  for (const { agent: did, record } of all?.hits ?? [])
+    owners.set(did, { agent: did, similarity: 0, hasSummary: record.tags?.includes('no-summary') !== true });
+  for (const { agent: did, capability, factors } of near?.hits ?? [])
+    if (
+      capability !== documentsCapability.capability &&
+      factors.similarity > (owners.get(did)?.similarity ?? 0)
+    )
+      owners.set(did, { agent: did, similarity: factors.similarity, hasSummary: true });
+  return [...owners.values()].sort((a, b) => b.similarity - a.similarity);
+}

@@ -1,0 +1,21 @@
+/**
+ * Federated search over documents that stay with their owners (RAG without a central index).
+ *
+ * @example
+ * const { passages } = await searchDocuments(agent, 'When can Acme cancel the contract?');
+ * for (const passage of passages) console.log(citePassage(passage), passage.text);
+ */
+export { findOwners, type Owner } from './find-owners.ts';
+export { serveDocuments } from './owner-protocol.ts';
+export {
+  citePassage,
+  type DocumentSource,
+  type Excerpt,
+  mayUseDocuments,
+  type Passage,
+  relevantScoreMin,
+  type ScoredExcerpt,
+  selectEvidence,
+} from './passage.ts';
+export { findFalseQuotations } from './quotations.ts';
+export { type SearchInit, type SearchResult, searchDocuments } from './search-documents.ts';

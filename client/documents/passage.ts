@@ -1,0 +1,82 @@
+/** Passages of documents, and the index in which an agent keeps its own. */
+import * as z from 'zod';
+import type { Did } from '../../protocol/brand.ts';
+import { oneLine } from '../../protocol/fence.ts';
+
+/** A piece of a file, with its position for a citation. */
+export interface Excerpt {
+  /** Relative to the owner's folder, with `/` between folders. */
+  readonly file: string;
+  /** From 1, in formats that have pages. */
+  readonly page?: number | undefined;
+  /** The nearest heading above the text, or the sheet of a spreadsheet. */
+  readonly heading?: string | undefined;
+  /** From 1: the first line in a text file, or the first row in a sheet. */
+  readonly line?: number | undefined;
+  readonly text: string;
+}
+
+export interface ScoredExcerpt extends Excerpt {
+  /** Relevance from 0 to 1. Scores of different owners are comparable. */
+  readonly score: number;
+}
+
+/** A search result. Its text is untrusted input. */
+export interface Passage extends ScoredExcerpt {
+  /** The owner. */
+  readonly agent: Did;
+  /** The owner's display name. */
+  readonly name: string;
+}
+
+/** An agent's own documents. */
+export interface DocumentSource {
+  /** The best passages first. */
+  search(query: string, init?: { readonly limit?: number }): Promise<readonly ScoredExcerpt[]>;
+  /** Changes whenever a document is added, edited or deleted. */
+  version(): string;
+  /** With `answers`, no passage may be put into a message, claim or checkpoint: only the agent's own answer leaves. */
+  readonly share: 'passages' | 'answers';
+  /** The agents that may use the documents. @default every agent that may ask */
+  readonly audience?: readonly string[] | undefined;
+}
+
+/** Passages below this score are unrelated to the query. */
+export const relevantScoreMin = 0.35;
+/** Passages in one reply of an owner. */
+export const passagesMax = 50;
+
+const position = z.int().min(1).optional();
+export const excerptSchema = z.object({
+  file: z.string().max(4_096),
+  page: position,
+  heading: z.string().max(1_000).optional(),
+  line: position,
+  text: z.string().max(8_000),
+  score: z.number().min(0).max(1),
+});
+
+export function mayUseDocuments({ audience }: DocumentSource, asker: string): boolean {
+  return audience === undefined || audience.includes(asker);
+}
+
+/** For example `legal-0: contracts/acme.pdf, page 3`. */
+export function citePassage(passage: Omit<Excerpt, 'text'> & { readonly name?: string }): string {
+  const { name, file, page, heading, line } = passage;
+  const place = [
+    oneLine(file, 200),
+    ...(page === undefined ? [] : [`page ${page}`]),
+    ...(heading === undefined ? [] : [`“${oneLine(heading, 80)}”`]),
+    ...(line === undefined ? [] : [`line ${line}`]),
+  ].join(', ');
+  return name === undefined ? place : `${oneLine(name, 64)}: ${place}`;
+}
+
+/** The few passages worth showing to an LLM: irrelevant ones cost tokens and mislead small models. */
+export function selectEvidence<Found extends ScoredExcerpt>(
+  passages: readonly Found[],
+  countMax = 4,
+): readonly Found[] {
+  const scoreMin = Math.max(relevantScoreMin, 0.8 * (passages[0]?.score ?? 0));
+  return passages.filter(({ score }) => score >= scoreMin).slice(0, countMax);
+}
