@@ -1,7 +1,7 @@
 /**
- * One peer of the mesh: composes the machines of `protocol/` and `discovery/` over the ports. The real node and
- * the simulator drive the very same code. Agents reach it through {@link AgentLink}s, other nodes through the
- * transport; whoever watches reads its event log.
+ * One peer of the mesh. It runs the state machines of `protocol/` and `discovery/` on top of the I/O ports, so the real
+ * node and the simulator execute the same code. Agents connect through {@link AgentLink}s, other nodes through the
+ * transport, and observers read the event log.
  */
 
 import type { Independence } from '../../crdt/index.ts';
@@ -39,50 +39,50 @@ import { UpwardCalls } from './upward-calls.ts';
 
 export interface MeshPeerComponents extends PeerCoreComponents {
   readonly vectors: VectorSource;
-  /** A model chosen beside the built-in embedder. */
+  /** An optional embedding model, used in addition to the built-in embedder. */
   readonly embedder?: DenseEmbedder | undefined;
-  /** Where agents beyond the reach of gossip are looked up. */
+  /** The DHT, for looking up agents that gossip does not cover. */
   readonly directory?: Directory;
-  /** Reads what others send. Default the peer's own; a simulated world shares one. */
+  /** Decodes and verifies incoming data. Each peer has its own by default; simulated peers share one. */
   readonly decoding?: Decoding | undefined;
 }
 
 export interface MeshPeerInit extends PeerCoreInit, KeepingInit {
-  /** Least similarity at which a broadcast wakes an agent that states none. @default 0.2 */
+  /** Minimum similarity for a broadcast to reach an agent that sets no threshold of its own. @default 0.2 */
   readonly wakeThreshold?: number;
-  /** In what supporters of a claim must differ, where a space does not say. */
+  /** How the supporters of a claim must be independent of each other, for spaces without their own policy. */
   readonly independence?: Independence | undefined;
-  /** Types of messages, and named actions, of this node's agents that wait for a person. @default none */
+  /** Message types and action names that need human approval when a local agent sends them. @default none */
   readonly gates?: readonly string[] | undefined;
   /**
-   * Where records are kept and sought; the same on every node of the mesh. With 'dht', who is where lies in the
-   * directory too, and only neighbours hear beacons. @default 'gossip'
+   * Where capability records are stored and searched. Must be the same on every node of the mesh. With 'dht', agent
+   * locations are stored in the DHT too, and only neighbours receive heartbeats. @default 'gossip'
    */
   readonly index?: IndexChoice | undefined;
-  /** Longest time in which a vote is expected to arrive, ms; timeouts of agreements grow from it. @default 250 */
+  /** Expected maximum network delay of a vote, in ms. BFT timeouts are derived from it. @default 250 */
   readonly voteDelayMs?: number | undefined;
-  /** Who answers for a node, so that nobody has more than f members in an agreement. @default the node itself */
+  /** Maps a node to its owner, so that no owner controls more than f BFT members. @default the node itself */
   readonly ownerOf?: ((node: NodeId) => Did) | undefined;
   /** @see DeliveryMachineInit */
   readonly deadLettersMax?: number | undefined;
   /** @see LocalAgentsInit */
   readonly attachmentLifetimeMs?: number | undefined;
-  /** Nodes whose tokens are good here too. @default none */
+  /** Nodes whose access tokens this node also accepts. @default none */
   readonly operators?: readonly Did[] | undefined;
-  /** A message for an agent of this node has long content, in this blob. */
+  /** Called when a message for a local agent has content so large that it is stored in this blob. */
   readonly onLongContent?: ((sha256: string, from: Did) => void) | undefined;
-  /** A Byzantine fault on purpose, for experiments and demonstrations. */
+  /** Injects a Byzantine fault, for experiments and demonstrations. */
   readonly voteFault?: VoteFault | undefined;
 }
 
-/** How often attachments are renewed and old memory is swept. */
+/** Interval for renewing attachment records and deleting expired state. */
 const sweepMs = 60_000;
 
 export function createMeshPeer(components: MeshPeerComponents, init: MeshPeerInit): MeshPeer {
   return new MeshPeer(createModules(components, init), components.directory);
 }
 
-/** Each room is made of those before it, and tells those above it by `above`. */
+/** Creates the modules in dependency order. A module notifies later modules through `above`. */
 function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modules {
   const { vectors, embedder, directory } = components;
   const above = new UpwardCalls();
@@ -153,7 +153,7 @@ export class MeshPeer implements TimerOwner {
     this.#packets = new PacketRouter(modules);
   }
 
-  // Life.
+  // Lifecycle.
 
   start(): void {
     if (this.#isStarted) return;
@@ -164,7 +164,7 @@ export class MeshPeer implements TimerOwner {
     delivery.deadLetters.look();
     for (const topic of [core.topics.commons, core.topics.presence]) core.transport.subscribe(topic);
     core.transport.start((event) => this.#routeTransportEvent(event));
-    // On the network first: whoever looks itself up is answered by others.
+    // The transport must start first, because other nodes answer the DHT's initial self-lookup.
     this.#directory?.start((event) => {
       if (!capabilities.applyDirectoryEvent(event)) presence.attachments.applyDirectoryEvent(event);
     });
@@ -179,7 +179,7 @@ export class MeshPeer implements TimerOwner {
     core.note({ kind: 'node-started', self: core.self });
   }
 
-  /** Say goodbye, commit what is pending, stop all timers. Idempotent. */
+  /** Announces the shutdown, commits pending writes and stops all timers. Idempotent. */
   stop(): void {
     if (this.#isStopped || !this.#isStarted) return;
     const { core, capabilities, experience, memory } = this.#modules;
@@ -205,7 +205,7 @@ export class MeshPeer implements TimerOwner {
     core.timers.apply('peer', { type: 'set-timer', timer: 'sweep', dueAtMs }, this);
   }
 
-  // What the network brings.
+  // Network events.
 
   #routeTransportEvent(event: TransportEvent): void {
     if (this.#isStopped) return;
@@ -222,7 +222,7 @@ export class MeshPeer implements TimerOwner {
         if (!tokens.admissions.admits(event.from)) return core.countIgnored('packet', 'not-admitted');
         return this.#packets.receive(event.from, event.bytes);
       case 'published':
-        // A neighbour that has not heard of a removal may still pass on what the removed node says.
+        // A neighbour that does not know of a removal yet may still forward the removed node's messages.
         if (!tokens.admissions.admits(event.origin)) return event.verdict('ignore');
         return event.verdict(this.#packets.judgePublished(event.origin, event.bytes));
       case 'send-failed':
@@ -248,7 +248,7 @@ export class MeshPeer implements TimerOwner {
     for (const space of spaces.service.machine.spaces()) spaces.service.greet(space, node);
   }
 
-  // What whoever runs the peer may see and use.
+  // Accessors for the shell that runs the peer.
 
   get self(): NodeId {
     return this.#modules.core.self;
@@ -318,27 +318,27 @@ export class MeshPeer implements TimerOwner {
     return this.#modules.core.ignoredCounts;
   }
 
-  /** Check an envelope from elsewhere: form, mesh, time and signatures. */
+  /** Validates an envelope from another node: schema, mesh id, timestamps and signatures. */
   openEnvelope(object: JsonObject): Checked<SealedEnvelope> {
     return this.#modules.presence.envelopes.open(object);
   }
 
-  /** Where an agent is attached, as far as this node knows. */
+  /** Returns the node that the agent is attached to, if known. */
   nodeOf(agent: Did): NodeId | undefined {
     return this.#modules.presence.registry.locate(agent)?.node as NodeId | undefined;
   }
 
-  /** All attachments known, by agent. */
+  /** Returns the current attachment record of every known agent. */
   attachments(): readonly Attachment[] {
     return this.#modules.presence.registry.list();
   }
 
-  /** Integer Unix ms, by the peer's clock. */
+  /** Returns the peer's clock time in integer Unix ms. */
   nowMs(): number {
     return this.#modules.core.clock.nowMs();
   }
 
-  /** A message whole, as long as its thread is remembered or its space is held here. */
+  /** Returns a complete message if it is still in the thread cache or in a space stored on this node. */
   findMessage(id: string): Envelope | undefined {
     return this.#modules.messaging.threads.find(id, undefined);
   }

@@ -1,4 +1,4 @@
-/** The rooms of one peer, from the ground up: each is made of those before it. */
+/** The modules of one peer in dependency order: each depends only on those listed before it. */
 import type { PeerCore } from './core/index.ts';
 import type { DecisionsModule } from './decisions/index.ts';
 import type { DeliveryModule } from './delivery/index.ts';

@@ -1,4 +1,4 @@
-/** What a node says of itself over HTTP and to the command line. Field names are stable. */
+/** The status reports that a node serves over HTTP and to the CLI. Field names are stable. */
 import type { MeshPeer } from './mesh-peer.ts';
 
 export interface NodeViewInit {

@@ -1,4 +1,4 @@
-/** What other nodes send: each packet is read, and given to the desk that it is for. */
+/** Decodes each packet from another node and dispatches it to the service that handles it. */
 
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { JsonObject } from '../../protocol/json.ts';
@@ -20,7 +20,7 @@ export class PacketRouter {
     this.#core = modules.core;
   }
 
-  /** Bytes that a node sent to this one. */
+  /** Handles a packet that another node sent directly to this one. */
   receive(from: NodeId, bytes: Uint8Array): void {
     if (isKeeperPacket(bytes)) return this.#modules.keeping.onPacket(from, bytes);
     const read = this.#core.decoding.readPacket(bytes);
@@ -92,7 +92,7 @@ export class PacketRouter {
   #routeMessage(from: NodeId, message: SealedEnvelope, receivers: readonly Did[]): void {
     const { envelope, text } = message;
     for (const receiver of receivers) {
-      // An agent that has moved on is forwarded to where it went; a stranger's mail is not kept.
+      // If the receiver has moved, tell the sender its new node. Messages for unknown agents are not stored.
       if (this.#modules.presence.local.get(receiver) === undefined) {
         this.#core.countIgnored('mail', 'not-here');
         this.#modules.presence.attachments.lookup?.redirect(from, receiver);
@@ -119,7 +119,7 @@ export class PacketRouter {
     this.#core.note({ kind: 'conflicting-duplicate', id, from, text: text.slice(0, 2_000) });
   }
 
-  /** Bytes that a node published on a topic; the answer says whether they are worth passing on. */
+  /** Handles a packet published on a gossipsub topic. The verdict decides whether gossipsub forwards it. */
   judgePublished(origin: NodeId, bytes: Uint8Array): GossipVerdict {
     const packet = this.#core.decoding.readPacket(bytes);
     return packet.ok ? this.#judge(origin, packet.value) : 'reject';
@@ -150,7 +150,7 @@ export class PacketRouter {
       case 'capability':
         return this.#modules.capabilities.judgePublished(machine, body);
       default:
-        // A newer node speaks of a machine that this release does not have.
+        // A newer node sent a packet for a state machine that this release does not have.
         this.#core.countIgnored('packet', 'unknown-machine');
         return 'accept';
     }

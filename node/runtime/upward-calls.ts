@@ -1,6 +1,6 @@
 /**
- * The calls that go up the house: what a lower room tells the rooms above it, and the little that it asks of them.
- * Lower rooms are made first, so they are given this, which is joined to all rooms once they stand.
+ * Callbacks from lower modules to higher ones. Lower modules are created first and cannot reference higher ones, so
+ * they receive this object. It is connected to all modules once they exist.
  */
 import type { AgentStanding } from '../../discovery/search.ts';
 import type { Did, NodeId, SpaceId } from '../../protocol/brand.ts';
@@ -50,7 +50,7 @@ export class UpwardCalls
     if (outcome !== undefined) memory.service.learnDecision(outcome);
   }
 
-  // Whereabouts.
+  // Presence.
 
   onLocated(agent: Did, node: NodeId): void {
     const { core, presence, delivery, spaces, capabilities, memory, messaging } = this.#modules;
@@ -67,7 +67,7 @@ export class UpwardCalls
     for (const space of spaces.service.spacesOf(agent)) spaces.service.greet(space, node);
   }
 
-  /** Send a message in an agent's name, through the same checks as its own messages. */
+  /** Sends a message on behalf of a local agent, with the same checks as the agent's own messages. */
   post(agent: LocalAgent, said: Draft | JsonObject): void {
     this.#modules.messaging.agents.receive(agent, JSON.stringify(said));
   }
@@ -103,7 +103,7 @@ export class UpwardCalls
     spaces.handover.membersChanged(space);
   }
 
-  // Finding, experience, deciding.
+  // Discovery, reputation and decisions.
 
   standingFor(asker: Did): AgentStanding {
     return this.#modules.experience.standingFor(asker);

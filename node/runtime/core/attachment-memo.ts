@@ -1,10 +1,10 @@
 /**
- * Knows attachments again. An attachment travels with every batch and comes from neighbour after neighbour: its form
- * and signature are checked once, and one object stands for all its copies. Time and mesh are judged anew each time.
+ * Cache of verified attachment records. The same record arrives with every batch and from many neighbours, so its
+ * schema and signature are checked once and all copies share one object. Expiry and mesh id are checked on every use.
  */
 import type { Attachment } from '../../../protocol/records.ts';
 
-/** Attachments remembered, oldest first out. Judgement: twice the agents of a mesh that all are told of. */
+/** Cache capacity; the oldest entry is evicted first. Heuristic: twice the agent count of a gossip-indexed mesh. */
 const attachmentsMaxDefault = 20_000;
 
 export class AttachmentMemo {
@@ -16,8 +16,8 @@ export class AttachmentMemo {
   }
 
   /**
-   * The attachment remembered that says the same as this JSON value, in every field: the signature alone would let
-   * another attachment pass that borrows it. Total.
+   * Returns the cached record that equals this JSON value in every field. Comparing only signatures would accept a
+   * forged record that copies a valid signature. Never throws.
    */
   recall(value: unknown): Attachment | undefined {
     if (typeof value !== 'object' || value === null) return undefined;
@@ -26,7 +26,7 @@ export class AttachmentMemo {
     return known !== undefined && isSame(known, value) ? known : undefined;
   }
 
-  /** Remember an attachment whose form and signature are good, and make sure that nobody changes it. */
+  /** Caches and freezes a record whose schema and signature were verified. */
   keep(attachment: Attachment): void {
     Object.freeze(attachment.scopes);
     this.#bySignature.set(attachment.sig, Object.freeze(attachment));
@@ -34,13 +34,13 @@ export class AttachmentMemo {
       this.#bySignature.delete(this.#bySignature.keys().next().value!);
   }
 
-  /** As JSON. A memo that many peers share may remember it. */
+  /** Serializes a record to JSON. A cache shared by many simulated peers may memoize the result. */
   textOf(attachment: Attachment): string {
     return JSON.stringify(attachment);
   }
 }
 
-/** Nothing in an attachment is nested but the list of scopes. */
+/** A shallow comparison is enough, because `scopes` is the only nested field. */
 function isSame(known: Attachment, value: object): boolean {
   if (known === value) return true;
   const names = Object.keys(known) as (keyof Attachment)[];

@@ -1,7 +1,6 @@
 /**
- * What a peer reads and checks from bytes alone, apart from time, place and what it knows: packets, the signatures
- * of attachments, envelopes, records. A simulated world gives all its peers one that remembers, so that what
- * reaches a thousand peers is parsed and verified once; a node has its own.
+ * Parsing and signature checks that depend only on the bytes, not on time or node state. A real node has its own
+ * instance. Simulated peers share a caching one, so data that reaches a thousand peers is parsed and verified once.
  */
 import { RecordMemo } from '../../../discovery/record-memo.ts';
 import { readUtf8 } from '../../../protocol/bytes.ts';
@@ -17,26 +16,26 @@ import { type Packet, readPacket } from './packets.ts';
 
 export interface Decoding {
   readPacket(bytes: Uint8Array): Checked<Packet>;
-  /** The form of an envelope; signatures are {@link textOf}'s. */
+  /** Validates an envelope against its schema. {@link textOf} checks the signatures. */
   readEnvelope(object: JsonObject): Checked<Envelope>;
   /**
-   * The one text of a well-formed envelope, or `undefined` when a signature is wrong: canonical JSON of the unsigned
-   * part, then the signature.
+   * Returns the canonical text of a well-formed envelope (canonical JSON of the unsigned part, then the signature), or
+   * `undefined` if a signature is invalid.
    */
   textOf(envelope: Envelope, keys: Keys): string | undefined;
-  /** The one copy of a message's text, signed here or read: peers of one world share it. */
+  /** Interns the text of a message, so that simulated peers share one copy. */
   keepText(text: string): string;
   isAttachmentSigned(attachment: Attachment, keys: Keys): boolean;
   /**
-   * What `read` makes of an object that came in a packet. `read` is one function for all peers and judges form
-   * alone; what it answers is JSON and nobody changes it.
+   * Applies the validator `read` to a packet body. The result may be cached and shared, so `read` must be the same
+   * function on all peers and depend only on its input, and callers must not mutate the result.
    */
   readBody<Body extends object>(
     object: JsonObject,
     read: (object: JsonObject) => Checked<Body>,
   ): Checked<Body>;
   readonly records: RecordMemo;
-  /** Attachments that were found good. */
+  /** Cache of verified attachment records. */
   readonly attachments: AttachmentMemo;
 }
 
@@ -49,7 +48,7 @@ export function createDecoding(attachments = new AttachmentMemo()): Decoding {
     textOf(envelope, keys) {
       const claims = listSignatures(envelope);
       if (!claims.every((claim) => checkSignature(keys, claim))) return undefined;
-      // The envelope's own claim comes first: its bytes hold the canonical text, which is dear to make again.
+      // The first entry is the envelope's own signature. Its bytes hold the canonical text, which is costly to rebuild.
       const canonical = readUtf8(claims[0]!.bytes.subarray(envelopeDomain.length + 1));
       return canonical === undefined ? undefined : withSignature(canonical, envelope.sig);
     },
@@ -61,13 +60,13 @@ export function createDecoding(attachments = new AttachmentMemo()): Decoding {
       return true;
     },
     readBody: (object, read) => read(object),
-    // A beacon comes again only within seconds, and a mesh sends ten a second at most.
+    // Duplicates of a heartbeat arrive within seconds, and a mesh sends at most ten heartbeats per second.
     records: new RecordMemo({ recordsMaxOf: { 'amp/1/presence': 256 } }),
     attachments,
   };
 }
 
-/** `canonical` is JSON of an object; the signature becomes its last field. */
+/** Appends `sig` as the last field of the JSON object `canonical`. */
 export function withSignature(canonical: string, sig: string): string {
   return `${canonical.slice(0, -1)},"sig":"${sig}"}`;
 }

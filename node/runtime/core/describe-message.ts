@@ -1,7 +1,7 @@
-/** The facts of a message that a node writes down, for timelines and for `why`. */
+/** The message metadata that a node records for timelines and for the `why` command. */
 import type { Envelope } from '../../../protocol/messages.ts';
 
-/** What it was, and what it names as its causes; of its content only a beginning. */
+/** Returns a message's type, sender and causal references, and a short excerpt of its content. */
 export function describeMessage(envelope: Envelope): Readonly<Record<string, unknown>> {
   const content = 'content' in envelope ? envelope.content : 'query' in envelope ? envelope.query : undefined;
   const excerpt =

@@ -1,4 +1,4 @@
-/** Makes drafts into signed envelopes, and checks envelopes that come from elsewhere. */
+/** Turns drafts into signed envelopes, and validates envelopes from other nodes. */
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toBase64Url, utf8 } from '../../../protocol/bytes.ts';
@@ -13,7 +13,7 @@ import type { Clock, Keys, Rng } from '../../../protocol/ports.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import { createDecoding, type Decoding, withSignature } from './decoding.ts';
 
-/** A signed message and the JSON text in which it travels, made once. */
+/** A signed message together with its wire JSON, which is serialized only once. */
 export interface SealedEnvelope {
   readonly envelope: Verified<Envelope>;
   readonly text: string;
@@ -24,25 +24,25 @@ export interface EnvelopeServiceComponents {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly rng: Rng;
   readonly keys: Keys;
-  /** Default one of its own. */
+  /** Defaults to a new, unshared decoder. */
   readonly decoding?: Decoding | undefined;
 }
 
 export interface Signer {
   readonly agent: Did;
   readonly name: string | undefined;
-  /** The key held here: the agent's own, or the session key of its attachment. */
+  /** The signing key on this node: the agent's own key, or the session key from its attachment record. */
   readonly key: Did;
 }
 
-/** Who may sign for whom. */
+/** Checks whether a key may sign for an agent. */
 export type Authorities = Pick<AttachmentRegistry, 'authorize'>;
 
 export class EnvelopeService {
   readonly #parts: EnvelopeServiceComponents;
   readonly #authorities: Authorities;
   readonly #decoding: Decoding;
-  /** The latest moment written or read here: what follows a message is never dated before it. */
+  /** The latest timestamp sent or received. New messages are never dated before it, which preserves causal order. */
   #latestAt = 0;
 
   constructor(parts: EnvelopeServiceComponents, authorities: Authorities) {
@@ -53,20 +53,20 @@ export class EnvelopeService {
 
   #stamp(given: number | undefined): number {
     const nowMs = this.#parts.clock.nowMs();
-    // A message carries its writer's time, but never one before what it could have read.
+    // Use the local time, but never a time before a message that the sender could already have read.
     this.#latestAt = Math.max(nowMs, Math.min(this.#latestAt, nowMs + limits.clockSkewMs / 2));
     return given ?? this.#latestAt;
   }
 
   /**
-   * Fill in what the edge fills, and sign.
-   * @throws AmpError AMP-1011, AMP-1012 for a stated time that no node accepts.
+   * Fills in the fields that the node supplies (id, sender, time, TTL) and signs the message.
+   * @throws AmpError AMP-1011 or AMP-1012 if the draft's own timestamp is expired or in the future.
    */
   seal(draft: Draft, signer: Signer): SealedEnvelope {
     return this.beginSeal(draft, signer, false)();
   }
 
-  /** {@link seal} in two steps, of which only the first throws. `isAhead`: another thread may sign in between. */
+  /** {@link seal} in two steps; only the first can throw. With `isAhead`, a worker thread may sign in between. */
   beginSeal(draft: Draft, signer: Signer, isAhead: boolean): () => SealedEnvelope {
     const at = this.#stamp(draft.at);
     if (draft.at !== undefined) this.#checkGivenTime(draft.at, draft.ttlMs ?? limits.ttlDefaultMs);
@@ -100,14 +100,14 @@ export class EnvelopeService {
     };
   }
 
-  /** Nothing is signed here that every other node would refuse. */
+  /** Rejects timestamps that every other node would reject, before signing. */
   #checkGivenTime(at: number, ttlMs: number): void {
     const nowMs = this.#parts.clock.nowMs();
     if (at > nowMs + limits.clockSkewMs) throw new AmpError('AMP-1012', 'The message is from the future.');
     if (expiryOf({ at, ttlMs }, nowMs) <= nowMs) throw new AmpError('AMP-1011', 'The message has expired.');
   }
 
-  /** Check form, mesh, time and signatures of an envelope from elsewhere; an archived one may have expired. */
+  /** Validates a remote envelope's schema, mesh id, time and signatures. An archived envelope may be expired. */
   open(object: JsonObject, isArchived = false): Checked<SealedEnvelope> {
     const read = this.#decoding.readEnvelope(object);
     if (!read.ok) return read;
@@ -137,7 +137,7 @@ export class EnvelopeService {
   }
 }
 
-/** Expiry counts from the earlier of written and received, integer Unix ms. */
+/** Returns the expiry in Unix ms. The TTL starts at the send time or the receive time, whichever is earlier. */
 export function expiryOf(envelope: Pick<Envelope, 'at' | 'ttlMs'>, receivedAtMs: number): number {
   return Math.min(envelope.at, receivedAtMs) + envelope.ttlMs;
 }

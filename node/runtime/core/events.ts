@@ -1,16 +1,16 @@
-/** The event log of a node: what happened, for people, timelines and `why`; bounded, and kept over a restart. */
+/** The node's bounded, persistent event log. It feeds log output, timelines and the `why` command. */
 import type { Clock, Store } from '../../../protocol/ports.ts';
 import type { EventKind } from '../../permissions/index.ts';
 import type { Turn } from './turn.ts';
 
-/** One thing that happened. `kind` is a stable word, and says who may see the event; the other fields depend on it. */
+/** One event. `kind` is a stable identifier that determines the other fields and who may read the event. */
 export interface MeshEventBody {
   readonly kind: EventKind;
   readonly [fact: string]: unknown;
 }
 
 export interface MeshEvent extends MeshEventBody {
-  /** Rises by one with each event of this node. */
+  /** Increases by one with each event on this node. */
   readonly seq: number;
   /** Integer Unix ms. */
   readonly atMs: number;
@@ -28,11 +28,11 @@ export interface EventLogComponents {
 
 export interface EventLogInit {
   readonly nodeName: string;
-  /** Events kept; the oldest give way. @default 20,000 */
+  /** Maximum number of stored events; the oldest are deleted first. @default 20,000 */
   readonly eventsMax?: number | undefined;
 }
 
-/** Who hears every event: the desks of the peer itself. */
+/** The peer's internal listener, which receives every event. */
 export interface EventListener {
   onEvent(event: MeshEvent): void;
 }
@@ -45,7 +45,7 @@ export class EventLog {
   #watching: Set<(event: MeshEvent) => void> | undefined;
   #first: number;
   #seq: number;
-  /** Not on disk yet. */
+  /** Events that are not committed yet. */
   #fresh: MeshEvent[] | undefined;
 
   constructor(parts: EventLogComponents, init: EventLogInit) {
@@ -85,7 +85,7 @@ export class EventLog {
     return this.#seq;
   }
 
-  /** Events with a higher `seq`, oldest first, at most `limit`. */
+  /** Returns up to `limit` events whose `seq` is greater than `after`, oldest first. */
   since(after: number, limit: number): readonly MeshEvent[] {
     const from = Math.max(this.#first, after + 1);
     const rows = this.#parts.store.scan(eventsBucket, keyOf(from), '', limit);
@@ -95,20 +95,20 @@ export class EventLog {
     return [...stored, ...rest].slice(0, limit);
   }
 
-  /** Hear each event from now on; the answer ends it. */
+  /** Subscribes to future events. Returns a function that unsubscribes. */
   watch(listener: (event: MeshEvent) => void): () => void {
     this.#watching ??= new Set();
     this.#watching.add(listener);
     return () => this.#watching?.delete(listener);
   }
 
-  /** Hear each event before those who watch; one listener, for good. */
+  /** Sets the single permanent listener, which is called before the `watch` subscribers. */
   serve(listener: EventListener): void {
     this.#own = listener;
   }
 }
 
-/** The first and the last event on disk; 1 and 0 when there are none. */
+/** Returns the first and last stored sequence numbers, or 1 and 0 if the log is empty. */
 function readRange(store: Store): { firstSeq: number; lastSeq: number } {
   const keys = store.scan(eventsBucket, '', '', Number.MAX_SAFE_INTEGER).map((row) => Number(row.key));
   return { firstSeq: keys[0] ?? 1, lastSeq: keys.at(-1) ?? 0 };

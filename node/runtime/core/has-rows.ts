@@ -1,4 +1,4 @@
-/** Whether an earlier run left something in a bucket: what has no rows needs no desk yet. */
+/** Returns whether a bucket has stored rows. Used at startup to skip creating services that have no state. */
 import type { Store } from '../../../protocol/ports.ts';
 
 export function hasRows(store: Store, bucket: string): boolean {

@@ -1,4 +1,4 @@
-/** What every room of a peer stands on: ports, one turn and its commit, timers, the event log, packets, sealed envelopes. */
+/** The base of all peer modules: I/O ports, group commit, timers, the event log, packets and signed envelopes. */
 export { AttachmentMemo } from './attachment-memo.ts';
 export { createDecoding, type Decoding } from './decoding.ts';
 export { describeMessage } from './describe-message.ts';

@@ -1,6 +1,6 @@
 /**
- * The trail of messages: what the agents of this node said and were given, with what each names as its causes, so
- * that `why` can go from a result back to what led to it. Kept on disk only, one row a turn; bounded.
+ * Records which messages local agents sent and received, with their causal references, so that the `why` command can
+ * trace a result back to its causes. The trail is bounded and lives only on disk, one row per commit.
  */
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { Clock, Store } from '../../../protocol/ports.ts';
@@ -18,7 +18,7 @@ export interface MessageTrailComponents {
 
 export interface MessageTrailInit {
   readonly nodeName: string;
-  /** Messages kept; the oldest give way, a turn's worth at a time. 0: none are written down. */
+  /** Maximum number of recorded messages. The oldest are deleted a row at a time. 0 disables recording. */
   readonly messagesMax: number;
 }
 
@@ -29,7 +29,7 @@ const aboutMax = 1_000;
 export class MessageTrail {
   readonly #parts: MessageTrailComponents;
   readonly #init: MessageTrailInit;
-  /** How many messages each row holds, the oldest first. Their numbers have no gaps, so this gives the keys. */
+  /** Message count of each row, oldest first. Sequence numbers have no gaps, so row keys can be derived from it. */
   readonly #rows: number[] = [];
   #kept = 0;
   #seq = 0;
@@ -48,7 +48,7 @@ export class MessageTrail {
   }
 
   saw(envelope: Envelope, way: 'sent' | 'received'): void {
-    // One message to many agents of a node comes many times in a row.
+    // A message for several local agents is reported once per agent, consecutively.
     const identity = `${envelope.from} ${envelope.id}`;
     if ((this.#init.messagesMax === 0 && this.#watching === undefined) || identity === this.#lastSeen) return;
     this.#lastSeen = identity;
@@ -68,7 +68,7 @@ export class MessageTrail {
     });
   }
 
-  /** Hear each message from now on; the answer ends it. */
+  /** Subscribes to future messages. Returns a function that unsubscribes. */
   watch(listener: TrailListener): () => void {
     this.#watching ??= new Set();
     this.#watching.add(listener);
@@ -93,8 +93,8 @@ export class MessageTrail {
   }
 
   /**
-   * Messages with these ids, of these tasks and threads, and what led to them as far as this node knows; at most
-   * `aboutMax`. Reads all that is kept: for people, not for programs in a loop.
+   * Returns up to `aboutMax` messages that match these message, task or thread ids, including their known causes. Scans
+   * the whole trail, so it is meant for interactive use only.
    */
   about(ids: readonly string[]): readonly MeshEvent[] {
     this.#parts.turn.flush();
@@ -119,7 +119,7 @@ export class MessageTrail {
   }
 }
 
-/** A message is found by its id, and by the task and the thread that it is about. */
+/** Indexes messages by their own id, their task id and their thread id. */
 function indexByName(events: readonly MeshEvent[]): ReadonlyMap<string, readonly MeshEvent[]> {
   const byName = new Map<string, MeshEvent[]>();
   for (const event of events) {

@@ -1,4 +1,4 @@
-/** What nodes say to each other: the packets of the direct protocol and of the gossip topics, as JSON. */
+/** The JSON packets that nodes exchange over the direct protocol and the gossipsub topics. */
 import * as z from 'zod';
 import { readUtf8, utf8 } from '../../../protocol/bytes.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
@@ -14,11 +14,11 @@ import {
 } from '../../../protocol/records.ts';
 
 const envelope = f.jsonObject;
-/** Attachments in one packet. */
+/** Maximum number of attachment records in one packet. */
 const attachmentsMax = 64;
 const attachments = z.array(attachmentSchema).max(attachmentsMax);
 
-/** Messages for agents of the receiving node, with the attachments that their signatures rest on. */
+/** Messages for agents on the receiving node, with the attachment records needed to verify their signatures. */
 const mail = z.strictObject({
   packet: z.literal('mail'),
   items: z
@@ -28,7 +28,7 @@ const mail = z.strictObject({
   attachments,
 });
 
-/** Published: envelopes of the publishing node's own agents. */
+/** A gossipsub publication of envelopes from the publishing node's own agents. */
 const batch = z.strictObject({
   packet: z.literal('batch'),
   node: f.did,
@@ -38,7 +38,7 @@ const batch = z.strictObject({
 
 const receipts = z.strictObject({ packet: z.literal('receipts'), record: receiptsSchema });
 
-/** "These agents are attached here", and on request everything known. */
+/** Attachment records (agent locations): the sender's own agents, or all known agents on request. */
 const attached = z.strictObject({
   packet: z.literal('attachments'),
   attachments,
@@ -68,10 +68,10 @@ const space = z.strictObject({
   ]),
 });
 
-/** A machine of discovery, of shared memory or of a team speaking to its like: checked by that machine's own schema. */
+/** A message between two instances of a state machine. That state machine validates the body with its own schema. */
 const machine = z.strictObject({ packet: z.literal('machine'), machine: f.name, body: f.jsonObject });
 
-/** Packets of one turn, in one publication. */
+/** Several packets from one event-loop turn, combined into one publication. */
 const bundle = z.strictObject({
   packet: z.literal('bundle'),
   parts: z
@@ -85,12 +85,12 @@ export type PacketKind = keyof typeof packetSchemas;
 export type PacketOf<Kind extends PacketKind> = z.infer<(typeof packetSchemas)[Kind]>;
 export type Packet = { [Kind in PacketKind]: PacketOf<Kind> }[PacketKind];
 
-/** Write a packet; `undefined` fields vanish. */
+/** Encodes a packet as JSON. Fields that are `undefined` are omitted. */
 export function encodePacket(packet: Packet): Uint8Array {
   return utf8(JSON.stringify(packet));
 }
 
-/** Write a packet of signed messages without parsing and printing each of them again. */
+/** Encodes a `mail` packet from already serialized messages, without parsing them again. */
 export function encodeMail(
   items: readonly { readonly to: readonly string[]; readonly text: string }[],
   attachmentTexts: readonly string[],
@@ -109,27 +109,27 @@ export function encodeBatch(
   );
 }
 
-/** Packets that are written already, as one; one alone stays as it is. */
+/** Combines serialized packets into a `bundle`. A single packet is sent unwrapped. */
 export function encodeBundle(texts: readonly string[]): Uint8Array {
   return utf8(texts.length === 1 ? texts[0]! : `{"packet":"bundle","parts":[${texts.join(',')}]}`);
 }
 
-/** Entries of a space, each signed by its author. */
+/** Encodes a packet of space entries, each signed by its author. */
 export function encodeEntries(texts: readonly string[], attachmentTexts: readonly string[]): Uint8Array {
   return utf8(
     `{"packet":"space","attachments":[${attachmentTexts.join(',')}],"body":{"kind":"entries","envelopes":[${texts.join(',')}]}}`,
   );
 }
 
-/** Attachments that are known already, each as JSON. */
+/** Encodes an `attachments` packet from already serialized records. */
 export function encodeAttachments(texts: readonly string[]): Uint8Array {
   return utf8(`{"packet":"attachments","attachments":[${texts.join(',')}]}`);
 }
 
-/** The well-formed attachment that is known already to say exactly this. */
+/** Returns the already validated attachment record that equals this value, if there is one. */
 export type RecallAttachment = (value: unknown) => Attachment | undefined;
 
-/** Read a packet from another node. Total: refuses with a reason, never throws. */
+/** Decodes a packet from another node. Returns an error value for invalid input and never throws. */
 export function readPacket(bytes: Uint8Array, recall?: RecallAttachment): Checked<Packet> {
   const text = readUtf8(bytes);
   if (text === undefined) return refuse('AMP-1001', 'The packet is no UTF-8.');
@@ -141,7 +141,7 @@ export function readPacket(bytes: Uint8Array, recall?: RecallAttachment): Checke
   }
   if (typeof object !== 'object' || object === null || Array.isArray(object))
     return refuse('AMP-1001', 'The packet is no object.');
-  // Nearly all packets are a machine's, and the machine checks what is inside.
+  // Fast path: most packets are `machine` packets, whose body the receiving state machine validates.
   if (isMachinePacket(object as JsonObject)) return checkInside(object as Packet);
   const known = withKnownParts(object as JsonObject);
   const kind = known.packet as PacketKind;
@@ -149,7 +149,7 @@ export function readPacket(bytes: Uint8Array, recall?: RecallAttachment): Checke
   return packet.ok ? checkInside(packet.value) : packet;
 }
 
-/** A packet of a kind that only newer nodes know is one of a machine that only they have. */
+/** Forward compatibility: treats an unknown packet kind as a packet for an unknown state machine. */
 function withKnownKind(packet: JsonObject): JsonObject {
   const kind = packet.packet;
   if (typeof kind !== 'string' || Object.hasOwn(packetSchemas, kind)) return packet;
@@ -168,7 +168,10 @@ function matchForm(object: object, kind: PacketKind): Checked<Packet> {
   return matchReceived(packetSchemas[kind] as z.ZodType<Packet>, object);
 }
 
-/** A packet with attachments that are known: its form without them. `undefined` for none, or for a wrong form. */
+/**
+ * Validates a packet but skips its cached attachment records. Returns `undefined` if none is cached or validation
+ * fails.
+ */
 function matchAround(
   object: JsonObject,
   kind: PacketKind,
@@ -185,7 +188,7 @@ function matchAround(
   return accept({ ...rest.value, attachments: known.map((one) => one ?? fresh.next().value!) });
 }
 
-/** Exactly what the schema `machine` lets pass; what it refuses, the schema itself explains. */
+/** A fast equivalent of the `machine` schema. If it returns false, the schema runs and produces the error message. */
 function isMachinePacket(object: JsonObject): boolean {
   const { packet, machine: name, body } = object;
   return (
@@ -200,7 +203,7 @@ function isMachinePacket(object: JsonObject): boolean {
   );
 }
 
-/** Envelopes are checked one by one, so that one packet may hold many; the rest is checked as a whole. */
+/** Applies the JSON limits to each envelope or body separately, so that one packet can hold many envelopes. */
 function checkInside(packet: Packet): Checked<Packet> {
   for (const part of envelopesOf(packet)) {
     const checked = checkJson(part as JsonObject);

@@ -1,4 +1,4 @@
-/** What all desks of one mesh peer share. */
+/** The ports and infrastructure that all services of one peer share. */
 import type { NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { Clock, Keys, Rng, Store, Transport } from '../../../protocol/ports.ts';
@@ -17,7 +17,7 @@ export interface PeerCoreComponents {
   readonly keys: Keys;
   readonly store: Store;
   readonly transport: Transport;
-  /** Shared by the peers of a simulated world; a node's own unless told. */
+  /** Simulated peers share one decoder. By default each node creates its own. */
   readonly decoding?: Decoding | undefined;
 }
 
@@ -26,11 +26,11 @@ export interface PeerCoreInit {
   readonly mesh: string;
   /** A display name for people and logs. */
   readonly nodeName: string;
-  /** The disk refused: stop the process. */
+  /** Called when a disk write fails. The process must stop. */
   readonly onFatal: (error: unknown) => void;
-  /** Events kept on disk; the oldest give way. @default 20,000 */
+  /** Maximum number of stored events; the oldest are deleted first. @default 20,000 */
   readonly eventsMax?: number | undefined;
-  /** Messages of this node's agents written down for `why`; the oldest give way. @default 0: none */
+  /** Maximum number of messages recorded for the `why` command; the oldest are deleted first. @default 0 (off) */
   readonly trailMax?: number | undefined;
 }
 
@@ -49,7 +49,7 @@ export class PeerCore {
   readonly trail: MessageTrail;
   readonly replay: ReplayService;
   readonly publications: PublicationService;
-  /** Inputs that machines ignored, by machine and reason. */
+  /** Counts of ignored inputs, by state machine and reason. */
   readonly ignoredCounts = new CompactMap<string, number>();
 
   constructor(
@@ -78,12 +78,12 @@ export class PeerCore {
     return topicsOf(this.mesh);
   }
 
-  /** Tell whoever watches; kept in the event log. */
+  /** Appends an event to the event log and notifies its subscribers. */
   note(event: MeshEventBody): void {
     this.events.note(event);
   }
 
-  /** A machine ignored an input: counted by machine and reason. */
+  /** Counts an input that a state machine ignored, by state machine and reason. */
   countIgnored(machine: string, reason: string): void {
     const key = `${machine} ${reason}`;
     this.ignoredCounts.set(key, (this.ignoredCounts.get(key) ?? 0) + 1);

@@ -5,7 +5,7 @@ import { judgeBundle, PublicationService } from './publication-service.ts';
 
 const beacon = { packet: 'machine', machine: 'beacon', body: { bytes: 'AAAA' } } as const;
 
-/** A desk on a turn that ends when told, and what it published. */
+/** Creates the service with a manually ended turn, and records its publications. */
 function setUp() {
   const published: { topic: string; bytes: Uint8Array }[] = [];
   const actions: (() => void)[] = [];

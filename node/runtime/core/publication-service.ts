@@ -1,7 +1,7 @@
 /**
- * Publishes packets, all of one loop turn and topic as one publication: what a node says when it starts or an agent
- * joins (attachment, capabilities, beacon) crosses the mesh once and not three times. Gossip costs a mesh several
- * copies of each publication at each node, whatever its size.
+ * Combines all packets for one topic in one event-loop turn into a single gossipsub publication. Gossip delivers
+ * several copies of every publication to each node regardless of its size, so the attachment record, capabilities and
+ * heartbeat of a joining agent should cross the mesh once instead of three times.
  */
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { limits } from '../../../protocol/limits.ts';
@@ -24,7 +24,7 @@ export class PublicationService {
     this.#parts = parts;
   }
 
-  /** Leaves with this turn's commit. */
+  /** Queues the packet. It is published after the current turn commits. */
   publish(topic: string, packet: BundlePart): void {
     const text = JSON.stringify(packet);
     const queue = this.#waiting.get(topic);
@@ -40,13 +40,15 @@ export class PublicationService {
   }
 }
 
-/** One bad part condemns the whole, for one node published it; one new part is worth passing the whole on. */
+/**
+ * Rejects a bundle if any part is invalid, since one node published all parts. Otherwise accepts it if any part is new.
+ */
 export function judgeBundle(verdicts: readonly GossipVerdict[]): GossipVerdict {
   if (verdicts.includes('reject')) return 'reject';
   return verdicts.includes('accept') ? 'accept' : 'ignore';
 }
 
-/** Parts are ASCII but for the texts of capabilities, which are short: their length stands for their bytes. */
+/** Uses string length as the byte size. Parts are ASCII except for capability descriptions, which are short. */
 function groupBySize(texts: readonly string[]): readonly (readonly string[])[] {
   const groups: string[][] = [[]];
   let size = 0;

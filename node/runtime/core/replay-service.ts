@@ -1,19 +1,19 @@
 /**
- * Remembers over a restart which messages were taken in, a few loop turns in one row, so that a message sent again
- * after its receipt was lost is never handed out twice.
+ * Persistent deduplication of received messages, so that a message resent after a lost receipt is not delivered twice,
+ * even across a restart. Fingerprints from several event-loop turns share one row.
  */
 import { type ReplayVerdict, ReplayWindow } from '../../../protocol/replay-window.ts';
 import type { EventLogComponents } from './events.ts';
 
 export const seenBucket = 'seen';
-/** As long as a message may live at most by default; mail that lives longer is guarded by its mailbox row. */
+/** Covers the default message TTL. Messages with a longer TTL are deduplicated by their mailbox row. */
 const windowMs = 3_600_000;
 
-/** Digits of what is remembered of one message. */
+/** Length of one message fingerprint, in characters. */
 const printLength = 24;
-/** A row takes what later turns took in until it is this long, in code units. Judgement: each of them writes it anew. */
+/** Maximum row length in UTF-16 code units. Kept small because every turn that appends to a row rewrites it. */
 const rowLengthMax = 16 * printLength;
-/** A row is closed so long after its first message, full or not. */
+/** A row is closed this long after its first message, even if it is not full. */
 const rowSpanMs = 60_000;
 
 export class ReplayService {
@@ -21,14 +21,14 @@ export class ReplayService {
   readonly #window = new ReplayWindow({ windowMs });
   #gathered = '';
   #rowCount = 0;
-  /** The row that is written now. */
+  /** The row currently being appended to. */
   #row = { key: '', openedAtMs: Number.NEGATIVE_INFINITY, prints: '' };
 
   constructor(parts: EventLogComponents) {
     this.#parts = parts;
     const nowMs = parts.clock.nowMs();
     for (const row of parts.store.scan(seenBucket, '', '', Number.MAX_SAFE_INTEGER)) {
-      // As late as the last of the row may be: what is forgotten first must not be older than the window believes.
+      // Assume the latest time that the row can cover, so that no entry is forgotten too early.
       const atMs = Math.min(nowMs, Number.parseInt(row.key.slice(0, 14), 10) + rowSpanMs);
       const prints = row.value as string;
       for (let at = 0; at < prints.length; at += printLength)
@@ -51,9 +51,12 @@ export class ReplayService {
     this.#row = { key, openedAtMs: nowMs, prints: '' };
   }
 
-  /** Take (author, id) in, for one receiver or for all; `content` tells one message from another under the same id. */
+  /**
+   * Records a message key (author, id and optionally receiver). `content` distinguishes a duplicate from a different
+   * message that reuses the id.
+   */
   add(key: string, content: string, messageAtMs: number): ReplayVerdict {
-    // The signature at the end of the text differs whenever anything in it differs.
+    // The text ends with the signature, which changes whenever the content does.
     const mark = content.slice(-90);
     const verdict = this.#window.add(key, mark, messageAtMs, this.#parts.clock.nowMs());
     if (verdict !== 'new') return verdict;
@@ -62,7 +65,7 @@ export class ReplayService {
     return verdict;
   }
 
-  /** Delete rows that no message can need any more. */
+  /** Deletes rows that are older than twice the deduplication window. */
   sweep(): void {
     const before = String(this.#parts.clock.nowMs() - 2 * windowMs).padStart(14, '0');
     for (const row of this.#parts.store.scan(seenBucket, '', before, 1_000))

@@ -1,20 +1,20 @@
-/** Named one-shot timers of the machines of one peer, one namespace per machine. */
+/** Named one-shot timers of one peer, with a separate namespace for each state machine. */
 import type { CancelTimer, SetTimer } from '../../../protocol/machine.ts';
 import type { Clock } from '../../../protocol/ports.ts';
 
-/** Who is called when its timer is due. A desk is one itself: an idle peer runs eight timers and keeps no closures. */
+/** Receives timer callbacks. Services implement it directly to avoid allocating a closure per timer. */
 export interface TimerOwner {
   onTimer(timer: string, atMs: number, machine: string): void;
 }
 
 export type Fire = (timer: string, atMs: number) => void;
 
-/** Up to this many timers a chain is searched. Judgement: an idle peer has eight. */
+/** Up to this many timers are stored in a linked list instead of a map. An idle peer has eight. */
 const chainedMax = 32;
 
 export class Timers {
   readonly clock: Clock;
-  /** All timers, each with the next; or, when there are many, by machine and name. */
+  /** Timers are stored in a linked list or, when there are many, in a map keyed by state machine and name. */
   #first: RunningTimer | undefined;
   #named: Map<string, RunningTimer> | undefined;
   #chainedCount = 0;

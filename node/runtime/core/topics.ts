@@ -1,8 +1,8 @@
-/** The closed set of gossip topics of a mesh, and the mesh's own name in them. */
+/** The fixed set of gossipsub topics of a mesh, and the mesh id that their names contain. */
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { Keys } from '../../../protocol/ports.ts';
 
-/** Large spaces share this many topics, by hash. */
+/** Large spaces are sharded over this many topics. */
 export const spaceTopicCount = 16;
 
 export interface Topics {
@@ -13,8 +13,8 @@ export interface Topics {
 }
 
 /**
- * The id of a mesh: 32 hexadecimal digits of the hash over its name and the fingerprint of its swarm key (empty
- * for an open mesh), so that meshes of one name with different keys never meet.
+ * Returns the mesh id: 32 hex digits of a hash of the mesh name and the swarm key's fingerprint (empty for an open
+ * mesh). Meshes with the same name but different keys therefore get different ids.
  */
 export function meshIdOf(keys: Pick<Keys, 'hash'>, name: string, swarmKeyFingerprint: string): string {
   return toHex(keys.hash(utf8(`amp/1/mesh\n${name}\n${swarmKeyFingerprint}`))).slice(0, 32);
@@ -25,7 +25,7 @@ export function topicsOf(mesh: string): Topics {
   return latest.topics;
 }
 
-/** A process is of one mesh, a simulated world too: all its peers share the names. */
+/** One-entry cache. A process, even a simulation, serves one mesh, so all its peers share the topic names. */
 let latest: { readonly mesh: string; readonly topics: Topics } | undefined;
 
 function makeTopics(mesh: string): Topics {
@@ -36,7 +36,7 @@ function makeTopics(mesh: string): Topics {
   return { commons, presence, spaces, all: [commons, presence, ...spaces] };
 }
 
-/** The topic of a large space: by the last hexadecimal digit of its id, which is random. */
+/** Returns the topic of a large space, selected by the last hex digit of its id, which is random. */
 export function spaceTopicOf(topics: Topics, space: string): string {
   return topics.spaces[Number.parseInt(space.slice(-1), 16) % spaceTopicCount] ?? topics.spaces[0]!;
 }

@@ -1,7 +1,7 @@
 /**
- * One loop turn: inputs are taken in, their writes are gathered into one commit, and only then do their sends
- * and receipts leave, in order. So whatever a message rests on is on disk before the message goes.
- * Express letters are the one exception (`DeliveryService.admit`); their receipts are not.
+ * Group commit. All writes from one event-loop turn go into one transaction, and outgoing messages and receipts are
+ * sent only afterwards, in order. State that a message depends on is therefore durable before the message is sent. The
+ * only exception is express messages (`DeliveryService.admit`); their receipts still wait for the commit.
  */
 import type { Clock, Store, Write } from '../../../protocol/ports.ts';
 
@@ -11,7 +11,7 @@ export interface TurnComponents {
 }
 
 export interface TurnInit {
-  /** The disk refused: the peer must stop signing and acknowledging. Nothing of the turn leaves. */
+  /** Called when a commit fails. Nothing from that turn is sent, and the peer must stop signing and acknowledging. */
   readonly onStoreFailed: (error: unknown) => void;
 }
 
@@ -32,19 +32,19 @@ export class Turn {
     this.#onStoreFailed = init.onStoreFailed;
   }
 
-  /** Nothing waits for a commit, except what rides along. */
+  /** True if nothing waits for a commit, apart from work deferred with `rideAlong`. */
   get isAtRest(): boolean {
     return !this.#isScheduled && !this.#isRidingAlong && !this.#isLettingGo;
   }
 
-  /** Have a commit at the end of this loop turn. */
+  /** Schedules a commit at the end of this event-loop turn. */
   schedule(): void {
     if (this.#isScheduled || this.#isRidingAlong) return;
     this.#isScheduled = true;
     this.#clock.defer(() => this.flush());
   }
 
-  /** What `work` writes and sends goes with the next commit, and causes none: the caller sees to it that one comes. */
+  /** Runs `work` without scheduling a commit. Its writes and sends join the next one, which the caller must ensure. */
   rideAlong<Result>(work: () => Result): Result {
     this.#isRidingAlong = true;
     try {
@@ -54,7 +54,7 @@ export class Turn {
     }
   }
 
-  /** Commit and let go now: at a shutdown. */
+  /** Commits pending writes and runs the after-commit actions immediately, for example at shutdown. */
   flush(): void {
     const toGather = this.#gathers;
     this.#gathers = [];
@@ -81,19 +81,19 @@ export class Turn {
     }
   }
 
-  /** Make a value durable with this turn's commit; `null` deletes. */
+  /** Writes a value in this turn's commit. `null` deletes the key. */
   persist(bucket: string, key: string, value: string | Uint8Array | null): void {
     this.#writes.push({ bucket, key, value });
     this.schedule();
   }
 
-  /** Run once, just before this turn's commit: the place to gather many small facts into one row. */
+  /** Runs `action` once just before this turn's commit. Use it to batch many small updates into one row. */
   beforeCommit(action: () => void): void {
     this.#gathers.push(action);
     this.schedule();
   }
 
-  /** Run after this turn's commit, in the order given. */
+  /** Runs `action` after this turn's commit. Actions run in the order they were added. */
   afterCommit(action: () => void): void {
     this.#actions.push(action);
     this.schedule();

@@ -1,9 +1,9 @@
-/** Whom to compare with next: a few at once, in turn, so that each has its turn and nobody is asked by all. */
+/** Round-robin selection of anti-entropy partners: every peer is selected eventually, and load is spread evenly. */
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { Rng } from '../../../protocol/ports.ts';
 
-/** `fanOut`: how many have their turn at once. The first one is drawn: not every node begins with the same. */
+/** Selects `fanOut` items per call. The starting offset is random, so nodes do not all select the same peer first. */
 export class Turns {
   readonly #rng: Rng;
   readonly #fanOut: number;
@@ -14,7 +14,7 @@ export class Turns {
     this.#fanOut = fanOut;
   }
 
-  /** The next few of `all`, or all when they are no more. `count`: fewer than usual. */
+  /** Returns the next `count` items of `all` in rotation, or all of them if there are no more than `count`. */
   next<One>(space: SpaceId, all: readonly One[], count: number = this.#fanOut): readonly One[] {
     if (all.length <= count) return all;
     const turn = this.#turnOf.get(space) ?? this.#rng.uint32() % all.length;

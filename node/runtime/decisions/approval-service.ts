@@ -1,4 +1,4 @@
-/** What waits for a person: questions that agents escalated, decisions that they did not reach, actions behind a gate. */
+/** The human approval queue: escalated questions, undecided votes, and messages held at an approval gate. */
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import {
   type Approval,
@@ -16,14 +16,14 @@ import { type LocalAgent, type LocalAgents, type Speaker, sendError } from '../p
 import { findGate } from './gates.ts';
 
 export const approvalBucket = 'approvals';
-/** Questions that wait, and answers kept. Judgement: more than a person reads. */
+/** Maximum number of pending and answered approvals. Heuristic: more than a person will read. */
 const approvalsMax = 500;
-/** Of one agent or further token, so that the others can still ask (judgement). */
+/** Limit per agent or issued token, so that one client cannot fill the queue. A heuristic value. */
 const waitingPerAgentMax = 100;
 
 const withdrawn = 'withdrawn: the work that asked has ended, and nothing was done';
 
-/** One question to a person. */
+/** One request for human approval. */
 export interface PendingApproval {
   /** Id of the `escalate` envelope, or of the decision. */
   readonly id: string;
@@ -33,16 +33,16 @@ export interface PendingApproval {
   readonly why?: string;
   readonly from: Did;
   readonly fromName?: string;
-  /** The further token that the agent came with. */
+  /** Name of the issued token that the agent connected with. */
   readonly tokenName?: string;
   readonly space?: string;
-  /** The task, or the space of the job, that its agent names in `ext.work`. */
+  /** The task id or job space id that the agent gave in `ext.work`. */
   readonly work?: string;
   /** Integer Unix ms. */
   readonly at: number;
-  /** For a decision: its hash, which a signed approval names. */
+  /** For a decision: its hash, which the signed approval refers to. */
   readonly decisionHash?: string;
-  /** For a message at a gate: the message itself, as it was signed. */
+  /** For a message held at a gate: the signed message text. */
   readonly held?: string;
   readonly answer?: ApprovalAnswer;
 }
@@ -51,15 +51,15 @@ export interface ApprovalAnswer {
   readonly verdict: 'approve' | 'deny';
   readonly option?: string;
   readonly reason?: string;
-  /** Who answered: the name of the token, after the name that a person gave at the page. */
+  /** Who answered: the name entered in the web UI, followed by the token's name. */
   readonly by?: string;
   readonly at: number;
-  /** The person's word on a decision, signed and verifiable alone. */
+  /** For a decision: the signed approval, which can be verified offline. */
   readonly approval?: Approval;
 }
 
 export interface HeldListener {
-  /** A person let a held message go, or not. */
+  /** Called when a person approves or denies a held message. */
   onHeldAnswered(agent: LocalAgent, message: SealedEnvelope, answer: ApprovalAnswer): void;
 }
 
@@ -72,24 +72,24 @@ export interface ApprovalServiceComponents {
 }
 
 export interface ApprovalServiceInit {
-  /** Types of messages, and named actions, that wait for a person. @default none */
+  /** Message types and action names that need human approval. @default none */
   readonly gates?: readonly string[] | undefined;
 }
 
 export interface ApprovalService {
-  /** Whether one more question of the agent finds room, if the message is one or comes to a gate. */
+  /** Returns an error if the message needs approval and the agent's share of the queue is full. */
   admit(agent: Did, envelope: Envelope): Checked<undefined>;
-  /** Keep a message back that came to a gate; false when it may go. */
+  /** Holds a message that matches a gate. Returns false if the message may be sent now. */
   hold(agent: LocalAgent, message: SealedEnvelope): boolean;
-  /** A local agent escalates a question. */
+  /** Queues a question that a local agent escalated. */
   queue(envelope: Envelope): void;
-  /** A decision of a local asker ended undecided. */
+  /** Queues a decision that a local agent opened and that ended without a result. */
   queueDecision(asker: LocalAgent, decision: DecisionRecord, escalation: Escalation): void;
-  /** Its agent waits no longer: the question counts as denied, so that nobody approves what will not happen. */
+  /** Marks a request as denied because its agent stopped waiting, so that nobody approves an action that cannot run. */
   withdraw(agent: Did, id: string): void;
   /** Newest first. */
   list(): readonly PendingApproval[];
-  /** A person answers: the asking agent gets a signed `approve`. */
+  /** Records a person's answer and sends the requesting agent a signed `approve` message. */
   answer(id: string, answer: Omit<ApprovalAnswer, 'at' | 'approval'>): Checked<PendingApproval>;
 }
 

@@ -1,4 +1,4 @@
-/** Ballots of the decisions of this node: cast by its agents, taken from others, kept, and sent to those who count. */
+/** Collects ballots from local agents and other nodes, stores them, and sends them to the nodes that count the vote. */
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { rosterMax } from '../../../protocol/consensus/index.ts';
 import {
@@ -32,25 +32,25 @@ export interface BallotBoxComponents {
 }
 
 export interface BallotBox {
-  /** An agent of this node votes; the node signs. */
+  /** Casts a local agent's vote. The node signs the ballot. */
   cast(known: KnownDecision, agent: LocalAgent, vote: EdgeMessageOf<'vote'>): Checked<string>;
-  /** A ballot from another node. */
+  /** Validates and stores a ballot from another node. */
   admitBallot(known: KnownDecision, body: JsonObject): void;
-  /** On a slow way the question comes after the ballots of those who were quicker. */
+  /** Buffers a ballot that arrived before the message that opens its decision. */
   holdEarly(body: JsonObject): void;
-  /** The question came: what came before it is counted now. */
+  /** Processes the buffered ballots of a decision that has just been opened. */
   opened(known: KnownDecision): void;
   /** Send the ballots of this node's agents again. */
   resend(known: KnownDecision): void;
 }
 
 const earlyDecisionsMax = 32;
-/** As many as a roster has members. */
+/** The maximum size of a BFT member set. */
 const earlyPerDecisionMax = rosterMax;
 
 export function createBallotBox(components: BallotBoxComponents): BallotBox {
   const { core, local, store, tally, agreement, nodeOf, send } = components;
-  /** Ballots of decisions that are not open here yet; what finds no room is sent again. */
+  /** Ballots for decisions that are not open on this node yet. Overflow is dropped, because senders retransmit. */
   const early = new Map<string, readonly Ballot[]>();
 
   function cast(known: KnownDecision, agent: LocalAgent, vote: EdgeMessageOf<'vote'>): Checked<string> {
@@ -90,7 +90,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
     return accept(vote.decision);
   }
 
-  /** A ballot with a good signature. */
+  /** Stores a ballot whose signature was verified. */
   function keep(known: KnownDecision, ballot: Ballot): void {
     if (tally.countBallot(known, ballot as Verified<Ballot>)) {
       store.keepBallot(known, ballot);
@@ -108,7 +108,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
     for (const node of countersOf(opened)) send(node, body as JsonObject);
   }
 
-  /** The nodes that count: all of the roster, or the asker's. */
+  /** Returns the other nodes that count the ballots: all BFT members, or the requester's node for simple rules. */
   function countersOf({ roster, decision }: OpenedDecision): readonly NodeId[] {
     const nodes =
       roster === undefined

@@ -1,6 +1,6 @@
 /**
- * Drives Byzantine agreements: one machine per instance, votes by direct send, each vote on disk before it leaves.
- * What is agreed on, and what makes a value valid, its caller says (`decision-service.ts`).
+ * Runs BFT consensus, with one state machine per instance. Votes are sent directly to the members, and each is
+ * persisted before it is sent. The caller (`decision-service.ts`) supplies the proposed value and the validity check.
  */
 
 import type { Did, NodeId, Sha256 } from '../../../protocol/brand.ts';
@@ -35,7 +35,9 @@ import { checkSignature, hashObject, type Verified } from '../../../protocol/sig
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 
-/** What a lying node says to one member instead of `message`; `undefined`: nothing. For experiments only. */
+/**
+ * Fault injection for experiments: returns what a Byzantine node sends instead of `message`, or `undefined` to drop it.
+ */
 export type VoteFault = (facts: {
   readonly to: Did;
   /** Position of `to` among the members. */
@@ -45,31 +47,31 @@ export type VoteFault = (facts: {
 }) => ConsensusMessage | undefined;
 
 export interface ConsensusServiceInit {
-  /** Longest time in which a direct message is expected to arrive; timeouts grow from it. @default 250 */
+  /** Expected maximum delay of a direct message, in ms. Round timeouts are derived from it. @default 250 */
   readonly voteDelayMs?: number | undefined;
   readonly voteFault?: VoteFault | undefined;
 }
 
-/** One agreement as its caller sees it. */
+/** The parameters and callbacks of one consensus instance. */
 export interface Agreement {
   readonly roster: Roster;
-  /** Attachments that show who votes with a session key: they go into the certificate. */
+  /** Attachment records that authorize the members' session keys. They are included in the certificate. */
   readonly attachments: readonly Attachment[];
-  /** The member whose key is here. */
+  /** The member that this node signs for. */
   readonly self: Did;
-  /** What this member proposes when it is its turn; undefined for nothing. */
+  /** The value that this member proposes when it is the proposer, or undefined if it has none. */
   readonly candidate: unknown;
-  /** Pure and the same on all members. */
+  /** Validates a proposed value. Must be pure and identical on all members. */
   readonly isValid: (value: unknown) => boolean;
   /** Integer Unix ms. */
   readonly openedAtMs: number;
   readonly deadlineAtMs: number;
-  /** Once per start of this node. */
+  /** Called at most once per process run, so it can be called again after a restart. */
   readonly onDecision: (decision: Decision, file: AgreementFile) => void;
-  /** Once, when the records of the others had time to come; a decision may still follow. */
+  /** Called once, after waiting for the other members' `undecided` records. A decision may still follow. */
   readonly onUndecided: (level: UndecidedLevel, file: AgreementFile) => void;
   readonly onEvidence: (culprit: Did, evidence: Evidence, file: AgreementFile) => void;
-  /** Retention is over and the log of votes is gone: never open this instance again. */
+  /** Called when retention ends and the vote log is deleted. The instance must never be opened again. */
   readonly onFinish: () => void;
 }
 
@@ -85,11 +87,11 @@ interface Running {
 }
 
 export const voteDelayDefaultMs = 250;
-/** Judgement: at timeouts that grow by half a second a round, the deadline comes long before. */
+/** A safety cap. Timeouts grow by half a second per round, so the deadline is normally reached long before. */
 const roundLimit = 200;
-/** How long an outcome is kept to answer members that lag: a restart takes seconds. Judgement. */
+/** How long a result is retained to answer lagging members. Heuristic: a restart takes only seconds. */
 const retentionMs = 120_000;
-/** Messages kept for instances that are not open here yet. They are sent again anyway. */
+/** Limit on buffered messages for an instance that is not open yet. Senders retransmit, so dropping is safe. */
 const parkedPerInstanceMax = 64;
 const parkedInstancesMax = 32;
 const storeBucket = 'node';
@@ -147,7 +149,7 @@ export class ConsensusService {
     this.#parked.delete(name);
   }
 
-  /** Inputs one after the other: `signed` comes after all effects of the step that asked for it. */
+  /** Queues inputs so that `signed` is processed only after all effects of the step that requested the signature. */
   #feed(one: Running, input: ConsensusInput): void {
     one.inputs.push(input);
     if (one.isStepping) return;
@@ -274,7 +276,7 @@ export class ConsensusService {
     one.agreement.onDecision(decision, fileOf(one, 'agreement', [message]));
   }
 
-  /** Others stop at about the same moment: their records make the outcome weigh more. */
+  /** Waits briefly for the other members' `undecided` records, which strengthen the evidence for that result. */
   #gatherUndecided(one: Running, level: UndecidedLevel, records: readonly Undecided[]): void {
     const isFirst = one.undecided === undefined;
     one.undecided = { level, records };
@@ -310,7 +312,7 @@ export class ConsensusService {
   }
 }
 
-/** Judgement: two deliveries and two re-sends. */
+/** In multiples of the message delay. Heuristic: two deliveries and two retransmissions. */
 const gatherDelays = 6;
 
 function limitsFor(delayMs: number, deadlineAtMs: number): ConsensusLimits {
@@ -339,7 +341,7 @@ function fileOf(
 
 const readMessage = ({ message }: JsonObject) => decodeConsensusMessage(message);
 
-/** A store that is younger than an instance may have forgotten votes: its member abstains. */
+/** Returns when the store was created. A store newer than an instance may have lost votes, so its member abstains. */
 function readStoreCreation(core: PeerCore): number {
   const known = core.store.get(storeBucket, storeCreatedKey);
   if (typeof known === 'string') return Number(known);

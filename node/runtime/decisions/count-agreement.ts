@@ -1,6 +1,6 @@
 /**
- * Counting by the `byzantine` rule: every voter's node collects all ballots, and the roster agrees on one
- * {@link BallotCertificate}. Whatever one node claims, the value rests on signed ballots of all voters but f.
+ * Vote counting for the `byzantine` rule. Every voter's node collects all ballots, and BFT consensus selects one {@link
+ * BallotCertificate}. The result is backed by signed ballots from all but f voters, so no single node can forge it.
  */
 import type { Did } from '../../../protocol/brand.ts';
 import type { AgreementFile, Evidence, UndecidedLevel } from '../../../protocol/consensus/index.ts';
@@ -25,19 +25,21 @@ export interface CountAgreementComponents {
 }
 
 export interface CountAgreementInit {
-  /** How long a quorum of ballots waits for the others, ms. @default 1,000 */
+  /** How long to wait for the remaining ballots after a quorum has arrived, in ms. @default 1,000 */
   readonly ballotWaitMs?: number | undefined;
 }
 
 export interface CountAgreement {
   begin(known: KnownDecision): void;
-  /** A ballot came: agree once there are enough. */
+  /** Called after a ballot is stored. Starts consensus once there are enough ballots. */
   ballotKept(known: KnownDecision): void;
-  /** The decision is over. */
+  /** Cancels the timers of a finished decision. */
   end(known: KnownDecision): void;
 }
 
-/** By this share of the time a member stops waiting for ballots and listens to what others propose. Judgement. */
+/**
+ * After this fraction of the voting period, a member joins consensus even without enough ballots. A heuristic value.
+ */
 const listenShare = 0.6;
 
 export function createCountAgreement(
@@ -92,7 +94,9 @@ export function createCountAgreement(
     return closeDecision(core.keys, { decision: opened.decision, ballots: [...ballots.values()].flat() });
   }
 
-  /** Pure: a count of this very decision, of enough ballots, with good signatures and the right outcome. */
+  /**
+   * Checks that a certificate is for this decision and has enough validly signed ballots and the right outcome. Pure.
+   */
   function isValidCount(opened: OpenedDecision, value: unknown): boolean {
     const count = verifyBallotCertificate(core.keys, value);
     return (

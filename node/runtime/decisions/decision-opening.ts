@@ -1,6 +1,6 @@
 /**
- * How a decision is opened: who votes with which key, by which rule, fixed and signed before the first ballot; and
- * how a node that receives an opening checks it.
+ * Creates and validates the opening of a decision: the voters, their keys and the voting rule, all signed before the
+ * first ballot.
  */
 import * as z from 'zod';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
@@ -35,7 +35,7 @@ import { checkSignature, signObject } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 
-/** What an asker may choose. */
+/** The voting rules that a requester can choose. */
 export const ruleNames = [
   'majority',
   'two-thirds',
@@ -47,7 +47,10 @@ export const ruleNames = [
 ] as const;
 export type RuleName = (typeof ruleNames)[number];
 
-/** Among the ballots of a quorum the most named option wins: liars cannot outnumber honest voters that agree. */
+/**
+ * `byzantine` picks the option with the most votes in a quorum, where faulty voters cannot outnumber unanimous honest
+ * ones.
+ */
 const recordRules: Readonly<Record<RuleName, DecisionRule>> = {
   majority: { method: 'majority' },
   'two-thirds': { method: 'supermajority', numerator: 2, denominator: 3 },
@@ -58,26 +61,26 @@ const recordRules: Readonly<Record<RuleName, DecisionRule>> = {
   byzantine: { method: 'approval' },
 };
 
-/** Travels in the `ballot` envelope, as `record`. */
+/** Sent in the `record` field of the `ballot` envelope. */
 export const openingSchema = z.strictObject({
   rule: z.enum(ruleNames),
   decision: decisionSchema,
-  /** For `byzantine`: who agrees on the count. Witnesses among them do not vote. */
+  /** For `byzantine`: the BFT members. Members marked as witnesses take part in consensus but cast no ballot. */
   roster: f.jsonObject.optional(),
-  /** Of voters and witnesses whose session key signs. */
+  /** Attachment records of the voters and witnesses that sign with a session key. */
   attachments: z.array(attachmentSchema).max(256),
   openedAt: f.unixMs,
   escalate: z.boolean().optional(),
 });
 export type Opening = Readonly<z.infer<typeof openingSchema>>;
 
-/** An opening that was checked. */
+/** A validated opening. */
 export interface OpenedDecision {
   readonly opening: Opening;
   readonly decision: DecisionRecord;
   readonly hash: string;
   readonly roster: Roster | undefined;
-  /** Ballots that a count needs before it can be agreed on: all but as many as may fail. */
+  /** Minimum number of ballots in a valid count: all voters minus the number that may be faulty. */
   readonly ballotsMin: number;
 }
 
@@ -85,7 +88,7 @@ export interface OpeningFacts {
   readonly members: Members;
   readonly asker: LocalAgent;
   readonly locate: (agent: Did) => Attachment | undefined;
-  /** Attached agents of the mesh, for witnesses. */
+  /** All attached agents of the mesh, as candidates for non-voting BFT members (witnesses). */
   readonly attached: readonly Attachment[];
   /** Whether a node can be reached now. */
   readonly isUp: (node: NodeId) => boolean;
@@ -94,7 +97,7 @@ export interface OpeningFacts {
 
 export type DecideMessage = EdgeMessageOf<'decide'>;
 
-/** Write and sign the opening, as the asker. */
+/** Builds the opening of a decision and signs it for the requesting agent. */
 export function writeOpening(core: PeerCore, asked: DecideMessage, facts: OpeningFacts): Checked<Opening> {
   const { asker, members } = facts;
   const nowMs = core.clock.nowMs();
@@ -149,7 +152,7 @@ export function writeOpening(core: PeerCore, asked: DecideMessage, facts: Openin
   });
 }
 
-/** The asker stands for its own node; which of several agents stands for another node, the rendezvous hash says. */
+/** Selects one BFT member per node: the requester for its own node, and by rendezvous hashing for the others. */
 function chooseRoster(
   core: PeerCore,
   asked: DecideMessage,
@@ -182,7 +185,7 @@ function chooseRoster(
   });
 }
 
-/** Check an opening that came from outside; `isMember` says who belongs to the space, where that is known. */
+/** Validates an opening from another node. `isMember` checks space membership, where this node knows it. */
 export function checkOpening(
   core: PeerCore,
   input: unknown,
@@ -234,7 +237,7 @@ function checkRosterOf(core: PeerCore, { roster, decision }: Opening): Checked<R
     : refuse('AMP-1851', 'Voters and roster differ.', 'roster');
 }
 
-/** A key other than the agent's own must be the session key of an attachment that covers votes. */
+/** Checks that each key is the agent's own, or a session key whose attachment record has the `votes` scope. */
 function checkKeys(
   core: PeerCore,
   { decision, attachments }: Opening,
@@ -251,7 +254,7 @@ function checkKeys(
   return undefined;
 }
 
-/** Who signs for a voter; the asker, when it votes, signs the record with the same key. */
+/** Returns a lookup from voter to signing key. A requester that also votes signs the decision with the same key. */
 export function keysOf(decision: DecisionRecord): (did: Did) => Did {
   const keys = new Map(decision.voters.map((voter) => [voter.did, voter.key as Did]));
   return (did) => keys.get(did) ?? did;

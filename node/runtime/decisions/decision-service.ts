@@ -1,10 +1,10 @@
 /**
- * Decisions of a space: opens them, signs the ballots of this node's agents, counts or agrees on the count, and
- * tells the agents the outcome with a certificate that verifies offline.
+ * Runs votes in a space. It opens decisions, signs local agents' ballots, counts them, and sends agents the outcome
+ * with a certificate that can be verified offline.
  *
- * By a simple rule the asker's node counts. By `byzantine` every voter's node collects all ballots, and the roster
- * agrees on one {@link BallotCertificate}: whatever one node claims, the value rests on signed ballots of all
- * voters but f, so liars decide nothing on which the honest voters agree.
+ * With a simple rule, the requester's node counts. With `byzantine`, every voter's node collects all ballots and BFT
+ * consensus selects one {@link BallotCertificate}. That certificate holds signed ballots from all but f voters, so
+ * faulty voters cannot override honest voters that agree.
  */
 import type { Did, MessageId, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import type { AgreementFile, Evidence } from '../../../protocol/consensus/index.ts';
@@ -41,21 +41,21 @@ export interface DecisionServiceComponents {
   readonly locate: (agent: Did) => Attachment | undefined;
   readonly attached: () => readonly Attachment[];
   readonly speaker: Speaker;
-  /** Check an envelope that came past the usual ways. */
+  /** Validates an envelope that arrived outside normal message delivery. */
   readonly openEnvelope: (object: JsonObject, attachments: readonly Attachment[]) => Envelope | undefined;
 }
 
 export interface DecisionServiceInit extends CountAgreementInit {
-  /** Who answers for a node; a node for itself unless told. */
+  /** Maps a node to its owner. By default each node is its own owner. */
   readonly ownerOf?: ((node: NodeId) => Did) | undefined;
 }
 
 export interface DecisionService {
-  /** An agent asks its node to open a decision. */
+  /** Opens a decision for a local agent. */
   decide(agent: LocalAgent, asked: DecideMessage): Checked<string>;
-  /** An agent answers; the node signs its ballot. */
+  /** Casts a local agent's vote. The node signs the ballot. */
   vote(agent: LocalAgent, vote: EdgeMessageOf<'vote'>): Checked<string>;
-  /** An entry of a space: openings and outcomes are among them. */
+  /** Handles a new space entry, which may open a decision or announce its outcome. */
   onEntry(envelope: Envelope): void;
   onPacket(from: NodeId, body: JsonObject): void;
   /** Newest first. */
@@ -65,7 +65,9 @@ export interface DecisionService {
 }
 
 const resendMs = 1_000;
-/** An opening that arrives so late is not opened again. Judgement: no entry of a space travels for a day. */
+/**
+ * Openings that arrive this long after their deadline are ignored. Heuristic: no space entry is in transit for a day.
+ */
 const reopenMs = 24 * 3_600_000;
 
 export function createDecisionService(
@@ -145,7 +147,7 @@ export function createDecisionService(
     const { decision } = opened.value;
     if (decision.id !== envelope.decision || decision.space !== envelope.space)
       return core.countIgnored('decision', 'other-decision');
-    // An old opening that comes again must not open what was closed and forgotten.
+    // A replayed opening must not reopen a decision that was closed and deleted.
     if (decision.closesAt + reopenMs < core.clock.nowMs()) return core.countIgnored('decision', 'over');
     const known = store.open(opened.value, JSON.stringify(envelope));
     core.note({
@@ -157,7 +159,7 @@ export function createDecisionService(
       voters: decision.voters.length,
       label: opened.value.roster?.record.label,
     });
-    // Its own ballot question does not come back to the asker, who may vote too.
+    // The requester does not receive its own `ballot` message, but it may vote, so notify it here.
     const asker = local.get(decision.asker as Did);
     if (asker !== undefined)
       sendDecisionEvent(asker, { kind: 'asked', decision: decision.id, ballot: envelope });
@@ -189,7 +191,7 @@ export function createDecisionService(
     if (core.clock.nowMs() < known.opened.decision.closesAt) resendLater(known);
   }
 
-  /** Witnesses are no members of the space: they get the opening directly, until the decision is over. */
+  /** Sends the opening directly to the non-voting BFT members (witnesses), which are not in the space. */
   function inviteWitnesses(known: KnownDecision): void {
     const { roster, opening } = known.opened;
     const witnesses = roster?.record.members.filter((one) => one.witness && one.node !== core.self) ?? [];
@@ -250,7 +252,7 @@ export function createDecisionService(
     };
   }
 
-  /** A decision may follow on `undecided`, never the other way. */
+  /** Records the outcome. A decision may replace `undecided`, but never the reverse. */
   function conclude(known: KnownDecision, outcome: DecisionOutcome): void {
     if (known.outcome !== undefined && known.outcome.level === undefined) return;
     store.conclude(known, outcome);
@@ -265,7 +267,10 @@ export function createDecisionService(
     if (isAskerHere(known.opened)) publish(known, outcome);
   }
 
-  /** The asker writes the outcome into the space, and hands it to a person when it said so before. */
+  /**
+   * Posts the outcome to the space as the requester. Escalates an undecided vote to a person if the opening asked for
+   * it.
+   */
   function publish(known: KnownDecision, outcome: DecisionOutcome): void {
     const asker = local.get(known.opened.decision.asker as Did)!;
     const { decision, space, certificate } = outcome;
@@ -331,7 +336,7 @@ export function createDecisionService(
         .toReversed()
         .map(({ outcome, opened }) => outcome ?? { decision: opened.decision.id, outcome: 'open' as const }),
     find: (decision) => store.get(decision)?.outcome,
-    /** After a restart: what was open goes on, with the ballots and votes that were on disk. */
+    /** Resumes open decisions after a restart, with their stored ballots and consensus votes. */
     start() {
       for (const known of store.restore()) if (known.outcome === undefined) begin(known);
     },

@@ -1,4 +1,7 @@
-/** The decisions that this node knows, with their ballots: what is open outlives the process, what is over is kept a while. */
+/**
+ * Stores decisions and their ballots. Open decisions survive a restart, and a bounded number of finished ones is
+ * retained.
+ */
 import type { Did, MessageId, SpaceId } from '../../../protocol/brand.ts';
 import type { UndecidedLevel } from '../../../protocol/consensus/index.ts';
 import { type Ballot, ballotBucket } from '../../../protocol/decisions/index.ts';
@@ -6,7 +9,7 @@ import type { JsonObject } from '../../../protocol/json.ts';
 import type { PeerCore } from '../core/index.ts';
 import { checkOpening, type OpenedDecision, type Opening } from './decision-opening.ts';
 
-/** What became of a decision, as its agents and people see it. */
+/** The result of a decision, as shown to agents and users. */
 export interface DecisionOutcome {
   readonly decision: MessageId;
   readonly space: SpaceId;
@@ -20,12 +23,12 @@ export interface DecisionOutcome {
   readonly level?: UndecidedLevel;
 }
 
-/** Ballots and outcome are changed by the store alone. */
+/** A stored decision. Only the store may modify `ballots` and `outcome`. */
 export interface KnownDecision {
   readonly opened: OpenedDecision;
-  /** The envelope that opened it, for witnesses. */
+  /** The opening envelope's text, for forwarding to non-voting BFT members. */
   readonly text: string;
-  /** Those of one voter in the order they came: a second one is proof of a lie. */
+  /** Each voter's ballots in arrival order. A second ballot is proof of equivocation. */
   readonly ballots: Map<Did, readonly Ballot[]>;
   outcome: DecisionOutcome | undefined;
 }
@@ -34,12 +37,14 @@ export interface DecisionStore {
   get(decision: string): KnownDecision | undefined;
   /** The oldest first. */
   list(): readonly KnownDecision[];
-  /** With the ballots that are on disk already. */
+  /** Registers a decision and loads any of its ballots that are already on disk. */
   open(opened: OpenedDecision, text: string): KnownDecision;
-  /** The place of the ballot among its voter's; `undefined` when it is known or proves nothing more. */
+  /**
+   * Adds a ballot and returns its index among that voter's ballots, or `undefined` if it is a duplicate or redundant.
+   */
   keepBallot(known: KnownDecision, ballot: Ballot): number | undefined;
   conclude(known: KnownDecision, outcome: DecisionOutcome): void;
-  /** After a restart: everything that was on disk. */
+  /** Loads all stored decisions after a restart. */
   restore(): readonly KnownDecision[];
 }
 
@@ -50,7 +55,7 @@ interface SavedDecision {
 }
 
 export const decisionBucket = 'decisions';
-/** Kept to answer who asks later. Judgement. */
+/** Number of decisions retained for later queries. A heuristic value. */
 const decisionsMax = 1_000;
 
 export function createDecisionStore(core: PeerCore): DecisionStore {

@@ -1,4 +1,4 @@
-/** The desks of this room. What waits for a person and what a group decides have desks only where there is some. */
+/** Wires up the decision services. The approval and decision services are created on first use. */
 
 import { accept, type Checked } from '../../../protocol/errors.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
@@ -76,18 +76,18 @@ export class DecisionsModule {
     return this.#decisions;
   }
 
-  /** Refuses what would have to wait for a person where too much waits already. */
+  /** Rejects a message that needs human approval if the approval queue is full. */
   admit(agent: LocalAgent, envelope: Envelope): Checked<undefined> {
     const mayWait = envelope.type === 'escalate' || (this.#init.gates ?? []).length > 0;
     return mayWait ? this.approvals.admit(agent.did, envelope) : accept(undefined);
   }
 
-  /** Keep a message back that waits for a person; false when it may go. */
+  /** Holds a message that needs human approval. Returns false if the message may be sent now. */
   holdForPerson(agent: LocalAgent, message: SealedEnvelope): boolean {
     return (this.#init.gates ?? []).length > 0 && this.approvals.hold(agent, message);
   }
 
-  /** Decisions that earlier runs of this node saw come to an end. */
+  /** Returns the finished decisions, including those from before a restart. */
   concluded(): readonly DecisionOutcome[] {
     if (!hasRows(this.#parts.core.store, decisionBucket)) return [];
     return this.decisions.list().filter((one) => 'certificate' in one);

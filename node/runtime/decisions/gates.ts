@@ -1,11 +1,10 @@
 /**
- * Actions that wait for a person: a gate of the node's configuration names a type of message, or an action that a
- * message says it takes (`context.action`). What an agent of this node sends through a gate stays here until somebody
- * approves it, whatever the agent's own program thinks of it.
+ * Approval gates. A gate in the node's configuration names a message type or an action (`context.action`). The node
+ * holds matching messages from local agents until a person approves them, so an agent cannot skip the approval.
  */
 import type { Envelope } from '../../../protocol/messages.ts';
 
-/** The gate that a message comes to; `undefined` when it may go. A word to a person passes all gates. */
+/** Returns the gate that a message matches, or `undefined`. `escalate` messages are never gated. */
 export function findGate(gates: ReadonlySet<string>, envelope: Envelope): string | undefined {
   if (envelope.type === 'escalate') return undefined;
   if (gates.has(envelope.type)) return envelope.type;

@@ -1,4 +1,4 @@
-/** How a group decides: ballots, Byzantine agreement, certificates, and questions for a person. */
+/** Group decisions: voting, BFT consensus, certificates and human approvals. */
 export type { ApprovalAnswer, ApprovalService, HeldListener, PendingApproval } from './approval-service.ts';
 export type { ConsensusService, VoteFault } from './consensus-service.ts';
 export type { DecisionService } from './decision-service.ts';

@@ -1,6 +1,6 @@
 /**
- * Counting by a simple rule: the asker's node counts, and the leader whom the voters named breaks a tie. Every
- * other node counts the certificate again.
+ * Vote counting for the non-BFT rules. The requester's node counts, and a leader chosen by the voters breaks ties.
+ * Every other node verifies the count from the certificate.
  */
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import {
@@ -36,18 +36,18 @@ export interface SimpleTallyComponents {
 }
 
 export interface SimpleTally {
-  /** Count the ballots of this decision here, from now on. */
+  /** Starts counting this decision's ballots on this node. */
   begin(known: KnownDecision): void;
-  /** False for a decision that this node does not count. */
+  /** Counts a ballot. Returns false if this node is not the one that counts this decision. */
   countBallot(known: KnownDecision, ballot: Verified<Ballot>): boolean;
-  /** The leader, an agent of this node, was asked: what it says next breaks the tie. */
+  /** True if a local agent was asked to break a tie as leader. Its next vote is the tie-break. */
   isTied(known: KnownDecision): boolean;
   breakTie(known: KnownDecision, agent: LocalAgent, vote: EdgeMessageOf<'vote'>): Checked<string>;
-  /** The asker's node asks the leader. */
+  /** Handles a tie-break request from the requester's node. */
   answerTie(known: KnownDecision, from: NodeId, body: JsonObject): void;
-  /** The leader's node answers. */
+  /** Handles the tie-break reply from the leader's node. */
   applyTieBreak(known: KnownDecision, body: JsonObject): void;
-  /** The asker's word on the count, to be counted again here. */
+  /** Verifies the result that the requester announced by recounting it, then adopts it. */
   adoptDecided(known: KnownDecision, envelope: Extract<Envelope, { type: 'decided' }>): void;
 }
 

@@ -1,4 +1,4 @@
-/** What this node's agents are told about their letters in one turn, joined by level, receiver and reason. */
+/** Batches one turn's delivery receipts for local senders, grouped by level, receiver and reason. */
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { LocalAgents } from '../presence/index.ts';
@@ -17,7 +17,7 @@ interface Joined {
   readonly ids: MessageId[];
 }
 
-/** Letters that one receipt names. */
+/** Maximum number of message ids in one receipt. */
 const idsMax = 1_024;
 
 export class AgentReceipts {
@@ -34,7 +34,7 @@ export class AgentReceipts {
     if (fact.level !== 'accepted' || entry.ids.at(-1) !== fact.id) entry.ids.push(fact.id);
   }
 
-  /** Send all that was added to those senders that are connected, and forget it. */
+  /** Sends the batched receipts to the senders that are connected, then clears the batch. */
   send(agents: LocalAgents): void {
     for (const [sender, levels] of this.#bySender) {
       const link = agents.get(sender)?.link;

@@ -1,6 +1,6 @@
 /**
- * Dead letters follow their sender: an agent that moved is told at its new node what its old one could not deliver,
- * and finds the letters there. The old node keeps each until the new one says that it is on its disk.
+ * Forwards dead letters to their sender's new node when the sender has moved. The old node retains each dead letter
+ * until the new node confirms that it is stored.
  */
 import * as z from 'zod';
 import type { Did, MessageId, NodeId } from '../../../protocol/brand.ts';
@@ -14,9 +14,11 @@ import { encodePacket, expiryOf } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
 import type { DeliveryService } from './delivery-service.ts';
 
-/** Letters sent at once, each a packet of its own: a letter may be as long as a message. Judgement. */
+/**
+ * Dead letters sent per round. Each has its own packet, because it can be as large as any message. A heuristic value.
+ */
 const messagesAtOnce = 32;
-/** The first repetition, doubled up to the cap while the new node says nothing. */
+/** Initial retry delay. It doubles up to `capMs` while the new node does not reply. */
 const firstMs = 1_000;
 const capMs = 60_000;
 
@@ -26,7 +28,7 @@ const bodySchema = z.discriminatedUnion('kind', [
     envelope: f.jsonObject,
     receiver: f.did,
     reason: f.line,
-    /** What the sender's signature rests on. */
+    /** The attachment records needed to verify the sender's signature. */
     attachments: z.array(attachmentSchema).max(64),
   }),
   z.strictObject({ kind: z.literal('kept'), id: f.messageId, receiver: f.did, from: f.did }),
@@ -49,7 +51,7 @@ export class DeadLetterDesk {
     this.#delivery = delivery;
   }
 
-  /** Letters of agents that live elsewhere may be here: send them on. */
+  /** Forwards the dead letters whose senders are now attached to other nodes. */
   look(): void {
     this.#waitMs = firstMs;
     this.#sendOn();
@@ -80,7 +82,7 @@ export class DeadLetterDesk {
     );
   }
 
-  /** Another node that the agent is attached to now. */
+  /** Returns the agent's current node, or `undefined` if it is local or unknown. */
   #nodeOf(agent: Did): NodeId | undefined {
     const node = this.#parts.presence.registry.locate(agent)?.node as NodeId | undefined;
     return this.#parts.presence.local.get(agent) === undefined && node !== this.#core.self ? node : undefined;
@@ -118,7 +120,7 @@ export class DeadLetterDesk {
     if (!read.ok) return this.#core.countIgnored('dead-letters', read.refusal.code);
     if (read.value.kind === 'letter') return this.#storeMessage(from, read.value);
     const { id, receiver, from: sender } = read.value;
-    // Only the sender's own node may take its letters over.
+    // Only the sender's current node may take over its dead letters.
     if (this.#nodeOf(sender as Did) !== from) return this.#core.countIgnored('dead-letters', 'not-its-node');
     const what = { id: id as MessageId, receiver: receiver as Did };
     this.#delivery.step({ type: 'handed-over', ...what, atMs: this.#core.clock.nowMs() });

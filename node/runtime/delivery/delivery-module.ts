@@ -1,4 +1,4 @@
-/** The desks of this room: what goes to agents that are named, what becomes of it when they are gone, and gossip. */
+/** Wires up the delivery services: direct messages, dead letters and gossip. */
 import { DeadLetterDesk } from './dead-letter-service.ts';
 import { DeliveryService, type DeliveryServiceComponents } from './delivery-service.ts';
 import { GossipService, type GossipServiceComponents } from './gossip-service.ts';

@@ -1,4 +1,7 @@
-/** Drives the delivery machine: addresses, packets to other nodes, receipts, and the agents' connections. */
+/**
+ * Runs the delivery state machine and performs its effects: packets to other nodes, receipts and writes to agent
+ * sockets.
+ */
 
 import type { Did, MessageId, NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
@@ -25,22 +28,22 @@ export interface DeliveryServiceComponents {
   readonly presence: PresenceModule;
   readonly deadLettersMax?: number | undefined;
   readonly listener: {
-    /** A letter died whose sender is not here any more. */
+    /** Called when a message becomes a dead letter and its sender is no longer attached to this node. */
     readonly onDeadElsewhere: () => void;
   };
 }
 
 export interface Arrival {
-  /** The message came before: it is not handed out again. */
+  /** True for a duplicate, which is not delivered again. */
   readonly isKnown: boolean;
-  /** What this node says beside the message. */
+  /** Metadata that this node attaches to the delivery. */
   readonly facts?: Readonly<Record<string, unknown>>;
 }
 
 interface Waiting {
   readonly mails: Map<string, { readonly to: Did[]; readonly text: string; readonly from: Did }>;
   readonly receipts: NodeReceipt[];
-  /** Senders of express letters whose attachments went to that node since its last receipts. */
+  /** Senders of express messages whose attachment records were sent to that node since its last receipts. */
   readonly introduced: Set<Did>;
 }
 
@@ -53,11 +56,11 @@ export class DeliveryService implements TimerOwner {
   readonly #told = new AgentReceipts();
   readonly #pace = new MailPace();
   readonly #express: ExpressBound;
-  /** True while an express letter is taken in. */
+  /** True while an express message is being processed. */
   #isExpress = false;
   #isEarlyDue = false;
   #isFlushDue = false;
-  /** While true, receipts for other nodes are held back; a timer ends it. */
+  /** True while receipts for other nodes are being batched. A timer ends the batch. */
   #isGathering = false;
 
   constructor(parts: DeliveryServiceComponents) {
@@ -69,13 +72,14 @@ export class DeliveryService implements TimerOwner {
   }
 
   /**
-   * Run `work`, which takes in a letter that is signed already. While receipts are gathered, an express letter causes no
-   * commit and waits for none. Nothing is lost: whoever handed it in keeps it until a receipt comes, and receipts wait.
+   * Runs `work`, which processes a message that its sender has already signed. While receipts are being batched, an
+   * express message neither triggers a commit nor waits for one. This is safe because the sender retains the message
+   * until it gets a receipt, and receipts do wait for the commit.
    */
   admit<Result>(envelope: Envelope, work: () => Result): Result {
     if (!this.#isGathering || !isExpress(envelope)) return work();
     this.#express.cover(envelope);
-    // It must not overtake what waits for a commit.
+    // An express message must not overtake messages that wait for a commit.
     if (!this.#core.turn.isAtRest) return work();
     this.#isExpress = true;
     try {
@@ -85,13 +89,13 @@ export class DeliveryService implements TimerOwner {
     }
   }
 
-  /** Letters of one loop turn share a packet. */
+  /** Sends express messages before the commit. Messages from one event-loop turn share a packet. */
   #sendEarly(): void {
     if (this.#isEarlyDue) return;
     this.#isEarlyDue = true;
     this.#core.clock.defer(() => {
       this.#isEarlyDue = false;
-      // Otherwise other letters have joined them, and all leave with the commit that is due.
+      // If a commit is pending, other messages have joined the queue, and all are sent after that commit.
       if (this.#core.turn.isAtRest)
         for (const [node, { mails, introduced }] of this.#waiting) this.#sendMails(node, mails, introduced);
     });
@@ -99,7 +103,7 @@ export class DeliveryService implements TimerOwner {
 
   step(input: DeliveryInput): void {
     const effects = this.machine.step(input);
-    // `stored` is left out where `delivered` is about to follow.
+    // Skip the `stored` receipt when `delivered` is about to follow.
     const isHandedOut = this.#isExpress && effects.some(({ type }) => type === 'deliver');
     const perform = () => {
       for (const effect of effects)
@@ -111,7 +115,7 @@ export class DeliveryService implements TimerOwner {
     else perform();
   }
 
-  /** Send the receipts that were held back, with the next commit. */
+  /** Ends receipt batching. The batched receipts are sent after the next commit. */
   endGathering(): void {
     if (!this.#isGathering) return;
     this.#isGathering = false;
@@ -194,7 +198,7 @@ export class DeliveryService implements TimerOwner {
   }
 
   #addReceipt(node: NodeId, receipt: NodeReceipt, sender: Did): void {
-    // What came by gossip has no sender's node to tell; a local sender hears it directly.
+    // A gossiped message has no sender node to notify. A local sender gets the receipt directly.
     if (node !== this.#core.self) this.#waitingFor(node).receipts.push(receipt);
     else if (this.#parts.presence.local.get(sender) !== undefined) this.#tell(sender, { ...receipt });
   }
@@ -294,7 +298,7 @@ export class DeliveryService implements TimerOwner {
     };
   }
 
-  /** Take up what the last run left undelivered: once, before anything else. */
+  /** Loads the messages left undelivered by the previous run. Call it once, before any other method. */
   start(): void {
     const dead = this.#core.store
       .scan(deadBucket, '', '', Number.MAX_SAFE_INTEGER)
@@ -311,7 +315,7 @@ export class DeliveryService implements TimerOwner {
     }
   }
 
-  /** Take in a message for local agents. */
+  /** Accepts an incoming message for local agents. */
   arrive(
     message: SealedEnvelope,
     receivers: readonly Did[],
@@ -326,7 +330,7 @@ export class DeliveryService implements TimerOwner {
     }
   }
 
-  /** Tell an agent that just connected of its dead letters: it may have been away when they died. */
+  /** Sends a newly connected agent the receipts for its dead letters, which it may have missed while offline. */
   tellDead(agent: Did): void {
     for (const { mail, reason } of this.machine.deadLetters())
       if (mail.from === agent)
@@ -343,7 +347,7 @@ export class DeliveryService implements TimerOwner {
   }
 }
 
-/** Add what the node knows of a delivery. `delivery` is the node's word to its own agent: it is not signed. */
+/** Appends the unsigned `delivery` field, which carries metadata from the node to its own agent. */
 export function markDelivery(text: string, facts: Readonly<Record<string, unknown>>): string {
   return `${text.slice(0, -1)},"delivery":${JSON.stringify(facts)}}`;
 }

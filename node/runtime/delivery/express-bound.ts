@@ -1,7 +1,7 @@
 /**
- * An express letter may reach its agent before it reaches the disk. After a crash it comes again from its sender, and must
- * be marked `redelivered` although the node has no trace of it. So the node stores one date, about once a second: no
- * letter that was written later has passed early.
+ * An express message can reach its agent before it is persisted. After a crash the sender resends it, and the node must
+ * flag it as `redelivered` without having a record of it. The node therefore persists a timestamp watermark about once
+ * per second: no message dated after the watermark was delivered early.
  */
 import type { Envelope } from '../../../protocol/messages.ts';
 import { isExpress } from '../../../protocol/own-marks.ts';
@@ -13,7 +13,7 @@ const stepMs = 1_000;
 
 export class ExpressBound {
   readonly #turn: PeerCore['turn'];
-  /** As the last run left it. */
+  /** The watermark left by the previous run. */
   readonly #earlierAtMs: number;
   #atMs: number;
 
@@ -23,7 +23,7 @@ export class ExpressBound {
     this.#atMs = this.#earlierAtMs;
   }
 
-  /** Move the date past this letter, if it is not: that makes a commit due. */
+  /** Advances the watermark past this message if necessary, which schedules a commit. */
   cover({ at }: Envelope): void {
     if (at < this.#atMs) return;
     this.#atMs = at + stepMs;

@@ -1,6 +1,6 @@
 /**
- * Publishes local agents' envelopes and takes in those of other nodes. All envelopes of one loop turn share a
- * publication: alone at light load, many under pressure.
+ * Publishes local agents' envelopes over gossipsub and validates those from other nodes. Envelopes from one event-loop
+ * turn share a publication, so batches grow with load.
  */
 
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
@@ -24,7 +24,7 @@ export interface GossipServiceComponents {
     readonly registry: Pick<AttachmentRegistry, 'locate'>;
   };
   readonly listener: {
-    /** A verified envelope that was published elsewhere. */
+    /** Called with each verified envelope that another node published. */
     readonly onEnvelope: (message: SealedEnvelope) => void;
   };
 }
@@ -39,7 +39,10 @@ export class GossipService {
     this.#core = parts.core;
   }
 
-  /** A node of the first release would drop the whole batch, and after four such stop listening to this node. */
+  /**
+   * Returns an error if a connected node of the first release cannot parse the message. Such a node would drop the
+   * whole batch, and after four such batches it would ignore this node.
+   */
   whyTooNew({ envelope }: SealedEnvelope): Refusal | undefined {
     const path = findAddition(envelope);
     if (path === undefined) return undefined;
@@ -82,8 +85,8 @@ export class GossipService {
   }
 
   /**
-   * A batch holds only its own node's agents' envelopes, so one provably bad envelope condemns the batch;
-   * anything that depends on what this node happens to know is only ignored.
+   * Validates a published batch. A batch contains only its publisher's envelopes, so one provably invalid envelope
+   * rejects it. Failures that depend on local state yield `ignore` instead.
    */
   admitBatch(origin: NodeId, batch: PacketOf<'batch'>): GossipVerdict {
     if (batch.node !== origin) return 'reject';
@@ -107,7 +110,7 @@ export class GossipService {
   }
 }
 
-/** Refusals that the bytes alone justify. */
+/** Error codes that follow from the bytes alone, regardless of local state. */
 const provable = new Set([
   'AMP-1001',
   'AMP-1002',
@@ -118,7 +121,7 @@ const provable = new Set([
   'AMP-1101',
 ]);
 
-/** Room that attachments and the frame around the envelopes take in a batch, for each author. */
+/** Estimated overhead per author in a batch: the attachment record and the JSON framing. */
 const authorBytes = 700;
 
 function groupBySize(messages: readonly SealedEnvelope[]): readonly (readonly SealedEnvelope[])[] {

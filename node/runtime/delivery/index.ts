@@ -1,4 +1,4 @@
-/** How a message arrives: outbox, mailbox and dead letters for those named, gossip for all. */
+/** Message delivery: outbox, mailbox and dead letters for direct messages, and gossipsub for broadcasts. */
 
 export { type DeliveryComponents, DeliveryModule } from './delivery-module.ts';
 export type { DeliveryService } from './delivery-service.ts';

@@ -4,7 +4,7 @@ import type { StoreValue, Write } from '../../../protocol/ports.ts';
 import type { PeerCore } from '../core/peer-core.ts';
 import { MailLog } from './mail-log.ts';
 
-/** A disk that is a map, and turns that end when the test says so. */
+/** An in-memory store with manually ended turns. */
 function createDisk() {
   const rows = new Map<string, StoreValue>();
   const open = () => {

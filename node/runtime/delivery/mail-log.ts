@@ -1,24 +1,23 @@
 /**
- * Keeps undelivered mail on disk with few writes: all that one loop turn takes in is one row (a group), and what
- * has left a group since is one small row of marks beside it. When nothing of a group is left, both go.
+ * Persists undelivered messages with few writes. All messages from one event-loop turn share a row (a group). A small
+ * second row lists the positions removed since then. Both rows are deleted when the group is empty.
  *
- * A row of its own for each message would be written, synced and rewritten for its removal, at three times the
- * cost of a message's signature.
+ * Writing, syncing and deleting one row per message would cost three times as much as signing the message.
  */
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { mailBucket } from '../../../protocol/delivery/saved-mail.ts';
 import type { PeerCore } from '../core/index.ts';
 
-/** Rows of groups and of marks; the keys of both end in the group's number, in rising order. */
+/** Key prefixes of group rows and removal rows. Both keys end in the group's increasing number. */
 const groupPrefix = 'group-';
 const marksPrefix = 'marks-';
-/** A group with fewer bytes than this share still waiting is written anew, so that old mail holds no disk. */
+/** A group is compacted when less than this fraction of its bytes is still undelivered, to free disk space. */
 const rewriteShare = 0.25;
 const rewriteBytesMin = 64 * 1024;
 
 interface Item {
   readonly index: number;
-  /** Of the value, in UTF-16 code units. The value itself is on disk, and in the machine. */
+  /** Length of the value in UTF-16 code units. The value itself is on disk and in the delivery state machine. */
   readonly length: number;
 }
 
@@ -27,7 +26,7 @@ interface Group {
   readonly items: Map<string, Item>;
   bytes: number;
   bytesLeft: number;
-  /** Positions of letters that were removed since the group was written. */
+  /** Positions of the messages removed since the group was written. */
   readonly gone: number[];
 }
 
@@ -35,7 +34,7 @@ export class MailLog {
   readonly #core: PeerCore;
   readonly #groupOf = new CompactMap<string, Group>();
   readonly #arriving = new CompactMap<string, string>();
-  /** Groups from which a letter was removed in this turn. */
+  /** Groups from which a message was removed in this turn. */
   #touched: Set<Group> | undefined;
   #number = 0;
   #isGatherDue = false;
@@ -44,7 +43,7 @@ export class MailLog {
     this.#core = core;
   }
 
-  /** Make durable with this turn. */
+  /** Persists a message in this turn's commit. */
   put(key: string, value: string): void {
     if (this.#groupOf.has(key)) this.remove(key);
     this.#arriving.set(key, value);
@@ -52,7 +51,7 @@ export class MailLog {
   }
 
   remove(key: string): void {
-    // Came and went in one turn: nothing was written yet.
+    // The message was added in this same turn, so nothing was written yet.
     if (this.#arriving.delete(key)) return;
     const group = this.#groupOf.get(key);
     if (group === undefined) return;
@@ -89,7 +88,7 @@ export class MailLog {
     this.#core.turn.persist(mailBucket, marksPrefix + group.name, null);
   }
 
-  /** The remaining letters of a mostly empty group are written again, with those that arrive in this turn. */
+  /** Moves the remaining messages of a mostly empty group into this turn's new group. */
   #moveOut(group: Group): void {
     const row = this.#core.store.get(mailBucket, groupPrefix + group.name) as string;
     for (const [key, value] of decodeGroup(row)) {
@@ -119,7 +118,7 @@ export class MailLog {
     }
   }
 
-  /** What the last run left, before anything is put. */
+  /** Loads the messages stored by the previous run. Call it before `put`. */
   load(): readonly { readonly key: string; readonly value: string }[] {
     const stored = this.#core.store.scan(mailBucket, '', '', Number.MAX_SAFE_INTEGER);
     const rows = new Map(stored.map((row) => [row.key, row.value as string] as const));
@@ -144,8 +143,8 @@ function isWorthRewriting(group: Group): boolean {
 }
 
 /**
- * A value is a line of JSON and the message's own text, which, being JSON, has no line feed either: no value has
- * to be escaped again.
+ * A value is two lines: JSON metadata and the message's JSON text. Neither contains a newline, so no escaping is
+ * needed.
  */
 function encodeGroup(rows: ReadonlyMap<string, string>): string {
   let text = '';

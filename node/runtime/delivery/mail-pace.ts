@@ -1,13 +1,13 @@
 /**
- * Tells when letters both leave and arrive in quick succession. Then receipts are gathered for a moment, since each
- * packet of them costs a signature, its check and a synced commit at both ends. Letters themselves never wait, and
- * neither do the receipts of a node that only sends or only receives.
+ * Detects heavy traffic in both directions. The node then batches receipts, because each receipt packet costs a
+ * signature, a verification and a synced commit at both ends. Messages are never delayed, and neither are the receipts
+ * of a node that only sends or only receives.
  */
 
-/** How long receipts are gathered. Judgement: under half of the earliest retry. */
+/** How long receipts are batched. Heuristic: less than half of the first retry delay. */
 export const receiptsGatherMs = 100;
 const spanMs = 250;
-/** Moments with letters, each way, within one span. */
+/** Traffic is heavy when this many distinct milliseconds of one span had messages, in each direction. */
 const briskCount = 8;
 
 export class MailPace {

@@ -1,4 +1,4 @@
-/** What a space remembers: signed frames taken in, the graph over them, questions, and who hears of changes. */
+/** The shared knowledge graph of each space: replication of signed writes, queries and subscriptions. */
 export { readCertified } from './memory-certificates.ts';
 export { byTime, listStoredSpaces, replayChanges } from './memory-history.ts';
 export { GraphModule } from './memory-module.ts';

@@ -1,6 +1,6 @@
 /**
- * Decisions that make a claim a fact: a ballot of all who belong to the space on one claim with one content. Whoever
- * asks only friends, or gives them weight, certifies nothing.
+ * Recognizes votes that certify a claim as a fact. The vote must be on one exact claim content and include all members
+ * of the space with equal weight, so that a hand-picked or weighted electorate certifies nothing.
  */
 import { type CertifiedClaim, readClaimDecision } from '../../../crdt/index.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
@@ -9,12 +9,12 @@ import type { DecisionRecord } from '../../../protocol/decisions/records.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { DecisionOutcome } from '../decisions/index.ts';
 
-/** The option that says so. */
+/** The ballot option that certifies the claim. */
 export const factOption = 'fact';
-/** How deep a certificate may hold the record of its decision. */
+/** Maximum nesting depth at which the decision record is searched for in a certificate. */
 const depthMax = 8;
 
-/** What a decision that this node has verified certifies, if it is about a claim and says that it is a fact. */
+/** Returns the claim that a verified decision certifies as a fact, or `undefined` if it certifies none. */
 export function readCertified(
   { question, space, outcome, certificate }: DecisionOutcome,
   members: Members | undefined,
@@ -28,7 +28,7 @@ export function readCertified(
   return { entity, content, certificate: toHex(hash(utf8(toCanonicalJson(certificate)))) };
 }
 
-/** Everyone who belonged to the space by its end could vote, and nobody's vote weighed more. */
+/** Checks that every writing member at closing time was a voter, and that all votes had equal weight. */
 function isOfAll({ voters, closesAt }: DecisionRecord, members: Members | undefined): boolean {
   const asked = new Set<string>(voters.map((one) => one.did));
   const isEven = voters.every((one) => one.weight === voters[0]!.weight);
@@ -51,7 +51,7 @@ function parse(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    // Most questions are prose.
+    // Most questions are plain text, not JSON.
     return undefined;
   }
 }

@@ -1,27 +1,32 @@
 /**
- * When an author's frames are compacted: what is live is written again into a fresh epoch, and a signed checkpoint says
- * that it replaces the earlier ones. All of it is one commit of this node, and any part of it that others get first is
- * harmless: until the checkpoint and the whole epoch are there, both epochs count, and the later write of a key wins.
+ * Decides when to compact an author's log. Compaction rewrites the live entries into a new epoch and signs a checkpoint
+ * that replaces the earlier epochs, in one local commit. Partial replication is harmless: until a replica has the
+ * checkpoint and the whole new epoch, both epochs apply and the later write of a key wins.
  *
- * The replaced frames stay in the node's own log, for history and audit; newcomers are sent the fresh epoch only.
+ * The replaced frames stay in this node's log for history and audit. New replicas receive only the new epoch.
  */
 import type { Replica } from '../../../crdt/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { limits } from '../../../protocol/limits.ts';
 
-/** Fewer frames are not worth it: a newcomer has them in about 200 kB. Judgement. */
+/** Shorter logs are not compacted: a new replica downloads them in about 200 kB. A heuristic value. */
 export const compactionFramesMin = 1_024;
-/** At most so many keys may be live for each frame: the fresh epoch is then a small part of the old. Judgement. */
+/**
+ * Compact only if there are at most this many live keys per frame, so that the log shrinks a lot. A heuristic value.
+ */
 export const liveShareMax = 0.25;
-/** Looked at after so many frames of an epoch: counting what is live walks through all of it. */
+/** Compaction is considered once per this many frames, because counting live entries scans the whole replica. */
 const lookEvery = 256;
 
-/** Whether it is time to look, by the number of the frame just written. */
+/** Returns whether to consider compaction after writing the frame with this sequence number. */
 export function isTimeToLook(seq: number): boolean {
   return seq >= 0 && (seq + 1) % lookEvery === 0;
 }
 
-/** Who wrote while the clock was ahead: others refuse those entries until that date, and here they beat every later write. */
+/**
+ * Returns the authors of future-dated entries. Other nodes reject such entries until that time, and locally they
+ * override every later write.
+ */
 export function findAuthorsAhead(replica: Replica, nowMs: number): Set<Did> {
   const authors = new Set<Did>();
   for (const { author, mark } of replica.entries())

@@ -1,4 +1,6 @@
-/** What agents say to a space's memory, as edits of their own entries: claims, attestations, relations, marks. */
+/**
+ * Converts agents' knowledge-graph requests (claims, attestations, relations, traces) into edits of their own entries.
+ */
 import {
   attestEdit,
   claimEdit,
@@ -16,7 +18,7 @@ import type { LocalAgent } from '../presence/index.ts';
 import { amendEdit } from './memory-shared.ts';
 import type { MemorySpace } from './memory-space.ts';
 
-/** What is to be written, and what the answer names it. */
+/** The edits to write, and the entity id to return to the agent. */
 export interface Prepared {
   readonly edits: readonly Edit[];
   readonly entity: string;
@@ -27,10 +29,10 @@ export type EditMessage = Extract<
   { type: 'claim' | 'attest' | 'relate' | 'retract' | 'deposit' | 'amend' | 'document' }
 >;
 
-/** Vanished marks that one deposit takes along. */
+/** Maximum number of expired traces that one deposit garbage-collects. */
 const collectedMax = 32;
 
-/** Turn a message into edits; nothing is written yet. */
+/** Converts a message into edits without writing them. */
 export function prepareEdit(
   core: PeerCore,
   agent: LocalAgent,
@@ -76,7 +78,10 @@ function prepareClaim(
     : under('claim', edit.refusal);
 }
 
-/** An attestation is of the content as its author sees it now; `conflict` with `keep` is a vote how to resolve. */
+/**
+ * An attestation is bound to the target's current content. With `conflict` and `keep`, it votes on resolving a
+ * conflict.
+ */
 function prepareAttestation(
   core: PeerCore,
   { graph }: MemorySpace,
@@ -112,7 +117,7 @@ function prepareRelation(
     : under('relation', edit.refusal);
 }
 
-/** `<own did>/<id>` for a claim, `<own did>/r/<id>` for a relation. */
+/** `entity` is `<own did>/<id>` for a claim and `<own did>/r/<id>` for a relation. */
 function prepareRetraction(
   core: PeerCore,
   agent: LocalAgent,

@@ -1,6 +1,6 @@
 /**
- * What replicas of one space say to each other through this node: to other nodes in packets, to agents that keep a
- * copy of their own over their sockets. Nothing reaches a replica whose signature was not checked here.
+ * Carries CRDT replication traffic: packets to other nodes, and socket messages to agents that run their own replica
+ * (followers). Every incoming signature is verified here before the data reaches a replica.
  */
 import { type MemoryBody, readBody, writeBody, writeFrameBodies } from '../../../crdt/exchange/index.ts';
 import type { EntryChange, Frame } from '../../../crdt/index.ts';
@@ -16,39 +16,39 @@ import type { Vouchers } from './memory-standing.ts';
 export interface MemoryExchangeComponents {
   readonly core: PeerCore;
   readonly vouchers: Vouchers;
-  /** Other nodes that keep the space; sorted. */
+  /** Returns the other nodes that replicate the space, sorted. */
   readonly holders: (id: SpaceId) => readonly NodeId[];
   readonly linkOf: (agent: Did) => AgentLink | undefined;
 }
 
 export interface MemoryExchange {
-  /** Perform what a replica wants sent. Called after the commit that it rests on. */
+  /** Performs a replica's send effect. Called after the commit that the effect depends on. */
   send(id: SpaceId, effect: Outgoing): void;
-  /** Check and hand on what another replica said: a node, or an agent with a copy. */
+  /** Verifies a replication message from another node or a follower agent, and passes it to the local replica. */
   applyBody(space: MemorySpace, from: NodeId | Did, body: MemoryBody): Checked<void>;
-  /** The agent keeps a copy: it hears what changes. */
+  /** Registers an agent that runs its own replica, so that it is notified of changes. */
   follow(id: SpaceId, agent: Did): void;
-  /** The agent is gone, or may follow no longer. */
+  /** Removes a follower that disconnected or lost read permission. */
   unfollow(agent: Did, id?: SpaceId): void;
   followers(id: SpaceId): readonly Did[];
-  /** Chains grew: copies are told how far they go. */
+  /** Sends followers the new heads of the logs that changed. */
   tellFollowers(space: MemorySpace, changes: readonly EntryChange[]): void;
 }
 
 type GivenInput = Parameters<MemorySpace['give']>[0];
 
-/** Holders told at once, others each time. */
+/** Number of replicas that receive each anti-entropy summary. The selection rotates. */
 const fanOut = 2;
-/** Heads in one message to a copy. */
+/** Maximum number of log heads in one message to a follower. */
 const headsMax = 64;
 
 export function createMemoryExchange(components: MemoryExchangeComponents): MemoryExchange {
   const { core, vouchers, holders, linkOf } = components;
-  /** Local frames of this turn, by space: they leave together. */
+  /** Frames written locally in this turn, by space. They are sent as a batch. */
   const leaving = new Map<SpaceId, Frame[]>();
   const turns = new Turns(core.rng, fanOut);
   const copies = new Map<SpaceId, Set<Did>>();
-  /** Whose chains grew in this turn, by space. */
+  /** Authors whose logs grew in this turn, by space. */
   const grown = new Map<SpaceId, Set<Did>>();
 
   function placeOf(space: SpaceId) {
@@ -66,7 +66,7 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
   ): readonly (NodeId | Did)[] {
     if ('to' in effect && effect.to !== undefined) return [effect.to];
     if (effect.type === 'send-summary') {
-      // Others compared with this replica meanwhile; one is told all the same, or liars could silence it.
+      // Even if others synced with this replica recently, send one summary, or malicious peers could suppress it.
       return turns.next(id, holders(id), (effect.heardCount ?? 0) < fanOut ? fanOut : 1);
     }
     return [...holders(id), ...followers(id)];
@@ -84,7 +84,7 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
     }
   }
 
-  /** Frames of one turn travel together. They are durable: this runs after the commit. */
+  /** Batches the frames of one turn. It runs after the commit, so the frames are already durable. */
   function publish(id: SpaceId, frame: Frame): void {
     const waiting = leaving.get(id);
     if (waiting !== undefined) return void waiting.push(frame);
@@ -108,12 +108,14 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
     return accept(undefined);
   }
 
-  /** A record that a replica takes without asking `maySign`: the session key must be the author's. */
+  /**
+   * Checks that the session key belongs to the author, for records that the replica accepts without calling `maySign`.
+   */
   function isVouched({ author, key }: { readonly author: Did; readonly key?: Did }): boolean {
     return key === undefined || vouchers.find(author, key)?.scopes.includes('frames') === true;
   }
 
-  // Copies.
+  // Followers.
 
   function followers(id: SpaceId): readonly Did[] {
     return [...(copies.get(id) ?? [])];

@@ -1,4 +1,7 @@
-/** The log of a space as a node stores it: frames, fork proofs and checkpoints, to be verified and replayed offline. */
+/**
+ * Reads and replays the stored log of a space (frames, equivocation proofs and checkpoints), for history and offline
+ * audit.
+ */
 import { findCut, readPolicy, scopesIn } from '../../../crdt/exchange/index.ts';
 import {
   type AgentOwner,
@@ -18,7 +21,7 @@ import { compareText } from '../../../protocol/bytes.ts';
 import type { Store } from '../../../protocol/ports.ts';
 import type { Members } from '../../../protocol/records.ts';
 
-/** Spaces of which frames are stored. One row of each tells: the search jumps to the next. */
+/** Lists the spaces that have stored frames. Reads one row per space, then skips to the next key prefix. */
 export function listStoredSpaces(store: Store): readonly SpaceId[] {
   const spaces: SpaceId[] = [];
   for (let from = ''; ; from = `${spaces.at(-1)}0`) {
@@ -28,7 +31,7 @@ export function listStoredSpaces(store: Store): readonly SpaceId[] {
   }
 }
 
-/** Frames by the time their authors wrote them, each chain in order. */
+/** Sorts frames by their author's timestamp, then by author, epoch and sequence number. */
 export function byTime(frames: readonly Frame[]): readonly Frame[] {
   return [...frames].sort(
     (a, b) =>
@@ -37,14 +40,14 @@ export function byTime(frames: readonly Frame[]): readonly Frame[] {
 }
 
 export interface WrittenChange extends EntryChange {
-  /** When its frame was written, Unix ms. */
+  /** Timestamp of the frame that made the change, in Unix ms. */
   readonly at: number;
 }
 
 export interface ReplayedMemory {
   readonly replica: Replica;
   readonly graph: GraphView;
-  /** All that was written, in the order given; what a checkpoint repeated or a proof cut off included. */
+  /** Every write in replay order, including writes repeated by a checkpoint or invalidated by an equivocation proof. */
   readonly changes: readonly WrittenChange[];
 }
 
@@ -52,15 +55,15 @@ export interface ReplayPlace {
   readonly mesh: string;
   readonly space: string;
   readonly hash: HashBytes;
-  /** The latest record: its cuts, policy and scopes hold for all that was ever written. */
+  /** The latest membership record. Its cut-offs, policy and scopes are applied to the whole history. */
   readonly members: Members | undefined;
   readonly owners?: readonly AgentOwner[];
   readonly certified?: readonly CertifiedClaim[];
-  /** Binds attestations to content. */
+  /** Hash function that binds attestations to the attested content. */
   readonly digest?: (text: string) => string;
 }
 
-/** The state that a log makes, its frames taken in the order given. Their signatures were checked when they came. */
+/** Replays a log in the given order and returns the resulting state. Signatures were verified on receipt. */
 export function replayChanges(
   { mesh, space, hash, members, owners, certified, digest }: ReplayPlace,
   log: Omit<StoredLog, 'damaged'>,

@@ -1,4 +1,4 @@
-/** What the node's operator asks of any space that is open here: all views, and the history of what was written. */
+/** Operator queries on any space that is open on this node: all views, and the write history. */
 import { readStoredLog } from '../../../crdt/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
@@ -17,9 +17,9 @@ export interface MemoryLookComponents extends MeaningComponents {
 }
 
 export interface MemoryLook {
-  /** Call back when a question by meaning can be answered by `look`: at once for all others. */
+  /** Calls `done` once the embeddings for a semantic `look` are ready, or immediately for other queries. */
   prepare(what: string, filter: JsonObject, text: string | undefined, done: () => void): void;
-  /** For the operator: any space that is open here. @throws nothing; refuses what is unknown or malformed. */
+  /** Queries any open space as the operator. Returns an error value for an unknown or malformed query. */
   look(
     what: string,
     filter: JsonObject,
@@ -28,7 +28,7 @@ export interface MemoryLook {
   ): Checked<MemoryAnswer>;
 }
 
-/** Changes in one history. */
+/** Maximum number of changes in one history result. */
 const changesMax = 1_000;
 
 export function createMemoryLook(parts: MemoryLookComponents): MemoryLook {
@@ -40,7 +40,7 @@ export function createMemoryLook(parts: MemoryLookComponents): MemoryLook {
       : refuse('AMP-1005', 'Name the space.', 'filter.space');
   }
 
-  /** What was written, oldest first; with `entity` only about that one. */
+  /** Returns the write history, oldest first, optionally filtered by `entity`. */
   function history({ id }: MemorySpace, { entity }: JsonObject, limit: number): MemoryAnswer {
     const place = { mesh: core.mesh, space: id, hash: core.keys.hash };
     const { changes } = replayChanges({ ...place, members: membersOf(id) }, readStoredLog(core.store, place));

@@ -1,4 +1,4 @@
-/** The shared memory of this node's agents: most nodes of a large mesh have none, and make no desk for it. */
+/** Creates the knowledge-graph service on first use, because most nodes of a large mesh never need it. */
 import { frameBucket } from '../../../crdt/index.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import type { EdgeMessage } from '../../../protocol/messages.ts';
@@ -16,7 +16,7 @@ export interface MemoryComponents extends MeaningComponents {
   readonly speaker: Speaker;
 }
 
-/** Messages to the node that never concern memory: no desk is made for them. */
+/** Message types that never involve the knowledge graph, and so must not create the service. */
 const ofOthers = new Set<EdgeMessage['type']>([
   'ping',
   'pong',
@@ -39,7 +39,7 @@ export class GraphModule {
     this.#init = init;
   }
 
-  /** For those who have something to write or to ask. */
+  /** Returns the service, creating it if necessary. */
   get service(): MemoryService {
     if (this.#made !== undefined) return this.#made;
     const { spaces, handover } = this.#parts;
@@ -56,17 +56,19 @@ export class GraphModule {
     return this.#made;
   }
 
-  /** Take a message of a local agent; false when it is not about memory. */
+  /** Handles a local agent's message. Returns false if the message is not for the knowledge graph. */
   serve(agent: LocalAgent, message: EdgeMessage): boolean {
     return !ofOthers.has(message.type) && this.service.serve(agent, message);
   }
 
-  /** For those whose news concerns only a node that has a memory. */
+  /** Returns the service only if it already exists. */
   get made(): MemoryService | undefined {
     return this.#made;
   }
 
-  /** Claims that a space's members wrote into its shared memory; not its owner's, who writes the job down. */
+  /**
+   * Counts the members' writes to a space's knowledge graph. The owner is excluded because its writes describe the job.
+   */
   claimCountOf(space: SpaceId): number {
     const heads = this.#made?.space(space)?.replica.heads() ?? [];
     const owner = this.#parts.spaces.machine.members(space)?.owners[0];

@@ -1,4 +1,7 @@
-/** A question by meaning: the table of words finds the nearest entities, and the sentence model orders the best of them. */
+/**
+ * Semantic search in the graph: the built-in embedder finds the nearest entities, and the embedding model reranks the
+ * best.
+ */
 import type { GraphAnswer } from '../../../crdt/index.ts';
 import { compareQuantized, sentenceSpace } from '../../../discovery/embed/index.ts';
 import { embedLayers } from '../../../discovery/layered-vector.ts';
@@ -12,10 +15,10 @@ export interface MeaningComponents {
   readonly dense?: DenseService | undefined;
 }
 
-/** Entities that the model looks at; one that it has not seen before costs 0.1 s. */
+/** Number of entities that the model reranks. Embedding an uncached entity takes about 0.1 s. */
 const rerankedMax = 8;
 
-/** Call back when the vectors for a question are there, or the model has had its time; at once if it needs none. */
+/** Calls `done` once a query's embeddings are ready or the model has timed out, or immediately if none are needed. */
 export function prepareAnswer(
   parts: MeaningComponents,
   space: MemorySpace,
@@ -51,7 +54,7 @@ export function answerQuestion(
   return { items: shown, explain: { ...explain, total: shown.length } };
 }
 
-/** Who names a least similarity gets the same answer from every node, and without a wait: that of the table. */
+/** A query with a minimum similarity is not reranked, so that every node returns the same result without delay. */
 function isReranked({ dense }: MeaningComponents, question: MemoryQuestion): boolean {
   return (
     dense?.space === sentenceSpace &&

@@ -1,4 +1,4 @@
-/** Questions to a shared space: the graph by filter or by meaning, traces, conflicts, what is open or known, paths. */
+/** Queries on a space's knowledge graph: filters, semantic search, traces, conflicts, open questions and paths. */
 import * as z from 'zod';
 import {
   askBelief,
@@ -19,7 +19,7 @@ import * as f from '../../../protocol/message-fields.ts';
 import { readShared, sharedKinds } from './memory-shared.ts';
 import type { MemorySpace } from './memory-space.ts';
 
-/** What can be asked of a space. */
+/** The query kinds that a space supports. */
 export const memoryKinds = [
   'graph',
   'relations',
@@ -84,17 +84,17 @@ export const memoryFilters = {
   }),
 } as const;
 
-/** What an agent subscribes to, beside `topic: 'graph'`. */
+/** Filter of a subscription to graph changes. */
 export const graphSubscriptionSchema = z.strictObject({ topic: z.literal('graph'), ...graphShape });
 
-/** What an agent subscribes to, beside `topic: 'document'`. */
+/** Filter of a subscription to one shared document. */
 export const documentSubscriptionSchema = z.strictObject({
   topic: z.literal('document'),
   space: f.spaceId,
   document: f.documentName,
 });
 
-/** Which space a question is about: checked before its answer is looked for. */
+/** Validates a query filter and returns the id of the space that it targets. */
 export function spaceOfFilter(what: MemoryKind, filter: unknown): Checked<string> {
   const read = matchSchema(memoryFilters[what] as z.ZodType<{ space: string }>, filter ?? {});
   return read.ok
@@ -106,13 +106,13 @@ export interface MemoryQuestion {
   readonly what: MemoryKind;
   /** Checked by {@link spaceOfFilter}. */
   readonly filter: unknown;
-  /** Near in meaning. */
+  /** Text for semantic search. */
   readonly text?: string | undefined;
   readonly limit: number;
   readonly nowMs: number;
 }
 
-/** Whether the question is one by meaning: the space's texts need their vectors first (`whenEmbedded`). */
+/** Returns whether the query is a semantic search. If so, wait for `whenEmbedded` before running it. */
 export function isSemantic({ what, text }: Pick<MemoryQuestion, 'what' | 'text'>): boolean {
   return what === 'known' || (what === 'graph' && text !== undefined && text !== '');
 }
@@ -196,7 +196,7 @@ function findEntities(
   return queryGraph(view, query, index);
 }
 
-/** Relations that count, by author and name, each with where it was written. */
+/** Lists the live relations with their provenance, sorted by author and key. */
 function listRelations(view: GraphView): readonly WrittenRelation[] {
   const written = [...view.around.values()].flatMap((around) => [...around.from.values()]);
   return written
@@ -212,12 +212,12 @@ function listRelations(view: GraphView): readonly WrittenRelation[] {
 }
 
 interface WrittenRelation {
-  /** What `retract` takes. */
+  /** The id to pass to `retract`. */
   readonly id: string;
   readonly kind: string;
 }
 
-/** Conflicts that touch what was found: both sides are named, whether they were found or not. */
+/** Returns the conflicts that involve a result. Each lists both sides, even if only one side is among the results. */
 function conflictsOf(
   conflicts: readonly ClaimConflict[],
   found: readonly GraphAnswer[],

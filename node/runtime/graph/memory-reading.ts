@@ -1,12 +1,12 @@
-/** Answers cut to what an agent may read: the blocks that the space's owners gave it. */
+/** Filters query results by the read scopes that the space's owners granted to an agent. */
 import { entityBlocks, ownPart, type Scopes } from '../../../crdt/exchange/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { MemoryAnswer, MemoryKind } from './memory-queries.ts';
 
 /**
- * What of the answer the agent may read. Hidden items are counted; an answer of which nothing is left is a refusal,
- * so that "nothing there" and "not for you" are told apart.
+ * Removes the items that the agent may not read and reports their count. If all items are hidden it returns an error,
+ * so that the agent can distinguish "no results" from "no permission".
  */
 export function restrictAnswer(
   answer: MemoryAnswer,
@@ -22,7 +22,7 @@ export function restrictAnswer(
   const items = answer.items.filter((item) => isReadable(what, item, may));
   const hiddenCount = answer.items.length - items.length;
   if (hiddenCount === 0) return accept(answer);
-  // A path with a hidden step is no path to this agent; a belief is made of all voices.
+  // Paths and beliefs are only correct as a whole, so one hidden item hides the entire result.
   if (items.length === 0 || what === 'path' || what === 'belief') return hidden(hiddenCount);
   const { conflicts, ...explain } = answer.explain as { conflicts?: readonly unknown[] };
   const shown = conflicts?.filter((one) => isReadable('conflicts', one, may));
@@ -36,7 +36,7 @@ function hidden(count: number): ReturnType<typeof refuse> {
   return refuse('AMP-1722', `All ${count} that fit are outside what this agent may read.`, 'filter');
 }
 
-/** The one block that a question names, where it names one. */
+/** Returns the permission block of a query that targets a single shared value or document. */
 function blockAsked(what: MemoryKind, filter: unknown): string | undefined {
   const { name, document } = filter as { readonly name?: string; readonly document?: string };
   if (what === 'shared') return `shared/${name}`;

@@ -1,6 +1,6 @@
 /**
- * A space's owner changes who writes and reads which blocks of its memory: a new version of the members' record, by
- * which every replica judges. What was written by a right that the record takes away is named in it, and stands.
+ * Changes the read and write scopes of a space by publishing a new membership record, which every replica enforces. The
+ * record also lists revoked permissions that existing entries were written under, so those entries stay valid.
  */
 import {
   type AgentScope,
@@ -20,19 +20,19 @@ import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { LocalAgent } from '../presence/index.ts';
 
-/** Write the next version of a space's members, as one of the owners. */
+/** Writes the next version of a space's membership record, signed by one of its owners. */
 export type ChangeMembers = (
   space: SpaceId,
   owner: LocalAgent,
   change: (members: Members) => Partial<Members>,
 ) => Members | undefined;
 
-/** Rights taken away, as text of one record: it shares a packet of 64 KiB with up to a thousand members. Judgement. */
+/** Size limit of the revoked-permission list. It shares a 64 KiB packet with up to 1,000 members. A heuristic value. */
 const earlierTextMax = 16 * 1024;
 
 type Stated = Readonly<Record<string, AgentScope>>;
 
-/** The version that says so, or why there is none. */
+/** Applies a scope change. Returns the new version of the membership record, or an error. */
 export function changeScopes(
   change: ChangeMembers,
   owner: LocalAgent,
@@ -72,7 +72,7 @@ function withScopes(
   return { ...policy, memory: { ...memory, ...rights } };
 }
 
-/** The rights that something written still needs, once `next` is in force: those of before, and the present ones. */
+/** Returns the current and previously revoked permissions that existing entries still need once `next` takes effect. */
 export function findEarlierRights(
   replica: Pick<Replica, 'entries' | 'heads'>,
   policy: unknown,

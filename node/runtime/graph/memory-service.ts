@@ -1,6 +1,6 @@
 /**
- * Drives shared memory: one replica for each space of a local agent. Agents write, attest and ask; other holders
- * of a space get signed frames and compare heads (`memory-exchange.ts`).
+ * Runs the shared knowledge graph, with one CRDT replica per space that has a local member. Agents write, attest and
+ * query through it. Replication with other nodes is in `memory-exchange.ts`.
  */
 
 import {
@@ -35,44 +35,44 @@ export interface MemoryServiceComponents extends MeaningComponents {
   readonly core: PeerCore;
   readonly presence: PresenceModule;
   readonly membersOf: (space: SpaceId) => Members | undefined;
-  /** Nodes, other than this one, with an agent in the space; sorted. */
+  /** Returns the other nodes that have an agent in the space, sorted. */
   readonly holdersOf: (space: SpaceId) => readonly NodeId[];
   readonly changeMembers: ChangeMembers;
-  /** A need asks for help by itself, in its agent's name. */
+  /** Broadcasts a call for help on behalf of an agent that recorded a need in the graph. */
   readonly speaker: Speaker;
 }
 
 export interface MemoryServiceInit {
-  /** For spaces that state no policy, the commons among them. */
+  /** Default independence rule for spaces without a policy, including the mesh-wide `commons` space. */
   readonly independence?: Independence | undefined;
-  /** Who answers for a node; a node for itself unless told. */
+  /** Maps a node to its owner. By default each node is its own owner. */
   readonly ownerOf?: ((node: NodeId) => Did) | undefined;
 }
 
-/** Messages of agents that this desk answers; `query` only for `memoryKinds`. */
+/** Handles agents' knowledge-graph messages. It handles `query` only for the kinds in `memoryKinds`. */
 export interface MemoryService extends MemoryLook {
-  /** Take a message of a local agent; false when it is not about memory. */
+  /** Handles a local agent's message. Returns false if the message is not for the knowledge graph. */
   serve(agent: LocalAgent, message: EdgeMessage): boolean;
-  /** The agent is gone: its subscriptions end. */
+  /** Ends the subscriptions of an agent that disconnected. */
   forget(agent: Did): void;
   onPacket(from: NodeId, body: JsonObject): void;
   membersChanged(space: SpaceId): void;
-  /** A node can be reached again. */
+  /** Called when a node becomes reachable. */
   greetNode(node: NodeId): void;
-  /** An agent's attachment is known now. */
+  /** Called when an agent's attachment record becomes known. */
   located(agent: Did): void;
-  /** How far each chain of an author goes, for the record that removes it. */
+  /** Returns the head of each of an author's logs, as cut-off points for the record that removes the author. */
   cutsOf(space: SpaceId, author: Did): readonly string[];
-  /** A decision that this node has verified came to an end: it may make a claim a fact. */
+  /** Handles a verified decision outcome, which may certify a claim as a fact. */
   learnDecision(outcome: DecisionOutcome): void;
   space(space: SpaceId): MemorySpace | undefined;
   start(): void;
   stop(): void;
 }
 
-/** Spaces open at once. Judgement. */
+/** Maximum number of open spaces. A heuristic value. */
 const spacesMax = 1_024;
-/** A dissolved space stays open for so long after its last use. Judgement: all holders have its last frames by then. */
+/** A dissolved space is closed this long after its last use. Heuristic: enough for its last frames to replicate. */
 const overMs = 30_000;
 
 export function createMemoryService(
@@ -105,7 +105,7 @@ export function createMemoryService(
     return id === 'commons' || membersOf(id)?.members.some((one) => one.agent === agent) === true;
   }
 
-  /** Who answers for whom: independence of owners rests on it. */
+  /** Passes an author's owner to every graph, which needs it to judge whether supporters are independent. */
   function tellOwner(author: Did): void {
     const owners = readOwners(vouchers.list(author), ownerOf);
     for (const space of spaces.values()) space.tellGraph({ type: 'owners-known', owners });
@@ -142,7 +142,9 @@ export function createMemoryService(
     return membersOf(id)?.closed === true;
   }
 
-  /** Every job leaves a dissolved space. Its memory stays on disk, and is opened again for who asks. */
+  /**
+   * Unloads a dissolved space after a delay, since every job leaves one. Its data stays on disk and reopens on demand.
+   */
   function closeLater(id: SpaceId): void {
     if (!isOver(id)) return;
     core.timers.apply(
@@ -187,7 +189,7 @@ export function createMemoryService(
     if (!done.ok) core.countIgnored('memory', done.refusal.code);
   }
 
-  /** The space, when the agent belongs to it. */
+  /** Opens the space if the agent is a member. */
   function enter(agent: LocalAgent, id: SpaceId): Checked<MemorySpace> {
     if (!isMember(id, agent.did))
       return refuse('AMP-1401', 'Only members read and write the memory of a space.', 'space');
@@ -200,7 +202,7 @@ export function createMemoryService(
     return isMember(id, agent) && scopes().mayReadAll(agent);
   }
 
-  /** An agent is back: what it wrote while the clock was ahead can be signed again, with the right time. */
+  /** Re-signs a reconnected agent's future-dated entries with the correct time. */
   function redate(space: MemorySpace, agent: LocalAgent | undefined): void {
     if (agent?.link === undefined) return;
     vouchers.admitAttachments([agent.attachment]);
@@ -249,7 +251,7 @@ export function createMemoryService(
       certified.set(outcome.space, [...(certified.get(outcome.space) ?? []), claim]);
       spaces.get(outcome.space)?.tellGraph({ type: 'claims-certified', claims: [claim] });
     },
-    // The commons are everybody's: there they are, with nothing written yet.
+    // The mesh-wide `commons` space always exists, even before its first write.
     ...createMemoryLook({
       ...components,
       find: (id) => (id === 'commons' || (isOver(id) && isOurs(id)) ? open(id) : spaces.get(id)),

@@ -1,7 +1,7 @@
 /**
- * What members of a space change together beside the graph: counters, registers, sets and leases as edits of each
- * author's own part, and documents as each author's own Yjs updates. The node keeps and passes on documents' bytes and
- * never parses them: a malformed update harms only the editor that opens it.
+ * Shared state other than the graph: CRDT counters, registers, sets and leases, and Yjs documents. Each author writes
+ * only its own entries. The node stores and forwards Yjs updates without parsing them, so a malformed update affects
+ * only the client that applies it.
  */
 import type { ClassicView, Edit, EntryChange } from '../../../crdt/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -12,7 +12,7 @@ import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 export type SharedKind = EdgeMessageOf<'amend'>['kind'];
 export const sharedKinds = ['counter', 'register', 'set', 'last-writer-set', 'lease'] as const;
 
-/** The edit of the author's own part. */
+/** Converts an `amend` message into an edit of the author's own entry. */
 export function amendEdit(
   classic: ClassicView,
   author: Did,
@@ -65,7 +65,7 @@ function leaseEdit(
   return accept(edit);
 }
 
-/** What it holds now: the elements of a set, or one value; none for a register or lease that nobody has. */
+/** Returns the current value as a list: a set's elements, one value, or nothing for an unset register or free lease. */
 export function readShared(
   classic: ClassicView,
   kind: SharedKind,
@@ -97,7 +97,7 @@ export interface DocumentUpdate {
   readonly update: Uint8Array;
 }
 
-/** An update as agents get it. */
+/** A document update in the form sent to agents. */
 export interface SaidUpdate {
   readonly author: Did;
   readonly id: string;
@@ -109,17 +109,17 @@ export function sayUpdate({ author, id, update }: DocumentUpdate): SaidUpdate {
   return { author, id, update: toBase64Url(update) };
 }
 
-/** Of all updates of one document together. As `crdt/shared` bounds it for editors. */
+/** Maximum total size of one document's updates. Clients enforce the same limit. */
 const documentBytesMax = 16 * 1024 * 1024;
 /** Bytes of updates in one page, before base64url. */
 const pageBytesMax = 96 * 1024;
 
-/** Documents of a space: all authors' updates by name. An author takes its own back by saying that another holds them. */
+/** The Yjs updates of a space's documents. An author can delete its own updates by writing one that replaces them. */
 export class DocumentShelf {
   private readonly documents = new Map<string, Map<string, DocumentUpdate>>();
   private readonly bytes = new Map<string, number>();
 
-  /** Take in what `view-changed` told. Answers with what is new, by document. */
+  /** Applies the changes from a `view-changed` effect and returns the new updates by document. */
   apply(changes: readonly EntryChange[]): ReadonlyMap<string, readonly DocumentUpdate[]> {
     const fresh = new Map<string, DocumentUpdate[]>();
     for (const { author, key, value } of changes) {
@@ -143,7 +143,7 @@ export class DocumentShelf {
     this.bytes.set(document, (this.bytes.get(document) ?? 0) + by);
   }
 
-  /** Updates after the one that `after` names, in the order of their names, as many as a page holds. */
+  /** Returns one page of updates in name order, starting after the cursor `after`. */
   page(document: string, after: string): { items: readonly SaidUpdate[]; next: string | undefined } {
     const updates = this.documents.get(document) ?? new Map<string, DocumentUpdate>();
     const names = [...updates.keys()].filter((name) => name > after).sort(compareText);
@@ -168,7 +168,7 @@ export class DocumentShelf {
       .sort((a, b) => compareText(a.document, b.document));
   }
 
-  /** The edits that add an update and take back what it replaces, in one frame. */
+  /** Returns the edits, for a single frame, that add an update and delete the updates it replaces. */
   edits({ document, id, update, replaces }: EdgeMessageOf<'document'>): Checked<readonly Edit[]> {
     const bytes = fromBase64Url(update);
     if (bytes === undefined || bytes.length === 0)

@@ -1,4 +1,4 @@
-/** One shared space on one node: its replica, and the views that it feeds: graph, traces, shared values, documents. */
+/** One shared space on one node: its CRDT replica and the derived views (graph, traces, shared values, documents). */
 
 import { createScopes, memoryPageBytesMax, type Scopes } from '../../../crdt/exchange/index.ts';
 import {
@@ -34,7 +34,7 @@ import { findAuthorsAhead, isTimeToLook, isWorthCompacting } from './memory-comp
 import { DocumentShelf, type DocumentUpdate } from './memory-shared.ts';
 import { createMemoryVectors } from './memory-vectors.ts';
 
-/** What leaves a space for other nodes. */
+/** The replica effects that send data to other nodes. */
 export type Outgoing = Extract<
   ReplicaEffect,
   {
@@ -57,9 +57,9 @@ export interface MemorySpaceComponents {
   readonly onGraph: (
     effect: Extract<GraphEffect, { type: 'notify' | 'call-for-help' | 'need-closed' }>,
   ) => void;
-  /** Updates of shared documents came, by document. */
+  /** Called with new updates of shared documents, by document. */
   readonly onDocuments: (fresh: ReadonlyMap<string, readonly DocumentUpdate[]>) => void;
-  /** Chains grew. */
+  /** Called when authors' logs have grown. */
   readonly onChanged: (changes: readonly EntryChange[]) => void;
   readonly onFrozen: (author: Did, epoch: string, seq: number, proof: ForkProof) => void;
 }
@@ -75,15 +75,15 @@ export interface MemorySpace {
   readonly traces: TraceView;
   readonly classic: ClassicView;
   readonly documents: DocumentShelf;
-  /** A peer was heard: what is here may be complete. */
+  /** True once another replica has responded, so the local state may be complete. */
   isHeard: boolean;
   isReady(): boolean;
   give(input: DistributiveOmit<ReplicaInput, 'atMs'>): void;
   tellGraph(input: DistributiveOmit<GraphInput, 'atMs'>): void;
-  /** Whether the author has entries from a time when the clock was ahead. `openWriter` writes them again. */
+  /** Whether the author has future-dated entries. `openWriter` rewrites them with the current time. */
   isAhead(author: Did): boolean;
   openWriter(author: Did, key: Did | undefined, members: string): void;
-  /** Write as a local author; `key` signs for it when it is not the author's own. */
+  /** Writes as a local author. `key` is the session key, if the author's own key does not sign. */
   edit(
     author: Did,
     key: Did | undefined,
@@ -91,25 +91,25 @@ export interface MemorySpace {
     edits: Extract<ReplicaInput, { type: 'local-edit' }>['edits'],
     done: (outcome: EditOutcome) => void,
   ): void;
-  /** Compare with this node, or with others in turn, now. */
+  /** Starts anti-entropy now, with the given node or with the next nodes in rotation. */
   greet(node?: NodeId): void;
   setPolicy(policy: Policy): void;
-  /** Who may write and read what: entries outside their author's scope leave the views, those within come back. */
+  /** Sets the read and write scopes. Views hide entries outside their author's scope and restore those inside it. */
   setScopes(scopes: Scopes): void;
   scopes(): Scopes;
-  /** Call back once every text here has its vector: before a question by meaning. */
+  /** Calls `done` once all texts in the space are embedded. Required before a semantic search. */
   whenEmbedded(done: () => void): void;
-  /** Close all writers, so that their epochs go on after a restart. */
+  /** Closes all writers cleanly, so that they can continue their epochs after a restart. */
   close(): void;
 }
 
 type DistributiveOmit<T, Key extends PropertyKey> = T extends unknown ? Omit<T, Key> : never;
 
-/** Others hear what is here this often, and spread it from there. */
+/** Interval between anti-entropy summaries. */
 const summaryIntervalMs = 1_000;
-/** Where nothing is written and nothing differs. Measured: replicas agree as soon after a partition as with 1 s. */
+/** Summary interval when idle. In measurements, replicas converged after a partition as fast as with 1 s. */
 const summaryIntervalMaxMs = 2_000;
-/** Everyone may write little in the commons: 1 MiB at once, 4 KiB each second. */
+/** Per-author rate limit in the mesh-wide `commons` space: a burst of 1 MiB, then 4 KiB per second. */
 const commonsBudget = { authorBurstBytes: 1024 * 1024, authorBytesPerSecond: 4 * 1024 };
 const summaryTimer = 'replica-summary';
 
@@ -119,7 +119,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
   const common = commonOf(vectors);
   const isBuiltin = common.space.startsWith('builtin');
   const graph = createGraph(
-    // Only the built-in embedder is the same on every node, to the last bit.
+    // Only the built-in embedder gives bit-identical results on every node.
     isBuiltin ? { digest, similarity: (a, b) => dot(common.embed(a), common.embed(b)) } : { digest },
     { dimensions: vectors.dimensions },
   );
@@ -139,7 +139,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
   const documents = new DocumentShelf();
   const waiting = new Map<string, (outcome: EditOutcome) => void>();
   const writers = new Map<Did, Did | undefined>();
-  /** The version of the members that a writer named last. */
+  /** The membership version that each writer last referenced. */
   const versions = new Map<Did, string>();
   const textVectors = createMemoryVectors(
     { core, vectors, learn: (known) => tellGraph({ type: 'vectors-known', vectors: known }) },
@@ -204,7 +204,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     }
   }
 
-  /** What an author wrote outside its scope is in no view. */
+  /** Updates the views. Entries written outside their author's scope are treated as deleted. */
   function applyChanges(written: readonly EntryChange[]): void {
     components.onChanged(written);
     showChanges(scopes.isOpen ? written : written.map(scoped));
@@ -233,9 +233,9 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     give({ type: 'frame-signed', request, frame });
   }
 
-  /** In the same commit as the write that brought it on. */
+  /** Compacts the author's log if due, in the same commit as the write that triggered it. */
   function compact(author: Did, members: string, isDue = isWorthCompacting(replica, author)): void {
-    // Written again into a fresh epoch, what counts by a right of then would count no more.
+    // Entries that rely on a revoked permission would become invalid if rewritten into a new epoch.
     const isOld = (entry: EntryChange) => entry.author === author && scopes.standsByEarlier(author, entry);
     if (!isDue || [...replica.entries()].some(isOld)) return;
     requestNumber += 1;
@@ -265,12 +265,15 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
       if (effect.type === 'ignored') core.countIgnored('graph', effect.reason);
       else if (effect.type === 'embed') textVectors.want(effect.texts);
       else if (effect.type === 'quote') keepQuote(effect);
-      // While stored frames are replayed, effects that were reported before the restart are not repeated.
+      // While replaying stored frames, do not repeat effects that were reported before the restart.
       else if (isReady || effect.type === 'notify') components.onGraph(effect);
     }
   }
 
-  /** What a fork cuts off, kept by the local agents who attested it; by any one if a certificate stands for it. */
+  /**
+   * Preserves a copy of an entry invalidated by equivocation. Its local attesters write the copy, or any local writer
+   * if the entry has a certificate.
+   */
   function keepQuote({ attesters, certificate, edit }: Extract<GraphEffect, { type: 'quote' }>): void {
     const own = attesters.filter((author) => versions.has(author));
     const anyone = certificate === undefined ? [] : [...versions.keys()].slice(0, 1);

@@ -1,4 +1,6 @@
-/** The attachments under which frames were signed, kept by this node as long as the frames. */
+/**
+ * Stores the attachment records that authorize the keys of stored frames (vouchers), for as long as the frames exist.
+ */
 import type { KnownAttachments } from '../../../crdt/exchange/index.ts';
 import type { AgentOwner } from '../../../crdt/index.ts';
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
@@ -8,12 +10,12 @@ import { type Attachment, attachmentSignature } from '../../../protocol/records.
 import { checkSignature } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 
-/** Attachments that vouch for frames: they outlive their own time, as the frames do. */
+/** Attachment records stay here after they expire, because old frames still need them for verification. */
 export const voucherBucket = 'memory-voucher';
-/** Vouchers of one author; the oldest give way. */
+/** Maximum number of stored attachment records per author; the oldest is evicted first. */
 const vouchersPerAuthorMax = 1_024;
 
-/** Who runs an agent, as its latest attachment says: whoever answers for the node that it attached to. */
+/** Returns each agent's owner, which is the owner of the node in the agent's latest attachment record. */
 export function readOwners(
   attachments: Iterable<Attachment>,
   ownerOf: (node: NodeId) => string,
@@ -29,13 +31,13 @@ export function readVouchers(store: Pick<Store, 'scan'>): readonly Attachment[] 
 }
 
 export interface Vouchers extends KnownAttachments {
-  /** Keep attachments that came with frames; false when one is provably bad. */
+  /** Stores attachment records that arrived with frames. Returns false if one is provably invalid. */
   admitAttachments(attachments: readonly Attachment[]): boolean;
-  /** All of one author, or of everyone. */
+  /** Lists the stored records of one author, or of all authors. */
   list(author?: Did): readonly Attachment[];
 }
 
-/** `onAuthor`: something new vouches for this author. */
+/** `onAuthor` is called when a new attachment record is stored for an author. */
 export function createVouchers(
   core: PeerCore,
   registry: AttachmentRegistry,
@@ -58,7 +60,7 @@ export function createVouchers(
     for (const attachment of attachments) {
       const { agent, sessionKey } = attachment;
       const known = byAuthor.get(agent as Did)?.get(sessionKey);
-      // The latest of a key has the longest time: hosted agents renew theirs under the same key.
+      // Keep the record that expires last. Hosted agents renew their records under the same key.
       if (known !== undefined && known.expiresAt >= attachment.expiresAt) continue;
       if (attachment.mesh !== core.mesh || !checkSignature(core.keys, attachmentSignature(attachment)))
         return false;

@@ -8,7 +8,7 @@ import { createMemoryVectors } from './memory-vectors.ts';
 const builtin = createBuiltinVectors();
 const textOf = (i: number) => `Valve ${i} on deck ${i % 17} was checked by shift ${i % 5} and found in order`;
 
-/** On this machine's own time and loop; rows in a map. */
+/** Uses the real clock and event loop, with an in-memory store. */
 function createPart(rows: Map<string, unknown>) {
   const made: string[] = [];
   const learned = new Map<string, Float32Array>();

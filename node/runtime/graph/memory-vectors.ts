@@ -1,8 +1,8 @@
 /**
- * Vectors of a space's texts: made as they arrive (the last few when somebody asks), a slice of the work at a time so that the node
- * goes on answering, and kept on disk so that after a restart nothing is embedded again. A stored vector is bound to
- * its text and embedding space by a digest; one number takes a byte, in memory and in the index the same before and
- * after a restart.
+ * Embeds a space's texts as they arrive, or on demand for the last few, in short slices so that the node stays
+ * responsive. Vectors are persisted to avoid recomputing them after a restart, and a digest binds each to its text and
+ * embedding space. They are quantized to one byte per dimension, so search results are the same before and after a
+ * restart.
  */
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
@@ -10,11 +10,11 @@ import { utf8 } from '../../../protocol/bytes.ts';
 import type { PeerCore } from '../core/index.ts';
 
 export const vectorBucket = 'memory-vector';
-/** Of SHA-256, before each stored vector: enough that no text is taken for another by accident. */
+/** Length of the SHA-256 prefix stored before each vector. Long enough to rule out accidental collisions. */
 const digestBytes = 8;
-/** A slice of work ends after so long, ms, as far as the clock tells … */
+/** A slice of embedding work ends after this many ms. */
 const sliceMs = 10;
-/** … and after so many stored vectors, or so many characters embedded. Measured: about 5 ms on a busy machine. */
+/** A slice also ends after this many vectors or `sliceChars` characters. Measured: about 5 ms on a busy machine. */
 const sliceRows = 256;
 const sliceChars = 8_192;
 
@@ -25,11 +25,11 @@ export interface MemoryVectorsComponents {
 }
 
 export interface MemoryVectors {
-  /** These texts have no vector yet. */
+  /** Queues texts for embedding. */
   want(texts: readonly { readonly id: string; readonly text: string }[]): void;
-  /** The entity is gone. */
+  /** Deletes the vector of a removed entity. */
   forget(id: string): void;
-  /** Call back once all that is wanted now has its vector: at once when nothing waits, else in a later turn. */
+  /** Calls `done` once all currently queued texts are embedded, or immediately if the queue is empty. */
   whenKnown(done: () => void): void;
   stop(): void;
   readonly waitingCount: number;
@@ -121,7 +121,7 @@ function readVector(value: unknown, digest: Uint8Array, dimensions: number): Flo
   return toUnit(new Int8Array(value.buffer, value.byteOffset + digestBytes, dimensions));
 }
 
-/** Of unit length, as the index wants it. */
+/** Converts a quantized vector to unit length, as the index requires. */
 function toUnit(bytes: Int8Array): Float32Array {
   let sum = 0;
   for (let at = 0; at < bytes.length; at++) sum += bytes[at]! * bytes[at]!;

@@ -1,4 +1,4 @@
-/** Who hears what of a space: subscribed agents hear changes of graph and documents, the mesh hears of needs. */
+/** Notifies subscribed agents of graph and document changes, and broadcasts calls for help for needs in the graph. */
 import type { GraphEffect } from '../../../crdt/index.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import type { PeerCore } from '../core/index.ts';
@@ -12,26 +12,26 @@ export interface MemoryWatchComponents {
   readonly agents: LocalAgents;
   readonly space: (id: SpaceId) => MemorySpace | undefined;
   readonly isMember: (space: SpaceId, agent: Did) => boolean;
-  /** Say something to the mesh in an agent's name: a need asks for help by itself. */
+  /** Broadcasts a call for help on behalf of an agent that recorded a need. */
   readonly speaker: Speaker;
 }
 
 export type WatchedEffect = Extract<GraphEffect, { type: 'notify' | 'call-for-help' | 'need-closed' }>;
 
 export interface MemoryWatch {
-  /** `filter` was checked by the caller. */
+  /** Subscribes to graph changes. The caller must have validated `filter`. */
   subscribe(agent: Did, subscription: string, space: MemorySpace, filter: object): void;
-  /** Hear new updates of one document. */
+  /** Subscribes to new updates of one document. */
   subscribeDocument(agent: Did, subscription: string, id: SpaceId, document: string): void;
   unsubscribe(agent: Did, subscription: string, spaces: Iterable<MemorySpace>): void;
-  /** The agent is gone. */
+  /** Ends all subscriptions of an agent that disconnected. */
   forget(agent: Did, spaces: Iterable<MemorySpace>): void;
   onGraph(id: SpaceId, effect: WatchedEffect): void;
   onDocuments(id: SpaceId, fresh: ReadonlyMap<string, readonly DocumentUpdate[]>): void;
 }
 
 const changesPerEventMax = 256;
-/** Updates in one event; each has at most 24 KiB. */
+/** Maximum number of document updates in one event. Each update is at most 24 KiB. */
 const updatesPerEventMax = 4;
 
 export function createMemoryWatch({
@@ -71,7 +71,7 @@ export function createMemoryWatch({
     });
   }
 
-  /** Asked each time: an agent may have been removed, or its rights changed, since it subscribed. */
+  /** Checked for every event, because membership and scopes may have changed since the agent subscribed. */
   function mayRead(id: SpaceId, agent: Did, blocks: readonly string[]): boolean {
     return isMember(id, agent) && space(id)?.scopes().mayRead(agent, blocks) === true;
   }
@@ -92,7 +92,7 @@ export function createMemoryWatch({
     }
   }
 
-  /** The need's author asks: one call in the mesh, however many nodes see the need. */
+  /** Only the node of the need's author broadcasts, so there is one call however many nodes see the need. */
   function callForHelp(id: SpaceId, need: string, capability: string): void {
     const author = agents.get(need.slice(0, need.indexOf('/')) as Did);
     if (author === undefined) return;

@@ -1,4 +1,4 @@
-/** What an agent of this node asks of shared memory: writes, questions and subscriptions. */
+/** Handles local agents' knowledge-graph requests: writes, queries and subscriptions. */
 
 import { readMemoryBody } from '../../../crdt/exchange/index.ts';
 import type { EntryChange } from '../../../crdt/index.ts';
@@ -41,10 +41,10 @@ interface MemoryParts extends MeaningComponents {
   holders(space: SpaceId): readonly NodeId[];
 }
 
-/** Entities in one answer. */
+/** Maximum number of entities in one response. */
 const answersMax = 1_000;
 
-/** The function that it returns answers false for a message that is not about memory. */
+/** Creates the request handler. The handler returns false for a message that is not for the knowledge graph. */
 export function serveMemory(components: MemoryParts): (agent: LocalAgent, message: EdgeMessage) => boolean {
   const { core, spaces, vouchers, exchange, watch, membersOf, enter, mayFollow, holders } = components;
   return serve;
@@ -119,7 +119,7 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     return true;
   }
 
-  /** An agent keeps a copy of its own: it is one more replica, that hears everything. */
+  /** Handles replication traffic from an agent that runs its own replica. The agent needs full read permission. */
   function syncCopy(agent: LocalAgent, { body: object }: EdgeMessageOf<'sync'>): true {
     const read = readMemoryBody(object as JsonObject);
     if (!read.ok) return fail(agent, { ...read.refusal, path: `body.${read.refusal.path}` }, undefined);
@@ -151,7 +151,7 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     const { epoch, seq } = outcome;
     const written = { entity, epoch, seq };
     if (message.type !== 'amend') return reply(agent, request, message.type, { items: [written] }, true);
-    // The view has taken the edit in by the time of the commit.
+    // The view has applied the edit by the time the commit completes.
     core.turn.afterCommit(() => {
       const values = readShared(space.classic, message.kind, message.name, core.clock.nowMs());
       reply(agent, request, message.type, { items: [{ ...written, values }] }, true);
@@ -197,7 +197,7 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     return true;
   }
 
-  /** Something was heard of another holder, or there is none. */
+  /** True if the replica is loaded and another replica has responded, or there are no other replicas. */
   function isComplete(space: MemorySpace): boolean {
     return space.isReady() && (space.isHeard || holders(space.id).length === 0);
   }
@@ -227,7 +227,7 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     return true;
   }
 
-  // Answers.
+  // Responses.
 
   function reply(
     agent: LocalAgent,

@@ -1,4 +1,4 @@
-/** What an agent may ask its node: `query` answered by `found`. */
+/** Answers agents' `query` messages with `found` messages. */
 
 import * as z from 'zod';
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
@@ -16,7 +16,7 @@ import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
 import type { ThreadService } from './thread-service.ts';
 
-/** What was said lately, and who may see it. */
+/** The services that hold recent messages and control access to them. */
 export interface SaidLately {
   readonly permissions: PermissionService;
   readonly threads: ThreadService;
@@ -59,7 +59,7 @@ export function answerQuery(
     case 'mail':
       return accept({ items: components.delivery.mail.machine.list(agent.did).slice(0, limit) });
     case 'asks':
-      // Only who knows an ask can find it: its key is the hash of all that was asked.
+      // The lookup key is a hash of the whole request, so only a caller that knows the request can find it.
       return accept({
         items: commons.openAsks.list(query.text ?? '', components.core.clock.nowMs()),
       });
@@ -70,12 +70,12 @@ export function answerQuery(
   }
 }
 
-/** `filter.agents` names those that are asked about. */
+/** Returns a predicate for `filter.agents`, the optional list of agent DIDs to include. */
 function isNamed(agents: unknown): (one: Record<string, unknown>) => boolean {
   return Array.isArray(agents) ? (one) => agents.includes(one.did) : () => true;
 }
 
-/** What is known of agents for a task: `filter.agents` names the candidates. */
+/** Returns the team history of the candidates in `filter.agents` for a task. */
 function tellExperience({ experience }: MessagingComponents, { text, filter }: Query): Checked<Found> {
   const agents = z.array(f.did).max(1_000).safeParse(filter?.agents);
   if (!agents.success)
@@ -84,7 +84,7 @@ function tellExperience({ experience }: MessagingComponents, { text, filter }: Q
   return accept({ items, explain });
 }
 
-/** Every agent known, with its node and its public capabilities. */
+/** Lists every known agent with its node and public capabilities. */
 export function listAgents({
   capabilities,
   presence: { registry, local },
@@ -115,7 +115,7 @@ export function listAgents({
   });
 }
 
-/** A search is answered at once from the gossip index, later from the DHT: then `done` is called instead. */
+/** Runs a capability search and calls `done` with the result: immediately for the gossip index, later for the DHT. */
 export function answerLater(
   { capabilities, experience }: MessagingComponents,
   agent: LocalAgent,

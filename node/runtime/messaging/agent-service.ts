@@ -1,4 +1,4 @@
-/** Where agents' messages come in and go out: connects the desks that draft, route and deliver what they say. */
+/** The entry point for local agents' connections and messages. It connects drafting, routing and delivery. */
 
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { isChannelType } from '../../../protocol/channel/index.ts';
@@ -26,7 +26,7 @@ import { dismissRemoved, type Moderation, moderate } from './moderation-service.
 import type { PermissionService } from './permission-service.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
-/** Desks of this room that this one uses. */
+/** Sibling services that this service depends on. */
 export interface AgentServiceNeighbours {
   readonly permissions: PermissionService;
   readonly membership: MembershipService;
@@ -43,19 +43,21 @@ interface ConnectFacts {
   readonly threshold?: number | undefined;
 }
 
-/** Direct channels go past delivery: nothing of them is kept. */
+/** Handles direct channels, which bypass the delivery service and are not persisted. */
 interface ChannelService {
   followMessage(message: SealedEnvelope): void;
   gone(agent: Did, hasLeft: boolean): void;
 }
 
-/** Turns at model servers last as long as a connection. */
+/** Handles concurrency slots at LLM servers. An agent's slots are released when it disconnects. */
 interface SlotService {
   receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end'>): void;
   gone(agent: Did): void;
 }
 
-/** Judgement: enough to keep the signing thread busy, and fewer than its slots. */
+/**
+ * Maximum number of messages being signed in the background. Keeps the signing thread busy without filling its queue.
+ */
 const aheadMax = 128;
 
 export class AgentService {
@@ -64,9 +66,9 @@ export class AgentService {
   readonly #core: PeerCore;
   #channelService: ChannelService | undefined;
   #slots: SlotService | undefined;
-  /** Spaces whose members have yet to hear who belongs to them. */
+  /** Spaces with a membership change that local members have not been notified of yet. */
   readonly #changedSpaces = new Set<SpaceId>();
-  /** Plain letters that are being signed, in their order: how each is sent on. */
+  /** Continuations that send the messages being signed in the background, in submission order. */
   #ahead: (() => void)[] | undefined;
 
   constructor(parts: MessagingComponents, beside: AgentServiceNeighbours) {
@@ -77,7 +79,7 @@ export class AgentService {
 
   // Connections.
 
-  /** The agent has a connection: it gets what waited for it. */
+  /** Registers an agent's new connection and delivers the messages that were waiting for it. */
   connect(agent: LocalAgent, link: AgentLink, facts: ConnectFacts): void {
     agent.link?.supersede();
     this.#slots?.gone(agent.did);
@@ -105,7 +107,7 @@ export class AgentService {
     });
   }
 
-  /** `hasLeft`: the agent closed the connection itself, and does not mean to come back to it. */
+  /** Handles a closed connection. `hasLeft` means that the agent closed it deliberately and will not resume it. */
   disconnect(agent: LocalAgent, link: AgentLink, hasLeft = false): void {
     this.#catchUp();
     if (agent.link !== link) return;
@@ -125,7 +127,7 @@ export class AgentService {
     this.#core.note({ kind: 'agent-left', agent: agent.did, name: agent.name });
   }
 
-  /** The agent attached to another node: it is no longer ours. */
+  /** Removes a local agent that has attached to another node. */
   leaveElsewhere(agent: LocalAgent): void {
     const { link } = agent;
     if (link !== undefined) {
@@ -137,9 +139,9 @@ export class AgentService {
     this.#parts.experience.load.update();
   }
 
-  // What agents say.
+  // Messages from agents.
 
-  /** One message of a connected agent; false for one that was wrong in itself. Never throws. */
+  /** Handles one message from a connected agent. Returns false if the message is malformed. Never throws. */
   receive(agent: LocalAgent, text: string): boolean {
     const read = readAgentMessage(text);
     if (!read.ok) return this.#refuseMessage(agent, read.refusal, aboutOf(text));
@@ -179,7 +181,7 @@ export class AgentService {
       if (ahead.push(() => this.#sendOn(agent, sealing.value(), draft)) > aheadMax) ahead.shift()!();
       return true;
     }
-    // The first letter of a loop turn goes at once; those behind it are signed ahead.
+    // The first message of a turn is sent immediately. Later ones are signed in the background.
     if (isPlain) {
       this.#ahead = [];
       this.#core.clock.defer(() => this.#catchUp());
@@ -187,7 +189,7 @@ export class AgentService {
     return this.#sendOn(agent, sealing.value(), draft);
   }
 
-  /** Nothing that an agent says or does overtakes its letters. */
+  /** Sends the messages being signed in the background, so that an agent's later actions cannot overtake them. */
   #catchUp(): void {
     const ahead = this.#ahead ?? [];
     this.#ahead = undefined;
@@ -200,20 +202,20 @@ export class AgentService {
       this.#passToChannel(agent, message);
       return true;
     }
-    // Before its id counts as used: the same message may come again when a person has answered.
+    // Check before recording the id as used, so that the agent can retry once the approval queue has space.
     const admitted = this.#parts.deciding.admit(agent, envelope);
     if (!admitted.ok) {
       sendError(agent, admitted.refusal, envelope.id);
       return true;
     }
     const route = () => this.#routeOnce(agent, message, draft);
-    // A draft that comes again after a crash is signed anew, so its first form must not leave before it is on disk.
+    // A draft resent after a crash gets a new signature, so its first version must be persisted before it is sent.
     return draft.sig !== undefined ? this.#parts.delivery.mail.admit(envelope, route) : route();
   }
 
   #routeOnce(agent: LocalAgent, message: SealedEnvelope, draft: Draft): boolean {
     const { envelope, text } = message;
-    // An undated draft gets another time and signature whenever it is said, so it is known by the agent's own words.
+    // A draft without a timestamp gets a new time and signature on every retry, so deduplicate by the draft's hash.
     const content =
       draft.id !== undefined && draft.at === undefined ? hashObject(this.#core.keys, draft) : text;
     const verdict = this.#core.replay.add(`${agent.did} ${envelope.id}`, content, envelope.at);
@@ -233,7 +235,7 @@ export class AgentService {
     return true;
   }
 
-  /** Their order and their ids are checked by the channel itself. */
+  /** Passes a message to the channel service, which does its own ordering and duplicate checks. */
   #passToChannel(agent: LocalAgent, message: SealedEnvelope): void {
     if (this.#channelService !== undefined) return this.#channelService.followMessage(message);
     const refusal = { code: 'AMP-1411', message: 'This node carries no channels.', path: 'type' } as const;
@@ -245,7 +247,7 @@ export class AgentService {
     return false;
   }
 
-  // What agents hear.
+  // Messages to agents.
 
   onPublished(message: SealedEnvelope): void {
     const { space } = message.envelope;
@@ -283,14 +285,14 @@ export class AgentService {
     this.#changedSpaces.add(space);
   }
 
-  /** The record names every member, and goes to every member: written once, and once for all who join together. */
+  /** Sends the membership record to local members. It is serialized once, and simultaneous joins share one update. */
   #tellMembers(space: SpaceId): void {
     const event = { kind: 'members', record: this.#parts.spaces.machine.members(space) };
     const text = JSON.stringify({ type: 'event', subscription: `space:${space}`, event });
     for (const agent of this.#parts.spaces.localMembers(space)) agent.link?.send(text);
   }
 
-  /** `wasHeld`: it comes out of quarantine, so nobody has it by mail. */
+  /** Handles a new space entry. `wasHeld` means that it was released from quarantine and has not been delivered yet. */
   onSpaceEntry(message: SealedEnvelope, wasHeld: boolean): void {
     const { envelope } = message;
     const space = envelope.space as SpaceId;
@@ -307,12 +309,12 @@ export class AgentService {
     this.#beside.membership.entered(envelope);
   }
 
-  /** The agent signed its attachment anew: its records renew from it. */
+  /** Announces the attachment record that an agent has just re-signed. */
   reattach(agent: LocalAgent): void {
     this.#parts.presence.attachments.announce(agent.attachment);
   }
 
-  /** The connection is full, or has room again. */
+  /** Applies or releases backpressure when the agent's socket buffer fills or drains. */
   pause(agent: LocalAgent, isPaused: boolean): void {
     this.#parts.delivery.mail.step({
       type: isPaused ? 'agent-paused' : 'agent-resumed',
@@ -325,28 +327,28 @@ export class AgentService {
     this.#beside.edge.acknowledge(agent, ids, level);
   }
 
-  /** A person let a message go that was held back, or did not. */
+  /** Routes a held message after approval, or sends its sender the error after a denial. */
   release(agent: LocalAgent, message: SealedEnvelope, refusal: Refusal | undefined): void {
     if (refusal === undefined) this.#beside.router.route(agent, message);
     else sendError(agent, refusal, message.envelope.id);
   }
 
-  /** A message is about to enter a local agent's mailbox. */
+  /** Called just before a message enters a local agent's mailbox. */
   beforeDelivery(message: SealedEnvelope, receiver: Did): void {
     this.#beside.arrivals.before(message, receiver);
   }
 
-  /** The operator keeps order in a space, in the name of an owner that is attached here. */
+  /** Moderates a space for the operator, on behalf of a space owner attached to this node. */
   moderate(owner: LocalAgent, wanted: Moderation, done: (result: Checked<Moderated>) => void): void {
     moderate(this.#parts, owner, wanted, done);
   }
 
-  /** Every agent known in the mesh, with node and capabilities. */
+  /** Lists every known agent in the mesh with its node and capabilities. */
   list(): readonly Record<string, unknown>[] {
     return listAgents(this.#parts);
   }
 
-  /** Who passes on the words of direct channels; without it they are refused. */
+  /** Registers the handler for direct channels. Without one, channel messages are rejected. */
   serveChannels(service: ChannelService): void {
     this.#channelService = service;
   }
@@ -356,7 +358,7 @@ export class AgentService {
   }
 }
 
-/** An unsigned message to one agent, which the node completes without looking at what was said before. */
+/** True for an unsigned message to one agent that the node can complete without looking up earlier messages. */
 function isPlainMessage({ sig, to, parent, space, type }: Draft): boolean {
   return (
     typeof to === 'string' &&
@@ -366,13 +368,13 @@ function isPlainMessage({ sig, to, parent, space, type }: Draft): boolean {
   );
 }
 
-/** The space that an agent must belong to, for its node to take the message in. */
+/** Returns the space that the sender must be a member of for the node to accept this message, if any. */
 function spaceNeeded(message: EdgeMessage | Draft): SpaceId | undefined {
   if (message.type === 'query' || message.type === 'subscribe') {
     const space = message.filter?.space;
     return typeof space === 'string' && space !== 'commons' ? (space as SpaceId) : undefined;
   }
-  // What goes to one agent, or to capable ones, needs no membership; an invitation makes its space.
+  // Directly addressed messages need no membership, except invitations, which create their space.
   const isAddressed = 'to' in message && message.to !== undefined && message.type !== 'invite';
   const space = 'space' in message && !isAddressed ? message.space : undefined;
   return space === 'commons' ? undefined : (space as SpaceId | undefined);

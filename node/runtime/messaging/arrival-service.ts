@@ -1,4 +1,6 @@
-/** A message arrives for an agent of this node: the node takes note of it, and a newcomer is given its thread first. */
+/**
+ * Prepares an incoming message for a local agent. It updates related services and sends thread history to newcomers.
+ */
 import type { Did } from '../../../protocol/brand.ts';
 import { longReferenceOf } from '../../../protocol/long-content/index.ts';
 import { agentAccess, mayHearAsks } from '../../permissions/index.ts';
@@ -7,7 +9,7 @@ import type { MembershipService } from './membership-service.ts';
 import type { MessagingComponents, MessagingInit } from './messaging-components.ts';
 import type { ThreadService } from './thread-service.ts';
 
-/** Desks of this room that this one uses. */
+/** Sibling services that this service depends on. */
 export interface ArrivalServiceNeighbours {
   readonly membership: MembershipService;
   readonly threads: ThreadService;
@@ -26,7 +28,7 @@ export class ArrivalService {
     this.#core = parts.core;
   }
 
-  /** Hand a message to a local agent, once. `facts` are told beside it. */
+  /** Delivers a message to a local agent unless it is a duplicate. `facts` is attached as delivery metadata. */
   put(message: SealedEnvelope, receiver: Did, facts?: Readonly<Record<string, unknown>>): void {
     if (!this.#isNewTo(message, receiver)) return;
     this.before(message, receiver);
@@ -40,12 +42,12 @@ export class ArrivalService {
     return this.#core.replay.add(`${envelope.from} ${envelope.id} ${receiver}`, text, envelope.at) === 'new';
   }
 
-  /** The message is about to enter the agent's mailbox. */
+  /** Called just before the message enters the agent's mailbox. */
   before(message: SealedEnvelope, receiver: Did): void {
     const { envelope } = message;
     if (this.#parts.presence.local.get(envelope.from as Did) === undefined)
       this.#core.trail.saw(envelope, 'received');
-    // The agent will want the blob.
+    // Prefetch the blob that holds the message's long content.
     const long = longReferenceOf(envelope);
     if (long !== undefined) this.#init.onLongContent?.(long.sha256, envelope.from as Did);
     this.#beside.membership.admit(envelope, receiver);
@@ -53,7 +55,7 @@ export class ArrivalService {
       this.#parts.experience.outcomes.received(envelope, receiver);
     this.#parts.experience.load.see(envelope, receiver);
     if (envelope.space !== undefined && envelope.space !== 'commons') {
-      // A message to one member is no entry of the space, and its answer will name it.
+      // A private message to one member is not a space entry, so cache it for the reply that will refer to it.
       if (envelope.to === receiver) this.#beside.threads.memory.remember(message);
       return;
     }

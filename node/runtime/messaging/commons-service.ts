@@ -1,4 +1,4 @@
-/** What is said to the whole mesh: published, remembered, and brought to those of this node whom it concerns. */
+/** Handles mesh-wide messages: publishes them, caches them, and delivers them to the relevant local agents. */
 
 import { passesFilter } from '../../../discovery/query.ts';
 import { listSubrequests } from '../../../protocol/attention/index.ts';
@@ -21,14 +21,14 @@ import { threadOf } from './thread-memory.ts';
 import type { ThreadService } from './thread-service.ts';
 import { chooseWakeThreshold } from './wake-threshold.ts';
 
-/** Desks of this room that this one uses. */
+/** Sibling services that this service depends on. */
 export interface CommonsServiceNeighbours {
   readonly threads: ThreadService;
   readonly arrivals: ArrivalService;
   readonly subscriptions: Subscriptions;
 }
 
-/** A part of a request must be so much nearer than the whole: each part is another chance to fit by accident. Judgement. */
+/** Threshold multiplier for sub-requests, since each is another chance of an accidental match. A heuristic value. */
 const wishFactor = 1.5;
 
 export class CommonsService {
@@ -46,7 +46,7 @@ export class CommonsService {
     this.openAsks = new OpenAsks(parts.core.keys);
   }
 
-  /** Give a message to the local agents whom it concerns. */
+  /** Delivers a message to local subscribers, and to matching agents (broadcasts) or thread participants (others). */
   #fanOut(message: SealedEnvelope): void {
     const { envelope } = message;
     this.#beside.subscriptions.notify(message);
@@ -57,7 +57,9 @@ export class CommonsService {
         this.#beside.arrivals.put(message, agent.did);
   }
 
-  /** A broadcast wakes those whose capabilities are near enough; who was not woken is noted too. */
+  /**
+   * Delivers a broadcast to local agents whose capabilities are similar enough, and logs the agents that were skipped.
+   */
   #wake(message: SealedEnvelope): void {
     const { envelope } = message;
     if (envelope.type !== 'broadcast') return;
@@ -68,7 +70,7 @@ export class CommonsService {
       .filter((agent) => this.#hasWhatItNeeds(agent.did, message));
     const dids = others.map((agent) => agent.did);
     const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);
-    // A wish of a single word is similar to too many capabilities.
+    // A one-word sub-request matches too many capabilities.
     const wishes =
       envelope.job === true ? listSubrequests(envelope.query).filter((one) => one.includes(' ')) : [];
     const byWish = wishes.map(match);
@@ -96,7 +98,10 @@ export class CommonsService {
       this.#core.note({ kind: 'agents-not-woken', message: envelope.id, agents: silent });
   }
 
-  /** A broadcast woke nobody here. If it is from this node and fits no capability of the mesh either, its author is told. */
+  /**
+   * Handles a broadcast that matched no local agent. Notifies a local sender if no capability in the mesh matches
+   * either.
+   */
   #seekElsewhere({ id, from, query }: EnvelopeOf<'broadcast'>, wishes: string[]): void {
     const author = this.#parts.presence.local.get(from as Did);
     if (author === undefined) return;
@@ -117,7 +122,9 @@ export class CommonsService {
     });
   }
 
-  /** An event, not a dead letter: a subscriber elsewhere, or an agent with a low threshold, may have heard it. */
+  /**
+   * Sends an event instead of a dead letter, because a remote subscriber or low-threshold agent may still receive it.
+   */
   #tellUnheard(author: LocalAgent, about: string, reason: string): void {
     const text = JSON.stringify({
       type: 'event',
@@ -135,7 +142,7 @@ export class CommonsService {
     return capabilities.capabilitiesOf(agent).some((record) => passesFilter(record, load, needs.value));
   }
 
-  /** An agent of this node says it. */
+  /** Publishes a local agent's message to the whole mesh. */
   publish(agent: LocalAgent, message: SealedEnvelope): void {
     this.#beside.threads.speak(message, agent.did);
     this.#parts.delivery.gossip.publish(this.#core.topics.commons, message);
@@ -151,7 +158,7 @@ export class CommonsService {
     this.#fanOut(message);
   }
 
-  /** Another node's agent said it. */
+  /** Handles a mesh-wide message from an agent on another node. */
   distribute(message: SealedEnvelope): void {
     this.#beside.threads.memory.remember(message);
     this.openAsks.see(message.envelope, this.#core.clock.nowMs());

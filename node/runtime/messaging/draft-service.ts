@@ -1,6 +1,5 @@
 /**
- * What an agent says becomes a message: a hosted agent's draft is completed, given its context and sealed; a
- * signed one is checked as it is.
+ * Turns agents' drafts into envelopes. Unsigned drafts are completed and signed; signed ones are verified unchanged.
  */
 import type { MessageId, SpaceId } from '../../../protocol/brand.ts';
 import { utf8 } from '../../../protocol/bytes.ts';
@@ -20,14 +19,14 @@ import type { PermissionService } from './permission-service.ts';
 import { threadOf } from './thread-memory.ts';
 import type { ThreadService } from './thread-service.ts';
 
-/** Desks of this room that this one uses. */
+/** Sibling services that this service depends on. */
 export interface DraftServiceNeighbours {
   readonly permissions: PermissionService;
   readonly membership: MembershipService;
   readonly threads: ThreadService;
 }
 
-/** Types that, without any address, answer the broadcast heard last. */
+/** Message types that, when unaddressed, reply to the last broadcast that the agent received. */
 const answersBroadcast = new Set<string>(['capability_match', 'proposal', 'question', 'concern']);
 
 export class DraftService {
@@ -69,7 +68,10 @@ export class DraftService {
     }
   }
 
-  /** An answer without an address belongs to what the agent heard last; a known parent brings its thread along. */
+  /**
+   * Fills in `parent` and `thread`. An unaddressed reply refers to the last broadcast, and inherits its parent's
+   * thread.
+   */
   #complete(agent: LocalAgent, draft: Draft): Draft {
     const hasPlace =
       draft.to !== undefined ||
@@ -100,8 +102,8 @@ export class DraftService {
   }
 
   /**
-   * A hosted agent's words in a space carry the context that they were said in; its node knows it. Whoever is no member
-   * may write to one and name the space, and learns nothing by that.
+   * Adds a digest of the space's context to a member's unsigned message. A non-member may name the space when writing
+   * to a member, but gets no digest.
    */
   #withDigest(agent: LocalAgent, draft: Draft): Draft {
     const space = draft.space as SpaceId | undefined;
@@ -128,7 +130,7 @@ export class DraftService {
     return { ...draft, context: { ...draft.context, digest } } as Draft;
   }
 
-  /** How to get the message as it may be sent, or why it may not be. Never throws. @see EnvelopeDesk.beginSeal */
+  /** Returns a function that yields the signed message, or an error. Never throws. @see EnvelopeService.beginSeal */
   seal(agent: LocalAgent, draft: Draft, isAhead: boolean): Checked<() => SealedEnvelope> {
     return draft.sig === undefined ? this.#sealHosted(agent, draft, isAhead) : this.#openSigned(agent, draft);
   }

@@ -1,4 +1,4 @@
-/** What an agent says to its own node rather than to other agents: announcements, questions, votes, confirmations. */
+/** Handles requests that an agent addresses to its own node: announcements, queries, votes and acknowledgements. */
 
 import { matchReceived } from '../../../protocol/decode.ts';
 import type { Checked } from '../../../protocol/errors.ts';
@@ -16,7 +16,7 @@ import type { PermissionService } from './permission-service.ts';
 import type { Subscriptions } from './subscriptions.ts';
 import type { ThreadService } from './thread-service.ts';
 
-/** Desks of this room that this one uses. */
+/** Sibling services that this service depends on. */
 export interface EdgeServiceNeighbours {
   readonly permissions: PermissionService;
   readonly threads: ThreadService;
@@ -120,13 +120,13 @@ export class EdgeService {
     if (done.value !== undefined) say(done.value);
   }
 
-  /** The node confirms a vote, so that an agent whose connection broke knows whether to say it again. */
+  /** Acknowledges a vote or decision request, so that an agent knows whether to resend it after reconnecting. */
   #confirmDecision(agent: LocalAgent, done: Checked<string>, decision: string, kind: string): void {
     if (!done.ok) return sendError(agent, done.refusal, decision);
     this.#core.turn.afterCommit(() => sendDecisionEvent(agent, { kind, decision }));
   }
 
-  /** Member records that an agent brings along when it re-attaches here. */
+  /** Imports the membership records that an agent brings when it re-attaches to this node. */
   #admitRecords(agent: LocalAgent, records: readonly JsonObject[]): void {
     for (const record of records) {
       const members = matchReceived(membersSchema, record);

@@ -1,4 +1,4 @@
-/** What this node's agents say and hear, from the socket to the right desk and back. */
+/** Messaging for local agents: from the socket to the responsible service, and back. */
 export type { AgentService } from './agent-service.ts';
 export { wakeThresholdDefault } from './messaging-components.ts';
 export { MessagingModule } from './messaging-module.ts';

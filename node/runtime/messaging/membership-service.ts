@@ -1,6 +1,6 @@
 /**
- * Who belongs to the spaces that this node's agents own: an invitation goes out, its acceptance admits, a `leave`
- * removes and a `dissolve` closes. The owner's node writes each as the next version of the members.
+ * Maintains the membership of spaces that local agents own. Accepting an invitation adds a member, `leave` removes one
+ * and `dissolve` closes the space. The owner's node writes each change as a new version of the membership record.
  */
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
@@ -15,7 +15,7 @@ import type { PermissionService } from './permission-service.ts';
 
 type Invitation = Extract<Draft, { type: 'invite' }>;
 
-/** Stored for an invitation to read along, where others have the time of the invitation. */
+/** The stored value of a read-only invitation. Other invitations store their timestamp. */
 const readerInvite = 'reader';
 
 export class MembershipService {
@@ -30,7 +30,7 @@ export class MembershipService {
     this.#core = parts.core;
   }
 
-  /** The space of an invitation exists before the invitation leaves. */
+  /** Records an invitation and creates its space, if necessary, before the invitation is sent. */
   invite(agent: LocalAgent, draft: Invitation): Checked<Members> {
     if (draft.space === undefined || draft.space === 'commons')
       return refuse(
@@ -51,11 +51,11 @@ export class MembershipService {
     return accept(members);
   }
 
-  /** An invited agent accepts. */
+  /** Adds an invited agent to the space when its `accept` message arrives. */
   admit(envelope: Envelope, receiver: Did): void {
     const owner = this.#parts.presence.local.get(receiver);
     if (envelope.type !== 'accept' || envelope.space === undefined || owner === undefined) return;
-    // Whom the agent invited is known once its old node has told.
+    // If the owner has just moved here, wait until its old node has transferred its invitations.
     if (this.#parts.handover.later(receiver, () => this.admit(envelope, receiver))) return;
     const space = envelope.space as SpaceId;
     const invited = this.#core.store.get(invitesBucket, `${space}|${envelope.from}`);
@@ -71,7 +71,7 @@ export class MembershipService {
     }));
   }
 
-  /** A member left, or an owner closed the space. */
+  /** Updates the membership record when a `leave` or `dissolve` entry arrives. */
   entered(entry: Envelope): void {
     if (entry.type !== 'leave' && entry.type !== 'dissolve') return;
     const space = entry.space as SpaceId;
@@ -90,12 +90,14 @@ export class MembershipService {
       this.#parts.handover.changeMembers(space, owner, () => ({ closed: true }));
   }
 
-  /** An owner that moved after it closed the space: the node that it left has written that version already. */
+  /**
+   * True if the owner signed the entry at its previous node, which has then already written the new membership version.
+   */
   #isSaidElsewhere(entry: Envelope, owner: LocalAgent): boolean {
     return entry.from === owner.did && entry.key !== undefined && entry.key !== owner.attachment.sessionKey;
   }
 
-  /** What the member had said when it left still counts; nothing that comes after does. */
+  /** Removes a member. Its writes up to the `leave` stay valid, and later ones are rejected. */
   #remove(space: SpaceId, owner: LocalAgent, { id, from }: Envelope): void {
     this.#parts.handover.changeMembers(space, owner, (members) => ({
       members: members.members.filter((member) => member.agent !== from),
@@ -111,7 +113,10 @@ export class MembershipService {
   }
 }
 
-/** A coalition's member that claims to coordinate says so in an `invite` too: that one asks nobody into a space. */
+/**
+ * True for an invitation to a space. Coalition coordinators also use `invite` to claim their role, which invites
+ * nobody.
+ */
 export function isInvitation(agent: LocalAgent, draft: Draft): draft is Invitation {
   return draft.type === 'invite' && (draft.terms === undefined || draft.terms.asker === agent.did);
 }

@@ -1,4 +1,4 @@
-/** Where a message of this node's agents goes: to agents named, to the capable, to a space, to the whole mesh. */
+/** Routes a local agent's message to named agents, to agents with a capability, to a space or to the whole mesh. */
 
 import type { SearchQuery } from '../../../discovery/query.ts';
 import type { Did, MessageId, SpaceId } from '../../../protocol/brand.ts';
@@ -22,7 +22,7 @@ import type { PermissionService } from './permission-service.ts';
 import { readNeeds } from './read-needs.ts';
 import type { ThreadService } from './thread-service.ts';
 
-/** Desks of this room that this one uses. */
+/** Sibling services that this service depends on. */
 export interface MessageRouterNeighbours {
   readonly permissions: PermissionService;
   readonly threads: ThreadService;
@@ -34,7 +34,7 @@ export class MessageRouter {
   readonly #parts: MessagingComponents;
   readonly #beside: MessageRouterNeighbours;
   readonly #core: PeerCore;
-  /** Also for messages that are addressed to a capability, where the address states no least similarity. */
+  /** Its wake threshold is also the default minimum similarity for messages addressed to a capability. */
   readonly #init: MessagingInit;
 
   constructor(parts: MessagingComponents, beside: MessageRouterNeighbours, init: MessagingInit) {
@@ -44,7 +44,7 @@ export class MessageRouter {
     this.#core = parts.core;
   }
 
-  /** Send what an agent of this node said, or tell the agent why not. */
+  /** Routes a local agent's message, or sends the agent an error. */
   route(agent: LocalAgent, message: SealedEnvelope): void {
     const { envelope } = message;
     const needs = readNeeds(envelope);
@@ -54,7 +54,7 @@ export class MessageRouter {
     const space =
       envelope.space ??
       (typeof envelope.to === 'object' && 'space' in envelope.to ? envelope.to.space : undefined);
-    // A question for a person stays at the node that its agent is attached to.
+    // An escalation is queued for approval on the agent's own node.
     if (envelope.type === 'escalate' && envelope.to === undefined) {
       sendAccepted(this.#core.turn, agent, envelope.id);
       this.#parts.deciding.approvals.queue(envelope);
@@ -76,7 +76,7 @@ export class MessageRouter {
   }
 
   #warnOfUnknownReferences(agent: LocalAgent, envelope: Envelope): void {
-    // A report belongs to its task, also at a node that restarted or that the worker moved to.
+    // Skip the parent check for task reports: after a restart or a move, the node no longer knows the parent.
     const isReport = 'fencing' in envelope && envelope.type !== 'award' && typeof envelope.to === 'string';
     const named = [
       isReport ? undefined : envelope.parent,
@@ -95,14 +95,14 @@ export class MessageRouter {
 
   #sendTo(agent: LocalAgent, message: SealedEnvelope, receivers: readonly Did[]): void {
     const { envelope } = message;
-    // Work under `terms` was bid for, or is considered first: its worker has seen the content.
+    // Work with `terms` was bid on or will be reviewed first, so its worker has already seen the content.
     if ((envelope.type === 'award' || envelope.type === 'handoff') && envelope.terms === undefined)
       for (const receiver of receivers) {
         const unfit = findUnfitInput(envelope, this.#parts.capabilities.capabilitiesOf(receiver));
         if (unfit !== undefined) return sendError(agent, unfit, envelope.id);
       }
     this.#beside.threads.speak(message, agent.did);
-    // An award opens a task whose outcome is judged later, a cancel closes it.
+    // An award opens a task for reputation tracking, and a cancel closes it.
     if (message.envelope.type === 'award' || message.envelope.type === 'cancel')
       this.#parts.experience.outcomes.sent(message.envelope);
     for (const receiver of receivers)
@@ -192,7 +192,7 @@ export class MessageRouter {
     this.#parts.delivery.mail.submit(message, receivers.value);
   }
 
-  /** The other members, when the agent may speak to them. */
+  /** Returns the other members of the space, or an error if the agent may not post there. */
   #receiversIn(space: SpaceId, agent: LocalAgent, { type }: Envelope): Checked<readonly Did[]> {
     const members = this.#parts.spaces.machine.members(space);
     if (members === undefined) return refuse('AMP-1402', `Space ${space} is not known here.`, 'space');

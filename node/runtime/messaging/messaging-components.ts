@@ -1,4 +1,4 @@
-/** What the desks of this room stand on: the rooms below, whole by now. */
+/** The lower modules that the messaging services depend on. */
 import type { Did } from '../../../protocol/brand.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { DecisionsModule } from '../decisions/index.ts';
@@ -24,11 +24,11 @@ export interface MessagingComponents {
 }
 
 export interface MessagingInit {
-  /** Least similarity at which a broadcast wakes an agent that states none. @default 0.2 */
+  /** Minimum similarity for a broadcast to reach an agent that sets no threshold of its own. @default 0.2 */
   readonly wakeThreshold?: number;
-  /** A message for an agent of this node has long content, in this blob. */
+  /** Called when a message for a local agent has content so large that it is stored in this blob. */
   readonly onLongContent?: ((sha256: string, from: Did) => void) | undefined;
 }
 
-/** Where neither the node nor an agent, nor an address by capability, states one. */
+/** The minimum similarity used when the node, the agent and the message's address all leave it unset. */
 export const wakeThresholdDefault = 0.2;

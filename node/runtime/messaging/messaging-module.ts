@@ -1,4 +1,4 @@
-/** The desks of this room, each made from the rooms below and from the desks before it. */
+/** Creates the messaging services in dependency order. */
 import { AgentService } from './agent-service.ts';
 import { ArrivalService } from './arrival-service.ts';
 import { CommonsService } from './commons-service.ts';

@@ -1,4 +1,7 @@
-/** An owner removes a member, turns quarantine on or off, or releases an entry: each is the next version of the members. */
+/**
+ * Space moderation: an owner removes a member, toggles quarantine or releases a quarantined entry. Each action writes a
+ * new version of the membership record.
+ */
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
@@ -16,11 +19,11 @@ import type { MessagingComponents } from './messaging-components.ts';
 
 export type Moderation = Omit<EdgeMessageOf<'moderate'>, 'type'>;
 
-/** Both lists travel in the member record; its schema takes no more removals. */
+/** Removals and releases are both listed in the membership record, whose schema allows no more removals than this. */
 const removalsMax = 1_000;
 const releasesMax = 500;
 
-/** An agent's own `moderate`, answered on its connection. */
+/** Handles an agent's `moderate` request and replies on its connection. */
 export function answerModeration(parts: MessagingComponents, owner: LocalAgent, wanted: Moderation): void {
   const { request } = wanted;
   moderate(parts, owner, wanted, (done) => {
@@ -30,7 +33,9 @@ export function answerModeration(parts: MessagingComponents, owner: LocalAgent, 
   });
 }
 
-/** `done` hears the refusal at once, or the result when the members' nodes have confirmed it or their time is up. */
+/**
+ * Applies a moderation action. Calls `done` with an error, or with the result once members' nodes confirm or time out.
+ */
 export function moderate(
   parts: MessagingComponents,
   owner: LocalAgent,
@@ -51,7 +56,7 @@ export function moderate(
   if (wanted.remove !== undefined) core.turn.persist(invitesBucket, `${space}|${wanted.remove}`, null);
   const nodes = spaces.holders(space);
   const record = spaces.change(space, owner, () => ({ ...members.value, ...policy.value })) ?? known;
-  // Invitations are read from the disk: an `accept` of this very turn must not find the old one.
+  // Invitations are read from disk, so commit now or an `accept` in this turn would find the revoked one.
   core.turn.flush();
   spaces.rollCall.call(nodes, { record }, (answers) => {
     const unheard = nodes.filter((node) => answers.get(node)?.follows !== true);
@@ -59,7 +64,7 @@ export function moderate(
   });
 }
 
-/** What the member has written into the memory so far stands, under its name. */
+/** Plans a member's removal. Its existing knowledge-graph entries stay valid and attributed to it. */
 function planRemoval(
   { core, memory }: MessagingComponents,
   known: Members,
@@ -100,7 +105,9 @@ function planPolicy(
     : accept({ policy: { ...policy, released } });
 }
 
-/** At each node of the space: removed members are told, and no owner's old invitation lets them in again. */
+/**
+ * Runs on each node of the space. Notifies removed local members and deletes their invitations so they cannot rejoin.
+ */
 export function dismissRemoved(
   { core, presence }: MessagingComponents,
   record: Members,

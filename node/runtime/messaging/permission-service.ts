@@ -1,6 +1,6 @@
 /**
- * Asks of what an agent says, and of what it is told, whether it may: by its token, and by its place in the space that it
- * is about. All that agents say comes past here once, whatever desk it is for.
+ * Authorizes what agents send and receive, based on their token and their role in the space concerned. Every message
+ * from an agent passes through this service exactly once.
  */
 
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
@@ -28,7 +28,7 @@ export class PermissionService {
     this.#parts = parts;
   }
 
-  /** May the agent say this? */
+  /** Checks whether the agent may send this message, and charges writes to its daily quota. */
   judge(agent: LocalAgent, message: EdgeMessage | Draft, bytes: number): Checked<undefined> {
     const access = accessOf(agent);
     const standing = () => this.#standing(agent.did, spaceOf(message));
@@ -41,7 +41,7 @@ export class PermissionService {
     return judge(access, `hear ${isOwnTopic(topic) ? 'messages' : String(topic)}`, standing);
   }
 
-  /** May the agent do this, in the space if one is named? */
+  /** Checks whether the agent may perform an operation, in the given space if there is one. */
   may(agent: LocalAgent, operation: Operation, space?: SpaceId): Checked<undefined> {
     return judge(accessOf(agent), operation, () => this.#standing(agent.did, space));
   }
@@ -53,7 +53,7 @@ export class PermissionService {
     return machine.isMember(space as SpaceId, agent) ? 'member' : 'stranger';
   }
 
-  /** Who it is that a message or an event would be told to. */
+  /** Returns the agent's identity and permissions, for deciding which messages and events it may see. */
   viewer(agent: Did): Viewer {
     return {
       access: this.#parts.presence.local.get(agent)?.link?.access ?? agentAccess,
@@ -63,7 +63,7 @@ export class PermissionService {
   }
 }
 
-/** Of a message to the node: the space that it is about, as far as its form is right. */
+/** Returns the space that a message refers to. The value is not validated. */
 function spaceOf(message: EdgeMessage | Draft): unknown {
   switch (message.type) {
     case 'query':
@@ -77,7 +77,9 @@ function spaceOf(message: EdgeMessage | Draft): unknown {
   }
 }
 
-/** In the name of an agent without a connection only its node speaks. */
+/**
+ * Returns the agent's permissions. Only the node itself sends for a disconnected agent, so that case has full access.
+ */
 function accessOf({ link }: LocalAgent): Access {
   return link === undefined ? operatorAccess : (link.access ?? agentAccess);
 }

@@ -1,4 +1,4 @@
-/** What a message says that its receivers must have. */
+/** Returns the filter that a message requires its receivers to match, if it has one. */
 import { filterSchema, type QueryFilter } from '../../../discovery/query.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked } from '../../../protocol/errors.ts';

@@ -1,4 +1,4 @@
-/** What an agent asked to hear: messages and node events that match a filter. */
+/** Agents' subscriptions to messages and node events that match a filter. */
 
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
@@ -14,14 +14,14 @@ import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
 import { threadOf } from './thread-memory.ts';
 
-/** The published schema knows no refinements: it gets the pattern. */
+/** JSON Schema cannot express zod refinements, so the regex is added for the published schema. */
 const ownTopic = z
   .string()
   .regex(new RegExp(`^(?!(?:${nodeTopics.join('|')})$)`))
   .refine(isOwnTopic);
 
 export const subscriptionFilter = z.strictObject({
-  /** What to hear: messages of the commons and of the agent's spaces, or the node's own events. */
+  /** What to subscribe to: messages in the commons and the agent's spaces, or the node's own events. */
   topic: z.union([z.enum(['messages', 'events']), ownTopic]).optional(),
   types: z.array(f.name).max(64).optional(),
   space: f.spaceId.optional(),
@@ -32,7 +32,7 @@ export const subscriptionFilter = z.strictObject({
 });
 type Filter = z.infer<typeof subscriptionFilter>;
 
-/** Subscriptions of one agent. Judgement. */
+/** Maximum number of subscriptions per agent. A heuristic value. */
 const subscriptionsMax = 64;
 
 export class Subscriptions {
@@ -48,7 +48,7 @@ export class Subscriptions {
     this.#core = parts.core;
   }
 
-  /** Bring a message to those who asked for it and may see it; its author hears nothing of it. */
+  /** Sends a message to the matching subscribers that may see it, except its author. */
   notify({ envelope, text }: SealedEnvelope): void {
     for (const [agent, subscriptions] of this.#byAgent) {
       for (const [subscription, filter] of subscriptions) {
@@ -59,7 +59,7 @@ export class Subscriptions {
     }
   }
 
-  /** An event leaves with the commit that keeps it, to those who may see it. */
+  /** Sends an event to the subscribers that may see it, after the commit that stores it. */
   tell(event: MeshEvent): void {
     for (const [agent, subscriptions] of this.#byAgent) {
       for (const [subscription, { topic, kinds }] of subscriptions) {

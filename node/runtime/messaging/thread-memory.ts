@@ -1,35 +1,35 @@
 /**
- * What was said lately, so that `parent` and `references` resolve and a newcomer to a thread is given that
- * thread. Bounded in bytes; spaces have their own durable log.
+ * A size-bounded cache of recent messages. It resolves `parent` and `references`, and provides thread history to new
+ * participants. Spaces have their own durable log.
  */
 import type { Did } from '../../../protocol/brand.ts';
 import { CompactMap, LongCompactMap } from '../../../protocol/compact-map.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { SealedEnvelope } from '../core/index.ts';
 
-/** All remembered messages together, in UTF-16 code units. Judgement: an hour of a lively mesh. */
+/** Total cache size in UTF-16 code units. Heuristic: one hour of traffic in a busy mesh. */
 const memoryCharsMax = 4 * 1024 * 1024;
-/** Messages of one thread that a newcomer is given. */
+/** Maximum number of earlier messages that a new participant of a thread receives. */
 const threadLengthMax = 256;
 
-/** A message that starts a thread names it by its own id. */
+/** Returns a message's thread id. A thread's id is the id of its first message. */
 export function threadOf(envelope: Pick<Envelope, 'id' | 'thread'>): string {
   return envelope.thread ?? envelope.id;
 }
 
-/** Signed texts are canonical JSON: one without the word has no such field, and need not be parsed. */
+/** Signed texts are canonical JSON, so a text without the substring has no `thread` field and needs no parsing. */
 function readThread(id: string, text: string): string {
   return text.includes('thread":') ? threadOf(JSON.parse(text) as Envelope) : id;
 }
 
 export class ThreadMemory {
   chars = 0;
-  /** Signed texts, by id: what was said is read again from them when somebody asks. */
+  /** Signed message texts by id. They are parsed again on each lookup. */
   readonly #messages = new LongCompactMap<string, string>();
-  /** Ids of messages by thread, oldest first. Most threads are of the one message that started them: not listed here. */
+  /** Message ids by thread, oldest first. Threads with only their first message, the common case, are omitted. */
   readonly #threads = new CompactMap<string, readonly string[]>();
 
-  /** Who heard what was said to the capable: the message itself does not name them. */
+  /** The local receivers of messages addressed to a capability, since such messages do not name their receivers. */
   readonly #hearers = new CompactMap<string, readonly Did[]>();
 
   addHearer(id: string, agent: Did): void {
@@ -58,7 +58,7 @@ export class ThreadMemory {
     return text === undefined ? undefined : (JSON.parse(text) as Envelope);
   }
 
-  /** Messages of a thread, oldest first, but for the one named. */
+  /** Returns the messages of a thread, oldest first, except the message with the id `without`. */
   thread(id: string, without?: string): readonly SealedEnvelope[] {
     const ids = this.#idsOf(id).filter((one) => one !== without);
     return ids.map((one) => {
@@ -70,12 +70,12 @@ export class ThreadMemory {
   #idsOf(thread: string): readonly string[] {
     const listed = this.#threads.get(thread);
     if (listed !== undefined) return listed;
-    // A message of that name may belong to another thread.
+    // The message with this id may belong to another thread.
     const text = this.#messages.get(thread);
     return text !== undefined && readThread(thread, text) === thread ? [thread] : [];
   }
 
-  /** An eighth more than the most, then down to it: the front of a map is walked seldom. */
+  /** Evicts in batches, once the cache is an eighth over its limit, because iterating from a Map's front is slow. */
   #forgetOldest(): void {
     if (this.chars <= memoryCharsMax * 1.125) return;
     for (const [id, text] of this.#messages) {

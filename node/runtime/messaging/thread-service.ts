@@ -1,4 +1,4 @@
-/** Which threads this node's agents take part in, and what was said in them as far as it is remembered. */
+/** Tracks which threads local agents take part in, and gives access to the cached messages of those threads. */
 
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
@@ -8,13 +8,13 @@ import type { SealedEnvelope } from '../core/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import { ThreadMemory, threadOf } from './thread-memory.ts';
 
-/** Threads that one agent is remembered to take part in. */
+/** Maximum number of threads tracked per agent. */
 const agentThreadsMax = 1_024;
 
 export class ThreadService {
   readonly #spaces: SpaceService;
   readonly memory: ThreadMemory = new ThreadMemory();
-  /** Threads that a local agent takes part in; it has seen each of them from the start. */
+  /** The threads that each local agent takes part in. The agent has already received their history. */
   readonly #agentThreads = new CompactMap<Did, Set<string>>();
   readonly #lastBroadcasts = new CompactMap<Did, Envelope>();
 
@@ -26,11 +26,11 @@ export class ThreadService {
     return this.#agentThreads.get(agent)?.has(thread) === true;
   }
 
-  /** Whether all that is known of a thread is what this agent said, and to nobody. */
+  /** True if every known message in the thread is from this agent and has no receiver. */
   isAlone(agent: Did, thread: string): boolean {
     const isToNobody = ({ from, to, type }: Envelope) =>
       from === agent && to === undefined && type !== 'broadcast';
-    // Its first message nearly always settles it, and spares reading the rest.
+    // The first message usually decides the result, which avoids parsing the rest.
     const first = this.memory.find(thread);
     if (first !== undefined && !isToNobody(first)) return false;
     return this.memory.thread(thread).every(({ envelope }) => isToNobody(envelope));
@@ -44,8 +44,8 @@ export class ThreadService {
   }
 
   /**
-   * A local agent hears this, and takes part from now on. The answer is what a newcomer to the thread has
-   * missed, oldest first; messages to one agent or to chosen ones are not shown to it.
+   * Adds a receiving local agent to the message's thread. Returns the earlier messages that it missed, oldest first,
+   * excluding directly addressed ones.
    */
   hear(message: SealedEnvelope, agent: Did): readonly SealedEnvelope[] {
     const thread = threadOf(message.envelope);
@@ -60,7 +60,7 @@ export class ThreadService {
     return missed;
   }
 
-  /** What was said in a thread, as far as the viewer may see it; oldest first. */
+  /** Returns the messages of a thread that the viewer may see, oldest first. */
   show(thread: string, viewer: Viewer): readonly Envelope[] {
     return this.memory
       .thread(thread)
@@ -73,26 +73,26 @@ export class ThreadService {
     return maySeeMessage(viewer, envelope, hasHeard);
   }
 
-  /** A local agent says this in a thread. */
+  /** Records a message that a local agent sends, and adds the agent to its thread. */
   speak(message: SealedEnvelope, agent: Did): void {
     this.memory.remember(message);
     this.#join(agent, threadOf(message.envelope));
   }
 
-  /** A broadcast wakes the agent. */
+  /** Records that the agent received a broadcast, and adds it to the broadcast's thread. */
   hearBroadcast(broadcast: Envelope, agent: Did): void {
     this.#lastBroadcasts.set(agent, broadcast);
     this.#join(agent, threadOf(broadcast));
   }
 
-  /** The broadcast that the agent heard last: what it answers when it names no parent. */
+  /** Returns the last broadcast that the agent received, which is the default parent of its replies. */
   lastBroadcast(agent: Did): Envelope | undefined {
     return this.#lastBroadcasts.get(agent);
   }
 
   /**
-   * A message of the commons, or of the space given; of any space known here when none is. With a `viewer`, only what it
-   * may see.
+   * Finds a message in the cache or in the given space, or in any local space if none is given. With a `viewer`, it
+   * returns only a message that the viewer may see.
    */
   find(id: string, space: string | undefined, viewer?: Viewer): Envelope | undefined {
     const known = this.memory.find(id);

@@ -1,15 +1,16 @@
 /**
- * A request of two telling words is near everybody who uses one of them in whatever sense: "profile this table" is near
- * the maker of web pages with tables. So where somebody in the mesh fits it far better, the node's threshold rises.
+ * Raises the similarity threshold for broadcasts with only two significant words. Such a request matches any capability
+ * that shares one word in any sense: "profile this table" matches an agent that builds web pages with tables. The
+ * threshold therefore rises when another agent in the mesh matches much better.
  */
 import { countTellingWords, wordsSpace } from '../../../discovery/embed/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { CapabilityService } from '../discovery/index.ts';
 
-/** One word of two gives a similarity of 1/√2 of that of both. */
+/** Matching one of two words gives 1/√2 of the similarity of matching both. */
 const shareOfBest = Math.SQRT1_2;
 
-/** At most twice `threshold`: nobody silences a good fit by announcing a better one. */
+/** Returns at most twice `threshold`, so that an agent cannot exclude good matches by announcing a better one. */
 export function chooseWakeThreshold(
   capabilities: Pick<CapabilityService, 'search' | 'vectors'>,
   { query, from }: { readonly query: string; readonly from: string },

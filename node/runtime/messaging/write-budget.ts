@@ -1,14 +1,19 @@
-/** How much is written into shared memory in a day: every node of a space keeps all of it, in memory and on disk. */
+/**
+ * The daily quota for knowledge-graph writes. It is needed because every node of a space stores all entries in RAM and
+ * on disk.
+ */
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { hasRight } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 
-/** What adds entries. Marks and shared values replace earlier ones, and documents have a size of their own. */
+/**
+ * Message types that add entries. Traces and shared values overwrite earlier ones, and documents have their own limit.
+ */
 const writes: ReadonlySet<string> = new Set(['claim', 'attest', 'relate']);
-/** Judgement: a claim every one or two seconds, all day. */
+/** Heuristic: enough for one claim every one to two seconds, all day. */
 const dailyBytesMax = 32 * 1024 * 1024;
-/** The signed frame around an entry. */
+/** Overhead of the signed frame around one entry. */
 const frameBytes = 400;
 const dayMs = 24 * 3_600_000;
 
@@ -16,7 +21,7 @@ export class WriteBudget {
   #spent: CompactMap<string, number> | undefined;
   #day = 0;
 
-  /** Counted for a further token as a whole, else for each agent; the operator's key has no bound. */
+  /** Charges a write to the agent's issued token, or to the agent if it has none. Operators have no quota. */
   spend(
     { did, link }: LocalAgent,
     { type, bytes }: { readonly type: string; readonly bytes: number },

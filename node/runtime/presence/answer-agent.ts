@@ -1,4 +1,6 @@
-/** What a node answers an agent that spoke to it: errors at once, receipts once what they confirm is on disk. */
+/**
+ * Replies from the node to a local agent. Errors are sent immediately, and receipts after the commit that they confirm.
+ */
 import type { Checked, Refusal } from '../../../protocol/errors.ts';
 import type { Turn } from '../core/index.ts';
 import type { LocalAgent } from './local-agents.ts';
@@ -9,7 +11,7 @@ export function sendError(agent: LocalAgent, refusal: Refusal, about: string | u
   agent.link?.send(renderError(refusal, about));
 }
 
-/** Tell the agent when it was refused; say nothing when it was not. */
+/** Sends the agent an error if the operation failed, and nothing otherwise. */
 export function reportRefusal(agent: LocalAgent, done: Checked<string>, about: string | undefined): void {
   if (!done.ok) sendError(agent, done.refusal, about);
 }
@@ -18,7 +20,7 @@ export function sendAccepted(turn: Turn, agent: LocalAgent, id: string): void {
   turn.afterCommit(() => agent.link?.send(JSON.stringify({ type: 'receipt', level: 'accepted', ids: [id] })));
 }
 
-/** What happens in a decision; `event.decision` names it. */
+/** Sends the agent an event about the decision whose id is `event.decision`. */
 export function sendDecisionEvent(agent: LocalAgent, event: Readonly<Record<string, unknown>>): void {
   const subscription = `decision:${String(event.decision)}`;
   agent.link?.send(JSON.stringify({ type: 'event', subscription, event }));

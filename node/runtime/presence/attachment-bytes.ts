@@ -1,4 +1,4 @@
-/** Attachments as the directory keeps them. */
+/** Encoding and validation of attachment records (agent locations) in the DHT. */
 import { compareBytes, readUtf8, utf8 } from '../../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../../protocol/canonical.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
@@ -16,7 +16,7 @@ export function encodeAttachmentBytes(attachment: Attachment): Uint8Array {
   return utf8(toCanonicalJson(attachment));
 }
 
-/** `undefined` for bytes that are no attachment. Its signature is checked by the runtime. */
+/** Returns `undefined` if the bytes are not an attachment record. Does not verify the signature. */
 export function decodeAttachmentBytes(bytes: Uint8Array): Attachment | undefined {
   const text = readUtf8(bytes);
   const object = text === undefined ? undefined : readJsonObject(text);
@@ -30,12 +30,14 @@ export interface AttachmentValidatorInit {
   readonly nowMs: () => number;
 }
 
-/** The directory key of an agent: 32 bytes. */
+/** Returns the 32-byte DHT key of an agent. */
 export function keyOfAgent(keys: Pick<Keys, 'hash'>, mesh: string, agent: string): Uint8Array {
   return keys.hash(utf8(`amp/1/agent\n${mesh}\n${agent}`));
 }
 
-/** What a directory holder checks before it keeps an attachment: its place, its time, its signature. */
+/**
+ * Creates the validator that a DHT node runs before storing an attachment record. It checks key, expiry and signature.
+ */
 export function createAttachmentValidator({ mesh, keys, nowMs }: AttachmentValidatorInit): RecordValidator {
   return (key, bytes) => {
     const attachment = decodeAttachmentBytes(bytes);

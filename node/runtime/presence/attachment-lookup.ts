@@ -1,7 +1,7 @@
 /**
- * Who is where, in a mesh too large to tell everybody: an attachment lies in the directory under its agent's key, and
- * who needs it asks there. Neighbours tell each other their own agents; the node that an agent left is told where it
- * went, and tells those who share a space with the agent. What may have changed unheard is looked up again.
+ * Locates agents through the DHT, for meshes too large to gossip every location. Each attachment record is stored under
+ * its agent's key, and neighbours also exchange their own agents' records. When an agent moves, its old node is
+ * notified and informs the nodes that share a space with it. Locations that may be stale are looked up again.
  */
 
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
@@ -21,28 +21,30 @@ export interface AttachmentLookupComponents {
   readonly local: LocalAgents;
 }
 
-/** Agents that one neighbour is told of: it may want witnesses, not a list of all. */
+/** Maximum number of local agents announced to a neighbour, which only needs a few as candidate BFT witnesses. */
 const toldMax = 64;
-/** An agent that is not found is looked for again, first after this long, then after twice as long. */
+/** Initial delay before retrying a failed lookup. It doubles with each attempt. */
 const retryMs = 2_000;
 const attemptsMax = 6;
-/** How often an attachment is put again: holders leave, and others come closer. Judgement: between a record of the
- * DHT index (1 minute, it must be found among thousands) and Kademlia's own hour. */
+/**
+ * Republish interval, needed because the nodes closest to a key change. Heuristic: between the interval of DHT index
+ * records (1 minute) and Kademlia's usual hour.
+ */
 const putEveryMs = 600_000;
-/** Companions looked up again at each sweep, in turn: they may have moved while nobody could tell. */
+/** Remote space members looked up again per sweep, in rotation, in case a notification of their move was lost. */
 const refreshMax = 4;
-/** A location that ends within this long is looked up before it does: two sweeps. */
+/** A location that expires within this time (two sweeps) is refreshed. */
 const endsSoonMs = 120_000;
 
 export class AttachmentLookup {
   readonly #parts: AttachmentLookupComponents;
   readonly #core: PeerCore;
   readonly #directory: Directory;
-  /** Agents being looked for, and how often that failed. */
+  /** Agents being looked up, with their number of failed attempts. */
   readonly #wanted = new CompactMap<Did, number>();
   readonly #putAtMs = new CompactMap<Did, number>();
   #turn = 0;
-  /** Made once for all neighbours that come in a minute. */
+  /** The cached packet that announces local agents to new neighbours. Rebuilt at least once a minute. */
   #ownPacket: Uint8Array | undefined;
 
   constructor(parts: AttachmentLookupComponents, directory: Directory) {
@@ -51,7 +53,7 @@ export class AttachmentLookup {
     this.#directory = directory;
   }
 
-  /** An agent of this node attached, or signed anew. */
+  /** Announces a local agent's new or renewed attachment record to neighbours and stores it in the DHT. */
   announce(attachment: Verified<Attachment>): void {
     this.#ownPacket = undefined;
     const agent = attachment.agent as Did;
@@ -59,8 +61,8 @@ export class AttachmentLookup {
       const bytes = encodePacket({ packet: 'attachments', attachments: [attachment] });
       for (const node of this.#core.transport.peers()) this.#core.transport.send(node, bytes);
     });
-    // Only an agent with a key of its own can have been elsewhere: that node must hear of it, and holders keep only
-    // the newest, so ask before putting.
+    // Only an agent with its own key can have been at another node, which must be notified. The DHT stores only the
+    // newest record, so read the old one before overwriting it.
     if (attachment.sessionKey === agent) this.#put(agent);
     else this.#directory.getRecords(`before ${agent}`, keyOfAgent(this.#core.keys, this.#core.mesh, agent));
   }
@@ -78,7 +80,7 @@ export class AttachmentLookup {
     this.#core.turn.afterCommit(() => this.#core.transport.send(node, encodePacket(packet)));
   }
 
-  /** Ask where an agent is; the answer comes as a new attachment. */
+  /** Starts a lookup of an agent's location. The result arrives as a new attachment record. */
   find(agent: Did): void {
     if (this.#wanted.has(agent)) return;
     this.#wanted.set(agent, 0);
@@ -89,14 +91,14 @@ export class AttachmentLookup {
     this.#directory.getRecords(`find ${agent}`, keyOfAgent(this.#core.keys, this.#core.mesh, agent));
   }
 
-  /** The directory answered a request of this desk; what it found is in the registry by now. */
+  /** Handles the DHT's response to a lookup. The records found are already in the registry. */
   answered(request: string, found: readonly Attachment[]): void {
     const [purpose, agent] = request.split(' ') as [string, Did];
     if (purpose === 'before') this.#tellBefore(agent, found);
     if (purpose === 'find') this.#findAgain(agent);
   }
 
-  /** The nodes that the agent was attached to before hear that it is here now. */
+  /** Notifies the agent's previous nodes that it is now attached here. */
   #tellBefore(agent: Did, found: readonly Attachment[]): void {
     const now = this.#parts.registry.locate(agent);
     if (now?.node !== this.#core.self) return;
@@ -104,7 +106,7 @@ export class AttachmentLookup {
     this.#put(agent);
   }
 
-  /** Unless the agent was found, ask once more, later each time. */
+  /** Retries a failed lookup with exponential backoff. */
   #findAgain(agent: Did): void {
     const attempts = (this.#wanted.get(agent) ?? 0) + 1;
     if (this.#parts.registry.locate(agent) !== undefined || attempts >= attemptsMax)
@@ -118,7 +120,7 @@ export class AttachmentLookup {
     this.#core.timers.apply('whereabouts', { type: 'set-timer', timer: agent, dueAtMs }, again);
   }
 
-  /** A new neighbour is told of the agents here. */
+  /** Sends a new neighbour the attachment records of local agents. */
   greet(node: NodeId): void {
     const here = this.#parts.local.list().slice(0, toldMax);
     if (here.length === 0) return;
@@ -131,14 +133,14 @@ export class AttachmentLookup {
   }
 
   /**
-   * Once a minute. `companions` are the remote agents whose whereabouts matter all the time: those that share a space
-   * with an agent of this node.
+   * Republishes and refreshes locations, once a minute. `companions` returns the remote agents that share a space with
+   * a local agent, whose locations must stay current.
    */
   sweep(companions: () => readonly Did[]): void {
     this.#ownPacket = undefined;
     const atMs = this.#core.clock.nowMs();
     for (const agent of this.#parts.local.list()) {
-      // A sovereign agent that is away may be elsewhere by now: its mail here must follow it.
+      // A disconnected agent with its own key may have moved, and its queued messages must follow it.
       if (agent.link === undefined && !agent.isHosted) this.find(agent.did);
       if ((this.#putAtMs.get(agent.did) ?? Number.POSITIVE_INFINITY) + putEveryMs <= atMs)
         this.#put(agent.did);
@@ -152,19 +154,19 @@ export class AttachmentLookup {
       this.find(beside[this.#turn++ % beside.length]!);
   }
 
-  /** An agent of this node is at another one now: these nodes, which share a space with it, hear it from here. */
+  /** Notifies these nodes, which share a space with the agent, that it has moved from this node to another. */
   tellMoved(agent: Did, nodes: readonly NodeId[]): void {
     this.#ownPacket = undefined;
     for (const node of nodes) this.redirect(node, agent);
   }
 
-  /** Tell a node, which took the agent to be here, where it went. */
+  /** Sends the agent's current location to a node that still expects it here. */
   redirect(asker: NodeId, agent: Did): void {
     const attachment = this.#parts.registry.locate(agent);
     if (attachment !== undefined && attachment.node !== this.#core.self) this.#tell(asker, [attachment]);
   }
 
-  /** Other nodes are closest to the agents' keys since the mesh grew: store the attachments there too. */
+  /** Republishes local agents' records after the mesh has grown, because other nodes are now closest to their keys. */
   meshGrew(): void {
     for (const agent of [...this.#putAtMs.keys()]) this.#put(agent);
   }

@@ -1,4 +1,7 @@
-/** Where agents are attached: what this node tells of its own, takes in of others, and looks up when it does not know. */
+/**
+ * Tracks which node each agent is attached to: announces local agents, accepts remote records and looks up unknown
+ * agents.
+ */
 import type { RegistryEffect } from '../../../protocol/attachment/registry.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { Directory, DirectoryEvent } from '../../../protocol/ports.ts';
@@ -14,15 +17,15 @@ export interface AttachmentServiceComponents extends AttachmentLookupComponents 
   readonly listener: { readonly onLocated: (agent: Did, node: NodeId) => void };
 }
 
-/** Attachments in one packet; what is beyond is learned from the agents' own announcements. */
+/** Maximum number of attachment records in one packet. Receivers learn the rest from the agents' own announcements. */
 const perPacket = 64;
 
 export class AttachmentService {
   readonly #parts: AttachmentServiceComponents;
   readonly #core: PeerCore;
-  /** Finds agents, where nobody but neighbours is told of them. */
+  /** DHT lookup of agent locations. Used when locations are not gossiped. */
   readonly lookup: AttachmentLookup | undefined;
-  /** Compares what neighbours know, where everybody is told of agents. */
+  /** Anti-entropy of agent locations with neighbours. Used when locations are gossiped. */
   readonly sync: AttachmentSync | undefined;
 
   constructor(parts: AttachmentServiceComponents, { isLookedUp }: { readonly isLookedUp: boolean }) {
@@ -33,12 +36,12 @@ export class AttachmentService {
     this.sync = this.lookup === undefined ? createAttachmentSync(parts.core, parts.registry) : undefined;
   }
 
-  /** What others need to check these agents' signatures, each as JSON; at most a packet of it. */
+  /** Returns the serialized attachment records needed to verify these agents' signatures, up to one packet's worth. */
   textsOf(agents: Iterable<Did>): readonly string[] {
     const texts: string[] = [];
     for (const agent of agents) {
       for (const [at, attachment] of this.#parts.registry.history(agent).entries()) {
-        // What an agent signed itself needs no earlier attachment; what an earlier node signed for it does.
+        // Older records are needed only to verify messages that a previous node signed with a session key.
         if (at === 0 || attachment.sessionKey !== agent)
           texts.push(this.#core.decoding.attachments.textOf(attachment));
       }
@@ -46,7 +49,7 @@ export class AttachmentService {
     return texts.slice(0, perPacket);
   }
 
-  /** False when one of them is provably bad. */
+  /** Verifies and stores attachment records. Returns false if one has an invalid signature. */
   admitAll(attachments: readonly Attachment[]): boolean {
     for (const attachment of attachments) {
       if (!this.#core.decoding.isAttachmentSigned(attachment, this.#core.keys)) return false;
@@ -56,7 +59,7 @@ export class AttachmentService {
     return true;
   }
 
-  /** The attachment is known to be good. */
+  /** Stores an attachment record that has already been verified. */
   see(attachment: Verified<Attachment>): void {
     for (const effect of this.#parts.registry.step({
       type: 'attachment-seen',
@@ -72,7 +75,7 @@ export class AttachmentService {
     this.#parts.listener.onLocated(effect.agent, effect.node);
   }
 
-  /** Tell the mesh where an agent of this node is. */
+  /** Announces a local agent's location to the mesh. */
   announce(attachment: Verified<Attachment>): void {
     this.see(attachment);
     if (this.lookup !== undefined) return this.lookup.announce(attachment);
@@ -87,7 +90,7 @@ export class AttachmentService {
     );
   }
 
-  /** Ask the directory where an agent is, unless everybody is told anyway and it is known. */
+  /** Looks up an agent in the DHT, unless locations are gossiped and this one is already known. */
   lookUp(agent: Did): void {
     if (this.lookup !== undefined) return this.lookup.find(agent);
     if (this.#parts.registry.locate(agent) === undefined)
@@ -97,7 +100,7 @@ export class AttachmentService {
       );
   }
 
-  /** The directory's answer to a request of this desk. */
+  /** Handles the DHT's response to a request from this service. */
   applyDirectoryEvent(event: DirectoryEvent): void {
     const records = event.type === 'records-found' ? event.records : [];
     const found = records.map(decodeAttachmentBytes).filter((one) => one !== undefined);
@@ -105,7 +108,7 @@ export class AttachmentService {
     this.lookup?.answered(event.request, found);
   }
 
-  /** Forget what has expired, renew what would, and look up the companions of this node's agents again. */
+  /** Drops expired records, renews local ones that expire soon, and refreshes the locations of remote space members. */
   sweep(companions: () => readonly Did[]): void {
     for (const effect of this.#parts.registry.step({ type: 'swept', atMs: this.#core.clock.nowMs() }))
       this.#perform(effect);

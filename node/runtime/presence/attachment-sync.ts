@@ -1,9 +1,9 @@
 /**
- * Who is where, told to neighbours: two nodes compare one digest per bucket of agents and send each other only the
- * attachments of the buckets that differ. One neighbour at a time: after the first, the others have little to add.
- * Attachments that are new go by gossip; this brings them to who was away, and repairs what gossip lost.
+ * Anti-entropy for agent locations. Two nodes compare one digest per bucket of agents and exchange only the attachment
+ * records in buckets that differ. A node syncs with one neighbour at a time, since later ones add little. New records
+ * spread by gossip; this protocol updates nodes that were offline and repairs gossip losses.
  *
- * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance (anti-entropy)
+ * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance
  */
 import { BucketDigests } from '../../../discovery/gossip/bucket-digests.ts';
 import { syncBucketCount } from '../../../discovery/index-messages.ts';
@@ -14,29 +14,29 @@ import type { PeerCore } from '../core/index.ts';
 import { encodeAttachments, encodePacket } from '../core/index.ts';
 
 export interface AttachmentSync {
-  /** A connection to this node opened: compare as soon as the neighbours before it have had their time. */
+  /** Queues a sync with a newly connected neighbour. */
   greet(node: NodeId): void;
   forget(node: NodeId): void;
-  /** The registry learned or lost something. */
+  /** Updates the digests after a registry change. */
   noted(effect: RegistryEffect): void;
-  /** A neighbour's digests. */
+  /** Handles a neighbour's digests. */
   onPacket(from: NodeId, body: JsonObject): void;
-  /** A neighbour's attachments came, so many: it needs not be asked again. */
+  /** Records that a neighbour replied with `count` records, so it need not be asked again. */
   answered(from: NodeId, count: number): void;
 }
 
-/** How long one neighbour may take before the next is asked. Judgement: several times across a continent. */
+/** Time allowed for one neighbour before the next is asked. Heuristic: several cross-continent round trips. */
 const turnMs = 1_000;
-/** A neighbour that says nothing is asked this often: a packet may be lost. */
+/** Attempts per unresponsive neighbour, in case of packet loss. */
 const attemptsMax = 3;
-/** How often to compare with a neighbour although nothing is known to be wrong. */
+/** Sync interval when no difference is known. */
 const idleMs = 30_000;
 /**
- * While agents come every moment, neighbours differ by what is on its way: after an answer, the next is asked when
- * nothing came for a turn, but no later than this. Judgement: as long as the records' comparison waits.
+ * While agents keep joining, neighbours differ by records still in transit. The next sync therefore waits for a quiet
+ * `turnMs`, but at most this long. Heuristic: the same delay as the capability-record sync.
  */
 const restMaxMs = 3_000;
-/** Attachments in one packet, and in all packets that answer one digest. */
+/** Maximum number of attachment records per packet, and per complete response (`answerMax`). */
 const perPacket = 64;
 const answerMax = 4_096;
 const shortDigest = /^[0-9a-f]{0,64}$/;
@@ -49,13 +49,13 @@ export function createAttachmentSync(core: PeerCore, registry: AttachmentRegistr
     },
     describe: (agent) => `${agent} ${registry.locate(agent)?.sig ?? ''}`,
   });
-  /** Neighbours to compare with, first come first served, and how often each was asked in vain. */
+  /** FIFO queue of neighbours to sync with, with the number of unanswered attempts for each. */
   const waiting = new Map<NodeId, number>();
   const neighbours: NodeId[] = [];
   let turn = 0;
   let isRunning = false;
   let dueAtMs = 0;
-  /** Rest after the next question: twice as long after each answer in a row that added nothing. */
+  /** Pause after the next request. It doubles with each consecutive response that adds nothing. */
   let gapMs = turnMs;
   let changedAtMs = Number.NEGATIVE_INFINITY;
   let answeredAtMs = Number.NEGATIVE_INFINITY;
@@ -93,7 +93,7 @@ export function createAttachmentSync(core: PeerCore, registry: AttachmentRegistr
     // The neighbour has the same attachments as this node, so it need not be asked.
     if (different.length === 0) waiting.delete(from);
     const known = different.flatMap((agent) => registry.locate(agent) ?? []).slice(0, answerMax);
-    // An empty answer says that there is nothing to add.
+    // Always send at least one packet. An empty one means that there is nothing to add.
     for (let at = 0; at === 0 || at < known.length; at += perPacket) {
       const texts = known.slice(at, at + perPacket).map((one) => core.decoding.attachments.textOf(one));
       core.turn.afterCommit(() => core.transport.send(from, encodeAttachments(texts)));

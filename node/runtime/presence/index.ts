@@ -1,4 +1,6 @@
-/** Who is where: this node's agents and their connections, and the signed attachments of everybody else's. */
+/**
+ * Presence: local agents and their connections, and the signed records of which node each remote agent is attached to.
+ */
 export { reportRefusal, sendAccepted, sendDecisionEvent, sendError } from './answer-agent.ts';
 export { createAttachmentValidator } from './attachment-bytes.ts';
 export type { AttachmentService } from './attachment-service.ts';

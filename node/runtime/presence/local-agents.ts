@@ -1,4 +1,4 @@
-/** The agents attached to this node: who they are, which key signs for them, and the connection they have now. */
+/** The agents attached to this node, with their identities, signing keys and current connections. */
 
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -22,17 +22,17 @@ import type { PeerCore, Signer } from '../core/index.ts';
 
 export const agentsBucket = 'agents';
 
-/** The way to a connected agent. */
+/** The connection to a local agent. */
 export interface AgentLink {
-  /** One JSON message. `mailId` names a delivery that wants an acknowledgement. */
+  /** Sends one JSON message. `mailId` identifies a delivery that the agent must acknowledge. */
   send(text: string, mailId?: string): void;
-  /** The same agent connected again: this connection is over. */
+  /** Closes this connection because the same agent has opened a new one. */
   supersede(): void;
-  /** What the token of this connection gives. @default what agents may */
+  /** The permissions of this connection's token. @default the standard agent permissions */
   readonly access?: Access;
 }
 
-/** Says something in a local agent's name, as if it came from the agent. */
+/** Sends a message on behalf of a local agent, as if the agent had sent it. */
 export interface Speaker {
   post(agent: LocalAgent, said: Draft | JsonObject): void;
 }
@@ -43,9 +43,9 @@ export interface LocalAgent {
   readonly isHosted: boolean;
   attachment: Verified<Attachment>;
   link: AgentLink | undefined;
-  /** Least similarity at which a broadcast wakes the agent; `undefined` for the node's default. */
+  /** Minimum similarity for a broadcast to reach the agent, or `undefined` for the node's default. */
   threshold: number | undefined;
-  /** SHA-256 of the resume secret, hexadecimal; empty for sovereign agents. */
+  /** SHA-256 of the resume secret, in hex. Empty for agents that hold their own key. */
   resumeHash: string;
 }
 
@@ -60,12 +60,12 @@ interface SavedAgent {
 
 export interface Attached {
   readonly agent: LocalAgent;
-  /** Given once, to a hosted agent that is new here. */
+  /** The secret for reconnecting. Returned only once, when a hosted agent is first created. */
   readonly resume?: string;
 }
 
 export interface LocalAgentsInit {
-  /** How long an attachment holds, ms; at most a day. @default limits.attachmentLifetimeMs */
+  /** Lifetime of an attachment record in ms, at most one day. @default limits.attachmentLifetimeMs */
   readonly attachmentLifetimeMs?: number | undefined;
 }
 
@@ -98,7 +98,7 @@ export class LocalAgents {
     if (agent.isHosted) this.#hostedByName.set(agent.name, agent);
   }
 
-  /** Keep changed settings of an agent. */
+  /** Persists an agent's identity and settings. */
   save(agent: LocalAgent): void {
     const { did, name, isHosted, attachment, resumeHash, threshold } = agent;
     const saved: SavedAgent = { did, name, isHosted, attachment, resumeHash, threshold };
@@ -119,7 +119,7 @@ export class LocalAgents {
       epoch: toHex(this.#core.rng.bytes(16)),
       sessionKey,
       scopes: [...attachmentScopes],
-      // Clocks may differ between nodes by the allowed skew: never below what the agent remembers.
+      // Node clocks can differ, so never go below the sequence number that the agent last used.
       seq: Math.max(atMs, seqMin),
       name,
       at: atMs,
@@ -127,14 +127,14 @@ export class LocalAgents {
     };
   }
 
-  /** A hosted agent joins or returns. */
+  /** Attaches a new or returning hosted agent, which is an agent whose key the node holds. */
   attachHosted(name: string, resume: string | undefined): Checked<Attached> {
     const known = this.#hostedByName.get(name);
     if (known === undefined) return accept(this.#createHosted(name));
     if (resume === undefined || this.#hash(resume) !== known.resumeHash) {
       return refuse('AMP-1205', `The name "${name}" belongs to another agent of this node.`, 'resume');
     }
-    // An attachment of its own for each start: who gave the agent work sees that it has forgotten it.
+    // Issue a new record on every start, so that requesters can see that the agent has lost its in-flight work.
     this.#refresh(known);
     return accept({ agent: known });
   }
@@ -207,18 +207,18 @@ export class LocalAgents {
     return [...this.#agents.values()];
   }
 
-  /** The attachment that a sovereign agent must sign to join here. */
+  /** Builds the attachment record that an agent with its own key must sign to join this node. */
   proposeAttachment(did: Did, name: string, seqMin: number): Omit<Attachment, 'sig'> {
     return this.#draft(
       did,
       name,
       this.#core.keys.create(),
-      // Above all that is known, for an earlier number may stem from a clock that was days ahead.
+      // Exceed every known sequence number, since an earlier one may come from a clock that was days ahead.
       Math.max(seqMin, this.#agents.get(did)?.attachment.seq ?? 0, this.#registry.locate(did)?.seq ?? 0) + 1,
     );
   }
 
-  /** Attachments of hosted agents that are past half of their life, renewed. */
+  /** Renews hosted agents' attachment records that are past half their lifetime, and returns those agents. */
   renew(): readonly LocalAgent[] {
     const dueAtMs = this.#core.clock.nowMs() + this.#lifetimeMs / 2;
     const due = [...this.#agents.values()].filter(
@@ -245,7 +245,7 @@ export class LocalAgents {
   }
 }
 
-/** The bytes that a sovereign agent signs to attach. */
+/** Returns the bytes that an agent with its own key signs to attach. */
 export function attachmentBytes(proposal: Omit<Attachment, 'sig'>): Uint8Array {
   return signingBytes(recordDomains.attachment, proposal);
 }

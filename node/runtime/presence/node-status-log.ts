@@ -1,18 +1,15 @@
-/**
- * Writes down which nodes came up and went down. One at a time in a quiet mesh; who joins a mesh of a thousand nodes,
- * or sees half of it go, writes one line and not five hundred.
- */
+/** Logs nodes going up and down. Changes are batched, so joining a large mesh or losing half of it logs one event. */
 import type { NodeId } from '../../../protocol/brand.ts';
 import type { PeerCore } from '../core/index.ts';
 
-/** How long changes are gathered after the first. Judgement: a person reads no faster. */
+/** How long changes are batched after the first. Heuristic: about as fast as a person reads. */
 const gatherMs = 1_000;
-/** Nodes that one line names. */
+/** Maximum number of nodes named in one event. */
 const namedMax = 16;
 
 export class NodeRoll {
   readonly #core: PeerCore;
-  /** Most nodes wait for nothing, most of the time. */
+  /** Allocated on demand, since it is usually empty. */
   #waiting: { readonly up: NodeId[]; readonly down: NodeId[] } | undefined;
 
   constructor(core: PeerCore) {

@@ -1,4 +1,4 @@
-/** The agent by which a node itself speaks. It is announced like any other, so that whoever hears it can tell whose it is. */
+/** Returns the agent that represents the node itself, creating and announcing it so that receivers can identify it. */
 import { operatorName } from '../../permissions/index.ts';
 import type { LocalAgent } from './local-agents.ts';
 import type { PresenceModule } from './presence-module.ts';

@@ -1,4 +1,4 @@
-/** The desks of this room, each made from those above it and from the core. */
+/** Creates the presence services in dependency order. */
 import { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { Directory } from '../../../protocol/ports.ts';
@@ -7,26 +7,26 @@ import { AttachmentService } from './attachment-service.ts';
 import { LocalAgents, type LocalAgentsInit } from './local-agents.ts';
 import { NodeRoll } from './node-status-log.ts';
 
-/** Who is told in which node an agent is. */
+/** Receives changes of agent locations. */
 export interface LocationListener {
-  /** An agent is attached to this node now. */
+  /** Called when an agent is found to be attached to `node`. */
   onLocated(agent: Did, node: NodeId): void;
 }
 
 export interface PresenceComponents {
   readonly core: PeerCore;
-  /** Where agents beyond the reach of gossip are looked up. */
+  /** The DHT, for looking up agents that gossip does not cover. */
   readonly directory: Directory | undefined;
   readonly listener: LocationListener;
 }
 
 export interface PresenceInit extends LocalAgentsInit {
-  /** Nobody is told of agents but neighbours: who is where is looked up. Needs a directory. */
+  /** If true, agent locations are announced only to neighbours and looked up in the DHT. Requires `directory`. */
   readonly isLookedUp: boolean;
 }
 
 export class PresenceModule {
-  /** Which node speaks for which agent. */
+  /** Records which node each agent is attached to. */
   readonly registry = new AttachmentRegistry();
   readonly local: LocalAgents;
   readonly roll: NodeRoll;

@@ -1,4 +1,4 @@
-/** An `error` as an agent gets it. */
+/** Serializes an `error` message for an agent, including the advice for its error code. */
 import { errorTable, type Refusal } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 
@@ -18,7 +18,9 @@ export function renderError(
   });
 }
 
-/** What an answer calls a message that was refused for its form: its id, or the name of what it asked for. */
+/**
+ * Extracts an identifier from a malformed message (its id, or its request, task or similar) for the error's `about`.
+ */
 export function aboutOf(text: string): string | undefined {
   let said: Readonly<Record<string, unknown>>;
   try {

@@ -1,4 +1,4 @@
-/** At the leader: is a request really from the agent that it names, and does the owner allow it? */
+/** Runs on the Raft leader. Authenticates each queue request and checks that the owner of the queue permits it. */
 import * as z from 'zod';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { hastened } from '../../../protocol/decode.ts';
@@ -21,10 +21,10 @@ import type { PeerCore } from '../core/index.ts';
 
 const messageSchema = edgeSchemas.queue.loose();
 const callerSchema = z.object({ role: z.enum(queueRoles), attachment: attachmentSchema.loose() });
-/** Callers and permits whose signatures were found good. Judgement: more than the workers of a large mesh. */
+/** Cache size for verified callers and permits. Heuristic: more than the number of workers in a large mesh. */
 const rememberedMax = 4_096;
 
-/** A line is the node's name for the call, the caller, and the agent's message, between tabs. */
+/** Encodes a request as one tab-separated line: the node's call id, the caller and the agent's message. */
 export function writeCallLine(id: string, caller: z.infer<typeof callerSchema>, message: object): string {
   return `${id}\t${JSON.stringify(caller)}\t${JSON.stringify(message)}`;
 }

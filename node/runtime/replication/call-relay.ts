@@ -1,4 +1,4 @@
-/** Brings the requests of this node's agents to the keepers' leader, again and again until it has answered. */
+/** Forwards local agents' queue requests to the Raft leader, and retries them until the leader responds. */
 import * as z from 'zod';
 import { toHex } from '../../../protocol/bytes.ts';
 import { type ErrorCode, errorTable, type Refusal } from '../../../protocol/errors.ts';
@@ -16,7 +16,7 @@ interface Pending {
   readonly message: EdgeMessageOf<'queue'>;
   readonly length: number;
   readonly sinceMs: number;
-  /** How long the leader may keep it waiting. */
+  /** How long the leader may hold the request as a long poll. */
   readonly waitMs: number;
   sendAtMs: number;
 }
@@ -28,13 +28,13 @@ const answerSchema = z.object({
   refusal: z.object({ code: z.string(), message: z.string(), path: z.string() }).optional(),
 });
 
-/** Less than the 15 s that a client waits for its node. */
+/** Shorter than the client's 15 s request timeout. */
 const giveUpMs = 13_000;
 const recoverMs = 10_000;
 const resendMs = 1_500;
-/** How long a request waits for others to share its packet. Judgement: a few turns of a busy agent. */
+/** How long a request waits to be batched with others. Heuristic: a few event-loop turns of a busy agent. */
 const gatherMs = 5;
-/** Of all requests that wait here, in characters. */
+/** Maximum total size of pending requests, in characters. */
 const pendingLengthMax = 32 * 1024 * 1024;
 const pendingOverhead = 1_024;
 
@@ -46,7 +46,7 @@ export class CallRelay {
   #count = 0;
   #length = 0;
   #sentTo = '';
-  /** Answers since the last packet to the leader. */
+  /** Number of responses since the last packet to the leader. */
   #answeredCount = 0;
 
   constructor(core: PeerCore) {
@@ -83,14 +83,14 @@ export class CallRelay {
     this.#due.add(id);
   }
 
-  /** Agents that were answered together mostly ask again together: the first waits a moment for the others. */
+  /** When to send the next batch. Agents answered together usually ask again together, so the first waits briefly. */
   get gatherUntilMs(): number {
     const [first] = this.#due;
     if (first === undefined || this.#due.size >= this.#answeredCount) return 0;
     return this.#pending.get(first)!.sendAtMs + gatherMs;
   }
 
-  /** The lines to send now: all of them when the leader is a new one. */
+  /** Returns the request lines that are due, or all pending ones if the leader has changed. */
   drain({ id: group, term }: KeeperGroup, atMs: number): readonly string[] {
     const ids = this.#sentTo === `${group} ${term}` ? [...this.#due] : [...this.#pending.keys()];
     this.#sentTo = `${group} ${term}`;
@@ -124,7 +124,7 @@ export class CallRelay {
     );
   }
 
-  /** True when a request is overdue. */
+  /** Schedules retries and fails timed-out requests. Returns true if a request is overdue. */
   tick(group: KeeperGroup | undefined, atMs: number): boolean {
     let isOverdue = group?.leader === undefined && !this.isIdle;
     for (const [id, { sinceMs, waitMs, sendAtMs }] of this.#pending) {
@@ -136,14 +136,14 @@ export class CallRelay {
     return isOverdue;
   }
 
-  /** An order to recover is carried out only when no leader has answered it: keepers that work are never given up. */
+  /** True if a `recover` request has had no response from any leader, so a working Raft group is never abandoned. */
   isRecoveryDue(atMs: number): boolean {
     return [...this.#pending.values()].some(
       ({ message, sinceMs }) => message.do === 'recover' && atMs - sinceMs > recoverMs,
     );
   }
 
-  /** True when the agent had requests under way. */
+  /** Drops an agent's pending requests. Returns true if it had any. */
   forget(agent: string): boolean {
     const ids = [...this.#pending].filter(([, pending]) => pending.agent.did === agent);
     for (const [id] of ids) this.#remove(id);

@@ -1,3 +1,3 @@
-/** Jobs and queues: this node's part in keeping them, and its agents' way to the keepers' leader. */
+/** Replicated jobs and queues: this node's role in the Raft group, and request forwarding to the leader. */
 export type { KeepingInit } from './keeper-service.ts';
 export { ReplicationModule } from './replication-module.ts';

@@ -1,4 +1,4 @@
-/** Drives the keepers' machine with the queues as its service, and connects this node's agents to it. */
+/** Runs the Raft state machine that replicates the queues, and connects local agents to it. */
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import { judgeCall, type QueueRole, QueueService, readQueueRequest } from '../../../protocol/queue/index.ts';
@@ -21,9 +21,9 @@ import { type FetchKeptFile, KeptFiles } from './replicated-files.ts';
 
 export interface KeepingInit {
   readonly nodeName: string;
-  /** The nodes that may keep jobs and queues; the same on every node. @default all */
+  /** The nodes that may become keepers (Raft voters). Must be the same on every node. @default all */
   readonly keepers?: readonly Did[] | undefined;
-  /** Without it files count as held: a simulated node has none. */
+  /** Fetches files that tasks refer to. If omitted, as in simulations, all files count as present. */
   readonly fetchKeptFile?: FetchKeptFile | undefined;
   /** @see KeeperMachineInit.foldedLengthMax */
   readonly keptEntriesLengthMax?: number | undefined;
@@ -76,7 +76,7 @@ export class KeeperService implements TimerOwner {
     this.#openTurn();
   }
 
-  /** The agent's connection has ended: no task is to be leased to it. */
+  /** Handles an agent's disconnection, so that the leader stops leasing tasks to it. */
   forget(agent: string): void {
     const leader = this.machine.group?.leader;
     if (this.#relay.forget(agent) && leader !== undefined)
@@ -148,7 +148,7 @@ export class KeeperService implements TimerOwner {
     this.#isTurnOpen = false;
     this.#noteGroup();
     if (this.machine.isLoading) this.#openTurn();
-    // A node that keeps nothing and waits for nothing needs no clock.
+    // A node that is not a Raft voter and has no pending requests needs no tick.
     if (this.#isTicking || (this.#relay.isIdle && !this.machine.disk.keepers.includes(self))) return;
     this.#isTicking = true;
     timers.apply('keepers', { type: 'set-timer', timer: 'tick', dueAtMs: atMs + keeperTickMs }, this);

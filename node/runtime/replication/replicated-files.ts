@@ -1,9 +1,9 @@
-/** Gets the files that kept rows name, a few at a time; after a failure or a restart it goes over the rows again. */
+/** Fetches the files that replicated rows refer to, a few at a time. Rescans the rows after a failure or restart. */
 import type { Did } from '../../../protocol/brand.ts';
 import type { Store } from '../../../protocol/ports.ts';
 import { fileRowPrefix, keeperBuckets, keyBeyond } from '../../../protocol/raft/index.ts';
 
-/** Make sure that a file is at this node. `done` is called later, with what went wrong if something did. */
+/** Ensures that a file is stored on this node. Calls `done` asynchronously, with a reason if the fetch failed. */
 export type FetchKeptFile = (sha256: string, from: Did | undefined, done: (problem?: string) => void) => void;
 
 const fetchesMax = 4;
@@ -18,7 +18,7 @@ export class KeptFiles {
     { from?: Did | undefined; tell?: ((problem?: string) => void) | undefined }
   >();
   readonly #running = new Set<string>();
-  /** Where the walk over all rows stands. */
+  /** Cursor of the current scan over all rows. */
   #walkKey: string | undefined;
   #walkAtMs = 0;
   #mayLack = true;

@@ -1,4 +1,4 @@
-/** The keepers' desk is made when the mesh first uses a job or a queue: until then a node pays nothing for it. */
+/** Creates the Raft service when the mesh first uses a job or queue, so that it costs nothing until then. */
 import type { NodeId } from '../../../protocol/brand.ts';
 import {
   flowsQueue,
@@ -47,7 +47,7 @@ export class ReplicationModule {
     else this.service.hear(from, packet);
   }
 
-  /** Whether this node keeps a job that has not ended. */
+  /** Whether this node's replica contains an unfinished job. */
   get hasOpenJobs(): boolean {
     return this.#hasRow(`${rowPrefixes.open}${jobsQueue}/`);
   }
@@ -56,12 +56,15 @@ export class ReplicationModule {
     return this.#hasRow(`${rowPrefixes.open}${flowsQueue}/`);
   }
 
-  /** Whether a task that this node keeps names the file. */
+  /** Whether a task in this node's replica refers to the file. */
   holdsFile(sha256: string): boolean {
     return this.#hasRow(`${fileRowPrefix}${sha256}/`);
   }
 
-  /** As their leader last told it. A keeper that has lost its leader goes by its own connections. */
+  /**
+   * Lists the Raft voters and their reachability as last reported by the leader. A voter that has lost its leader uses
+   * its own connections instead.
+   */
   listKeepers(): readonly KeeperShown[] {
     const group = this.made?.machine.group;
     if (group?.leader === undefined) return [];
@@ -72,7 +75,7 @@ export class ReplicationModule {
     return group.keepers.map((node) => ({ node, name: nameOfKeeper(group, node), isHeard: isHeard(node) }));
   }
 
-  /** Only the leader has them. */
+  /** Returns queue statistics. The list is empty unless this node is the leader. */
   listStats(): readonly QueueStats[] {
     return this.made?.machine.service?.listStats(this.#core.clock.nowMs()) ?? [];
   }

@@ -1,6 +1,6 @@
 /**
- * The tasks that this node's agents awarded, and what can be seen of how each ends: answered, failed, too late, or
- * against the promised schema. Kept in memory only: after a restart an asker's own word alone counts.
+ * Tracks tasks that local agents awarded and observes how each ends: with a result, a failure, a timeout or a schema
+ * violation. The state is not persisted, so after a restart only the requester's explicit rating counts.
  */
 
 import type { Did } from '../../../protocol/brand.ts';
@@ -9,13 +9,13 @@ import { Breakers } from '../../../protocol/work/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { isAwardTo } from './open-tasks.ts';
 
-/** How long an asker has to judge an answer before it counts as good. */
+/** How long a requester has to rate a result before it counts as a success. */
 const judgeMs = 30_000;
-/** A task without a deadline, and without an answer, is forgotten after this long. */
+/** An unanswered task without a deadline is dropped after this long. */
 const openMsMax = 24 * 3_600_000;
 const sweepMs = 5_000;
 const tasksMax = 4_096;
-/** Of a task's content, what is compared with what the agent can do. */
+/** Length of the task excerpt that is matched against the worker's capabilities. */
 const excerptLength = 600;
 
 export interface AwardedTask {
@@ -23,7 +23,7 @@ export interface AwardedTask {
   readonly agent: Did;
   readonly task: string;
   readonly text: string;
-  /** What the agent said of how sure it is. */
+  /** The confidence that the worker reported. */
   readonly confidence: number | undefined;
 }
 
@@ -35,7 +35,7 @@ export interface TaskVerdict {
 
 export interface AwardedTasksComponents {
   readonly core: PeerCore;
-  /** Whether the answer is not of the form that the agent promised. */
+  /** Whether the result violates the output schema that the worker advertised. */
   readonly isBroken: (task: AwardedTask, result: EnvelopeOf<'result'>) => boolean;
   readonly onAnswered: (task: AwardedTask, result: EnvelopeOf<'result'>) => void;
   readonly onEnded: (task: AwardedTask, verdict: TaskVerdict) => void;
@@ -43,13 +43,13 @@ export interface AwardedTasksComponents {
 
 export interface AwardedTasks {
   readonly breakers: Breakers;
-  /** A local agent sent this. */
+  /** Observes a message that a local agent sent. */
   sent(envelope: Envelope): void;
-  /** A local agent gets this. */
+  /** Observes a message that a local agent received. */
   received(envelope: Envelope, receiver: Did): void;
-  /** The asker judges the task itself: it is over here. */
+  /** Stops tracking a task and returns it, because its requester rates it explicitly. */
   take(rater: Did, agent: string, task: string): AwardedTask | undefined;
-  /** An answer that nobody complained about until now was good. */
+  /** Counts all results that have not been rated yet as successes, at shutdown. */
   stop(): void;
 }
 
@@ -64,7 +64,7 @@ interface OpenTask extends AwardedTask {
 export function createAwardedTasks(components: AwardedTasksComponents): AwardedTasks {
   const { core, isBroken, onAnswered, onEnded } = components;
   const tasks = new Map<string, OpenTask>();
-  /** Confidence in bids that were not awarded yet, by rater, task and agent. */
+  /** Confidence values of bids that are not awarded yet, by requester, task and bidder. */
   const bids = new Map<string, number>();
   const breakers = new Breakers();
   let isSweeping = false;
@@ -158,7 +158,7 @@ export function createAwardedTasks(components: AwardedTasksComponents): AwardedT
   };
 }
 
-/** Inside a coalition the coordinator awards, and the asker judges. */
+/** True for an award within a coalition, where the coordinator awards tasks but the requester rates them. */
 function isInTeam({ terms }: EnvelopeOf<'award'>): boolean {
   return terms !== undefined && terms.bids.length === 0;
 }

@@ -1,8 +1,9 @@
 /**
- * Brings to a late joiner the evidence that was gossiped before it came: outcomes and plays. Both are sets of signed
- * records named by their hash. When two nodes meet, and once a minute with the next neighbour, each tells a digest by
- * bucket; who sees a difference lists what it holds there, and gets what it lacks.
- * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance (anti-entropy)
+ * Anti-entropy for reputation data, so that a late joiner gets the outcome and team records gossiped before it arrived.
+ * Records are signed and identified by their hash. Nodes exchange per-bucket digests on connection, and once a minute
+ * with the next neighbour. A node that sees a difference lists its ids in those buckets and receives the missing
+ * records.
+ * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance
  */
 
 import * as z from 'zod';
@@ -17,22 +18,22 @@ import type { JsonObject } from '../../../protocol/json.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 
-/** Where the records of each source lie, keyed by their SHA-256 in hexadecimal. */
+/** The storage bucket of each record type. Keys are the records' SHA-256 in hex. */
 const evidenceBuckets = { outcome: outcomeBucket, play: playbookBucket } as const;
 export type EvidenceSource = keyof typeof evidenceBuckets;
 
-/** Keeps a record that came from elsewhere; refuses it when it is not what it says. Duplicates are accepted. */
+/** Validates and stores a record from another node. Duplicates are accepted. */
 export interface EvidenceKeeper {
   keepEvidence(source: EvidenceSource, bytes: Uint8Array): Checked<unknown>;
 }
 
 const bucketCount = 32;
-/** Digits of a record's id that name it between two nodes: 48 bits, among at most 100,000 records. */
+/** Hex digits of a record id used during sync: 48 bits, for at most 100,000 records. */
 const shortIdLength = 12;
 const heldMax = 4_000;
 const recordsMax = 20;
 const compareEveryMs = 60_000;
-/** What one neighbour may fetch in a minute. */
+/** Maximum number of records served to one neighbour per minute. */
 const servedMax = 2_000;
 
 const shortId = z.string().regex(/^[0-9a-f]{12}$/, 'is no id of 12 hexadecimal digits');
@@ -42,7 +43,7 @@ const bodySchema = z.discriminatedUnion('kind', [
     source: z.string().max(64),
     buckets: z.array(shortId).length(bucketCount),
   }),
-  /** All that is held in the buckets that differ; what is missing here may be sent. */
+  /** The sender's ids in the buckets that differ. The receiver replies with the records missing from this list. */
   z.strictObject({
     kind: z.literal('held'),
     source: z.string().max(64),
@@ -64,17 +65,17 @@ const bodySchema = z.discriminatedUnion('kind', [
 ]);
 type Body = z.infer<typeof bodySchema>;
 
-/** The ids of one source, with the sum of each bucket kept up to date: comparing costs nothing until it differs. */
+/** The ids of one record type, with incrementally updated bucket digests that make comparison cheap. */
 interface Held {
-  /** Whole ids by short ones. */
+  /** Maps short ids to full ids. */
   readonly ids: Map<string, string>;
-  /** By bucket: exclusive or of the short ids, as two numbers of 24 bits. */
+  /** Per bucket: the XOR of the short ids, as two 24-bit numbers. */
   readonly sums: Int32Array;
 }
 
 export class EvidenceSync implements TimerOwner {
   readonly #core: PeerCore;
-  /** By source, from its first record on. */
+  /** State per record type, created with its first record. */
   readonly #held = new CompactMap<string, Held>();
   readonly #served = new CompactMap<NodeId, number>();
   #turn = 0;
@@ -83,7 +84,7 @@ export class EvidenceSync implements TimerOwner {
     this.#core = core;
   }
 
-  /** A record is held now, or not any more. */
+  /** Updates the digests after a record is stored or deleted. */
   noted(source: string, id: string, isHeld: boolean): void {
     const { ids, sums } = this.#heldOf(source);
     const short = id.slice(0, shortIdLength);
@@ -128,7 +129,7 @@ export class EvidenceSync implements TimerOwner {
     const different = buckets.flatMap((sum, at) => (sum === sums[at] ? [] : [at]));
     if (different.length === 0) return;
     const byBucket = sortByBucket(known);
-    // As many whole buckets as one message holds; the next comparison does the rest.
+    // Send as many whole buckets as fit in one message. The next sync handles the rest.
     const asked: number[] = [];
     const ids: string[] = [];
     for (const at of different) {

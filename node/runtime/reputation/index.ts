@@ -1,4 +1,4 @@
-/** What was learned: outcomes, plays, and the standing that they give. */
+/** Reputation and learning: task outcomes, team records, and the scores derived from them. */
 
 export type { LearningService } from './learning-service.ts';
 export { OpenAsks } from './open-asks.ts';

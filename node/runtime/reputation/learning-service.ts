@@ -1,8 +1,7 @@
 /**
- * What a node learns beyond single outcomes. When one of its agents closes a job, it signs a *play*: who did what kind
- * of work in which form, and how that went; plays are gossiped in the commons and are evidence for everybody. It
- * watches whether an agent's answers still look like its own first ones, and it tells whoever forms a team what is
- * known: what to expect of each candidate, which pairs did better together, what form of work paid, who plays what role.
+ * Learns from team history. When a local agent closes a job, the node signs and gossips a team record (a `play`): the
+ * members, the kind of task, how they collaborated and the score. The service also detects drift in an agent's answers,
+ * and advises team formation with expected quality, pair synergy, the best collaboration style and roles.
  */
 import {
   createDriftWatch,
@@ -45,21 +44,21 @@ export interface LearningServiceComponents {
   readonly claims: { readonly claimCountOf: (space: SpaceId) => number };
   readonly speaker: Speaker;
   readonly findOperator: () => LocalAgent;
-  /** A play is held now, or not any more. */
+  /** Called when a team record is stored or deleted. */
   readonly onHeld: (id: string, isHeld: boolean) => void;
 }
 
 export interface LearningService {
   readonly book: Playbook;
-  /** An asker closed a job's space. */
+  /** Records the team's result when a requester closes a job's space. */
   dissolved(envelope: EnvelopeOf<'dissolve'>): void;
-  /** A local asker says how good the answer of its job was. That counts instead of the share of the goal that was met. */
+  /** Records a local requester's rating of a job, which replaces the score computed from met requirements. */
   rated(asker: LocalAgent, space: string, score: number): void;
-  /** A local asker got an answer. */
+  /** Passes an answer that a local requester received to the drift detector. */
   answered(asker: Did, worker: Did, answer: { readonly id: string; readonly text: string }): void;
-  /** 1 for a steady agent, less the further it has drifted; at least 0.2. */
+  /** Returns a ranking multiplier: 1 for a stable agent, falling to 0.2 as its answers drift. */
   rankFactorOf(agent: Did): number;
-  /** What is known of these agents for a task: what a team is chosen by. */
+  /** Returns what team history predicts for these agents on a task, for choosing a team. */
   experience(task: string, agents: readonly Did[]): Experience;
   judgePublished(body: JsonObject): GossipVerdict;
   admitRecord(bytes: Uint8Array): Checked<unknown>;
@@ -67,24 +66,24 @@ export interface LearningService {
 }
 
 export interface Experience {
-  /** The known kind of task that is nearest in meaning; absent when none is near. */
+  /** The most similar known kind of task. Absent if none is similar enough. */
   readonly kind?: string;
   readonly agents: readonly {
     readonly agent: Did;
     readonly expectation: Expectation;
-    /** Among those asked about, the highest is the one to take next. */
+    /** Selection score: the candidate with the highest value should be tried next. */
     readonly promise: number;
     readonly rankFactor: number;
     readonly roles: readonly Omit<RoleFinding, 'agent'>[];
   }[];
-  /** What pairs add beyond their members, −0.2 to 0.2; only pairs that are known. */
+  /** How much better or worse each known pair performs than its members alone, from −0.2 to 0.2. */
   readonly pairs: readonly { readonly a: Did; readonly b: Did; readonly synergy: number }[];
   readonly form: ReturnType<Playbook['bestForm']>;
 }
 
-/** Tasks whose words are nearer than this (cosine) are of one kind. Judgement: as near as paraphrases mostly are. */
+/** Minimum cosine similarity for two tasks to be of the same kind. Heuristic: typical of paraphrases. */
 export const sameKindMin = 0.6;
-/** Expected quality of an agent of which nothing is known. */
+/** Expected quality of an agent with no history. */
 const unknownClaim = 0.5;
 const pruneMs = 3_600_000;
 const behaviourMax = 2_000;
@@ -104,7 +103,7 @@ export function createLearningService(components: LearningServiceComponents): Le
       mesh,
       keys,
       nowMs: core.clock.nowMs(),
-      // As with outcomes: the right to sign counts when it was signed.
+      // As with outcomes, the key must have been authorized at signing time.
       checkAuthority: (record) =>
         findSigner(
           { ...record, agent: record.asker, node: undefined as never },
@@ -125,7 +124,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     return isNew;
   }
 
-  // Plays.
+  // Team records.
 
   function dissolved({ from, space, outcome }: EnvelopeOf<'dissolve'>): void {
     const asker = from as Did;
@@ -148,7 +147,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     if (play === undefined || play.score === score) return;
     const { kind: goal, at, ...seen } = play;
     const note = () => notePlay(by, space, { ...seen, goal, score });
-    // Only a later play replaces one.
+    // A team record can only be replaced by one with a later timestamp.
     if (core.clock.nowMs() > at) note();
     else core.timers.apply('rating', { type: 'set-timer', timer: space, dueAtMs: at + 2 }, note);
   }
@@ -202,7 +201,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     return play;
   }
 
-  /** A task is of the kind whose words are nearest, or opens a new one. */
+  /** Returns the most similar known kind of task, or creates a new kind from the goal's text. */
   function kindOf(goal: string): string {
     return nearestKind(goal) ?? goal.trim().slice(0, limits.nameLengthMax);
   }
@@ -230,7 +229,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     if (text === '') return;
     const vector = vectors.embed(text.slice(0, excerptLength));
     const atMs = core.clock.nowMs();
-    // With equal scores its first answers are the examples that it is shown.
+    // All scores are equal, so the agent's earliest answers become the examples shown to it after drift.
     for (const effect of drift.step({
       type: 'output-observed',
       atMs,
@@ -268,7 +267,7 @@ export function createLearningService(components: LearningServiceComponents): Le
 
   function tell(asker: Did, agent: Did, severity: 'should' | 'must', content: JsonObject): void {
     const by = agents.get(asker);
-    // For an asker that holds its own key the node cannot sign, so it speaks itself.
+    // The node cannot sign for a requester that holds its own key, so the node's own agent sends the message.
     components.speaker.post(by?.isHosted === true ? by : components.findOperator(), {
       type: 'concern',
       to: agent,
@@ -313,7 +312,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     return known;
   }
 
-  // What is told.
+  // Queries.
 
   function experience(task: string, asked: readonly Did[]): Experience {
     const nowMs = core.clock.nowMs();
@@ -342,7 +341,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     return rankFactors.get(agent) ?? 1;
   }
 
-  // Life.
+  // Lifecycle.
 
   function prune(): void {
     step({ type: 'prune', atMs: core.clock.nowMs() });

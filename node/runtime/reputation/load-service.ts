@@ -1,4 +1,4 @@
-/** How busy this node's agents are, told to the capability index whenever it changes: at most once a turn. */
+/** Reports local agents' load to the capability index when it changes, at most once per event-loop turn. */
 import type { Did } from '../../../protocol/brand.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { PeerCore } from '../core/index.ts';
@@ -23,7 +23,7 @@ export class LoadService {
     this.#core = parts.core;
   }
 
-  /** Tell the load now: an agent came or went. */
+  /** Recomputes and reports the load now, for example after an agent connects or disconnects. */
   update(): void {
     const away = this.#parts.presence.local.list().filter((agent) => agent.link === undefined);
     const busy = new Map(
@@ -35,7 +35,9 @@ export class LoadService {
     this.#parts.capabilities.setLoad(busy, new Set(away.map((agent) => agent.did)));
   }
 
-  /** What this node's agents gave an agent to do and wait for, 0 to 1: known before its own node's beacon tells. */
+  /**
+   * Returns an agent's load (0 to 1) from the open tasks seen here, which is known before its node's next heartbeat.
+   */
   givenTo(agent: Did): number {
     return this.#openTasks.loadOf(
       agent,
@@ -44,7 +46,7 @@ export class LoadService {
     );
   }
 
-  /** A message for a local agent, or from one. */
+  /** Updates the load from a message to or from a local agent. */
   see(envelope: Envelope, receiver: Did | undefined): void {
     const changed = this.#openTasks.see(envelope, receiver, this.#core.clock.nowMs());
     if (changed === undefined || this.#isDue || this.#parts.presence.local.get(changed) === undefined) return;

@@ -1,6 +1,6 @@
 /**
- * The public asks that are in flight, as far as this node heard: so that whoever asks the same can join. Kept in
- * memory only; an ask is over when its asker says so (`cancel`), or when its time to live is.
+ * Tracks in-flight public job requests seen by this node, so that an identical request can join one instead of starting
+ * another. A request ends with its `cancel` message or its TTL. The state is not persisted.
  */
 
 import { toHex } from '../../../protocol/bytes.ts';
@@ -14,14 +14,14 @@ export interface OpenAsk {
   readonly from: string;
   /** Integer Unix ms. */
   readonly at: number;
-  /** Integer Unix ms; when the asker stops waiting. */
+  /** When the requester stops waiting, in integer Unix ms. */
   readonly endsAt: number;
 }
 
-/** Asks kept; beyond it the oldest gives way, and is merely not merged. Judgement. */
+/** Maximum number of tracked requests. The oldest is evicted, which only prevents joining it. A heuristic value. */
 const asksMax = 4_096;
 
-/** By envelope: peers of one process that heard the same object share its key. */
+/** Caches each envelope's request key, so that simulated peers in one process hash it only once. */
 const keyOfAsk = new WeakMap<object, string>();
 
 export class OpenAsks {
@@ -32,7 +32,7 @@ export class OpenAsks {
     this.#keys = keys;
   }
 
-  /** Something was said to the whole mesh. */
+  /** Observes a mesh-wide message, which may start or cancel a request. */
   see(envelope: Envelope, nowMs: number): void {
     if (envelope.type === 'cancel' && this.#asks.get(envelope.task)?.from === envelope.from)
       this.#asks.delete(envelope.task);
@@ -45,7 +45,7 @@ export class OpenAsks {
     if (this.#asks.size > asksMax) this.#asks.delete(this.#asks.keys().next().value!);
   }
 
-  /** Asks with this key (SHA-256, hexadecimal) that run, the earliest first; the same order on every node. */
+  /** Lists the running requests with this key (SHA-256 in hex), earliest first. The order is the same on every node. */
   list(key: string, nowMs: number): readonly OpenAsk[] {
     for (const [id, ask] of this.#asks) if (ask.endsAt <= nowMs) this.#asks.delete(id);
     return [...this.#asks.values()]

@@ -1,27 +1,30 @@
 /**
- * How busy agents are, as far as this node sees: tasks awarded to them that they have not answered, as a share of what
- * they take on at once. Kept in memory only: after a restart an agent counts as idle until it is awarded something.
+ * Estimates each agent's load as its unanswered awarded tasks divided by its capacity. The state is not persisted, so
+ * after a restart an agent counts as idle until its next award.
  */
 
 import type { Did } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 
-/** What an agent that states no capacity is taken to do at once. Judgement. */
+/** Assumed number of concurrent tasks for an agent that declares no capacity. A heuristic value. */
 const capacityDefault = 8;
-/** A task without a deadline is taken to be over after this long. */
+/** A task is assumed to have ended after this long at the latest. */
 const openMsMax = 3_600_000;
-/** Remembered at a time. Judgement: more than anybody works on. */
+/** Maximum number of tasks tracked per agent. Heuristic: more than any agent runs at once. */
 const tasksPerAgentMax = 1_024;
 const agentsMax = 4_096;
 
-/** In a contract net and in a coalition everybody concerned hears an award; its terms say whom it went to. */
+/**
+ * Returns whether `agent` won an award. Contract nets and coalitions send awards to all participants, not only the
+ * winner.
+ */
 export function isAwardTo(award: Extract<Envelope, { type: 'award' }>, agent: string): boolean {
   return award.terms === undefined || award.terms.winner === agent;
 }
 
 export class OpenTasks {
-  /** When each open task of an agent is taken to be over, integer Unix ms, by asker and task. */
+  /** For each agent, the assumed end time (Unix ms) of each open task, keyed by requester and task. */
   readonly #tasks = new CompactMap<Did, Map<string, number>>();
 
   #open(agent: Did, envelope: Extract<Envelope, { type: 'award' }>, nowMs: number): Did {
@@ -44,7 +47,7 @@ export class OpenTasks {
     return agent;
   }
 
-  /** A message for a local agent, or from one. The agent whose load changed, if any. */
+  /** Observes a message to or from a local agent. Returns the agent whose load changed, if any. */
   see(envelope: Envelope, receiver: Did | undefined, nowMs: number): Did | undefined {
     switch (envelope.type) {
       case 'award':
@@ -63,7 +66,7 @@ export class OpenTasks {
     }
   }
 
-  /** 0 to 1. */
+  /** Returns the agent's load, from 0 to 1. */
   loadOf(agent: Did, capacity: number | undefined, nowMs: number): number {
     const tasks = this.#tasks.get(agent);
     if (tasks === undefined) return 0;

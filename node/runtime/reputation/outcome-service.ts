@@ -1,7 +1,7 @@
 /**
- * Learns from how work ended. The node of who asked signs an outcome when an awarded task ends, or a job is closed:
- * by the asker's own word (`judge`), or else by what can be seen: answered, failed, too late, against the promised
- * schema. Outcomes are kept, gossiped, and feed reputation, calibrated confidence and affinity.
+ * Records task outcomes. The requester's node signs an outcome when an awarded task ends or a job closes. It uses the
+ * requester's rating (`judge`) if there is one, and otherwise what it observed: a result, failure, timeout or schema
+ * violation. Outcomes are stored and gossiped, and they feed reputation, confidence calibration and affinity.
  */
 import { type CapabilityRecord, capabilityText } from '../../../discovery/capability-record.ts';
 import type { SearchAnswer } from '../../../discovery/query.ts';
@@ -36,7 +36,9 @@ import { type AwardedTask, createAwardedTasks, type TaskVerdict } from './awarde
 import { checkContent } from './schema-check.ts';
 
 const publishMs = 1_000;
-/** Outcomes that one node publishes at a time, once a second; and that wait for it. Others count here only. */
+/**
+ * Maximum number of outcomes published per second, and queued (`waitingMax`). Any excess is stored but not published.
+ */
 const publishedMax = 20;
 const waitingMax = 400;
 const claimsMax = 10_000;
@@ -46,32 +48,32 @@ export interface OutcomeServiceComponents {
   readonly vectors: VectorSource;
   readonly capabilitiesOf: (agent: Did) => readonly CapabilityRecord[];
   readonly entriesOf: (space: SpaceId) => readonly Envelope[];
-  /** A local asker got the answer to a task. */
+  /** Called when a local requester receives a task's result. */
   readonly onAnswered: (
     rater: Did,
     agent: Did,
     answer: { readonly id: string; readonly text: string },
   ) => void;
-  /** An outcome is held now, or not any more. */
+  /** Called when an outcome is stored or deleted. */
   readonly onHeld: (id: string, isHeld: boolean) => void;
 }
 
 export interface OutcomeService {
   readonly book: ReputationTable;
   isBreakerOpen(asker: Did, agent: Did): boolean;
-  /** A local agent sent this. */
+  /** Observes a message that a local agent sent. */
   sent(envelope: Envelope): void;
-  /** A local agent gets this. */
+  /** Observes a message that a local agent received. */
   received(envelope: Envelope, receiver: Did): void;
-  /** An asker closed a job's space. */
+  /** Records the contributors' outcomes when a requester closes a job's space. */
   dissolved(envelope: EnvelopeOf<'dissolve'>): void;
-  /** An asker says how well a task was done. */
+  /** Records a requester's rating of a task. */
   judge(agent: LocalAgent, judgement: TaskJudgement): Checked<string>;
   judgePublished(body: JsonObject): GossipVerdict;
-  /** An outcome that a neighbour had before this node came. */
+  /** Imports an outcome received from a neighbour through anti-entropy. */
   admitRecord(bytes: Uint8Array): Checked<unknown>;
   standingFor(asker: Did): AgentStanding;
-  /** The evidence behind the agents of an answer. */
+  /** Returns the reputation data of the agents in a search result. */
   evidenceFor(answer: SearchAnswer): readonly OutcomeEvidence[];
   start(): void;
   stop(): void;
@@ -84,10 +86,10 @@ export interface OutcomeEvidence {
   readonly capability: string;
   /** 0 to 1. */
   readonly reputationMean: number;
-  /** Outcomes behind it, faded and weighted. */
+  /** Total weight of the outcomes behind the score, after time decay. */
   readonly outcomeWeight: number;
   readonly raterCount: number;
-  /** Mean squared error of what the agent said of itself, as it said it and after calibration; 0 is best. */
+  /** Brier score (mean squared error) of the agent's reported confidence, before and after calibration. 0 is best. */
   readonly brierRaw?: number;
   readonly brierCalibrated?: number;
 }
@@ -112,7 +114,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
       sign(task.rater, task.agent, { ...task, ...verdict, capability: undefined });
     },
   });
-  /** What each agent said last about how sure it is. */
+  /** The confidence that each agent last reported. */
   const claims = new Map<string, number>();
   let toPublish: SealedOutcome[] = [];
   let isPublishing = false;
@@ -123,7 +125,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
       mesh,
       keys,
       nowMs: core.clock.nowMs(),
-      // An outcome is evidence for a month, its attachment lives a day: the right to sign counts when it was signed.
+      // Outcomes count for a month but attachment records expire in a day, so check the key as of signing time.
       checkAuthority: (record) =>
         findSigner(
           { ...record, agent: record.rater, node: undefined as never },
@@ -150,7 +152,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     return isNew;
   }
 
-  // What is seen.
+  // Observations.
 
   function received(envelope: Envelope, receiver: Did): void {
     const from = envelope.from as Did;
@@ -161,7 +163,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
   function isBroken(task: AwardedTask, result: EnvelopeOf<'result'>): boolean {
     const { content } = result;
     const promised = chosenCapability(task.agent, task.text)?.output;
-    // Only its beginning is here.
+    // The message contains only the start of the content, so it cannot be validated.
     if (promised !== undefined && longReferenceOf(result) !== undefined) return false;
     const verdict = promised === undefined ? 'kept' : checkContent(promised, content);
     if (verdict === 'not-checkable') core.countIgnored('outcome', 'schema-not-checkable');
@@ -174,7 +176,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     if (claims.size > claimsMax) claims.delete(claims.keys().next().value!);
   }
 
-  // What is judged.
+  // Ratings.
 
   function judge(
     agent: LocalAgent,
@@ -209,7 +211,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     }
   }
 
-  /** Which of an agent's capabilities a task was about: the nearest to its words. */
+  /** Returns the agent's capability that is most similar to the task's text. */
   function chosenCapability(agent: Did, text: string): CapabilityRecord | undefined {
     const records = capabilitiesOf(agent);
     if (records.length < 2 || text === '') return records[0];
@@ -262,14 +264,14 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     publishLater(outcome);
   }
 
-  /** The judgement of agents of this node counts fully here. */
+  /** Gives a local agent's ratings full weight on this node. */
   function trust(rater: Did): void {
     if (trusted.has(rater)) return;
     trusted.add(rater);
     step({ type: 'trusted-changed', trusted: [...trusted], atMs: core.clock.nowMs() });
   }
 
-  // What others hear, and what they say.
+  // Gossip.
 
   function publishLater(outcome: SealedOutcome): void {
     if (toPublish.length >= waitingMax) return core.countIgnored('outcome', 'not-published');
@@ -325,7 +327,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     const { rater, agent, capability, task, score, confidence } = outcome.body;
     if (confidence !== undefined && !claims.has(agent)) claim(agent as Did, confidence);
     const isNew = step({ type: 'outcome-received', outcome, atMs: core.clock.nowMs() });
-    // An agent of this node learns from how others judge it.
+    // Log ratings of local agents as events, so that they can learn from them.
     if (isNew && agents.get(agent as Did) !== undefined)
       core.note({ kind: 'outcome', rater, agent, capability, task, score });
   }

@@ -1,4 +1,6 @@
-/** The desks of this room. Outcomes and plays have desks only at nodes that have some, or are asked for them. */
+/**
+ * Wires up the reputation services. The outcome and learning services are created only when data or a query needs them.
+ */
 
 import { playbookBucket } from '../../../discovery/learning/index.ts';
 import { outcomeBucket } from '../../../discovery/reputation/index.ts';
@@ -25,7 +27,7 @@ export interface ExperienceComponents {
   readonly capabilities: CapabilityService;
   readonly speaker: Speaker;
   readonly claims: {
-    /** Claims that a space's members wrote into its shared memory. */
+    /** Counts the members' writes to a space's knowledge graph. */
     readonly claimCountOf: (space: SpaceId) => number;
   };
 }
@@ -76,7 +78,7 @@ export class ReputationModule implements EvidenceKeeper {
     return this.#learning;
   }
 
-  /** What an asker knows of agents: how they did, how steady they are, what they were given to do. */
+  /** Returns the ranking inputs for a requester's searches: reputation, drift, circuit breakers and load. */
   standingFor(asker: Did): AgentStanding {
     const standing = this.outcomes.standingFor(asker);
     return {
@@ -88,7 +90,7 @@ export class ReputationModule implements EvidenceKeeper {
     };
   }
 
-  /** What a neighbour says of evidence. */
+  /** Handles a neighbour's anti-entropy message for reputation data. */
   admitEvidence(from: NodeId, body: JsonObject): void {
     this.evidence.onPacket(from, body, this);
   }

@@ -1,8 +1,7 @@
 /**
- * Whether a task or a result fits the JSON Schema of a capability. The schema comes from a stranger, so only
- * what costs time in proportion to its 4 KiB is used: a schema with `$ref` or `patternProperties` is not checked at
- * all, `pattern`, `propertyNames` and `format` are left out (a regular expression can run for ever), and everything
- * else that zod reads counts.
+ * Validates a task or result against a capability's JSON Schema. The schema is untrusted, so only features whose cost
+ * is proportional to its 4 KiB size are used. A schema with `$ref` or `patternProperties` is not checked at all.
+ * `pattern`, `propertyNames` and `format` are ignored to prevent ReDoS. All other keywords that zod supports apply.
  */
 import * as z from 'zod';
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
@@ -14,29 +13,31 @@ export type SchemaVerdict = 'kept' | 'broken' | 'not-checkable';
 
 type Schema = Readonly<Record<string, unknown>>;
 
-/** Schemas by name: their keys are names, not keywords. */
+/** Keywords whose value maps property names to schemas, so its keys are not keywords. */
 const namedSchemas = new Set(['properties']);
 const forbidden = new Set(['$ref', '$dynamicRef', '$defs', 'definitions', 'patternProperties']);
 const leftOut = new Set(['pattern', 'propertyNames', 'format']);
 
-/** A text that is JSON is taken as what it says, or as a text: one of both must fit. */
+/**
+ * Validates content against a schema. A string that contains JSON passes if either the string or its parsed value does.
+ */
 export function checkContent(schema: Schema, content: unknown): SchemaVerdict {
   let reader: z.ZodType;
   try {
     reader = z.fromJSONSchema(simplify(schema) as never);
   } catch {
-    // Forbidden here, or a keyword that zod does not know: the agent gets the benefit of the doubt.
+    // The schema uses a forbidden or unsupported keyword. Give the agent the benefit of the doubt.
     return 'not-checkable';
   }
   return readings(content).some((one) => reader.safeParse(one).success) ? 'kept' : 'broken';
 }
 
-/** Why a worker cannot use this task: each of its capabilities states an `input`, and the content fits none. */
+/** Returns an error if all of a worker's capabilities declare an `input` schema and the task's content matches none. */
 export function findUnfitInput(
   task: EnvelopeOf<'award'> | EnvelopeOf<'handoff'>,
   capabilities: readonly CapabilityRecord[],
 ): Refusal | undefined {
-  // Of long content only the beginning is here.
+  // For long content the message contains only the start, which cannot be validated.
   if (capabilities.length === 0 || task.content === undefined || longReferenceOf(task) !== undefined)
     return undefined;
   if (capabilities.some(({ input }) => input === undefined || checkContent(input, task.content) !== 'broken'))
@@ -54,7 +55,7 @@ function readings(content: unknown): readonly unknown[] {
   try {
     return [content, JSON.parse(content)];
   } catch {
-    // A plain text.
+    // Not JSON.
     return [content];
   }
 }

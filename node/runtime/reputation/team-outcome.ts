@@ -1,11 +1,11 @@
-/** The outcome of a coalition whose asker is hosted here: its node signs the record, as it signs all that it says. */
+/** Signs a coalition's outcome record for a hosted requester, whose key this node holds. */
 import { outcomeDomain } from '../../../protocol/coalition/index.ts';
 import type { Draft } from '../../../protocol/messages.ts';
 import type { Keys } from '../../../protocol/ports.ts';
 import { signObject } from '../../../protocol/signing.ts';
 import type { LocalAgent } from '../presence/index.ts';
 
-/** The draft, its outcome signed when it is an unsigned one of this very agent. */
+/** Returns the draft with its outcome signed, if it carries an unsigned outcome of this agent. */
 export function withOutcomeSigned(keys: Keys, agent: LocalAgent, draft: Draft): Draft {
   if (draft.type !== 'dissolve' || !agent.isHosted) return draft;
   const { outcome } = draft;

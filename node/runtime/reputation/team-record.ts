@@ -1,4 +1,4 @@
-/** What a finished job or coalition shows of its team: who did what, in which form of work, and how well it went. */
+/** Derives a team record from a finished job or coalition: who did what, how they collaborated, and the score. */
 import type { PlayDraft } from '../../../discovery/learning/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { UnsignedOutcome } from '../../../protocol/coalition/index.ts';
@@ -8,12 +8,12 @@ import type { Envelope } from '../../../protocol/messages.ts';
 const membersMax = 31;
 const skillsMax = 16;
 
-/** What was seen of a team's work; its signer and its kind come with the record. */
+/** The observed part of a team record. The signer and the kind of task are added later. */
 export type SeenPlay = Pick<PlayDraft, 'members' | 'talk' | 'proposals' | 'score'> & {
   readonly goal: string;
 };
 
-/** A coalition talks directly; how much of its work was accepted, by quality where the asker judged it. */
+/** Builds a coalition's team record. The score is the fraction of completed items, weighted by any quality ratings. */
 export function playOfTeam({ goal, members, items }: UnsignedOutcome): SeenPlay {
   const done = items.filter((item) => item.agent !== undefined);
   return {
@@ -28,7 +28,7 @@ export function playOfTeam({ goal, members, items }: UnsignedOutcome): SeenPlay 
   };
 }
 
-/** Of a job in the open; who wrote more claims than entries worked through the shared memory. */
+/** Builds a job's team record. A team that wrote more claims than messages counts as using shared memory. */
 export function playOfJob(view: JobView, entries: readonly Envelope[], claimCount: number): SeenPlay {
   return {
     goal: view.goal,
@@ -39,7 +39,7 @@ export function playOfJob(view: JobView, entries: readonly Envelope[], claimCoun
   };
 }
 
-/** Who contributed, and to which requirements; those with most first where they are too many. */
+/** Lists the contributors and the requirements that each met. If there are too many, the most productive are kept. */
 function membersOf(view: JobView): { agent: Did; skills: string[] }[] {
   const skills = new Map<Did, Set<string>>();
   for (const { author, meets, supersededBy } of view.contributions) {
@@ -48,7 +48,7 @@ function membersOf(view: JobView): { agent: Did; skills: string[] }[] {
     skills.set(author, known);
     for (const requirement of meets) known.add(requirement);
   }
-  // Who promised a part and brought nothing shares in the score too.
+  // Agents that promised a part but delivered nothing also share the score.
   for (const { id } of view.requirements.filter((one) => one.state === 'open'))
     for (const agent of view.providers.get(id) ?? []) skills.set(agent, skills.get(agent) ?? new Set([id]));
   return [...skills]
@@ -57,7 +57,7 @@ function membersOf(view: JobView): { agent: Did; skills: string[] }[] {
     .map(([agent, own]) => ({ agent, skills: [...own].slice(0, skillsMax) }));
 }
 
-/** Who did what another had announced and then let fall, once for each such thing. */
+/** Lists agents that completed a requirement that another agent announced and abandoned, once per requirement. */
 export function rescuersOf(view: JobView): Did[] {
   return view.requirements.flatMap(({ id }) => {
     const makers = new Set(
@@ -71,7 +71,7 @@ export function rescuersOf(view: JobView): Did[] {
   });
 }
 
-/** The share of requirements that are met; without requirements, of contributions that nobody wants changed. */
+/** Returns the fraction of requirements met or, if there are none, of contributions without change requests. */
 function scoreOf(view: JobView): number {
   const share = (part: number, all: number) => (all === 0 ? 0 : part / all);
   if (view.requirements.length > 0)
@@ -80,7 +80,7 @@ function scoreOf(view: JobView): number {
   return share(standing.filter((one) => one.changeWantedBy.length === 0).length, standing.length);
 }
 
-/** Several proposed rival solutions of one requirement. */
+/** True if several agents proposed competing solutions for one requirement. */
 function haveRivals(view: JobView): boolean {
   const proposals = new Map(
     view.contributions.filter((one) => one.type === 'proposal').map((one) => [one.id, one.author]),

@@ -1,12 +1,12 @@
-/** Which words in a space reach this node's agents: none of strangers, none of removed members, none in quarantine. */
+/** Filters space messages for local agents. It blocks non-members, removed members and quarantined entries. */
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { type Quarantined, removedIn, whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { SpaceMachine } from '../../../protocol/space/space-machine.ts';
 
 /**
- * Whether mail from another node may be handed over. That node may lie, or not know yet of a removal. What is kept back
- * gets no receipt, so a member whose admission is still on its way here is heard at the next try.
+ * Returns whether a message from another node may be delivered. That node may be malicious or unaware of a removal. A
+ * blocked message gets no receipt, so a new member's message is retried and passes once its membership is known here.
  */
 export function mayHandOver(machine: SpaceMachine, envelope: Envelope, receiver: Did): boolean {
   const { to, from } = envelope;
