@@ -6,8 +6,10 @@
 import type { Did } from '../../protocol/brand.ts';
 import { type DecisionRule, planTier, type Tier, type TierEvent } from '../../protocol/decisions/index.ts';
 import type { Agent, AgentStore } from '../connection/index.ts';
+import type { PersonAnswer } from './approvals.ts';
+import { askPerson } from './ask-person.ts';
 import { type Argument, type DebateEnd, debate, forgetDebate } from './debate.ts';
-import { askPerson, type DecideOutcome, type DecideRule, decide, type PersonAnswer } from './decide.ts';
+import { type DecideOutcome, type DecideRule, decide } from './decide.ts';
 
 export interface DecideTierInit {
   readonly tier: Tier;

@@ -1,4 +1,13 @@
 /** Votes, debates, and questions for a person. */
+
+export {
+  type ApprovalReply,
+  isOperatorOf,
+  openApprovals,
+  type PersonAnswer,
+  type QueuedQuestion,
+} from './approvals.ts';
+export { type AskPersonInit, askPerson, gate } from './ask-person.ts';
 export {
   type Argument,
   type DebateAnswer,
@@ -11,15 +20,11 @@ export {
 } from './debate.ts';
 export {
   type Answer,
-  type AskPersonInit,
-  askPerson,
   type DecideInit,
   type DecideOutcome,
   type DecideRule,
   decide,
-  gate,
   onBallot,
-  type PersonAnswer,
   type Question,
 } from './decide.ts';
 export { type DecideTierInit, decideTier, type TierOutcome, type TierReport } from './decide-tier.ts';

@@ -8,7 +8,7 @@ import type { Keys } from '../ports.ts';
 import { signObject, type Verified } from '../signing.ts';
 import { BallotMachine } from './ballot-machine.ts';
 import { checkBallot, closeDecision, hashDecision, verifyBallotCertificate } from './decision-certificate.ts';
-import { checkApproval, gatherEscalation } from './escalation.ts';
+import { gatherEscalation } from './escalation.ts';
 import { electLeader } from './leader.ts';
 import {
   type Ballot,
@@ -405,18 +405,5 @@ test('a person sees options by weight with what was said for them, and only who 
     ['c', 0],
   ]);
   expect(escalation.options[0]!.opinions).toEqual([{ voter: didOf(1), opinion: 'safe' }]);
-  const approval = {
-    record: 'approval',
-    mesh: 'm',
-    space: 'commons',
-    decision: hash,
-    option: 'b',
-    person: didOf(9),
-    at: 1,
-    sig: '',
-  } as const;
-  expect(checkApproval(decision, hash, new Set([didOf(9)]), approval).ok).toBe(true);
-  expect(checkApproval(decision, hash, new Set([didOf(8)]), approval).ok).toBe(false);
-  expect(checkApproval(decision, hash, new Set([didOf(9)]), { ...approval, option: 'z' }).ok).toBe(false);
   expect(fromBase64Url(ballots[0]!.sig)).toHaveLength(64);
 });

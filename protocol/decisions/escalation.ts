@@ -1,8 +1,6 @@
-/** What a person sees when agents cannot or may not decide, and how the answer is checked. */
+/** Summarises an undecided vote for the person who has to settle it. */
 import type { Did } from '../brand.ts';
-import { accept, type Checked, refuse } from '../errors.ts';
 import type { BallotCertificate } from './decision-certificate.ts';
-import type { Approval, DecisionRecord } from './records.ts';
 
 /** One option with what was said for it. */
 export interface EscalatedOption {
@@ -43,19 +41,4 @@ export function gatherEscalation(
     (a, b) => b.weight - a.weight || decision.options.indexOf(a.option) - decision.options.indexOf(b.option),
   );
   return { decision: decisionHash, question: decision.question, why, options };
-}
-
-/** Whether a signed approval answers this decision and comes from one who may. */
-export function checkApproval(
-  decision: DecisionRecord,
-  decisionHash: string,
-  persons: ReadonlySet<string>,
-  approval: Approval,
-): Checked<Approval> {
-  if (approval.decision !== decisionHash)
-    return refuse('AMP-1855', 'The approval answers another question.', 'decision');
-  if (!decision.options.includes(approval.option))
-    return refuse('AMP-1855', 'The approval names an option that was not offered.', 'option');
-  if (!persons.has(approval.person)) return refuse('AMP-1106', 'The signer may not approve.', 'person');
-  return accept(approval);
 }

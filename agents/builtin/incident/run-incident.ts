@@ -1,5 +1,6 @@
 /** The monitoring agent's side: notice, ask all, team up with those who see something, agree, have it repaired, dissolve. */
 import { readFileSync } from 'node:fs';
+import { isOperatorOf } from '../../../client/decisions/index.ts';
 import {
   type Agent,
   callForProposals,
@@ -179,8 +180,9 @@ function hearPerson(
   print({ stage: 'escalated', decision });
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error('nobody answered')), personMs);
-    agent.on('message', (message) => {
+    agent.on('message', async (message) => {
       if (message.type !== 'approve' || message.of !== decision) return;
+      if (!(await isOperatorOf(agent, message.from as Did, agent.node).catch(reject))) return;
       clearTimeout(timer);
       print({ stage: 'approved', verdict: message.verdict, option: message.option });
       if (message.verdict === 'approve' && message.option !== undefined) resolve(message.option);

@@ -1,9 +1,12 @@
-/** A gate. The answer is a note to the run, from any node, or comes through the approvals of the node that carries it. */
-import type { Did } from '../../../protocol/brand.ts';
+/**
+ * Approval steps. A person answers with a note on the run (`ampmesh flow approve`, at any node) or through the approval
+ * queue of the node that executes the run.
+ */
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { TaskNote } from '../../../protocol/queue/task-record.ts';
-import { type DeliveredOf, makeId, sendOrReport } from '../../connection/index.ts';
+import { sendOrReport } from '../../connection/index.ts';
+import { openApprovals } from '../../decisions/index.ts';
 import { describeRuling, findRuling } from '../definition/flow-rules.ts';
 import { fillIn, outputText } from '../definition/placeholders.ts';
 import type { FlowDecision, FlowQuestion } from './flow-journal.ts';
@@ -37,32 +40,12 @@ export async function awaitPerson(
   const key = `${run.key}/${asked.id}`;
   const known = journal.find('decided', key);
   if (known !== undefined) return known;
-  const heard: DeliveredOf<'approve'>[] = [];
   const withdraw = (task: string) => sendOrReport(agent, { type: 'cancel', to: agent.did, task });
-  const stop = agent.on('message', (message) => message.type === 'approve' && heard.push(message));
 
-  /** Any node can send `approve`: only the operator of a node where the question was put is a person. */
-  async function readApproval(): Promise<FlowDecision | undefined> {
-    for (const { of, from, verdict, option, reason } of heard.splice(0)) {
-      const [by] = await agent.listAgents([from as Did]);
-      if (
-        by?.name === 'operator' &&
-        journal.list('asked', key).some(({ message, node }) => message === of && node === by.node)
-      )
-        return { isApproved: verdict === 'approve', text: option ?? reason ?? '', by: from, name: by.name };
-    }
-    return undefined;
-  }
-
-  async function put(): Promise<string> {
+  async function escalate(id: string): Promise<void> {
     for (const { message, node } of journal.list('asked', key))
       if (node === agent.node) await withdraw(message);
-    const {
-      message: id,
-      node,
-      question,
-      options,
-    } = journal.add('asked', key, { ...asked, message: makeId(), node: agent.node });
+    const { question, options } = journal.add('asked', key, { ...asked, message: id, node: agent.node });
     await journal.kept();
     const shown = [...run.scope]
       .slice(-10)
@@ -78,20 +61,38 @@ export async function awaitPerson(
       opinions,
       ...(options && { options: [...options] }),
     });
-    return node;
   }
 
-  try {
-    const untilMs = (journal.list('asked', key)[0]?.at ?? Date.now()) + timeoutMs;
-    for (let node = ''; ; await restUnlessAborted(lookMs, run.signal)) {
-      const decision = findDecision(asked, run.notes()) ?? (await readApproval());
-      if (decision !== undefined) return journal.add('decided', key, decision);
-      if (Date.now() > untilMs)
-        return journal.add('decided', key, { isApproved: false, text: 'nobody answered in time', by: '' });
-      if (node !== agent.node) node = await put();
+  const approvals = openApprovals(agent);
+  const decided = new AbortController();
+  const signal = AbortSignal.any([run.signal, decided.signal]);
+  const untilMs = (journal.list('asked', key)[0]?.at ?? Date.now()) + timeoutMs;
+  const readNotes = () =>
+    findDecision(asked, run.notes()) ??
+    (Date.now() > untilMs ? { isApproved: false, text: 'nobody answered in time', by: '' } : undefined);
+
+  async function waitForNote(): Promise<FlowDecision> {
+    for (;;) {
+      await restUnlessAborted(lookMs, signal);
+      const decision = readNotes();
+      if (decision !== undefined) return decision;
     }
+  }
+
+  async function waitForOperator(): Promise<FlowDecision> {
+    const { from, verdict, option, reason } = await approvals.wait({ ask: escalate, signal });
+    return { isApproved: verdict === 'approve', text: option ?? reason ?? '', by: from, name: 'operator' };
+  }
+
+  const noted = readNotes();
+  const waits = noted === undefined ? [waitForNote(), waitForOperator()] : [];
+  try {
+    return journal.add('decided', key, noted ?? (await Promise.race(waits)));
   } finally {
-    stop();
+    decided.abort();
+    // A question that is still being sent must be queued before it can be withdrawn.
+    await Promise.allSettled(waits);
+    approvals.stop();
     const last = journal.find('asked', key);
     if (last !== undefined && !run.lost.aborted) await withdraw(last.message);
   }
