@@ -13,7 +13,7 @@ afterEach(async () => {
 });
 afterAll(() => mesh.stop());
 
-/** A node on a machine whose clock is wrong by what `wrongMs` says. */
+/** Starts a node whose wall clock is off by `wrongMs()`. */
 async function start(
   name: string,
   bootstrap: readonly string[],

@@ -1,10 +1,10 @@
-/** Where a node keeps who it is. */
+/** The bucket that stores the node's identity. */
 import type { Did, NodeId } from '../protocol/brand.ts';
 import type { Store } from '../protocol/ports.ts';
 
 export const nodeBucket = 'node';
 
-/** The same key at each start: the node's DID and its libp2p peer id come from it. */
+/** Returns the node's persistent identity, creating it at the first start. The libp2p peer id uses the same key. */
 export function ownDid(store: Store, create: () => Did): NodeId {
   const known = store.get(nodeBucket, 'did');
   if (typeof known === 'string') return known as NodeId;

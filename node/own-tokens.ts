@@ -1,4 +1,7 @@
-/** The two tokens that a node makes itself, each in a file of its data folder: the operator's key, and one for agents. */
+/**
+ * The two built-in tokens, which a node generates into files in its data folder: the operator token and the agent
+ * token.
+ */
 import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,10 +9,10 @@ import { hashToken } from './gateway/guards.ts';
 import { type Access, agentAccess, operatorAccess } from './permissions/index.ts';
 
 export interface OwnTokens {
-  /** The operator's key: opens everything. */
+  /** The operator token, which grants every permission. */
   readonly token: string;
   readonly tokenFile: string;
-  /** For agents. */
+  /** The default token for agents. */
   readonly agentToken: string;
   readonly agentTokenFile: string;
 }
@@ -31,7 +34,7 @@ export function accessByOwn({ token, agentToken }: OwnTokens): ReadonlyMap<strin
   ]);
 }
 
-/** 256 random bits in a file that only the node's user reads. */
+/** Reads a token file, creating it with 256 random bits if necessary. Only the node's OS user may read it. */
 function openToken(file: string): string {
   if (!existsSync(file)) writeFileSync(file, `${randomBytes(32).toString('base64url')}\n`, { mode: 0o600 });
   chmodSync(file, 0o600);

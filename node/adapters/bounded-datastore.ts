@@ -1,6 +1,6 @@
 /**
- * The memory in which libp2p keeps what it knows of peers: bounded, and closed to the Kademlia records and
- * provider entries that any stranger may push (this project keeps its own signed records instead).
+ * A bounded in-memory datastore for libp2p's peer store. It refuses Kademlia value and provider records, which any peer
+ * could push; ampmesh stores its own signed records instead.
  */
 import type { createLibp2p } from 'libp2p';
 
@@ -8,9 +8,11 @@ export type Datastore = NonNullable<NonNullable<Parameters<typeof createLibp2p>[
 type Key = Parameters<Datastore['put']>[0];
 type Pair = { readonly key: Key; readonly value: Uint8Array };
 
-/** Judgement: ten times the peers a node meets; about 1 KiB each. The entry written longest ago goes first. */
+/**
+ * Heuristic: ten times the peers that a node meets, at about 1 KiB each. The least recently written is evicted first.
+ */
 const entriesMax = 10_000;
-/** Where kad-dht puts values and providers. */
+/** The key prefix under which kad-dht stores values and providers. */
 const refusedPrefix = '/dht';
 
 export function createBoundedDatastore(): Datastore {
@@ -29,7 +31,7 @@ export function createBoundedDatastore(): Datastore {
   function get(key: Key): Uint8Array {
     const entry = entries.get(key.toString());
     if (entry !== undefined) return entry.value;
-    // The name is how libp2p tells "not there" from a fault.
+    // libp2p distinguishes a missing key from a failure by the error's name.
     throw Object.assign(new Error(`no entry ${key.toString()}`), {
       name: 'NotFoundError',
       code: 'ERR_NOT_FOUND',

@@ -1,34 +1,34 @@
 /**
- * Kademlia's node lookup, stopped as soon as it can be: when the `count` closest nodes known have answered. kad-dht's
- * own lookup always goes on to twenty, which costs three times as many messages when three nodes are wanted.
+ * Kademlia's node lookup with early termination: it stops once the `count` closest known nodes have replied. kad-dht's
+ * own lookup always continues to twenty, which takes three times as many messages when three nodes are needed.
  * @see Maymounkov and Mazières 2002, Kademlia, section 2.3
  */
 import type { PeerId } from '@libp2p/interface';
 import { compareBytes } from '../../protocol/bytes.ts';
 
-/** Kademlia's alpha: requests under way at once. */
+/** Kademlia's alpha: the number of concurrent requests. */
 const parallelMax = 3;
-/** Nodes that one lookup may ask: it halves the distance with each step, so a mesh of 2^32 needs fewer. */
+/** Maximum number of nodes queried per lookup. Each step halves the distance, so even 2^32 nodes need fewer. */
 const askedMax = 64;
-/** Nodes that one answer may name; honest ones name twenty. */
+/** Maximum number of peers taken from one reply. Honest nodes return twenty. */
 const namedMax = 32;
 
 export interface LookupComponents {
   readonly self: PeerId;
-  /** Where a peer lies: the 32 bytes that the distance is taken over. */
+  /** Returns a peer's 32-byte position in the key space. */
   readonly placeOf: (peer: PeerId) => Uint8Array;
-  /** The closest that this node knows itself. */
+  /** The closest peers in this node's routing table. */
   readonly known: readonly PeerId[];
-  /** Ask a peer for the closest that it knows; rejects when it does not answer. */
+  /** Asks a peer for the closest peers that it knows. Rejects if the peer does not reply. */
   readonly ask: (peer: PeerId, signal: AbortSignal) => Promise<readonly PeerId[]>;
 }
 
 export interface Lookup {
-  /** Those that answered, and this node itself, closest first, at most `count`. */
+  /** Up to `count` peers that replied, including this node, closest first. */
   readonly peers: readonly PeerId[];
-  /** How far each lies from the target, 32 bytes. */
+  /** Each peer's XOR distance from the target, 32 bytes. */
   readonly distances: readonly Uint8Array[];
-  /** Requests and answers. */
+  /** Number of requests plus replies. */
   readonly messageCount: number;
 }
 
@@ -38,7 +38,7 @@ interface Candidate {
   state: 'new' | 'asked' | 'answered' | 'failed';
 }
 
-/** Find the `count` nodes closest to `target` (32 bytes). This node counts as one that answered. */
+/** Finds the `count` nodes closest to `target` (32 bytes). This node is a candidate too. */
 export async function findClosest(
   components: LookupComponents,
   { target, count, signal }: { target: Uint8Array; count: number; signal: AbortSignal },
@@ -60,7 +60,7 @@ export async function findClosest(
     }
   }
 
-  /** The closest that have not failed: the lookup is over when all of them have answered. */
+  /** Returns the closest candidates that have not failed. The lookup ends when all of them have replied. */
   function wanted(): readonly Candidate[] {
     return [...candidates.values()]
       .filter(({ state }) => state !== 'failed')
@@ -77,7 +77,7 @@ export async function findClosest(
       answeredCount += 1;
       add(closer);
     } catch {
-      // A dead node is normal life: the next closest takes its place.
+      // Dead nodes are expected. The next closest candidate takes this one's place.
       candidate.state = 'failed';
     }
   }

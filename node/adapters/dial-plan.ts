@@ -1,13 +1,13 @@
-/** Whom to dial next: facts in, plan out. */
+/** Pure functions that decide which peers to dial next and when to retry. */
 
-/** The first wait after a failure, doubled with each, up to the last; each shortened by up to half at random. */
+/** Exponential backoff from this delay up to `longestWaitMs`. Jitter shortens each delay by up to half. */
 const firstWaitMs = 500;
 const longestWaitMs = 60_000;
 
-/** Somebody we could be connected to. */
+/** A peer that this node could connect to. */
 export interface DialCandidate {
   readonly key: string;
-  /** Named by the configuration: always wanted, whatever the number of connections. */
+  /** True for a peer that is always dialed regardless of the connection count, such as a configured one. */
   readonly isPinned: boolean;
   readonly isConnected: boolean;
   readonly isDialing: boolean;
@@ -17,13 +17,15 @@ export interface DialCandidate {
 export interface DialFacts {
   readonly nowMs: number;
   readonly candidates: readonly DialCandidate[];
-  /** Connections to have without asking for more. */
+  /** Target number of connections. Above it, only pinned peers are dialed. */
   readonly connectionsWanted: number;
-  /** Dials at a time. */
+  /** Maximum number of concurrent dials. */
   readonly parallelMax: number;
 }
 
-/** The candidates to dial now: pinned ones first, then the longest due, until enough are connected or under way. */
+/**
+ * Returns the candidates to dial now: pinned ones first, then the longest overdue, until the target count is reached.
+ */
 export function planDials(facts: DialFacts): readonly DialCandidate[] {
   const { nowMs, candidates, connectionsWanted, parallelMax } = facts;
   const dialingCount = candidates.filter((candidate) => candidate.isDialing).length;
@@ -37,7 +39,7 @@ export function planDials(facts: DialFacts): readonly DialCandidate[] {
   return [...pinned, ...others].slice(0, Math.max(0, parallelMax - dialingCount));
 }
 
-/** How long to wait after the n-th failure in a row (n from 1), ms; `random` is uniform in [0, 1). */
+/** Returns the backoff in ms after `failureCount` (≥ 1) consecutive failures. `random` is uniform in [0, 1). */
 export function planRetryMs(failureCount: number, random: number): number {
   const waitMs = Math.min(longestWaitMs, firstWaitMs * 2 ** Math.min(20, failureCount - 1));
   return Math.round(waitMs * (1 - random / 2));

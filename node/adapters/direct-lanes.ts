@@ -1,6 +1,6 @@
 /**
- * Direct messages between nodes: one long-lived stream for each peer and direction, length-prefixed frames, a
- * queue bounded in bytes, a dial on demand, and a wait after each failure that grows.
+ * Direct messages between nodes. Each peer and direction has one long-lived stream of length-prefixed frames (a lane),
+ * with a byte-bounded send queue, dialing on demand and exponential backoff.
  */
 import type { Stream } from '@libp2p/interface';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -10,25 +10,25 @@ import { encodeFrames, FrameReader } from './frame-reader.ts';
 import { spareWindowUpdates } from './small-packets.ts';
 import { TokenBucket } from './token-bucket.ts';
 
-/** The longest direct message: a batch of envelopes and records; files go by the blob protocol. */
+/** Maximum size of a direct message, which is a batch of envelopes and records. Files use the blob protocol. */
 export const directBytesMax = 1024 * 1024;
-/** Queued for one peer: eight of the longest messages. Over it a send fails at once. */
+/** Send queue limit per peer: eight maximum-size messages. Beyond it a send fails immediately. */
 const laneQueueBytesMax = 8 * 1024 * 1024;
-/** Queued for all peers together. */
+/** Total limit of all send queues. */
 const queueBytesMax = 64 * 1024 * 1024;
-/** Small frames leave together, for each write is encrypted and framed by itself. */
+/** Small frames are coalesced up to this size, because each write is encrypted and framed separately. */
 const writeBytesWanted = 64 * 1024;
-/** A stream without traffic is closed; the next message opens one again (one round trip). */
+/** An idle stream is closed after this long. Reopening it costs one round trip. */
 const idleMs = 120_000;
-/** A frame must be complete this long after its first byte. 1 MiB takes as long at 28 kbit/s: a slow link with losses. */
+/** A frame must arrive completely within this time of its first byte. That allows 1 MiB at 28 kbit/s. */
 const frameMs = 300_000;
 const standingFailures = 3;
 const sweepMs = 10_000;
-/** Incomplete frames of all peers together; over it the stream that asks for more is closed. */
+/** Total buffer limit for incomplete frames from all peers. The stream that exceeds it is closed. */
 const incompleteBytesMax = 32 * 1024 * 1024;
-/** What one peer may send on average; over it its stream is paused, so it waits on its own side. */
+/** Inbound rate limit per peer, in bytes. Above it the stream is paused, which applies backpressure to the sender. */
 const inboundRate = { perSecond: 32 * 1024 * 1024, burst: 64 * 1024 * 1024 };
-/** A message counts as this many bytes at least: 16,000 small messages a second. */
+/** Minimum size charged per message, which limits a peer to 16,000 small messages per second. */
 const messageCostBytes = 2 * 1024;
 
 export interface DirectLanesComponents {
@@ -48,9 +48,9 @@ export interface DirectLanesCounts {
   sent: number;
   received: number;
   failed: number;
-  /** Inbound streams closed because of what was on them. */
+  /** Inbound streams closed for protocol violations. */
   violations: number;
-  /** Times that a peer was made to wait. */
+  /** Number of times a peer's stream was paused by the rate limit. */
   paused: number;
 }
 
@@ -58,11 +58,11 @@ export interface DirectLanes {
   send(to: NodeId, bytes: Uint8Array): void;
   /** Read frames from a stream that `from` has opened. */
   accept(from: NodeId, stream: Stream): void;
-  /** A connection to the node is there: what was waiting for one need not wait longer. */
+  /** Resets the backoff for a node that has just connected. */
   wake(node: NodeId): void;
-  /** Whether several streams in a row could not be opened since the node connected. */
+  /** Whether several consecutive attempts to open a stream have failed since the node connected. */
   isFailing(node: NodeId): boolean;
-  /** Nodes for which messages wait here. */
+  /** Returns the nodes that have queued outbound messages. */
   waitedFor(): readonly NodeId[];
   stop(): void;
   readonly counts: Readonly<DirectLanesCounts>;
@@ -84,7 +84,7 @@ interface Inbound {
   readonly from: NodeId;
   readonly stream: Stream;
   readonly reader: FrameReader;
-  /** When the first byte of an incomplete frame came. */
+  /** When the first byte of the current incomplete frame arrived. */
   incompleteSinceMs: number | undefined;
   cancelPause: (() => void) | undefined;
 }
@@ -112,7 +112,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
     queuedBytes += bytes.length;
     if (lane.stream?.writeStatus === 'writable') pump(lane);
     else if (lane.opening === undefined) {
-      // What waits on a stream that closes leaves on the next one.
+      // Messages queued on a closing stream are sent on the next one.
       lane.stream = undefined;
       void open(lane);
     }
@@ -146,7 +146,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
     return lane;
   }
 
-  /** Never in the caller's own turn: the runtime is in the middle of its effects then. */
+  /** Reports a failure asynchronously, because the caller is still in the middle of performing its effects. */
   function fail(to: NodeId, reason: string): void {
     counts.failed++;
     clock.defer(() => onSendFailed(to, reason));
@@ -164,7 +164,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
         lane.failureCount = 0;
       }
     } catch {
-      // The reason is the operating system's or the peer's; the sender is told that the message did not leave.
+      // The cause lies with the OS or the peer. The sender only needs to know that the message was not sent.
       backOff(lane);
       failQueue(lane, 'unreachable');
     } finally {
@@ -182,7 +182,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
   }
 
   function attach(lane: Lane, stream: Stream): void {
-    // It may have ended before we listened, and says so only once.
+    // The stream may have ended before the listeners were added, and it emits that event only once.
     if (stream.writeStatus !== 'writable' || stream.readableEnded) {
       stream.abort(new Error('closed at once'));
       throw new Error('closed at once');
@@ -226,7 +226,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
         stream.send(encodeFrames(batch));
         counts.sent += batch.length;
       } catch {
-        // The stream closed between two lines of ours; its `close` event fails what is still queued.
+        // The stream has just closed. Its `close` event fails the messages that are still queued.
         for (const _ of batch) fail(lane.to, 'connection-lost');
       }
     }
@@ -251,7 +251,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
     stream.addEventListener('message', (event) => read(inbound, event.data.subarray()));
     stream.addEventListener('end', () => closeQuietly(stream));
     stream.addEventListener('close', () => forget(inbound));
-    // Both may have been before we listened.
+    // Either event may have fired before the listeners were added.
     if (stream.status !== 'open' && stream.readBufferLength === 0) forget(inbound);
     else if (stream.readableEnded) closeQuietly(stream);
   }
@@ -304,7 +304,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
     if (isLast) buckets.delete(inbound.from);
   }
 
-  /** One timer for everything that ends by time; none when there is nothing to end. */
+  /** Schedules the single timer that handles all timeouts. No timer runs while there are no streams. */
   function watch(): void {
     if (cancelSweep !== undefined || isStopped || (lanes.size === 0 && inbounds.size === 0)) return;
     cancelSweep = clock.setTimer(clock.nowMs() + sweepMs, () => {
@@ -335,7 +335,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
     wake(node) {
       const lane = lanes.get(node);
       if (lane === undefined) return;
-      // The dial may have used up nearly all the time, and letters are sent again just now.
+      // The dial may have used most of the timeout, and messages are being resent right now, so restart it.
       if (lane.opening !== undefined) limitOpening(lane);
       lane.retryAtMs = 0;
       lane.failureCount = 0;
@@ -356,7 +356,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
   };
 }
 
-/** As many messages from the front as make a write of the wanted length, at least one. */
+/** Returns as many messages from the front of the queue as fit in one write, and at least one. */
 function takeBatch(queue: readonly Uint8Array[]): readonly Uint8Array[] {
   let count = 0;
   let length = 0;

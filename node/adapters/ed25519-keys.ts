@@ -1,6 +1,6 @@
 /**
- * `Keys` with real Ed25519 (RFC 8032) by synchronous `node:crypto`; private halves are kept as 32-byte seeds in
- * the node's own store, bucket `keys`, key = DID.
+ * Implements `Keys` with Ed25519 (RFC 8032) on synchronous `node:crypto`. Private keys are stored as 32-byte seeds in
+ * the node's store, in the bucket `keys`, keyed by DID.
  */
 import {
   createPublicKey,
@@ -19,23 +19,23 @@ import { findSodium } from './sodium.ts';
 
 const keysBucket = 'keys';
 const signatureBytes = 64;
-/** Key objects kept, each about 1 KiB outside the heap. Judgement: the agents of a mid-sized mesh in 4 MiB. */
+/** Cached key objects, each about 1 KiB off-heap. Heuristic: the agents of a mid-sized mesh in 4 MiB. */
 const publicKeysMax = 4_096;
 const privateKeysMax = 1_024;
 
-/** What goes before the 32 bytes in the DER form of a key (RFC 8410 §4). */
+/** The DER prefix of a 32-byte Ed25519 public key (RFC 8410 §4). */
 const publicKeyHeader = Buffer.from('302a300506032b6570032100', 'hex');
 
 export interface Ed25519KeysComponents {
   readonly store: Store;
-  /** Where the seeds come from: the secure generator, except in replayable tests. */
+  /** The source of seeds: the secure generator, except in reproducible tests. */
   readonly rng: Rng;
 }
 
 export interface Ed25519Keys extends Keys {
   /**
-   * The seed of a key that is here, for the transport's own handshakes. Never log it, never send it.
-   * @throws AmpError AMP-1102 when the key is not here.
+   * Returns the seed of a local key, for the transport's handshakes. Never log or send it.
+   * @throws AmpError AMP-1102 if this node does not have the key.
    */
   exportSeed(did: Did): Uint8Array;
 }
@@ -76,7 +76,7 @@ export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed2551
       if (signature.length !== signatureBytes) return false;
       const signer = publicKeys.get(did, () => readPublicKey(did));
       if (signer === undefined) return false;
-      // libsodium may be stricter, so only its yes counts: nodes with and without it agree on what is a signature.
+      // libsodium may be stricter, so trust only its positive result. Nodes with and without it then always agree.
       if (findSodium()?.crypto_sign_verify_detached(signature, bytes, signer.bytes)) return true;
       return nodeVerify(null, bytes, signer.key, signature);
     },
@@ -89,7 +89,7 @@ function publicHalf(privateKey: KeyObject): Uint8Array {
   return new Uint8Array(der.subarray(publicKeyHeader.length));
 }
 
-/** `undefined` for a text that is no DID and for a key of small order, under which anybody can sign anything. */
+/** Returns `undefined` for an invalid DID, or for a small-order key, for which anyone could forge signatures. */
 function readPublicKey(did: Did): { bytes: Uint8Array; key: KeyObject } | undefined {
   const bytes = decodeDid(did);
   if (bytes === undefined || isSmallOrder(bytes)) return undefined;
@@ -98,8 +98,8 @@ function readPublicKey(did: Did): { bytes: Uint8Array; key: KeyObject } | undefi
 }
 
 /**
- * Node 24's OpenSSL refuses these keys by itself; the table is for older ones, so that all nodes agree on what is
- * a signature. The y-coordinates of the points whose order divides 8, canonical and not, little-endian, sign bit cleared.
+ * The y-coordinates of the points whose order divides 8: canonical and non-canonical, little-endian, sign bit cleared.
+ * Node 24's OpenSSL rejects these keys itself. The table makes older versions agree on which signatures are valid.
  * @see Chalkias, Garillot, Nikolaenko 2020, "Taming the many EdDSAs", table 6
  */
 const smallOrderPoints = new Set([
@@ -118,7 +118,7 @@ function isSmallOrder(publicKey: Uint8Array): boolean {
   return smallOrderPoints.has(y.toString('hex'));
 }
 
-/** Keeps the entries used last. A map iterates in order of insertion, so the first entry is the oldest. */
+/** An LRU cache. A Map iterates in insertion order, so its first entry is the least recently used. */
 class BoundedCache<Key, Value> {
   readonly #entries = new Map<Key, Value>();
   readonly #max: number;

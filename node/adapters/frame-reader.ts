@@ -1,8 +1,8 @@
-/** Frames on a stream of bytes: four bytes of length, big-endian, then so many bytes. */
+/** Length-prefixed framing for byte streams: a four-byte big-endian length, then the payload. */
 
 export const frameHeaderBytes = 4;
 
-/** One frame, or several one after the other, as bytes to send. */
+/** Encodes messages as consecutive frames in one buffer. */
 export function encodeFrames(messages: readonly Uint8Array[]): Uint8Array {
   const length = messages.reduce((sum, message) => sum + frameHeaderBytes + message.length, 0);
   const bytes = new Uint8Array(length);
@@ -16,7 +16,9 @@ export function encodeFrames(messages: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
-/** Cuts chunks into frames. It allocates for what came, never for what a header promises. */
+/**
+ * Splits stream chunks into frames. It allocates only for received bytes, never for the length that a header claims.
+ */
 export class FrameReader {
   readonly #bytesMax: number;
   #chunks: Uint8Array[] = [];
@@ -26,12 +28,12 @@ export class FrameReader {
     this.#bytesMax = bytesMax;
   }
 
-  /** Bytes of an incomplete frame. */
+  /** Number of buffered bytes of an incomplete frame. */
   get bufferedBytes(): number {
     return this.#bufferedBytes;
   }
 
-  /** The frames that are complete now, in order; `undefined` when a frame says that it is too long. */
+  /** Adds a chunk and returns the completed frames in order, or `undefined` if a frame exceeds the size limit. */
   push(chunk: Uint8Array): readonly Uint8Array[] | undefined {
     this.#chunks.push(chunk);
     this.#bufferedBytes += chunk.length;
@@ -41,7 +43,7 @@ export class FrameReader {
     return this.#cut(this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks));
   }
 
-  /** How many bytes the first frame takes, header and all, as far as it can be told. */
+  /** Returns the size of the first frame including its header, or the header size if the header is incomplete. */
   #peekNeededBytes(): number {
     if (this.#bufferedBytes < frameHeaderBytes) return frameHeaderBytes;
     let length = 0;
@@ -61,7 +63,7 @@ export class FrameReader {
       if (length > this.#bytesMax) return undefined;
       const end = offset + frameHeaderBytes + length;
       if (end > bytes.length) break;
-      // A copy: a view would keep the whole chunk in memory for as long as one small message lives.
+      // Copy the bytes, because a view would retain the whole chunk for as long as one small message lives.
       frames.push(new Uint8Array(bytes.subarray(offset + frameHeaderBytes, end)));
       offset = end;
     }

@@ -1,28 +1,28 @@
 /**
- * Gossipsub answers a request for several messages (IWANT) with one packet, and a receiver that bounds packets
- * closes the stream of a peer that sends a longer one. So honest nodes must cut their answers. A packet with
- * too long a list is dropped whole, grafts included, so lists of ids and of messages are cut too.
+ * Patches gossipsub to split its replies. Gossipsub answers an IWANT for several messages with one packet, but
+ * receivers close the stream on an oversized packet. They also drop a packet with an overlong list entirely, including
+ * its GRAFTs, so lists of ids and messages are split too.
  */
 
-/** Below the receiver's limit by the headers and signatures of the messages. */
+/** Stays below the receiver's packet limit, leaving space for message headers and signatures. */
 const answerBytesMax = 192 * 1024;
 
-/** Ids in one list, and messages in one packet, that nodes of the first release take. */
+/** Maximum number of ids per list, and of messages per packet, that nodes of the first release accept. */
 const listLengthMax = 200;
 
-/** So many messages are asked for only once in a heartbeat. */
+/** Up to this many message ids are tracked, so that each is requested only once per heartbeat. */
 const askedMax = 5_000;
 
 interface IdList {
   readonly messageIDs: readonly Uint8Array[];
 }
 
-/** A message as gossipsub keeps it. */
+/** A message in gossipsub's cache. */
 interface KeptMessage {
   readonly data?: Uint8Array | undefined;
 }
 
-/** The parts of gossipsub's class that its interface leaves out. */
+/** Internals of the gossipsub class that its public interface omits. */
 interface GossipAnswering<Message extends KeptMessage> {
   readonly heartbeatTicks: number;
   msgIdToStrFn(id: Uint8Array): string;
@@ -32,7 +32,7 @@ interface GossipAnswering<Message extends KeptMessage> {
   sendRpc(peer: string, packet: { subscriptions: never[]; messages: readonly Message[] }): boolean;
 }
 
-/** From now on this gossipsub answers in packets that its own limits would let in. */
+/** Patches a gossipsub instance so that its replies stay within the packet limits that receivers enforce. */
 export function limitGossipAnswers(pubsub: unknown): void {
   const inside = pubsub as GossipAnswering<KeptMessage>;
   const answerAll = inside.handleIWant.bind(inside);
@@ -42,7 +42,7 @@ export function limitGossipAnswers(pubsub: unknown): void {
     return first;
   };
   const wantAll = inside.handleIHave.bind(inside);
-  // Gossipsub asks each neighbour that offers a message, and over a slow link all do so before the first has answered.
+  // Gossipsub requests a message from every neighbour that offers it. On a slow link, all offer before one delivers.
   const askedAtTick = new Map<string, number>();
   const isDue = (id: Uint8Array) => {
     const key = inside.msgIdToStrFn(id);
@@ -72,7 +72,7 @@ function cutList(list: IdList): readonly IdList[] {
   }));
 }
 
-/** Runs of messages of at most `bytesMax` together; a longer message is a run of its own. */
+/** Splits messages into batches of at most `bytesMax`. A larger message gets a batch of its own. */
 export function cutByBytes<Message extends KeptMessage>(
   messages: readonly Message[],
   bytesMax: number,

@@ -1,16 +1,15 @@
 /**
- * Gossipsub checks a message's signature, and remembers its id for two minutes, before any validator of ours is
- * asked. A neighbour that signs thousands of messages a second would cost the processor and the memory first. So
- * it is counted where its messages arrive.
+ * Rate-limits gossip before gossipsub processes it. Gossipsub verifies each signature and caches each id for two
+ * minutes before it calls a topic validator, so a flooding neighbour would otherwise consume CPU and memory unchecked.
  */
 import type { PeerId } from '@libp2p/interface';
 
-/** The part of gossipsub's class that its interface leaves out. */
+/** Internals of the gossipsub class that its public interface omits. */
 interface GossipArriving {
   handleReceivedMessage(from: PeerId, message: unknown): Promise<void>;
 }
 
-/** From now on a message is looked at only if its neighbour may bring one. What is dropped counts for nobody. */
+/** Patches gossipsub to drop a message unless `mayArrive` allows its neighbour. Drops do not affect peer scores. */
 export function limitGossipArrivals(pubsub: unknown, mayArrive: (neighbour: PeerId) => boolean): void {
   const inside = pubsub as GossipArriving;
   const handle = inside.handleReceivedMessage.bind(inside);

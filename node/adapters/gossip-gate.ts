@@ -1,38 +1,42 @@
 /**
- * What stands between gossip and the runtime: a rate for each neighbour, a bound on messages that wait for a
- * verdict, and a deadline for it. What the gate drops is ignored, never rejected: overload is nobody's fault.
+ * Admission control between gossipsub and the runtime: per-neighbour rate limits, a bound on messages awaiting
+ * validation, and a validation deadline. Dropped messages are ignored, not rejected, since overload should not lower a
+ * peer's score.
  */
 import type { NodeId } from '../../protocol/brand.ts';
 import type { Clock, GossipVerdict } from '../../protocol/ports.ts';
 import { TokenBucket } from './token-bucket.ts';
 
-/** Messages of one neighbour. Judgement: fifty times what fifty nodes on two cores publish together. */
+/** Message rate limit per neighbour. Heuristic: fifty times what fifty nodes on two cores publish in total. */
 const neighbourRate = { perSecond: 500, burst: 1_000 };
-/** The same with the copies of what others brought already; each costs at most one signature check (0.1 ms). */
+/** Rate limit per neighbour including duplicates. Each message costs at most one signature check (0.1 ms). */
 const arrivalRate = { perSecond: 1_000, burst: 2_000 };
 const neighboursMax = 1_024;
 const waitingCountMax = 1_024;
 const waitingBytesMax = 16 * 1024 * 1024;
-/** Gossipsub forgets an unjudged message after five heartbeats (5 s); a verdict is due in 100 ms. */
+/** Validation normally takes under 100 ms. Gossipsub forgets an unvalidated message after five heartbeats (5 s). */
 const verdictTimeoutMs = 2_000;
 
 export interface GossipGateCounts {
   arrived: number;
-  /** Dropped before the signature was looked at. */
+  /** Messages dropped before their signature was checked. */
   overArrivalRate: number;
   admitted: number;
   overRate: number;
   overQueue: number;
-  /** Verdicts that came too late or not at all. */
+  /** Validation results that missed the deadline. */
   late: number;
 }
 
 export interface GossipGate {
-  /** Whether a message may come in through this neighbour at all, before its signature is checked. */
+  /** Applies the neighbour's arrival rate limit, before the signature check. Returns false to drop the message. */
   arrive(neighbour: NodeId): boolean;
-  /** Whether a message of this length may come in through this neighbour now. */
+  /** Applies the neighbour's message rate limit and the queue limits. Returns false to drop the message. */
   admit(neighbour: NodeId, bytes: number): boolean;
-  /** Wait for the verdict on an admitted message. The answer takes it; `report` hears exactly one. */
+  /**
+   * Starts the validation deadline of an admitted message. Returns the callback for the result. `report` is called
+   * once.
+   */
   await(bytes: number, report: (verdict: GossipVerdict) => void): (verdict: GossipVerdict) => void;
   stop(): void;
   readonly counts: Readonly<GossipGateCounts>;
@@ -46,7 +50,7 @@ interface Waiting {
 
 export function createGossipGate({ clock }: { readonly clock: Clock }): GossipGate {
   const neighbours = new Map<NodeId, { arrivals: TokenBucket; messages: TokenBucket }>();
-  /** In the order of their deadlines, for all wait equally long. */
+  /** Ordered by deadline, since all entries have the same timeout. */
   const waiting = new Set<Waiting>();
   const counts: GossipGateCounts = {
     arrived: 0,

@@ -1,10 +1,10 @@
-/** Gossipsub's own series on the node's Prometheus registry. */
+/** Registers gossipsub's built-in metrics on the node's Prometheus registry. */
 import type { GossipsubOpts } from '@libp2p/gossipsub';
 import { Gauge, Histogram, type Registry } from 'prom-client';
 
 type MetricsRegister = NonNullable<GossipsubOpts['metricsRegister']>;
 
-/** Options that make gossipsub count; its labels are the topics, a closed set. */
+/** Returns the options that enable gossipsub's metrics. Labels are topic names, so their cardinality is fixed. */
 export function gossipMetrics(registry: Registry, topics: readonly string[]): Partial<GossipsubOpts> {
   const register = {
     gauge: (config: SeriesConfig) => createGauge(registry, config),
@@ -12,7 +12,7 @@ export function gossipMetrics(registry: Registry, topics: readonly string[]): Pa
     avgMinMax: (config: SeriesConfig) => createAverage(registry, config),
   };
   return {
-    // Its types demand a label set per series; prom-client's are looser and the same at run time.
+    // Gossipsub's types require a label set per series. prom-client's are looser but equivalent at run time.
     metricsRegister: register as unknown as MetricsRegister,
     metricsTopicStrToLabel: new Map(topics.map((topic) => [topic, topic.split('/').slice(4).join('/')])),
   };
@@ -46,7 +46,7 @@ function createHistogram(registry: Registry, config: SeriesConfig & { buckets?: 
   return new Histogram(buckets === undefined ? base : { ...base, buckets });
 }
 
-/** Average, least and greatest of a set of values, as three gauges. */
+/** Exposes the average, minimum and maximum of a set of values as three gauges. */
 function createAverage(registry: Registry, { name, help, labelNames = [] }: SeriesConfig): object {
   const gauges = ['avg', 'min', 'max'].map(
     (kind) =>

@@ -1,40 +1,40 @@
 /**
- * How gossipsub is set here: a closed set of topics, signatures on everything, limits on everything a peer can
- * make grow, and scores under which four provably bad messages silence a peer.
+ * The gossipsub configuration: a fixed topic set, mandatory signatures, limits on all peer-controlled resources, and
+ * peer scoring that graylists a peer after four invalid messages.
  * @see Vyzovitis et al. 2020, "GossipSub: Attack-Resilient Message Propagation in the Filecoin and ETH2.0 Networks"
  */
 import type { GossipsubOpts } from '@libp2p/gossipsub';
 import { StrictSign } from '@libp2p/gossipsub';
 
-/** A batch of envelopes is at most 64 KiB; a frame record with its proof stays below twice that. */
+/** A batch of envelopes is at most 64 KiB, and a CRDT frame with its proof is less than twice that. */
 export const publishBytesMax = 128 * 1024;
-/** One gossip message on the wire with its signature and headers. A longer one closes the peer's stream. */
+/** Maximum size of a gossip packet with signature and headers. A larger one closes the peer's stream. */
 const wireBytesMax = 256 * 1024;
-/** What we send in one piece, so that answers with several messages stay under the receiver's limit. */
+/** Limit of the outbound buffer per peer. */
 const outboundBufferBytesMax = 16 * 1024 * 1024;
-/** Gossipsub announces, asks for and answers up to so many messages at once. */
+/** Maximum number of messages in one IHAVE, IWANT or reply. */
 const listLengthMax = 5_000;
-/** IDONTWANT costs as much as a small message; Lodestar's measure of where it pays. */
+/** IDONTWANT costs as much as a small message, so it is sent only above this size. Lodestar measured the threshold. */
 const idontwantBytesMin = 16 * 1024;
 
 /**
- * P4 is weight × (rejected messages)²: -6, -24, -54, -96 for one to four. With the graylist at -80 the fourth
- * silences an unknown peer and the fifth one with the best standing (+10 topics, +10 local evidence).
+ * The P4 penalty is weight × (rejected messages)²: -6, -24, -54 and -96 for one to four. With the graylist threshold at
+ * -80, the fourth graylists a new peer and the fifth a peer with the best score (+10 topic, +10 application score).
  */
 const rejectWeight = -6;
 const scoreCap = 10;
 /**
- * Below zero a neighbour gets this node's own publications and hears what else there is, but nothing is passed on to it
- * unasked. Right for one behind a relay: the relay passes everything on anyway, over the same wire.
+ * Score offset for relayed neighbours. With a negative score they still get this node's own publications and IHAVE
+ * gossip, but no forwarded messages. Their relay already forwards those over the same link.
  */
 export const relayedScore = -scoreCap;
 const graylistThreshold = -80;
-/** Rejected messages are forgotten to a hundredth in ten minutes of one-second decay steps. */
+/** The rejected-message counter decays to 1% in ten minutes, with one decay step per second. */
 const rejectDecay = 0.01 ** (1 / 600);
 
 export interface GossipSettings {
   readonly topics: readonly string[];
-  /** Local evidence about a node, by peer id text; clamped to [-100, 10]. */
+  /** The application-specific score of a peer, by peer id string. It is clamped to [-100, 10]. */
   readonly scoreOf: (peer: string) => number;
 }
 
@@ -46,7 +46,7 @@ export function gossipOptions({ topics, scoreOf }: GossipSettings): Partial<Goss
     doPX: false,
     emitSelf: false,
     asyncValidation: true,
-    // One after the other for each peer: a flood waits in its own sender's window, not in our memory.
+    // Process each peer's messages sequentially, so that a flood causes backpressure instead of using memory.
     awaitRpcHandler: true,
     awaitRpcMessageHandler: true,
     batchPublish: true,
@@ -59,7 +59,7 @@ export function gossipOptions({ topics, scoreOf }: GossipSettings): Partial<Goss
     maxTopicBytesPerPeer: 64 * 1024,
     idontwantMinDataSize: idontwantBytesMin,
     idontwantMaxMessages: 200,
-    // A neighbour that has not sent what it offered by then is punished. The default of 3 s punishes a full link.
+    // A neighbour that has not delivered an offered message by then is penalized. The 3 s default penalizes busy links.
     gossipsubIWantFollowupMs: 12_000,
     decodeRpcLimits: {
       maxSubscriptions: 100,
@@ -70,7 +70,7 @@ export function gossipOptions({ topics, scoreOf }: GossipSettings): Partial<Goss
       maxControlMessages: 100,
       maxPeerInfos: 0,
     },
-    // A message already seen costs no second signature check. The id is put in the cache only after the first.
+    // Lets duplicates skip the signature check. The id is cached only after the first copy has been verified.
     fastMsgIdFn: (message) => fastMessageId(message.from, message.seqno),
     scoreThresholds: {
       gossipThreshold: relayedScore,
@@ -84,7 +84,7 @@ export function gossipOptions({ topics, scoreOf }: GossipSettings): Partial<Goss
       topicScoreCap: scoreCap,
       appSpecificScore: (peer) => Math.max(-100, Math.min(scoreCap, scoreOf(peer))),
       appSpecificWeight: 1,
-      // A laboratory behind one address is no attack; a thousand identities on one machine are.
+      // Tolerate a lab behind one IP address, but penalize a Sybil attack with many identities on one machine.
       IPColocationFactorThreshold: 32,
       IPColocationFactorWeight: -1,
       IPColocationFactorWhitelist: new Set(['127.0.0.1', '::1', '0:0:0:0:0:0:0:1']),
@@ -98,7 +98,7 @@ export function gossipOptions({ topics, scoreOf }: GossipSettings): Partial<Goss
   };
 }
 
-/** Topics here are irregular, so a mesh peer is never punished for bringing nothing (P3 is off). */
+/** Traffic on these topics is irregular, so mesh peers are not penalized for delivering nothing (P3 is off). */
 const topicScore = {
   topicWeight: 1,
   timeInMeshWeight: scoreCap / 2 / 3_600,

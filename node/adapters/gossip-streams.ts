@@ -1,13 +1,13 @@
 /**
- * Gossipsub opens one stream to each neighbour when it comes, and never another. When a stream breaks, or one of two
- * connections ends, it forgets a neighbour that is still there. This file opens what is missing.
+ * Reopens broken gossipsub streams. Gossipsub opens one stream when a neighbour connects and never opens another, so it
+ * loses a connected neighbour when that stream breaks or one of two connections closes.
  */
 import type { Connection, PeerId, Stream } from '@libp2p/interface';
 
-/** Looks without a stream in both directions after which that is a standing failure. */
+/** After this many consecutive checks without streams in both directions, the neighbour is reported as broken. */
 const standingLooks = 15;
 
-/** What gossipsub's interface leaves out. */
+/** Internals of the gossipsub class that its public interface omits. */
 export interface GossipStreams {
   readonly protocols: readonly string[];
   readonly streamsOutbound: Map<string, { readonly rawStream: Stream }>;
@@ -17,7 +17,7 @@ export interface GossipStreams {
 }
 
 export interface GossipKeeper {
-  /** Call it every second, with the neighbours of this mesh. */
+  /** Checks and repairs the streams to these neighbours. Call it every second. */
   look(peers: readonly PeerId[]): void;
   isBroken(peer: PeerId): boolean;
 }
@@ -29,13 +29,13 @@ export function keepGossipStreams(
   let brokenLooks = new Map<string, number>();
   openSideBySide(pubsub);
 
-  /** True when nothing was missing. */
+  /** Reopens missing streams. Returns true if none was missing. */
   function repair(peer: PeerId): boolean {
     const id = peer.toString();
     const open = connectionsOf(peer).filter(({ status }) => status === 'open');
     const inbound = pubsub.streamsInbound.get(id)?.rawStream;
     const isHeard = inbound?.status === 'open' && !inbound.readableEnded;
-    // A neighbour tells its topics only on a new stream: end those that gossipsub has forgotten.
+    // A neighbour sends its subscriptions only on a new stream, so abort the streams that gossipsub has forgotten.
     if (!isHeard)
       for (const stream of open.flatMap(({ streams }) => streams))
         if (stream.direction === 'inbound' && pubsub.protocols.includes(stream.protocol))
@@ -56,7 +56,7 @@ export function keepGossipStreams(
   };
 }
 
-/** Gossipsub opens its streams one after the other, so one silent neighbour would keep all others waiting. */
+/** Makes gossipsub open streams concurrently. By default, one unresponsive neighbour would delay all the others. */
 function openSideBySide(pubsub: GossipStreams): void {
   const open = pubsub.createOutboundStream.bind(pubsub);
   const opening = new Set<string>();
@@ -64,7 +64,7 @@ function openSideBySide(pubsub: GossipStreams): void {
     const id = peer.toString();
     if (opening.has(id)) return;
     opening.add(id);
-    // It catches its own failures.
+    // The original method handles its own errors.
     void open(peer, connection).finally(() => opening.delete(id));
   };
 }

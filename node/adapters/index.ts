@@ -1,5 +1,5 @@
 /**
- * The real shell: the ports of `protocol/ports.ts` on libp2p, SQLite, Ed25519 and the machine's own clock.
+ * Production implementations of the ports in `protocol/ports.ts`, on libp2p, SQLite, Ed25519 and the system clock.
  *
  * @example
  * const [clock, rng] = [createSystemClock(), createSecureRng()];

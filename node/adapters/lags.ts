@@ -1,17 +1,17 @@
 /**
- * How much later than usual the answer to a letter may come. A stream loses nothing while it lasts, so a letter that is
- * sent again before its answer can be there only fills a slow link further.
+ * Computes the extra retransmission delay for each peer from its round-trip time. An open stream loses nothing, so
+ * resending before a receipt could have arrived only congests a slow link further.
  */
 import type { NodeId } from '../../protocol/brand.ts';
 import type { NeighbourFacts } from './peers/index.ts';
 
-/** Judgement: one for the answer, and three for TCP to repair losses on both legs of a relay. */
+/** Heuristic: one round trip for the receipt, and three for TCP to repair losses on both legs of a relay. */
 const roundTripCount = 4;
-/** Until one is measured. */
+/** Assumed round-trip time until one is measured. */
 const roundTripMsFirst = 1_000;
 const lagMsMax = 10_000;
 
-/** @param waitedFor nodes whose earlier messages have not left yet */
+/** @param waitedFor nodes with messages still in the send queue; they get the maximum delay */
 export function planLags(
   neighbours: readonly NeighbourFacts[],
   waitedFor: readonly NodeId[],

@@ -1,11 +1,11 @@
 /**
- * In a small mesh everybody is connected to everybody, and a publisher sends to all its neighbours itself. Passing its
- * beacons on as well would multiply an idle mesh's traffic by six. So there, on the topic of beacons, a node only tells
- * which messages it has: to the neighbours that may lack a connection, and to one more by lot.
- * @see Leitão, Pereira and Rodrigues 2007, "Epidemic Broadcast Trees": lazy push
+ * Lazy push for the heartbeat topic. A small mesh is fully connected and publishers send to all neighbours directly, so
+ * forwarding heartbeats would multiply idle traffic by six. A node therefore only advertises them (IHAVE), to
+ * neighbours that may lack a connection and to one random neighbour.
+ * @see Leitão, Pereira and Rodrigues 2007, "Epidemic Broadcast Trees"
  */
 
-/** The parts of gossipsub's class that its interface leaves out. */
+/** Internals of the gossipsub class that its public interface omits. */
 interface GossipForwarding {
   readonly topics: ReadonlyMap<string, ReadonlySet<string>>;
   selectPeersToForward(topic: string, ...rest: unknown[]): Set<string>;
@@ -15,7 +15,7 @@ interface GossipForwarding {
 
 export interface LazyGossipComponents {
   readonly isLazy: (topic: string) => boolean;
-  /** Peer ids of the neighbours that are connected to all that this node is connected to. */
+  /** Returns the peer ids of neighbours that are connected to all of this node's neighbours. */
   readonly wellConnected: () => ReadonlySet<string>;
   readonly drawLot: () => number;
 }
@@ -28,7 +28,9 @@ export function gossipLazily(
   const select = inside.selectPeersToForward.bind(inside);
   inside.selectPeersToForward = (topic, ...rest) => (isLazy(topic) ? new Set() : select(topic, ...rest));
   const emit = inside.doEmitGossip.bind(inside);
-  /** The ids and listeners of the last heartbeat. Gossipsub would offer each message at three of them. */
+  /**
+   * The ids and peers of the last gossipsub heartbeat. By default gossipsub would advertise each message three times.
+   */
   let last = { ids: new WeakSet<Uint8Array>(), peers: new Set<string>() };
   inside.doEmitGossip = (topic, peers, ids) => {
     if (!isLazy(topic) || ids.length === 0) return emit(topic, peers, ids);

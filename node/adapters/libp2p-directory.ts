@@ -1,7 +1,7 @@
 /**
- * `Directory` over Kademlia: kad-dht finds who is close to a key, and a protocol of our own keeps signed records
- * there. kad-dht's own values and provider entries are not used: a value has one author per key, and provider
- * entries are unsigned and end at twenty, so that one lying holder can end a lookup.
+ * Implements `Directory` on the Kademlia DHT. kad-dht finds the nodes closest to a key, and a custom protocol stores
+ * signed records on them. kad-dht's own storage is unsuitable: a value has only one author per key, and provider
+ * records are unsigned and capped at twenty, so one malicious node could end a lookup.
  */
 import { createHash } from 'node:crypto';
 import type { PeerId, PeerInfo, Stream } from '@libp2p/interface';
@@ -18,18 +18,18 @@ import { TokenBucket } from './token-bucket.ts';
 
 /** Kademlia's k. */
 const holderCountDefault = 20;
-/** Holders asked at a time. */
+/** Number of record holders queried concurrently. */
 const parallelMax = 8;
-/** Requests under way together; further ones wait, and beyond the second number they fail. */
+/** Maximum number of concurrent requests. Up to `waitingMax` more are queued, and the rest fail. */
 const requestsMax = 16;
 const waitingMax = 256;
 const lookupTimeoutMs = 10_000;
-/** One step of a lookup: a dead node must not take its whole time. */
+/** Timeout of one lookup step, so that a dead node cannot use up the whole lookup timeout. */
 const stepTimeoutMs = 2_500;
 const holderTimeoutMs = 4_000;
-/** All records of one answer. */
+/** Maximum number of records in one result. */
 const recordsMax = 1_024;
-/** Requests of one asker. A node that republishes a thousand records takes under a minute. */
+/** Request rate limit per remote node. Republishing a thousand records takes under a minute. */
 const askerRate = { perSecond: 20, burst: 200 };
 const askersMax = 1_024;
 
@@ -41,17 +41,17 @@ export interface Libp2pDirectoryComponents {
 
 export interface Libp2pDirectoryInit {
   readonly meshId: string;
-  /** Default 20. */
+  /** Number of nodes that store each record. Default 20. */
   readonly holderCount?: number;
 }
 
 export interface Libp2pDirectory extends Directory {
-  /** Requests under way fail with `stopped`. Stop it before the transport. Idempotent. */
+  /** Fails pending requests with `stopped`. Call it before stopping the transport. Idempotent. */
   stop(): void;
   counts(): { readonly asked: number; readonly answered: number; readonly refused: number };
 }
 
-/** The transport's `handleStream` is called at once, so make the directory before the transport starts. */
+/** Creates the directory. It registers a stream handler immediately, so call it before the transport starts. */
 export function createLibp2pDirectory(
   components: Libp2pDirectoryComponents,
   init: Libp2pDirectoryInit,
@@ -67,7 +67,7 @@ export function createLibp2pDirectory(
   let underWay = 0;
   let listener: ((event: DirectoryEvent) => void) | undefined;
   const serving = transport.handleStream(protocol, answer);
-  // Only a second directory on the same transport makes this fail; every request then says so.
+  // This fails only if the transport already has a directory. Every request then reports the error.
   serving.catch(() => undefined);
 
   function answer(stream: Stream, from: NodeId): void {
@@ -93,7 +93,7 @@ export function createLibp2pDirectory(
     return bucket.take(1, clock.nowMs());
   }
 
-  /** Run a request when there is room and answer it by exactly one event. */
+  /** Runs a request within the concurrency limit and reports its result in exactly one event. */
   function run(request: string, work: (signal: AbortSignal) => Promise<DirectoryEvent>): void {
     const fail = (reason: string) => clock.defer(() => emit({ type: 'directory-failed', request, reason }));
     if (stopped.signal.aborted) fail('stopped');
@@ -158,7 +158,7 @@ export function createLibp2pDirectory(
     return closest.map(({ node }) => node);
   }
 
-  /** One FIND_NODE; the addresses that came with the answer are remembered, so that who was named can be dialled. */
+  /** Sends one FIND_NODE request, and stores the returned addresses so that those peers can be dialed. */
   async function askForCloser(dht: KadInside, peer: PeerId, key: Uint8Array, signal: AbortSignal) {
     const limited = AbortSignal.any([signal, AbortSignal.timeout(stepTimeoutMs)]);
     const path = { index: 0, queued: 0, running: 0, total: 0 };
@@ -252,7 +252,7 @@ export function createLibp2pDirectory(
   };
 }
 
-/** What kad-dht's class offers beside its interface: its table of routes, and one request to one peer. */
+/** Internals of the kad-dht class that its public interface omits: the routing table and single requests. */
 interface KadInside {
   readonly routingTable: { closestPeers(place: Uint8Array, options: { count: number }): PeerId[] };
   readonly network: {
@@ -282,7 +282,7 @@ function checkRecord(key: Uint8Array, record: Uint8Array): void {
     throw new RangeError(`a key has ${recordKeyBytes} bytes, not ${key.length}`);
 }
 
-/** The answers of those holders that answered; a holder that failed is simply not among them. */
+/** Queries the nodes concurrently and returns the successful replies. Failed nodes are left out. */
 async function inParallel<T>(
   nodes: readonly NodeId[],
   ask: (node: NodeId) => Promise<T>,
@@ -299,12 +299,12 @@ async function inParallel<T>(
   return answers;
 }
 
-/** A distance of 32 bytes as a share of the key space: its first six bytes say enough. */
+/** Converts a 32-byte distance to a fraction of the key space, using its first six bytes. */
 function toShare(distance: Uint8Array): number {
   return distance.subarray(0, 6).reduce((sum, byte) => sum * 256 + byte, 0) / 2 ** 48;
 }
 
-/** Kademlia's place of a peer: the hash of its multihash. */
+/** Returns a peer's position in the Kademlia key space: the hash of its multihash. */
 function placeOf(peer: PeerId): Uint8Array {
   return sha256(peer.toMultihash().bytes);
 }

@@ -1,4 +1,4 @@
-/** The libp2p node under the transport: which modules, with which limits. */
+/** Configures the libp2p node that the transport uses: its modules and their limits. */
 import {
   type CircuitRelayService,
   circuitRelayServer,
@@ -24,26 +24,26 @@ import { toNodeId } from './node-id.ts';
 import { leanNoise } from './small-packets.ts';
 import { loadWebRtc } from './webrtc.ts';
 
-/** A peer may not make us hold more than this for one stream that we do not read. */
+/** Maximum number of unread bytes that a peer can make this node buffer for one stream. */
 const streamWindowBytes = 1024 * 1024;
-/** libp2p refuses newcomers at its limit, so that lies above ours, where `peers/connection-watch.ts` makes room. */
+/** Headroom above `connectionsMax`. libp2p refuses new peers at its limit; `peers/connection-watch.ts` evicts first. */
 const connectionsSpare = 64;
-/** New connections a second from one host. The default of 5 is less than one machine's demo nodes at a start. */
+/** New connections per second from one host. The default of 5 is too low when demo nodes start on one machine. */
 const hostConnectionsPerSecond = 32;
-/** How long a neighbour may take to answer on a stream, ms. Judgement: a very busy machine answers within this. */
+/** Timeout for a neighbour's response on a stream, in ms. Heuristic: enough for a very busy machine. */
 const answerTimeoutMs = 60_000;
-/** A connection is pinged also while earlier pings wait. */
+/** Maximum concurrent ping streams. A connection is pinged again even while earlier pings are pending. */
 const pingsMax = 8;
 
 export interface Libp2pSettings {
-  /** 32 bytes: the Ed25519 seed whose DID is the node's name. */
+  /** The 32-byte Ed25519 seed of the node's identity key. */
   readonly seed: Uint8Array;
-  /** Hash of the mesh's name and swarm key fingerprint; in protocol ids and the mDNS tag. */
+  /** Hash of the mesh name and swarm key fingerprint. Used in protocol ids and the mDNS tag. */
   readonly meshId: string;
   readonly topics: readonly string[];
   /** Multiaddrs to listen on. */
   readonly listen: readonly string[];
-  /** Multiaddrs to tell others instead of those. */
+  /** Multiaddrs to advertise instead of the listen addresses. */
   readonly announce: readonly string[];
   readonly swarmKey: Uint8Array | undefined;
   readonly isMdnsOn: boolean;
@@ -67,7 +67,7 @@ export type NodeServices = {
 
 export type MeshLibp2p = Libp2p<NodeServices>;
 
-/** Build the node; it neither listens nor dials before its `start`. */
+/** Creates the libp2p node. It does not listen or dial until `start` is called. */
 export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> {
   const { listen, announce, connectionsMax, dialTimeoutMs } = settings;
   const optional = await loadOptionalModules(settings);
@@ -100,7 +100,7 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
       inboundStreamProtocolNegotiationTimeout: answerTimeoutMs,
       outboundStreamProtocolNegotiationTimeout: answerTimeoutMs,
     },
-    // It would end a connection whose ping waits behind large messages; `peers/connection-watch.ts` does its work.
+    // The monitor would close a connection whose ping waits behind large messages. See `peers/connection-watch.ts`.
     connectionMonitor: { enabled: false },
     peerDiscovery: optional.peerDiscovery,
     services: {
@@ -126,7 +126,7 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
   });
 }
 
-/** What few nodes need is loaded when asked for: each of these costs 1 to 5 MB of memory. */
+/** Loads rarely used libp2p modules on demand, because each costs 1 to 5 MB of memory. */
 async function loadOptionalModules(settings: Libp2pSettings) {
   const { listen, metrics, swarmKey, isMdnsOn, meshId, topics } = settings;
   const needsMemory = listen.some((address) => address.startsWith('/memory/'));
@@ -148,7 +148,7 @@ async function loadOptionalModules(settings: Libp2pSettings) {
   };
 }
 
-/** A label of a DNS name holds 63 bytes; half the hash is still no accident. */
+/** Returns the mDNS service tag. The mesh id is cut to 32 characters to fit a 63-byte DNS label. */
 function mdnsTag(meshId: string): string {
   return `_amp-${meshId.slice(0, 32)}._udp.local`;
 }
@@ -158,21 +158,21 @@ async function prometheusFactory(registry: Registry) {
   return prometheusMetrics({ registry, collectDefaultMetrics: false, preserveExistingMetrics: true });
 }
 
-/** A relay of ours carries whole meshes; the public default ends a connection after 128 KiB or two minutes. */
+/** Creates a circuit relay without the default limits (128 KiB or two minutes), since it carries all mesh traffic. */
 function relayService(connectionsMax: number): ReturnType<typeof circuitRelayServer> {
   return circuitRelayServer({
     maxInboundHopStreams: connectionsMax,
-    // A place outlasts its connection by up to two hours.
+    // A reservation outlives its connection by up to two hours.
     reservations: { maxReservations: 4 * connectionsMax, applyDefaultLimit: false },
   });
 }
 
-/** Signed records are kept by a protocol of our own: nobody stores anything in this table. */
+/** Rejects all kad-dht values. Signed records use a separate protocol. */
 function refuseValue(): never {
   throw new Error('this mesh keeps no Kademlia values');
 }
 
-/** Only nodes (Ed25519 keys) that the mesh lets in, whoever dials. */
+/** Allows connections in either direction only with Ed25519 peers that the mesh admits. */
 function gateConnections(mayConnect: (node: NodeId) => boolean): ConnectionGater {
   const isDenied = (peer: PeerId) => {
     const node = toNodeId(peer);
@@ -187,7 +187,7 @@ function gateConnections(mayConnect: (node: NodeId) => boolean): ConnectionGater
   };
 }
 
-/** Gossipsub names peers by text and asks often: the answer of the text's last translation is kept. */
+/** Adapts a score function on node ids to the peer id strings that gossipsub uses. */
 function scoreByText(scoreOf: (node: NodeId) => number): (peer: string) => number {
   return (peer) => {
     const node = nodeOfText(peer);
@@ -203,7 +203,7 @@ function nodeOfText(text: string): NodeId | undefined {
   }
 }
 
-/** The file form that every libp2p reads. */
+/** Encodes a swarm key in the standard libp2p PSK file format. */
 function swarmKeyText(key: Uint8Array): Uint8Array {
   return utf8(`/key/swarm/psk/1.0.0/\n/base16/\n${toHex(key)}`);
 }

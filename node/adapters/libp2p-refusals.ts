@@ -1,4 +1,4 @@
-/** What the transport refuses its callers, each with its code. */
+/** Argument checks of the transport, each of which throws an `AmpError` with its own code. */
 import type { PeerId } from '@libp2p/interface';
 import type { NodeId } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';

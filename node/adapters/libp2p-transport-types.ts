@@ -1,4 +1,4 @@
-/** What the libp2p transport needs, what can be set, and what it gives beyond the port. */
+/** The dependencies and options of the libp2p transport, and the methods that it adds to the `Transport` port. */
 import type { Stream } from '@libp2p/interface';
 import type { Registry } from 'prom-client';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -21,13 +21,13 @@ export interface Libp2pTransportInit {
   readonly meshId: string;
   /** All topics that may ever be used; fixed for the life of the node. */
   readonly topics: readonly string[];
-  /** The one of them on which every node speaks every few seconds; see `lazy-gossip.ts`. */
+  /** The topic on which every node publishes a heartbeat every few seconds; see `lazy-gossip.ts`. */
   readonly beaconTopic?: string;
-  /** Multiaddrs; default TCP and WebSocket on free ports of 127.0.0.1. Others are never listened on unasked. */
+  /** Multiaddrs to listen on. Default: TCP and WebSocket on free ports of 127.0.0.1 only. */
   readonly listen?: readonly string[];
-  /** Multiaddrs to tell others, for example behind a port forward. Default: what is listened on. */
+  /** Multiaddrs to advertise, for example behind port forwarding. Default: the listen addresses. */
   readonly announce?: readonly string[];
-  /** Multiaddrs that are dialed and dialed again until they answer. */
+  /** Multiaddrs of bootstrap nodes, which are redialed until they respond. */
   readonly bootstrap?: readonly string[];
   /** A closed mesh needs `swarmKey`. Default false. */
   readonly isClosed?: boolean;
@@ -35,27 +35,27 @@ export interface Libp2pTransportInit {
   readonly swarmKey?: Uint8Array;
   /** Look for nodes of this mesh on the local network. Default false. */
   readonly isMdnsOn?: boolean;
-  /** Carry connections for nodes that cannot be reached. Default false. */
+  /** Act as a circuit relay for nodes that cannot be dialed directly. Default false. */
   readonly isRelay?: boolean;
-  /** STUN servers, `host:port`: with one, a relayed connection is replaced by WebRTC where that gets through. Default none. */
+  /** STUN servers as `host:port`. If set, relayed connections are upgraded to WebRTC where possible. Default none. */
   readonly stun?: readonly string[] | undefined;
-  /** Answer routing questions. Default true; false for a node that serves agents only. */
+  /** Run the Kademlia DHT in server mode. Default true; false suits a node that only serves agents. */
   readonly isDhtServer?: boolean;
-  /** Default 15,000: a handshake through a relay, over two slow links with losses. */
+  /** Default 15,000, which allows a handshake through a relay over two slow, lossy links. */
   readonly dialTimeoutMs?: number;
-  /** How long a publication may wait for somebody who listens. Default 15,000. */
+  /** How long a publication may wait for the topic's first subscriber. Default 15,000. */
   readonly publishWaitMs?: number;
-  /** Default 24. */
+  /** Target number of connections. Default 24. */
   readonly connectionsWanted?: number;
-  /** Beyond it the connection that is needed least makes room. Default 300. */
+  /** Connection limit. At the limit, the least needed connection is closed for a new one. Default 300. */
   readonly connectionsMax?: number;
-  /** What neighbours are told of this node. */
+  /** The name, release and features that this node reports to its neighbours. */
   readonly card?: NodeCard;
-  /** Whether a node may be connected to, in either direction: the allow-list. Default all. */
+  /** The allow-list for inbound and outbound connections. Default: all nodes. */
   readonly mayConnect?: (node: NodeId) => boolean;
-  /** Local evidence about a neighbour for its gossip score, from -100 (never listen) to 10. Default 0. */
+  /** A neighbour's application-specific gossipsub score, from -100 (graylisted) to 10. Default 0. */
   readonly scoreOf?: (node: NodeId) => number;
-  /** Where libp2p's and gossipsub's own series go. */
+  /** The Prometheus registry for libp2p's and gossipsub's built-in metrics. */
   readonly metrics?: Registry;
 }
 
@@ -81,14 +81,14 @@ export interface Libp2pTransport extends Transport {
   /** Connect to a multiaddr. @throws AmpError AMP-1314 when that fails. */
   dial(address: string, signal?: AbortSignal): Promise<NodeId>;
   connectionList(): readonly ConnectionFacts[];
-  /** Serve a protocol of one's own, for example blobs. The handler owns the stream. */
+  /** Registers a handler for a custom protocol, such as blobs. The handler owns the stream. */
   handleStream(protocol: string, handler: (stream: Stream, from: NodeId) => void): Promise<void>;
-  /** Open a stream of such a protocol, dialing when needed. @throws AmpError AMP-1314 when that fails. */
+  /** Opens a stream for a custom protocol, dialing if necessary. @throws AmpError AMP-1314 on failure. */
   openStream(to: NodeId, protocol: string, signal?: AbortSignal): Promise<Stream>;
-  /** Gossip scores of the connected nodes, for people. */
+  /** Returns the gossipsub scores of the connected nodes, for display. */
   scores(): ReadonlyMap<NodeId, number>;
   readonly links: Links;
   counts(): TransportCounts;
-  /** The node itself, for the directory beside this file. */
+  /** The underlying libp2p node, used by `libp2p-directory.ts`. */
   readonly libp2p: MeshLibp2p;
 }

@@ -35,7 +35,7 @@ afterEach(async () => {
 interface Running {
   readonly transport: Libp2pTransport;
   readonly events: TransportEvent[];
-  /** What it answers to publications. */
+  /** The validation result that this node returns for publications. */
   verdict: GossipVerdict;
 }
 

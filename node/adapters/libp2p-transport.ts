@@ -1,8 +1,8 @@
 /**
- * `Transport` over libp2p: gossip for what everybody may hear, one stream per peer for direct messages.
+ * Implements `Transport` on libp2p: gossipsub for publications, and one stream per peer for direct messages.
  *
- * Nothing happens before `start`. Then the node listens in the background (`listening()` tells when), dials what
- * the configuration names and whom it knew before, and reports by events.
+ * Nothing happens before `start`. The node then listens in the background (await `listening()`), dials its bootstrap
+ * nodes and previously known peers, and reports events.
  */
 import { type Message, TopicValidatorResult } from '@libp2p/gossipsub';
 import type { Connection, PeerId, Stream } from '@libp2p/interface';
@@ -32,15 +32,15 @@ import { keepLinks } from './peers/index.ts';
 import { createPublishQueue } from './publish-queue.ts';
 
 const dialTimeoutMsDefault = 15_000;
-/** How long a publication waits for its first listener. Judgement: two dials to a slow peer. */
+/** How long a publication waits for the topic's first subscriber. Heuristic: two dials to a slow peer. */
 const publishWaitMsDefault = 15_000;
-/** How long a publication waits for new neighbours to say what they listen to; they do so in one round trip. */
+/** How long a publication waits for new neighbours to send their subscriptions, which takes one round trip. */
 const settleMs = 500;
-/** Connections a node looks for by itself. Gossip wants 12 at most in a mesh; the table of routes wants some more. */
+/** Target number of connections. A gossipsub mesh needs at most 12, and the DHT routing table needs a few more. */
 const connectionsWantedDefault = 24;
-/** With fewer nodes near, passing everything on costs little. */
+/** Minimum number of nearby nodes for lazy push. With fewer, forwarding everything is cheap. */
 const lazyPeersMin = 5;
-/** One stream for each direction and one that is just being replaced. */
+/** Allows one stream per direction, plus streams that are being replaced. */
 const directStreamsMax = 4;
 const blobStreamsMax = 16;
 const stopTimeoutMs = 2_000;
@@ -85,11 +85,11 @@ export async function createLibp2pTransport(
   });
   const pubsub = libp2p.services.pubsub;
   limitGossipAnswers(pubsub);
-  /** Methods of the class that its interface leaves out. */
+  /** Internals of the gossipsub class that its public interface omits. */
   const pubsubInside = pubsub as unknown as GossipInside;
   const self = toNodeId(libp2p.peerId)!;
   const peers = new Map<NodeId, PeerId>();
-  /** When nodes came that have not told their subscriptions yet; some have none to tell. */
+  /** Connection times of nodes that have not sent their subscriptions yet. Some have no subscriptions. */
   const newcomers = new Map<NodeId, number>();
   const topics = new Set(init.topics);
   const subscribed = new Set<string>();
@@ -224,7 +224,7 @@ export async function createLibp2pTransport(
       stream.abort(new Error('refused'));
       return;
     }
-    // A message may be quicker than the exchange of identities.
+    // A message can arrive before the identify exchange has finished.
     raisePeer(connection.remotePeer);
     lanes.accept(from, stream);
   }
@@ -250,7 +250,7 @@ export async function createLibp2pTransport(
 
   function admitMessage(neighbour: PeerId, message: Message): TopicValidatorResult {
     const from = toNodeId(neighbour);
-    // No signature, or a length that no honest node publishes, is wrong from the bytes.
+    // An unsigned or oversized message is provably invalid, so reject it.
     if (message.type !== 'signed' || message.data.length > publishBytesMax)
       return TopicValidatorResult.Reject;
     const isAdmitted = from !== undefined && gate.admit(from, message.data.length);
@@ -302,7 +302,7 @@ export async function createLibp2pTransport(
       if (starting !== undefined || stopping !== undefined) return;
       listener = newListener;
       starting = listen();
-      // `listening()` reports it; here it must only not be lost as an unhandled rejection.
+      // `listening()` reports the error. This only prevents an unhandled rejection.
       starting.catch(() => undefined);
     },
     listening: async () => starting,
@@ -364,14 +364,14 @@ interface GossipDetail {
   readonly propagationSource: PeerId;
 }
 
-/** Gossipsub's verdict words are the port's own. */
+/** Gossipsub internals. Its validation results use the same strings as the port's `GossipVerdict`. */
 interface GossipInside extends GossipStreams {
   getScore(peer: string): number;
   reportMessageValidationResult(messageId: string, propagationSource: string, verdict: GossipVerdict): void;
   addEventListener(type: 'gossipsub:message', listener: (event: CustomEvent<GossipDetail>) => void): void;
 }
 
-/** libp2p closes streams politely; a peer that does not answer may not keep us from leaving. */
+/** Waits for libp2p's graceful shutdown with a timeout, so that an unresponsive peer cannot block it. */
 async function stopWithin(clock: Clock, limitMs: number, stopping: void | Promise<void>): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const cancel = clock.setTimer(clock.nowMs() + limitMs, resolve);

@@ -1,8 +1,8 @@
 /**
- * Measures a libp2p node: time from the start of a process to listening, resident memory then, and direct
- * messages to a second process over TCP on loopback.
+ * Benchmarks a libp2p node: time from process start to listening, resident memory, and direct messages to a second
+ * process over loopback TCP.
  *
- * `node node/adapters/measure-transport.ts` prints a table; figures of one machine are in README.md.
+ * `node node/adapters/measure-transport.ts` prints a table.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -17,13 +17,13 @@ const throughputSeries = [
   { bytes: 4_096, count: 10_000 },
   { bytes: 65_536, count: 2_000 },
 ];
-/** Bytes under way in the throughput runs, well below the queue's limit of 8 MiB. */
+/** Bytes in flight during the throughput runs, well below the send queue's limit of 8 MiB. */
 const windowBytes = 2 * 1024 * 1024;
 
 if (process.argv[2] === 'echo') await echo();
 else await measure();
 
-/** The second process: says where it listens, answers short messages, acknowledges the others by their count. */
+/** The second process. It prints its address, echoes one-byte messages and acknowledges longer ones. */
 async function echo(): Promise<void> {
   const { transport } = await startNode((event, answer) => {
     if (event.type === 'direct')
@@ -100,7 +100,7 @@ async function measure(): Promise<void> {
   }
 }
 
-/** Imported here and not above, so that the start of the process includes it. */
+/** Starts a node. It imports libp2p dynamically so that the measured start-up time includes loading it. */
 async function startNode(
   onEvent: (event: TransportEvent, answer: (to: NodeId, bytes: Uint8Array) => void) => void,
 ) {

@@ -1,21 +1,21 @@
-/** A node's DID and its libp2p peer id are two spellings of one Ed25519 public key; these functions translate. */
+/** Converts between a node's DID and its libp2p peer id, which are two encodings of the same Ed25519 public key. */
 import { publicKeyFromRaw } from '@libp2p/crypto/keys';
 import type { PeerId } from '@libp2p/interface';
 import { peerIdFromPublicKey } from '@libp2p/peer-id';
 import type { NodeId } from '../../protocol/brand.ts';
 import { decodeDid, encodeDid } from '../../protocol/did.ts';
 
-/** A neighbour's name is asked for with each of its messages. */
+/** Cache of conversions, because one is needed for every incoming message. */
 const names = new WeakMap<PeerId, NodeId>();
 
-/** `undefined` for a text that is no node's DID, or no key at all. */
+/** Returns `undefined` if the string is not a DID with a valid Ed25519 key. */
 export function toPeerId(node: NodeId): PeerId | undefined {
   const publicKey = decodeDid(node);
   if (publicKey === undefined) return undefined;
   try {
     return peerIdFromPublicKey(publicKeyFromRaw(publicKey));
   } catch {
-    // 32 bytes that are no point of the curve name nobody.
+    // The 32 bytes are not a point on the curve.
     return undefined;
   }
 }

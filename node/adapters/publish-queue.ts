@@ -1,29 +1,28 @@
 /**
- * Publications that wait for their topic's first listener. Gossip to a topic that was just joined, before any
- * neighbour is known to listen, would be lost without a word; here it waits, within limits, and is then sent or
- * given up with a reason.
+ * Buffers publications until their topic has a subscriber. Gossipsub would silently lose a publication on a topic that
+ * was just joined. This bounded queue sends it later or reports a failure with a reason.
  */
 import type { Clock } from '../../protocol/ports.ts';
 
-/** How often to look again. There is no event for "the stream to that neighbour is open". */
+/** Polling interval. Polling is needed because gossipsub has no event for an opened outbound stream. */
 const retryMs = 50;
-/** By then a newer beacon waits, and nodes compare the rest of that topic when they meet. */
+/** Shorter wait for the heartbeat topic: a newer heartbeat follows, and anti-entropy repairs its other messages. */
 const beaconWaitMs = 3_000;
 const queuedCountMax = 1_024;
 const queuedBytesMax = 8 * 1024 * 1024;
 
 export interface PublishQueueComponents {
   readonly clock: Clock;
-  /** Whether somebody who listens to the topic can be reached now, after so much waiting. */
+  /** Whether a subscriber of the topic is reachable now, given how long the publication has waited. */
   readonly isReady: (topic: string, waitedMs: number) => boolean;
-  /** Hand over to gossip; resolves to how many neighbours it went to. */
+  /** Publishes through gossipsub. Resolves to the number of recipients. */
   readonly publish: (topic: string, bytes: Uint8Array) => Promise<number>;
   readonly onGivenUp: (topic: string, reason: string) => void;
 }
 
 export interface PublishQueue {
   push(topic: string, bytes: Uint8Array): void;
-  /** Send what can be sent now: call when a neighbour came, joined or opened its stream. */
+  /** Sends the publications that are ready. Call it when a neighbour connects, subscribes or opens its stream. */
   flush(): void;
   stop(): void;
   readonly queuedCount: number;

@@ -1,6 +1,6 @@
 /**
- * `/amp/<mesh>/record/1`: one request on each stream. The asker sends one frame and closes its end; the holder
- * answers with frames and closes its own.
+ * The DHT record protocol `/amp/<mesh>/record/1`, with one request per stream. The client sends one frame and
+ * half-closes. The node that holds the records replies with frames and closes.
  */
 import type { Stream } from '@libp2p/interface';
 import { encodeFrames, FrameReader } from './frame-reader.ts';
@@ -20,7 +20,10 @@ export interface RecordHandler {
   get(key: Uint8Array): readonly Uint8Array[];
 }
 
-/** Ask a holder. A put answers with one byte: 1 for kept. Rejects when the stream breaks or says too much. */
+/**
+ * Sends a request to a record holder. A put returns one byte, 1 if stored. Rejects on a broken stream or oversized
+ * reply.
+ */
 export async function askHolder(
   stream: Stream,
   request: RecordRequest,
@@ -28,7 +31,7 @@ export async function askHolder(
 ): Promise<readonly Uint8Array[]> {
   return whileOpen(stream, signal, async () => {
     const answer = readFrames(stream, recordBytesMax, recordsPerKeyMax);
-    // When sending throws, nobody waits for the answer, which then fails too.
+    // If sending throws, the reply promise also rejects, with nobody awaiting it.
     answer.catch(() => undefined);
     stream.send(encodeFrames([encodeRequest(request)]));
     const [frames] = await Promise.all([answer, stream.close({ signal })]);
@@ -36,7 +39,7 @@ export async function askHolder(
   });
 }
 
-/** Answer one request. Rejects, and the stream is reset, when it is no request. */
+/** Serves one request. Rejects and resets the stream if the request is malformed. */
 export async function answerAsker(
   stream: Stream,
   handler: RecordHandler,
@@ -55,7 +58,7 @@ export async function answerAsker(
   });
 }
 
-/** Whatever goes wrong, and when the time is over, the stream is reset and not left half open. */
+/** Runs `work` and resets the stream on any error or timeout, so that it is never left half-open. */
 export async function whileOpen<T>(stream: Stream, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
   const abort = () => stream.abort(new Error('the request timed out'));
   signal.addEventListener('abort', abort);
@@ -70,8 +73,8 @@ export async function whileOpen<T>(stream: Stream, signal: AbortSignal, work: ()
 }
 
 /**
- * All frames until the other side closes its end. By events and not by iterating: an end that came before the
- * iterator did is never told to it, and quick peers close before we look.
+ * Reads all frames until the remote side closes. It uses events because the stream's iterator misses an end that
+ * occurred before iteration began, which happens with fast peers.
  */
 export function readFrames(
   stream: Stream,

@@ -1,15 +1,15 @@
-/** The records that a node keeps for others: bounded, expiring, the newest of each slot only. */
+/** Stores the DHT records that this node holds for others: bounded, expiring, and only the newest for each slot. */
 import { compareBytes, toHex } from '../../protocol/bytes.ts';
 import type { RecordFacts, RecordValidator } from '../../protocol/ports.ts';
 
-/** A capability record with its text and schema names fits; nothing larger is kept for strangers. */
+/** Maximum record size. It fits a capability record with its description and schema names. */
 export const recordBytesMax = 4 * 1024;
-/** Under one key. A bucket of similar capabilities holds more only in meshes above 10⁵ agents. */
+/** Maximum number of records per key. A bucket of similar capabilities exceeds it only above 10⁵ agents. */
 export const recordsPerKeyMax = 64;
 const shelfBytesMax = 16 * 1024 * 1024;
-/** What an entry costs beside its bytes. */
+/** Estimated memory overhead per entry. */
 const entryBytes = 256;
-/** Whatever a record says of itself, a day later its author must have put it again. */
+/** Maximum lifetime regardless of the record's own expiry. Authors must republish at least daily. */
 const lifeMsMax = 24 * 3_600_000;
 
 interface Held extends RecordFacts {
@@ -17,9 +17,9 @@ interface Held extends RecordFacts {
 }
 
 export interface RecordShelf {
-  /** Whether the record is kept now; an older one than is here, a bad one and one too many are refused. */
+  /** Stores a record. Returns false if it is invalid, older than the stored one, or over a limit. */
   put(key: Uint8Array, record: Uint8Array, nowMs: number): boolean;
-  /** What is kept under the key, in the order of its bytes. */
+  /** Returns the records stored under the key, sorted by their bytes. */
   get(key: Uint8Array, nowMs: number): readonly Uint8Array[];
   readonly bytes: number;
 }
@@ -87,7 +87,7 @@ export function createRecordShelf(validate: RecordValidator): RecordShelf {
   };
 }
 
-/** Two records of one slot and one number: the greater bytes win everywhere, so that holders agree. */
+/** Compares two records of one slot. Equal sequence numbers are decided by the bytes, so that all holders agree. */
 function isNewer(a: Held, b: Held): boolean {
   return a.seq > b.seq || (a.seq === b.seq && compareBytes(a.bytes, b.bytes) > 0);
 }

@@ -1,11 +1,11 @@
-/** `Rng` on the operating system's generator, read in blocks because one read costs a system call. */
+/** Implements `Rng` on the operating system's CSPRNG, read in blocks to save system calls. */
 import { randomFillSync } from 'node:crypto';
 import type { Rng } from '../../protocol/ports.ts';
 
 /** Bytes read at a time. Judgement: 1,024 numbers per system call. */
 const blockBytes = 4_096;
 
-/** Longer requests go to the system directly. */
+/** Larger requests bypass the block and go to the operating system directly. */
 const smallBytesMax = 64;
 
 export function createSecureRng(): Rng {
@@ -13,7 +13,7 @@ export function createSecureRng(): Rng {
   const view = new DataView(block.buffer);
   let used = blockBytes;
 
-  /** Where `count` fresh bytes begin. What was given out is wiped by the caller. */
+  /** Reserves `count` unused bytes and returns their offset. The caller zeroes them after use. */
   function take(count: number): number {
     if (used + count > blockBytes) {
       randomFillSync(block);

@@ -1,4 +1,4 @@
-/** What makes a small packet dear in libp2p as it comes, and what is done about it. */
+/** Patches that reduce the per-packet CPU cost of libp2p's Noise encryption and Yamux multiplexing. */
 import { type ICryptoInterface, noise } from '@chainsafe/libp2p-noise';
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto';
 import type { MessageStream, Stream } from '@libp2p/interface';
@@ -6,7 +6,10 @@ import { findSodium } from './sodium.ts';
 
 const tagBytes = 16;
 
-/** Noise's own cipher is slow WebAssembly up to 1,200 bytes, and beyond takes over 30 µs to set up OpenSSL for each packet. */
+/**
+ * Uses libsodium if available. Noise's default uses slow WebAssembly up to 1,200 bytes, and above that spends over 30
+ * µs per packet setting up OpenSSL.
+ */
 export function createNoiseCrypto(): ICryptoInterface {
   const sodium = findSodium();
   if (sodium === undefined) return defaultCrypto;
@@ -25,12 +28,12 @@ export function createNoiseCrypto(): ICryptoInterface {
   };
 }
 
-/** Insides of a stream that noise encrypts. */
+/** Internals of a Noise-encrypted stream. */
 interface Decoded {
   readonly decoder?: { lengthDecoder(bytes: { readonly length: number }): number };
 }
 
-/** Noise, without the error that it makes, throws and catches at the end of each packet. */
+/** Noise, patched to avoid the error that it creates, throws and catches at the end of every packet. */
 export const leanNoise: ReturnType<typeof noise> = (components) => {
   const encrypter = noise({ crypto: createNoiseCrypto() })(components);
   for (const way of ['secureInbound', 'secureOutbound'] as const) {
@@ -47,18 +50,18 @@ export const leanNoise: ReturnType<typeof noise> = (components) => {
 function spareErrors({ decoder }: MessageStream & Decoded): void {
   if (decoder === undefined) return;
   const readLength = decoder.lengthDecoder;
-  // With less than the two bytes of a length, any length makes it wait for more.
+  // If the two-byte length prefix is incomplete, returning any length makes the decoder wait for more data.
   decoder.lengthDecoder = (bytes) => (bytes.length < 2 ? 0 : readLength(bytes));
 }
 
-/** Insides of a yamux stream. */
+/** Internals of a Yamux stream. */
 interface Windowed {
   readonly recvWindow: number;
   readonly recvWindowCapacity: number;
   sendWindowUpdate(): void;
 }
 
-/** Yamux answers each frame that it reads with a window update. This open stream sends one per eighth of its window. */
+/** Makes a Yamux stream send a window update per eighth of its window, instead of after every frame. */
 export function spareWindowUpdates(stream: Stream & Partial<Windowed>): void {
   const update = stream.sendWindowUpdate?.bind(stream);
   if (update === undefined) return;

@@ -1,4 +1,6 @@
-/** libsodium, which is optional: it checks a signature in under half of OpenSSL's time, and needs no set-up for a packet. */
+/**
+ * Loads the optional libsodium. It verifies signatures in under half of OpenSSL's time and needs no per-packet setup.
+ */
 import { createRequire } from 'node:module';
 
 type Bytes = Uint8Array;
@@ -24,7 +26,7 @@ export function findSodium(): Sodium | undefined {
   try {
     loaded ??= { sodium: createRequire(import.meta.url)('sodium-native') };
   } catch {
-    // Left out at the installation, or not built for this system.
+    // The package is not installed, or has no build for this platform.
     loaded = {};
   }
   return loaded.sodium;

@@ -1,7 +1,8 @@
 /**
- * `Store` on one SQLite file through `node:sqlite`: write-ahead log, every commit synced, one process at a time.
+ * Implements `Store` on one SQLite file through `node:sqlite`, with a write-ahead log, an fsync per commit and an
+ * exclusive lock.
  *
- * When `commit` has returned, its writes survive `kill -9` and a power cut (as far as the disk tells the truth).
+ * Once `commit` returns, its writes survive `kill -9` and a power failure, provided that the disk honours fsync.
  */
 import assert from 'node:assert/strict';
 import {
@@ -20,12 +21,12 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Store, StoredRow, StoreValue, Write } from '../../protocol/ports.ts';
 import { migrateStore } from './store-formats.ts';
 
-/** Says whose file it is ("ampm"), so that a stranger's database is never written to. */
+/** SQLite application id ("ampm"), which prevents writing to another program's database. */
 const applicationId = 0x61_6d_70_6d;
 const schemaVersion = 1;
-/** The log is cut back to this length after a checkpoint. Judgement: 64 commits of the largest message. */
+/** The WAL is truncated to this size after a checkpoint. Heuristic: 64 commits of the largest message. */
 const walBytesMax = 64 * 1024 * 1024;
-/** SQLITE_BUSY, with SQLITE_LOCKED: somebody else holds the file. */
+/** SQLITE_BUSY and SQLITE_LOCKED: another process has the file open. */
 const busyCodes = new Set([5, 6]);
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const corruptCodes = new Set([11, 26]);
@@ -39,18 +40,18 @@ export interface SqliteStoreInit {
 
 export interface SqliteStore extends Store {
   readonly file: string;
-  /** On disk, with the write-ahead log. */
+  /** Returns the size on disk, including the write-ahead log. */
   bytes(): number;
-  /** Write all that is committed into a new file. */
+  /** Writes a consistent copy of all committed data to a new file. */
   copyTo(file: string): void;
   /** Give unused pages back to the file system. */
   compact(): void;
 }
 
 /**
- * Open or create the store.
- * @throws AmpError AMP-1302 when another process holds the file, AMP-1303 when it is damaged or not ours,
- * AMP-1301 when the disk refuses, AMP-2301 when a newer release wrote it.
+ * Opens or creates the store.
+ * @throws AmpError AMP-1302 if another process has the file open, AMP-1303 if it is corrupt or not an ampmesh store,
+ * AMP-1301 on an I/O error, AMP-2301 if a newer release wrote it.
  */
 export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
   const database = openDatabase(init);
@@ -124,7 +125,7 @@ function openDatabase(init: SqliteStoreInit): DatabaseSync {
   let database: DatabaseSync | undefined;
   try {
     database = new DatabaseSync(init.file);
-    // Exclusive before the first read: the operating system's lock is the lock, and it ends with the process.
+    // Take the exclusive OS file lock before the first read. The OS releases it when the process ends.
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');
     database.exec(`PRAGMA journal_size_limit = ${walBytesMax}; BEGIN IMMEDIATE; COMMIT`);
     if (init.checkOnOpen ?? true) checkIntegrity(database, init.file);
@@ -170,7 +171,7 @@ function createSchema(database: DatabaseSync, file: string): void {
     COMMIT`);
 }
 
-/** A note for people beside the file; the lock itself is the operating system's. */
+/** Writes a pid file for use in error messages. The actual lock is the operating system's. */
 function writeOwner(file: string): void {
   writeFileSync(ownerFile(file), `${process.pid}\n`, { mode: 0o600 });
 }
@@ -179,7 +180,7 @@ function ownerFile(file: string): string {
   return `${file}.pid`;
 }
 
-/** A new name is durable only when its folder is. */
+/** Syncs the parent directory, which makes a newly created file durable. */
 function syncFolder(file: string): void {
   const folder = openSync(dirname(file), 'r');
   try {
@@ -270,7 +271,7 @@ function rollBack(database: DatabaseSync): void {
   try {
     if (database.isTransaction) database.exec('ROLLBACK');
   } catch {
-    // The connection is unusable after a disk error; `failure` already keeps every later commit out.
+    // The connection is unusable after a disk error, and `failure` already blocks all later commits.
   }
 }
 

@@ -1,6 +1,7 @@
 /**
- * The rows of each bucket have a format, 1 unless the bucket `formats` says otherwise. A release that changes one adds a
- * migration here; an older release then refuses the store by the bucket's name instead of misreading it.
+ * Versioning of stored rows. Each bucket has a format number, which is 1 unless the bucket `formats` records another. A
+ * release that changes a format adds a migration here. An older release then refuses the store and names the bucket,
+ * instead of misreading it.
  */
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store, StoredRow, StoreValue } from '../../protocol/ports.ts';

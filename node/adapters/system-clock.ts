@@ -1,43 +1,43 @@
 /**
- * `Clock` on the machine's time. It never goes backward, and goes on with the wall clock where that jumps ahead: the
- * machine slept, or was set right. Set back by more than a little, it stays ahead and says so.
+ * Implements a monotonic `Clock` on the system time. It follows forward jumps of the wall clock, such as after sleep or
+ * a correction. If the wall clock is set back significantly, it stays ahead and calls `onAhead`.
  */
 import type { Clock } from '../../protocol/ports.ts';
 
 /** The longest delay `setTimeout` takes without firing at once (2^31 - 1 ms); longer ones are chained. */
 const timeoutMsMax = 0x7fff_ffff;
-/** How often the wall clock is looked at for a jump. */
+/** Interval between checks for a wall-clock jump. */
 const checkEveryMs = 1_000;
-/** Others refuse what is a minute ahead; below this much nobody minds. */
+/** Being ahead by less than this is not reported. Other nodes reject timestamps that are a minute ahead. */
 const aheadMsMax = 10_000;
 
-/** What the machine knows of time, ms. */
+/** The system's two time sources, in ms. */
 export interface TimeSource {
-  /** Unix time as it is set; may jump. */
+  /** Wall-clock Unix time, which may jump. */
   wallMs(): number;
-  /** Never jumps; may stand still while the machine sleeps. */
+  /** Monotonic time, which may pause while the machine sleeps. */
   steadyMs(): number;
 }
 
 export interface SystemClockInit {
   readonly time?: TimeSource | undefined;
-  /** The wall clock was set back: this clock is ahead of it for good. Called once. */
+  /** Called once if the wall clock was set back, leaving this clock permanently ahead of it. */
   readonly onAhead?: (aheadMs: number) => void;
 }
 
 export interface SystemClock extends Clock {
-  /** Drop every timer and deferred call. A stopped clock still tells the time. */
+  /** Cancels all timers and deferred calls. `nowMs` keeps working. */
   stop(): void;
 }
 
 const machineTime: TimeSource = { wallMs: () => Date.now(), steadyMs: () => performance.now() };
 
 export function createSystemClock({ time = machineTime, onAhead }: SystemClockInit = {}): SystemClock {
-  /** What to add to the steady time. */
+  /** The offset from monotonic time to Unix time. */
   let offsetMs = time.wallMs() - time.steadyMs();
   let checkedOffsetMs = offsetMs;
   const pending = new Set<() => void>();
-  /** Looks again whether each timer is due. */
+  /** One function per timer, which rechecks whether that timer is due. */
   const timers = new Set<() => void>();
   let isStopped = false;
 
@@ -76,7 +76,7 @@ export function createSystemClock({ time = machineTime, onAhead }: SystemClockIn
         callback();
       }
     };
-    // Never in the caller's own turn, even when it is due already.
+    // Always fire asynchronously, even if the timer is already due.
     handle = setTimeout(look, Math.min(Math.max(0, dueAtMs - nowMs()), timeoutMsMax));
     pending.add(cancel);
     timers.add(look);

@@ -1,4 +1,4 @@
-/** How much one peer may send: a bucket that fills at a steady rate and holds a burst. */
+/** A token-bucket rate limiter: it refills at a steady rate, up to a burst size. */
 
 export interface TokenBucketInit {
   readonly perSecond: number;
@@ -16,7 +16,7 @@ export class TokenBucket {
     this.#filledAtMs = nowMs;
   }
 
-  /** Take `count` tokens if they are there. */
+  /** Takes `count` tokens if they are available, and returns whether it did. */
   take(count: number, nowMs: number): boolean {
     this.#fill(nowMs);
     if (this.#tokens < count) return false;
@@ -24,7 +24,7 @@ export class TokenBucket {
     return true;
   }
 
-  /** Take `count` tokens even when they are not there; the answer is how long to wait until they would be, ms. */
+  /** Takes `count` tokens, going into debt if necessary. Returns the ms until the debt is repaid. */
   takeInAdvance(count: number, nowMs: number): number {
     this.#fill(nowMs);
     this.#tokens -= count;

@@ -1,4 +1,4 @@
-/** The small parts under the transport, each against its own claims; time and streams are made by the test. */
+/** Unit tests of the transport's helpers, with fake time and streams. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../protocol/brand.ts';

@@ -1,10 +1,12 @@
-/** Direct connections between two nodes behind NATs. The package is large, so it is the user's to install. */
+/**
+ * WebRTC for direct connections between two nodes behind NATs. The package is large, so users install it themselves.
+ */
 import type { tcp } from '@libp2p/tcp';
 import { AmpError } from '../../protocol/errors.ts';
 
 const packageName = '@libp2p/webrtc';
 
-/** @param stun `host:port` of the servers that tell a node its outer address. No other server is ever asked. */
+/** @param stun `host:port` of the STUN servers that report a node's public address. No other server is contacted. */
 export async function loadWebRtc(stun: readonly string[]): Promise<ReturnType<typeof tcp>> {
   const { webRTC } = await import(packageName).catch((cause: unknown) => {
     throw new AmpError(

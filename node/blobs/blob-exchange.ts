@@ -1,7 +1,7 @@
 /**
- * Blobs between nodes: one request on each stream, `{ sha256, offset }`, answered by a header `{ bytes }` and the
- * raw bytes from there on in chunks of 64 KiB. The asker checks the hash, so a lying holder costs time, never
- * truth; when one holder falls silent the next one goes on at the same offset.
+ * Transfers blobs between nodes, with one request per stream. The request is `{ sha256, offset }`, and the reply is a
+ * `{ bytes }` header followed by raw bytes in 64 KiB chunks. The client verifies the hash, so a malicious node can only
+ * waste time. If a node stalls, the next one resumes at the same offset.
  */
 import type { Stream } from '@libp2p/interface';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -15,14 +15,14 @@ export interface BlobExchangeComponents {
   readonly blobs: BlobStore;
   readonly openStream: (node: NodeId, protocol: string, signal?: AbortSignal) => Promise<Stream>;
   readonly handleStream: (protocol: string, handler: (stream: Stream, from: NodeId) => void) => Promise<void>;
-  /** Nodes to ask, the likeliest first. */
+  /** Returns the nodes to ask for a blob, the most likely holder first. */
   readonly candidates: (sha256: string, hint: string | undefined) => readonly NodeId[];
   readonly onProblem: (problem: {
     readonly sha256: string;
     readonly node: NodeId;
     readonly reason: string;
   }) => void;
-  /** A holder sent the bytes from `offset` to the end, at `bytes`. */
+  /** Called after a node has sent the blob from `offset` to its end. `bytes` is the blob's total size. */
   readonly onFetched?: (piece: {
     readonly sha256: string;
     readonly node: NodeId;
@@ -34,37 +34,37 @@ export interface BlobExchangeComponents {
 
 export interface BlobExchangeInit {
   readonly meshId: string;
-  /** A holder that says nothing for this long is given up. @default 10,000 */
+  /** Idle timeout of a transfer, in ms. @default 10,000 */
   readonly idleMs?: number;
   /** Largest blob fetched, bytes. @default 8 GiB */
   readonly bytesMax?: number;
   /** Blobs fetched at once; further ones wait. @default 4 */
   readonly fetchesMax?: number;
-  /** Blobs served at once; who asks beyond that hears `busy` and asks again. @default 8 */
+  /** Maximum number of concurrent uploads to other nodes. Further requests get `busy` and retry. @default 8 */
   readonly servesMax?: number;
 }
 
 export interface BlobExchange {
   start(): Promise<void>;
   /**
-   * Make sure that a blob is here. Equal requests share one transfer.
-   * @throws AmpError AMP-1334 when no node that can be reached has it, AMP-1331 when it is too large, AMP-1335
-   * when more fetches wait than the node allows.
+   * Downloads a blob unless it is already stored. Concurrent requests for one blob share a transfer.
+   * @throws AmpError AMP-1334 if no reachable node has it, AMP-1331 if it is too large, AMP-1335 if the fetch queue is
+   * full.
    */
   fetch(sha256: string, hint?: string): Promise<number>;
 }
 
 const headerBytesMax = 256;
 const chunkBytes = 64 * 1024;
-/** Fetches that wait for their turn. */
+/** Maximum number of queued fetches. */
 const fetchesWaitingMax = 256;
-/** Holders are asked again this often, after all of them failed in a row; each round starts where the last stopped. */
+/** Number of passes over all candidate nodes. Each pass resumes at the offset that the previous one reached. */
 const roundsMax = 3;
 const roundPauseMs = 300;
-/** A holder that sends less than this in a minute keeps others waiting: it is given up. Judgement. */
+/** A transfer slower than this many bytes per minute is aborted, because it blocks others. A heuristic value. */
 const minuteBytesMin = 256 * 1024;
 
-/** Why no candidate sent it. */
+/** Why no candidate node delivered the blob. */
 type Missed = 'absent' | 'busy' | 'unreached';
 const reasons: Readonly<Record<Missed, string>> = {
   absent: 'none has it',
@@ -91,7 +91,7 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
       const found = await askAll(sha256, hint);
       if (typeof found === 'number') return found;
       why = found;
-      // Everybody answered that it is not there: asking again would not help.
+      // Every node replied that it lacks the blob, so retrying would not help.
       if (found === 'absent') break;
     }
     throw new AmpError('AMP-1334', `No node that can be reached sends the blob ${sha256}: ${reasons[why]}.`, {
@@ -117,7 +117,7 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
     return missed;
   }
 
-  /** `undefined` when the node does not have it. */
+  /** Downloads from one node and returns the blob's size, `busy`, or `undefined` if the node does not have it. */
   async function fetchFrom(node: NodeId, sha256: string): Promise<number | 'busy' | undefined> {
     const offset = blobs.partialSize(sha256);
     const stream = await openStream(node, protocol, AbortSignal.timeout(idleMs));
@@ -175,14 +175,14 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
     }
   }
 
-  /** Run when fewer than the most fetches run; in the order of asking. */
+  /** Runs `work` within the fetch concurrency limit, in FIFO order. */
   async function inTurn(work: () => Promise<number>): Promise<number> {
     if (running < fetchesMax) running += 1;
     else await waitForTurn();
     try {
       return await work();
     } finally {
-      // A turn is handed on, so that nobody slips in between.
+      // Pass the slot directly to the next waiter, so that a new caller cannot jump the queue.
       const next = turns.shift();
       if (next === undefined) running -= 1;
       else next();
@@ -218,7 +218,7 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
   };
 }
 
-/** Resolves when the stream takes more; rejects when it ends or stays full. */
+/** Resolves when the stream drains. Rejects if it closes or times out. */
 function drained(stream: Stream, timeoutMs: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => done(new Error('the reader is too slow')), timeoutMs);
@@ -284,7 +284,7 @@ function readWithHeader(
   return { header: readHeader(), body };
 }
 
-/** A holder that dies may end its stream politely: bytes that are missing are no wrong bytes. */
+/** Throws if the stream ends early, so that a truncated transfer is resumed instead of failing the hash check. */
 async function* whole(source: AsyncIterable<Uint8Array>, bytes: number): AsyncGenerator<Uint8Array> {
   let missingBytes = bytes;
   for await (const chunk of source) {

@@ -1,4 +1,6 @@
-/** The node's own blobs for long content of messages: kept whole in memory while they are read or written. */
+/**
+ * Stores and loads long message content as blobs. The content is held in memory in full while it is read or written.
+ */
 
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
@@ -8,7 +10,7 @@ import type { BlobShares } from '../quotas/index.ts';
 import type { BlobExchange } from './blob-exchange.ts';
 import type { BlobStore } from './blob-store.ts';
 
-/** The port of one connection: what it keeps counts toward the share of its token. */
+/** Creates the blob port of one connection. Stored blobs count toward its token's disk quota. */
 export type BlobPorts = (access: () => Access, address: string) => BlobPort;
 
 export function createBlobPorts(

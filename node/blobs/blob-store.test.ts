@@ -1,4 +1,4 @@
-/** One who uploads badly harms nobody else: not the same file of others, not the disk, not what lies under a hash. */
+/** A faulty upload must not harm other uploads of the same file, the disk, or a stored blob. */
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,7 +26,7 @@ async function* send(parts: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
   yield* parts;
 }
 
-/** Sends `parts`, then nothing until it is told how it ends. */
+/** Yields `parts`, then stalls until the test ends or fails it. */
 function hang(parts: readonly Uint8Array[]) {
   const end = Promise.withResolvers<void>();
   const sent = Promise.withResolvers<void>();

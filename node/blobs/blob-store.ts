@@ -1,6 +1,6 @@
 /**
- * Content-addressed files of this node: named by their SHA-256, written to a partial file and renamed when the
- * hash is right, so that a blob is whole or absent; an interrupted upload goes on where it stopped.
+ * The node's content-addressed file store, keyed by SHA-256. A blob is written to a partial file and renamed once its
+ * hash matches, so it is either complete or absent. Interrupted uploads can be resumed.
  */
 import { createHash, type Hash } from 'node:crypto';
 import {
@@ -21,47 +21,47 @@ import { countPassed } from './collect-buffers.ts';
 
 export interface BlobStoreInit {
   readonly folder: string;
-  /** All blobs together, half-written ones too. @default 8 GiB */
+  /** Maximum total size of all blobs, including partial ones. @default 8 GiB */
   readonly bytesMax?: number | undefined;
-  /** Half-written files that nobody went on with for this long are removed at the next start. @default 24 h */
+  /** Partial files that have been idle for this long are removed at the next start. @default 24 h */
   readonly partialLifeMs?: number;
-  /** Bytes that uploads may still take of the disk. @default all but 256 MiB, or a twentieth of a small disk */
+  /** Returns the disk space available to uploads. @default free space minus 256 MiB, or minus 5% of a small disk */
   readonly freeBytes?: () => number;
 }
 
 interface Upload {
   readonly sha256: string;
   readonly path: string;
-  /** Whether it writes the beginning that others see and go on with. */
+  /** True if the upload writes the blob's main partial file, which later uploads can resume. */
   readonly isShared: boolean;
 }
 
 export interface BlobStore {
   /** Size in bytes, or `undefined` when the blob is not here. */
   size(sha256: string): number | undefined;
-  /** How much of an interrupted upload is here. */
+  /** Returns how many bytes of an interrupted upload are stored. */
   partialSize(sha256: string): number;
   /** Bytes from `start` to `end`, both included. */
   read(sha256: string, start?: number, end?: number): Readable;
   /**
-   * Take in bytes that follow the first `offset` ones. Resolves when the blob is whole.
-   * @throws AmpError AMP-1330 when the hash is another, AMP-1331 over quota, AMP-1332 at a wrong offset.
+   * Writes a blob's bytes, starting at `offset`. Resolves when the blob is complete.
+   * @throws AmpError AMP-1330 on a hash mismatch, AMP-1331 if over quota, AMP-1332 for a wrong offset.
    */
   write(sha256: string, offset: number, bytes: AsyncIterable<Uint8Array>, bytesMax?: number): Promise<number>;
   readonly usedBytes: number;
-  /** What still fits, by the setting and by the disk. */
+  /** Returns the remaining capacity, limited by both the setting and the free disk space. */
   capacityBytes(): number;
-  /** Remove the beginnings that nobody writes to just now. */
+  /** Removes the partial files that no upload is writing to. */
   removeIdle(): void;
-  /** Remove the blobs that came before this moment, Unix ms, and are not needed; answers how many. */
+  /** Removes unneeded blobs stored before `beforeMs` (Unix ms), and returns how many. */
   removeOlder(beforeMs: number, isNeeded: (sha256: string) => boolean): number;
 }
 
 export const sha256Pattern = /^[0-9a-f]{64}$/;
 
-/** Interrupted writes whose hash so far is kept, so that going on does not read the file again. */
+/** Number of interrupted uploads whose hash state is cached, so that resuming need not reread the file. */
 const hashesKeptMax = 64;
-/** How often an upload looks at the disk. */
+/** An upload rechecks the free disk space after this many bytes. */
 const checkBytes = 4 * 1024 * 1024;
 const reservedBytesMax = 256 * 1024 * 1024;
 
@@ -81,10 +81,10 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     return join(init.folder, sha256);
   };
   const partialOf = (sha256: string): string => `${pathOf(sha256)}.partial`;
-  /** The files that uploads write to just now. */
+  /** The files that uploads are currently writing. */
   const writing = new Set<string>();
   let fileCount = 0;
-  /** After a restart the file itself is read once instead. */
+  /** Cached hash states of partial files. After a restart the file is reread instead. */
   const hashes = new Map<string, { readonly hash: Hash; readonly at: number }>();
 
   function size(sha256: string): number | undefined {
@@ -107,7 +107,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
       throw new AmpError('AMP-1332', `The upload starts at ${offset}, but only ${have} bytes are here.`, {
         have,
       });
-    // Who sends the same at the same time gets a file of its own: nobody waits for a sender that fell silent.
+    // A concurrent upload of the same blob gets its own file, so that it never waits for a stalled sender.
     const shared = partialOf(sha256);
     const path = writing.has(shared) ? `${pathOf(sha256)}.${++fileCount}.partial` : shared;
     writing.add(path);
@@ -138,7 +138,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
         if (why !== undefined && findShortage(chunk.length, isLookDue) !== undefined)
           throw doesNotFit(why, blobBytesMax);
         if (isLookDue) checkedAt = at;
-        // The file's own `write` may take a part only.
+        // `FileHandle.write` may write only part of the chunk.
         for (let done = 0; done < chunk.length; )
           done += (await file.write(chunk, done, chunk.length - done, at + done)).bytesWritten;
         hash.update(chunk);
@@ -169,7 +169,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     return isLookDue && freeBytes() < bytes + checkBytes ? 'the disk is nearly full' : undefined;
   }
 
-  /** A file that holds the first `offset` bytes, and their hash. */
+  /** Opens the partial file truncated to `offset` bytes, and returns it with the hash state of those bytes. */
   async function openAt(
     { sha256, path, isShared }: Upload,
     offset: number,
@@ -183,7 +183,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     return { hash, file };
   }
 
-  /** An upload ended early: the longest beginning stays, to be gone on with. */
+  /** Cleans up after an interrupted upload. The longest partial file is retained for resuming. */
   async function leave(
     { sha256, path, isShared }: Upload,
     hash: Hash | undefined,
@@ -203,7 +203,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     keepHash(sha256, hash, at);
   }
 
-  /** Beginnings that nobody goes on with give way to what comes now. */
+  /** Deletes idle partial files to free space for current uploads. */
   function removeIdle(): void {
     for (const name of readdirSync(init.folder)) {
       const path = join(init.folder, name);
@@ -214,7 +214,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     }
   }
 
-  /** The hash of the first `offset` bytes: the one at which the last attempt stopped, or read again. */
+  /** Returns the hash state of the first `offset` bytes, from the cache or by rereading the file. */
   async function hashUpTo(sha256: string, offset: number): Promise<Hash> {
     const known = hashes.get(sha256);
     hashes.delete(sha256);
@@ -274,7 +274,7 @@ function statSizeOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 }
 
-/** What uploads may take of the disk: the node needs the rest for its own records, without which it stops. */
+/** Returns the disk space available to uploads. The rest is reserved for the store, without which the node stops. */
 function freeBytesOf(folder: string): number {
   const { bavail, blocks, bsize } = statfsSync(folder);
   return bavail * bsize - Math.min(reservedBytesMax, (blocks * bsize) / 20);

@@ -1,27 +1,27 @@
 /**
- * Bytes that pass through a node lie outside of the JavaScript heap, and a collection of the young heap is due only
- * when that is full: by then a hundred mebibytes of dead buffers may wait (measured, see the README). So whoever
- * passes bytes counts them here, and every few mebibytes the young ones are collected. What was in use just then
- * twice in a row has grown old: when much of that is dead, the old ones are collected as well.
+ * Triggers garbage collection during large transfers. Buffers live outside the JavaScript heap and do not trigger a
+ * minor GC, so about 100 MiB of dead buffers can accumulate (measured, see the README). Transfer code reports its bytes
+ * here, which forces a minor GC every few MiB, and a major GC when many dead buffers have reached the old generation.
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** Bytes passed between two collections. Judgement: a minor collection takes about a millisecond. */
+/** Bytes transferred between two collections. Heuristic: a minor GC takes about a millisecond. */
 const bytesBetween = 2 * 1024 * 1024;
 
-/** Buffers that may pile up among the old ones. Judgement: a full collection takes about 40 ms, a tenth of the time
- * in which so many bytes pass. */
+/**
+ * Buffer growth that triggers a major GC. Heuristic: it takes about 40 ms, a tenth of the time to transfer this much.
+ */
 const oldBytesMax = 16 * 1024 * 1024;
 
 type Collect = (options: { readonly type: 'minor' | 'major'; readonly execution: 'sync' }) => void;
 
 let collect: Collect | undefined;
 let passedBytes = 0;
-/** Bytes of the buffers that were in use after the last full collection. */
+/** Size of the live buffers after the last major GC. */
 let usedBytes = 0;
 
-/** So many bytes passed through this process, in buffers that nobody needs any more. */
+/** Reports transferred bytes whose buffers are now garbage, and runs a collection when one is due. */
 export function countPassed(bytes: number): void {
   passedBytes += bytes;
   if (passedBytes < bytesBetween) return;
@@ -33,7 +33,7 @@ export function countPassed(bytes: number): void {
   usedBytes = process.memoryUsage().arrayBuffers;
 }
 
-/** V8 shows its collector to contexts that are made after the flag was set. */
+/** V8 exposes `gc` only to contexts created after the flag is set. */
 function findCollector(): Collect {
   setFlagsFromString('--expose-gc');
   return runInNewContext('gc') as Collect;

@@ -1,14 +1,14 @@
 /**
- * The chunks of a stream, taken no faster than the reader reads: libp2p's own iterator buffers without end, so here
- * the stream is paused while chunks wait, and the muxer's window stops the sender.
+ * Reads a libp2p stream with backpressure. libp2p's own iterator buffers without limit, so this one pauses the stream
+ * while chunks are waiting, and the multiplexer's flow control then stops the sender.
  */
 import type { Stream } from '@libp2p/interface';
 
-/** Bytes that may wait before the stream is paused, and that may be left when it goes on. Judgement. */
+/** High and low watermarks for pausing and resuming the stream. Heuristic values. */
 const waitingBytesMax = 512 * 1024;
 const waitingBytesLow = 128 * 1024;
 
-/** Ends with the other side; @throws what ended the stream otherwise. */
+/** Yields chunks until the remote side closes. Throws the stream's error if it ends abnormally. */
 export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
   const waiting: Uint8Array[] = [];
   let waitingBytes = 0;
@@ -24,7 +24,10 @@ export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
     stream.pause();
   }
 
-  /** Resuming hands over at once what came meanwhile; pausing inside of that would leave the sender running. */
+  /**
+   * `resume` emits buffered chunks synchronously. Pausing during that call would not stop the sender, so pause
+   * afterwards.
+   */
   function resumeWhenLow(): void {
     if (!isPaused || waitingBytes >= waitingBytesLow || stream.status !== 'open') return;
     isPaused = false;
@@ -57,7 +60,7 @@ export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
   stream.addEventListener('close', onClose);
   stream.addEventListener('remoteCloseWrite', onRemoteClose);
   stream.addEventListener('message', onMessage);
-  // A stream that ended before anybody listened says so only once; what it had left still comes.
+  // The stream may have ended before the listeners were added. Its buffered data is still delivered.
   if (stream.status !== 'open' || (stream.remoteWriteStatus !== 'writable' && stream.readBufferLength === 0))
     isOver = true;
   try {

@@ -6,7 +6,7 @@ import { createChannelService, describePath } from './index.ts';
 
 const [a, b, c] = ['did:a', 'did:b', 'did:c'] as Did[] as [Did, Did, Did];
 
-/** A desk whose agents and lines only write down what they get. */
+/** Creates the service with fake agents and links that record what they receive. */
 function createWorld() {
   const heard: { agent: Did; text: string }[] = [];
   const sent: string[] = [];
@@ -57,7 +57,7 @@ function createWorld() {
       service.gone(agent);
     },
     comeBack: (agent: Did) => void away.delete(agent),
-    /** What `a` was told after so many messages, channel words and events alike. */
+    /** Returns the channel messages and events that an agent has received. */
     heardBy: (agent: Did) =>
       heard
         .filter((one) => one.agent === agent)

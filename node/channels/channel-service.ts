@@ -1,6 +1,7 @@
 /**
- * Passes the words of channels between local agents and the lines to other nodes. It checks who speaks, order and
- * window of every word in both directions, keeps nothing, and tells its agents how a channel runs and why it ended.
+ * Relays direct-channel messages between local agents and links to other nodes. It checks the sender, sequence and
+ * flow-control window of every message in both directions, and notifies agents of a channel's route and end. Nothing is
+ * persisted.
  */
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import {
@@ -25,25 +26,25 @@ import type { ChannelLine, ChannelLineEvents, ChannelPath, ChannelTransport } fr
 
 export interface ChannelServiceComponents {
   readonly channelTransport: ChannelTransport;
-  /** The connection of a local agent; `undefined` when it is away or not of this node. */
+  /** Returns a local agent's connection, or `undefined` if the agent is disconnected or remote. */
   readonly linkOf: (agent: Did) => AgentLink | undefined;
   /** The node that an agent is attached to; `undefined` when that is not known. */
   readonly nodeOf: (agent: Did) => NodeId | undefined;
   readonly self: NodeId;
-  /** Check an envelope from elsewhere: form, time and signature. */
+  /** Validates an envelope from another node: schema, timestamps and signature. */
   readonly openEnvelope: (object: JsonObject) => Checked<SealedEnvelope>;
-  /** Call back after `ms`; the answer cancels it. @default the system's timer */
+  /** Calls back after `ms`, and returns a function that cancels the timer. @default the system timer */
   readonly setTimer?: (ms: number, callback: () => void) => () => void;
   readonly note: (event: { readonly kind: EventKind; readonly [fact: string]: unknown }) => void;
 }
 
 export interface ChannelService {
   start(): Promise<void>;
-  /** A channel word of a local agent. */
+  /** Handles a channel message from a local agent. */
   followMessage(message: SealedEnvelope): void;
   /**
-   * A local agent's connection is gone. Its open channels wait for it for `resumeMs`; those of an agent that left on
-   * purpose end now.
+   * Handles a local agent's disconnection. Its channels wait `resumeMs` for it to return, or end now if it left
+   * deliberately.
    */
   gone(agent: Did, hasLeft?: boolean): void;
   readonly channelCount: number;
@@ -56,38 +57,38 @@ interface Channel {
   readonly opener: Did;
   readonly acceptor: Did;
   readonly guards: { readonly opener: ChannelGuard; readonly acceptor: ChannelGuard };
-  /** The way to the agent that is not here; `undefined` while dialing, or when both are here. */
+  /** The link to the remote agent's node. `undefined` while dialing, or if both agents are local. */
   line: ChannelLine | undefined;
-  /** Words that wait for the line; bounded, as nothing but `open` and `close` may come before the answer. */
+  /** Messages queued until the link opens. Bounded, because only `open` and `close` are allowed before the reply. */
   readonly early: string[];
-  /** The agent at the far end of the line. */
+  /** The agent at the remote end of the link. */
   readonly remote: Did | undefined;
-  /** For each local end: what was said to it and may be lost with its connection. */
+  /** For each local agent, the messages to replay if its connection drops. */
   readonly ends: ReadonlyMap<Did, LocalEnd>;
-  /** The other end closed while this one was away: it is told when it comes back. */
+  /** Set if the channel was closed while a local agent was disconnected. The agent is notified when it returns. */
   closedReason: string | undefined;
 }
 
 interface LocalEnd {
   readonly words: RetainedWords<string>;
-  /** Waits for the agent to come back; ends the waiting. */
+  /** Set while waiting for the agent to reconnect. Cancels that timeout. */
   stopWaiting: (() => void) | undefined;
 }
 
-/** Words queued on one line before the channel is given up: beyond it the other node reads too slowly. */
+/** Send queue limit of one link. Beyond it the remote node is too slow, and the channel is closed. */
 const queuedBytesMax = 2 * 1024 * 1024;
-/** Words kept for ends that may lose their connection, all channels together: beyond it a new one is not kept. Judgement. */
+/** Total size of the replay buffers of all channels. Beyond it, messages are not retained. A heuristic value. */
 const retainedBytesMax = 64 * 1024 * 1024;
-/** Channel ids remembered, so that no old `open` is played again. */
+/** Number of used channel ids remembered, to prevent replay of an old `open`. */
 const usedIdsMax = 8_192;
 
 export function createChannelService(components: ChannelServiceComponents): ChannelService {
   const { channelTransport, linkOf, nodeOf, self, note } = components;
   const setTimer = components.setTimer ?? setSystemTimer;
   const channels = new Map<string, Channel>();
-  /** With the reason why it ended, once it has. */
+  /** Used channel ids, each with its end reason once the channel has ended. */
   const usedIds = new Map<string, string | undefined>();
-  /** Of all words kept for local ends. */
+  /** Current total size of all replay buffers. */
   let retainedBytes = 0;
 
   // From local agents.
@@ -100,7 +101,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     if (resumeFrom !== undefined) return resume(channel, envelope, resumeFrom);
     if (channel !== undefined) return pass(channel, envelope, message.text);
     if (envelope.type === 'channel_open') return openFromHere(envelope, message.text);
-    // The last words of a channel that the other end has closed already.
+    // Late data for a channel that the other end has already closed.
     if (envelope.type === 'channel_data')
       tellEnded(envelope.from as Did, envelope.channel, 'unknown-channel');
   }
@@ -176,9 +177,9 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     }
   }
 
-  // Both ways.
+  // Both directions.
 
-  /** Check a word of one end and hand it to the other. */
+  /** Validates a message from one end of the channel and forwards it to the other. */
   function pass(channel: Channel, envelope: ChannelEnvelope, text: string): void {
     const from = envelope.from as Did;
     const isOpener = from === channel.opener;
@@ -195,7 +196,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     if (said.word === 'close') closed(channel, receiver, said.reason);
   }
 
-  /** What the speaker granted says how much it consumed of what was said to it. */
+  /** Trims an agent's replay buffer. The credit that the agent granted shows how much it has consumed. */
   function letGoOfConsumed(channel: Channel, from: Did): void {
     const other = from === channel.opener ? channel.guards.acceptor : channel.guards.opener;
     const words = channel.ends.get(from)?.words;
@@ -204,7 +205,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     retainedBytes -= before - (words?.bytes ?? 0);
   }
 
-  /** False when the channel ended, for an agent that is away was told too much. */
+  /** Delivers or buffers a message for a local agent. Returns false if a full buffer ended the channel. */
   function handTo(channel: Channel, receiver: Did, said: ChannelWord, text: string): boolean {
     const local = channel.ends.get(receiver);
     if (local === undefined) return true;
@@ -214,7 +215,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
       end(channel, 'away-too-long');
       return false;
     }
-    // Without room the channel runs on; only it cannot be resumed now.
+    // If the buffers are full, the channel continues but cannot be resumed from this point.
     const before = local.words.bytes;
     if (isTooMuch) local.words.clear();
     else local.words.keep(said, text, text.length);
@@ -223,14 +224,16 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     return true;
   }
 
-  /** The last word is kept, too, for an agent that is away. */
+  /** Handles a close. For a disconnected agent the channel is retained, so that it still gets the final messages. */
   function closed(channel: Channel, receiver: Did, reason: string): void {
     if (channel.ends.get(receiver)?.stopWaiting === undefined) return forget(channel, reason);
     channel.closedReason = reason;
     channel.line?.close();
   }
 
-  /** An agent is back: it hears again what it may have lost, and is told from where it is to say its own words again. */
+  /**
+   * Resumes a channel for a reconnected agent: replays missed messages and reports where its own resends must start.
+   */
   function resume(channel: Channel | undefined, envelope: ChannelEnvelope, resumeFrom: number): void {
     const from = envelope.from as Did;
     const local = channel?.ends.get(from);
@@ -247,7 +250,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     if (channel.closedReason !== undefined) forget(channel, channel.closedReason);
   }
 
-  /** Until it is back, nothing of what the other end says is lost. */
+  /** Buffers messages for a disconnected agent until it returns or `resumeMs` passes. */
   function waitFor(channel: Channel, agent: Did): void {
     const local = channel.ends.get(agent);
     if (local === undefined || local.stopWaiting !== undefined) return;
@@ -312,7 +315,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     const message = readWord(text);
     if (message === undefined) return end(channel, readEnded(text) ?? 'bad-word');
     const { envelope } = message;
-    // A line carries one channel, and only what the far agent signed.
+    // A link carries exactly one channel, and only messages signed by the remote agent.
     if (envelope.channel !== channel.id || envelope.from !== channel.remote) return end(channel, 'bad-word');
     pass(channel, envelope, message.text);
   }
@@ -326,9 +329,9 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     return { envelope: opened.value.envelope as never, text: opened.value.text };
   }
 
-  // Ends.
+  // Closing.
 
-  /** An end that no agent asked for: both agents are told, the other's by its node. */
+  /** Aborts a channel and notifies both agents. A remote agent is notified through its node. */
   function end(channel: Channel, reason: string, detail?: string): void {
     if (channels.get(channel.id) !== channel) return;
     for (const agent of [channel.opener, channel.acceptor])

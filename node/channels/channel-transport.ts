@@ -1,13 +1,15 @@
-/** What carries a channel between two nodes: a libp2p stream today; anything ordered and reliable would do. */
+/**
+ * The port that carries a channel between two nodes. It uses a libp2p stream, but any ordered, reliable transport fits.
+ */
 import type { NodeId } from '../../protocol/brand.ts';
 
-/** One channel's way to the other node: texts in order, or its end. */
+/** One channel's ordered, reliable link to the other node. */
 export interface ChannelLine {
-  /** Queue a text; what is queued goes out as fast as the other side takes it. */
+  /** Queues a message. The queue drains as fast as the other side reads. */
   send(text: string): void;
-  /** Bytes queued and not yet taken. */
+  /** Bytes queued and not yet sent. */
   readonly queuedBytes: number;
-  /** Let what is queued go out, then end. Idempotent. */
+  /** Flushes the queue and then closes. Idempotent. */
   close(): void;
   /** End at once. Idempotent. */
   abort(reason: string): void;
@@ -22,14 +24,14 @@ export interface ChannelLineEvents {
 /** How the two nodes reach each other. */
 export interface ChannelPath {
   readonly kind: 'local' | 'direct' | 'relay';
-  /** The node that carries the connection, when they cannot dial each other. */
+  /** The relay node, if the two nodes cannot dial each other directly. */
   readonly relay?: NodeId;
 }
 
 export interface ChannelTransport {
   /** @throws AmpError AMP-1314 when the node cannot be reached. */
   open(node: NodeId, events: ChannelLineEvents): Promise<ChannelLine>;
-  /** Take lines that others open. */
+  /** Registers the handler for links that other nodes open. */
   serve(accept: (from: NodeId, line: ChannelLine) => ChannelLineEvents): Promise<void>;
   pathTo(node: NodeId): ChannelPath;
 }

@@ -1,8 +1,9 @@
 /**
- * The shell of direct channels: passes words between local agents and one stream per channel to another node.
+ * I/O for direct channels: relays messages between local agents and one libp2p stream per channel to another node.
  *
  * @example
- * const channels = createChannelDesk({ carrier: createLibp2pCarrier(transport, { meshId }), ...peer });
+ * const channelTransport = createLibp2pChannelTransport(transport, { meshId });
+ * const channels = createChannelService({ channelTransport, linkOf, nodeOf, self, openEnvelope, note });
  * await channels.start();
  */
 export { type ChannelService, createChannelService } from './channel-service.ts';

@@ -1,4 +1,4 @@
-/** Channels over libp2p: one stream for each, with a frame for each text. */
+/** Implements `ChannelTransport` on libp2p, with one stream per channel and one frame per message. */
 import type { Stream } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -34,7 +34,7 @@ export function createLibp2pChannelTransport(
   };
 }
 
-/** A connection that does not pass a relay is the one that streams take. */
+/** Reports the route as direct if any direct connection exists, since new streams prefer it. */
 export function describePath(connections: readonly ConnectionFacts[]): ChannelPath {
   const relayed = connections.find((one) => one.isRelayed);
   if (relayed === undefined || connections.some((one) => !one.isRelayed)) return { kind: 'direct' };

@@ -1,4 +1,4 @@
-/** The agents' socket: `ws://…/amp/mesh`, subprotocol `amp.v1.json`, behind the guard. */
+/** The WebSocket server for agents: `ws://…/amp/mesh` with subprotocol `amp.v1.json`, protected by `guards.ts`. */
 import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -21,7 +21,7 @@ const tokenPrefix = 'amp.token.';
 /** RFC 6455 §7.4.1: a message is too big. */
 const tooBig = 1009;
 
-/** Says why it closes when a message is too big to be read: `ws` itself sends the code only. */
+/** A WebSocket that sends an error message before closing on an oversized message. `ws` itself sends only the code. */
 class TellingSocket extends WebSocket {
   override close(code?: number, reason?: string | Buffer): void {
     if (code === tooBig) this.send(renderError(tooLong, undefined));
@@ -42,9 +42,9 @@ export interface GatewayInit {
   readonly meshName: string;
   /** @default 5,000 */
   readonly joinTimeoutMs?: number;
-  /** Connections that have not joined yet; beyond it the oldest gives way. @default 64 */
+  /** Maximum number of connections that have not joined yet. Beyond it the oldest is closed. @default 64 */
   readonly unjoinedMax?: number;
-  /** All agents' connections; a {@link FairShare} by token and address. @default 1,000 */
+  /** Maximum number of agent connections, divided as a {@link FairShare} by token and address. @default 1,000 */
   readonly connectionsMax?: number;
   /** @default 20,000 */
   readonly messagesPerSecondMax?: number;
@@ -68,14 +68,14 @@ export function createGateway(
   const joinTimeoutMs = init.joinTimeoutMs ?? 5_000;
   const unjoinedMax = init.unjoinedMax ?? 64;
   const connectionsMax = init.connectionsMax ?? 1_000;
-  /** In the order in which they came. */
+  /** Connections that have not joined yet, oldest first. */
   const unjoined = new Set<WebSocket>();
   const seats = new FairShare();
   let isStopping = false;
   const sockets = new WebSocketServer({
     noServer: true,
     WebSocket: TellingSocket,
-    // What is over `messageBytesMax` is refused; only beyond this the connection ends too.
+    // Messages over `messageBytesMax` get an error. Only messages over this limit also close the connection.
     maxPayload: socketBytesMax,
     perMessageDeflate: false,
     // Many tiny fragments cost far more memory than their bytes.
@@ -111,7 +111,7 @@ export function createGateway(
   function open(socket: WebSocket, request: IncomingMessage): void {
     watchHeartbeat(socket, request.socket, init.agentSilenceMs);
     unjoined.add(socket);
-    // Agents join at once: who has waited longest is the likeliest to want nothing but the place.
+    // Real agents join immediately, so the oldest unjoined connection is the most likely to be abusive.
     const [oldest] = unjoined;
     if (unjoined.size > unjoinedMax) oldest!.terminate();
     const countJoined = (): void => void unjoined.delete(socket);
@@ -134,7 +134,7 @@ export function createGateway(
   }
 
   function seat(socket: WebSocket, { hash, name }: Access, address: string): boolean {
-    // A further token is one holder wherever it is used; the agents' token is shared by whole machines.
+    // An issued token has one quota wherever it is used. The shared agent token has one quota per address.
     const holder = hash ?? `${name} ${address}`;
     if (!seats.fits(holder, 1, connectionsMax)) return false;
     seats.add(holder, 1);
@@ -185,7 +185,7 @@ const reasons: Readonly<Record<number, string>> = {
   503: 'Service Unavailable',
 };
 
-/** 1001: the other side goes away. A client that does not answer is cut off after a second. */
+/** Closes with code 1001 (going away), and terminates a client that does not respond within a second. */
 function closeSocket(client: WebSocket): Promise<void> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => client.terminate(), 1_000);

@@ -1,4 +1,4 @@
-/** Who may open a connection: Host, Origin, token and the number of attempts, the same on every path. */
+/** Access checks shared by HTTP and WebSocket requests: Host header, Origin header, token and failed-attempt limit. */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Access } from '../permissions/index.ts';
@@ -6,12 +6,12 @@ import type { Access } from '../permissions/index.ts';
 export interface GuardInit {
   /** Host names that this node answers to, beside loopback ones. */
   readonly hosts: readonly string[];
-  /** Origins of pages that may connect, exact. */
+  /** Exact origins of web pages that may connect. */
   readonly origins: readonly string[];
-  /** What the token with this SHA-256, in hexadecimal, gives now; the secrets themselves are not kept. */
+  /** Returns the current permissions of the token with this SHA-256 (hex). The secrets themselves are not stored. */
   readonly accessOf: (hash: string) => Access | undefined;
   readonly nowMs: () => number;
-  /** One more wrong token from an address that has sent too many. */
+  /** Called for each wrong token from an address that is already blocked. */
   readonly onBlocked?: (address: string) => void;
 }
 
@@ -20,34 +20,36 @@ export type GuardVerdict =
   | { readonly ok: false; readonly status: 403 | 421; readonly reason: string };
 
 export interface Guard {
-  /** Judge Host and Origin of a request. */
+  /** Checks the Host and Origin headers of a request. */
   admit(request: IncomingMessage): GuardVerdict;
-  /** What this token gives; `undefined` for none, a wrong one, and one that has ended or was revoked. */
+  /** Returns a token's permissions, or `undefined` if it is missing, wrong, expired or revoked. */
   accessOf(token: string | undefined, address: string): Access | undefined;
-  /** Calls `end` within half a second after the token behind `access` is no longer good; the answer stops the watch. */
+  /** Calls `end` within half a second after the token expires or is revoked. Returns a function that stops watching. */
   whileGood(access: Access, end: () => void): () => void;
-  /** Whether so many wrong tokens came from this address that only those which nobody can guess are looked at. */
+  /** Whether this address has sent so many wrong tokens that only long, unguessable tokens are still checked. */
   isBlocked(address: string): boolean;
 }
 
-/** Characters of a token that cannot be guessed, as nodes make them; who wrote a shorter one into the file is guarded by the count. */
+/**
+ * Tokens of this length, as nodes generate them, cannot be guessed. Shorter custom tokens rely on the attempt limit.
+ */
 const strongLength = 32;
-/** Wrong tokens from one address within a minute, loopback too, before it is slowed. Judgement. */
+/** Wrong tokens per minute from one address, including loopback, before it is blocked. A heuristic value. */
 const failuresMax = 10;
 const failureWindowMs = 60_000;
 export const tooManyWrong = 'Too many wrong tokens from this address: wait a minute, or send a right one.';
 const addressesMax = 4_096;
-/** How often it is asked whether tokens in use are still good. */
+/** Interval for rechecking the validity of tokens in use. */
 const checkMs = 500;
 
-/** What a token is known by. */
+/** Returns the SHA-256 (hex) by which a token is stored and looked up. */
 export function hashToken(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }
 
 export function createGuard(init: GuardInit): Guard {
   const failures = new Map<string, { count: number; sinceMs: number }>();
-  /** What ends with its token. */
+  /** Maps each callback that ends a connection to the hash of that connection's token. */
   const uses = new Map<() => void, string>();
   let checking: NodeJS.Timeout | undefined;
 
@@ -84,18 +86,18 @@ export function createGuard(init: GuardInit): Guard {
 
   return {
     accessOf(said, address) {
-      // Read from its file, it may bring the line feed along.
+      // A token read from a file may include the trailing newline.
       const token = said?.trim() ?? '';
       if (token === '') return undefined;
       const wasBlocked = isBlocked(address);
       const access = wasBlocked && token.length < strongLength ? undefined : init.accessOf(hashToken(token));
       if (access === undefined && wasBlocked) init.onBlocked?.(address);
-      // One program with a wrong token does not lock out the others of its machine.
+      // Valid long tokens still pass, so one misconfigured program does not lock out others on its machine.
       if (access === undefined) countFailure(address);
       return access;
     },
     whileGood({ hash }, end) {
-      // The node's own two tokens are good for as long as it runs.
+      // The node's two built-in tokens never expire.
       if (hash === undefined) return () => undefined;
       uses.set(end, hash);
       checking ??= setInterval(checkUses, checkMs);
@@ -145,7 +147,7 @@ function isOwnHost(host: string, hosts: readonly string[]): boolean {
   return loopbackNames.has(host) || hosts.includes(host);
 }
 
-/** An allowed origin is named exactly, or is this node's own page: same host and port. Never `null`, never `*`. */
+/** Allows an origin that is listed exactly or is this node's own web UI (same host and port). Never `null` or `*`. */
 function isAllowedOrigin(origin: string, request: IncomingMessage, origins: readonly string[]): boolean {
   if (origin === 'null') return false;
   return (

@@ -1,15 +1,18 @@
 /**
- * Ends the socket of an agent that has gone without a word. The operating system notices within 20 s that the machine of
- * an idle agent is off. Pings notice the rest, and take longer: a program that waits for its model may answer none.
+ * Closes the socket of an agent that has disappeared. TCP keep-alive detects within 20 s that an idle agent's machine
+ * is off. WebSocket pings detect other failures, with a longer timeout because a program blocked on its LLM may not
+ * reply.
  */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 
-/** Node probes ten times after this, a second apart. */
+/** Idle time before TCP keep-alive starts. Node.js then sends ten probes, one second apart. */
 const probeAfterMs = 10_000;
-/** Silence is counted in looks, so the time in which this process stood still does not count. */
+/** The idle timeout is counted in checks, so that pauses of this process do not count. */
 const looksMax = 8;
-/** On loopback the end of a program closes its socket; only a tunnel or a frozen program falls silent. */
+/**
+ * Timeout multiplier on loopback, where an exiting program closes its socket and only tunnels or frozen programs hang.
+ */
 const loopbackFactor = 10;
 
 export function watchHeartbeat(socket: WebSocket, wire: Socket, silenceMs = 120_000): void {

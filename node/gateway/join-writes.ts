@@ -1,4 +1,4 @@
-/** All that is sent to an agent in one go leaves in one system call, and wakes the agent once. */
+/** Coalesces all writes to an agent in one tick into one system call, so that the agent wakes up only once. */
 import type { Writable } from 'node:stream';
 
 /** Call before each write. */
@@ -7,7 +7,7 @@ export function joinWrites(stream: Writable): void {
     stream.cork();
     process.nextTick(() => stream.uncork());
   } else if (stream.writableLength >= stream.writableHighWaterMark) {
-    // What is held back here must not look like a slow reader.
+    // Flush, so that corked data is not mistaken for a slow reader.
     stream.uncork();
     stream.cork();
   }

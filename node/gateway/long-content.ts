@@ -1,7 +1,7 @@
 /**
- * Long content for agents that speak plain JSON: what they say too long for a message goes into a blob, and what they
- * hear has it back in its place, as far as one message on their socket can hold it. An agent that named the feature in
- * its join does both itself.
+ * Handles oversized content for agents that speak plain JSON. Outgoing content that is too long for a message moves
+ * into a blob. Incoming content is restored from its blob if it fits in one WebSocket message. Agents that declare the
+ * feature in their `join` do both themselves.
  */
 import type { WebSocket } from 'ws';
 import { readAgentMessage } from '../../protocol/decode.ts';
@@ -28,23 +28,23 @@ export interface LongContentRelayComponents {
 }
 
 export interface LongContentRelayInit {
-  /** More waits to be read than this: the next long message waits too. */
+  /** The next long message waits while the socket's send buffer exceeds this size. */
   readonly bufferedBytesMax: number;
-  /** The agent said something. */
+  /** Called with each message from the agent, after any long content has moved into a blob. */
   readonly onSaid: (text: string) => void;
   readonly onRefused: (refusal: Refusal, text: string) => void;
 }
 
 export interface LongContentRelay {
   say(text: string): void;
-  /** Call `next` with a delivery as the agent reads it: at once, but for long ones and what their senders said after them. */
+  /** Calls `next` with a delivery once its long content is restored. Each sender's messages stay in order. */
   hear(text: string, next: (text: string) => void): void;
   stop(): void;
 }
 
-/** What common WebSocket clients take in one message. */
+/** The largest message that common WebSocket clients accept. */
 export const socketBytesMax = 1024 * 1024;
-/** A blob that does not come in this time is left out: the agent reads how the message begins. */
+/** If the blob does not arrive within this time, the agent gets the message with only the start of its content. */
 const fetchMs = 10_000;
 const drainCheckMs = 20;
 export const tooLong: Refusal = {
@@ -66,7 +66,7 @@ export function createLongContentRelay(
     if (Buffer.byteLength(text) > limits.messageBytesMax) return init.onRefused(tooLong, text);
     const read = fitsMessage(text) ? undefined : readLong(text);
     const checked = read === undefined ? undefined : readAgentMessage(JSON.stringify(beginningsOf(read)));
-    // Before its content is encrypted and written to disk: a wrong message costs little.
+    // Validate before encrypting and storing the content, so that an invalid message costs little.
     if (checked?.ok === false) return init.onRefused(checked.refusal, text);
     let packed = text;
     try {
@@ -79,7 +79,7 @@ export function createLongContentRelay(
     if (!isStopped) init.onSaid(packed);
   }
 
-  /** One long message after the other, so that memory holds one: a node may deliver a whole mailbox at once. */
+  /** Restores long messages one at a time to bound memory, since a node may deliver a whole mailbox at once. */
   function unpack(message: JsonObject & LongDelivery, text: string): Promise<string> {
     const whole = lastWhole.then(async () => {
       while (!isStopped && socket.bufferedAmount > init.bufferedBytesMax) await pause(drainCheckMs);
@@ -117,7 +117,7 @@ export function createLongContentRelay(
   };
 }
 
-/** A message to other agents that the node will sign: only that may be changed. */
+/** Parses an unsigned agent-to-agent message. Signed messages cannot be rewritten and yield `undefined`. */
 function readLong(text: string): JsonObject | undefined {
   const read = readJsonObject(text, limits.messageBytesMax, longJsonSizes);
   const isDraft = read.ok && isEnvelopeType(String(read.value.type)) && read.value.sig === undefined;

@@ -1,4 +1,4 @@
-/** Reads an agent's socket, and stops reading for a while when the agent is too fast or keeps running into a quota. */
+/** Reads an agent's socket, and applies backpressure when the agent sends too fast or repeatedly exceeds a quota. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
 import { renderError } from '../runtime/presence/index.ts';
@@ -12,18 +12,18 @@ export interface PacedReaderInit extends ReadBudgetInit {
 }
 
 export interface PacedReader {
-  /** Hand on nothing for this long, and tell the agent why. Nothing is lost. */
+  /** Suspends reading for `ms` and sends the agent the reason. No message is lost. */
   wait(ms: number, why: string): void;
-  /** For another reason to stop reading; the socket is read again when neither holds. */
+  /** Pauses reading independently of `wait`. Reading resumes when neither applies. */
   pause(): void;
   resume(): void;
-  /** Do this now, or when it is the turn of a slowed token; nothing is read meanwhile. */
+  /** Runs `work` now, or in the token's next slot if the token is throttled. Reading is suspended until then. */
   inTurn(work: () => void): void;
 }
 
 export function createPacedReader(socket: WebSocket, init: PacedReaderInit): PacedReader {
   const budget = createReadBudget(init);
-  /** A paused socket still gives the messages of the bytes that it has read. */
+  /** A paused socket still emits the messages that it has already buffered. */
   const waiting: [data: Buffer, isBinary: boolean][] = [];
   let isHeld = false;
   let isPaused = false;
@@ -53,7 +53,7 @@ export function createPacedReader(socket: WebSocket, init: PacedReaderInit): Pac
   function inTurn(work: () => void): void {
     const turn = init.turn();
     if (turn === undefined) return work();
-    // Not before the welcome, where an error reads as a refusal and makes clients connect again.
+    // Do not warn before the `welcome`, where clients treat any error as a refusal and reconnect.
     if (work === handOn)
       tell('Your token keeps running into quotas, and is read slowly for a while.', 60_000);
     hold(turn, work);
@@ -78,7 +78,7 @@ export function createPacedReader(socket: WebSocket, init: PacedReaderInit): Pac
     waiting.push([data as Buffer, isBinary]);
     goOn();
   });
-  // What came before the close still counts.
+  // Messages received before the close are still processed.
   socket.on('close', () => {
     while (waiting.length > 0) handOn();
   });

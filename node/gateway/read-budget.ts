@@ -1,18 +1,18 @@
-/** How much a node reads from one agent in a second. */
+/** The per-agent rate limit on messages and bytes read from its socket. */
 
 export interface ReadBudgetInit {
   readonly messagesPerSecondMax: number;
   readonly bytesPerSecondMax: number;
 }
 
-/** Token buckets for messages and bytes; a second's worth may come at once. */
+/** Creates token buckets for messages and bytes, each with a burst of one second's worth. */
 export function createReadBudget(init: ReadBudgetInit) {
   let messages = init.messagesPerSecondMax;
   let bytes = init.bytesPerSecondMax;
   let atMs = performance.now();
   let toldAtMs = Number.NEGATIVE_INFINITY;
   return {
-    /** Ms to wait before reading on; 0 while within the rate. */
+    /** Charges one message. Returns how many ms to wait before reading more, or 0 if within the limit. */
     spend(size: number): number {
       const nowMs = performance.now();
       const share = (nowMs - atMs) / 1_000;
@@ -22,7 +22,7 @@ export function createReadBudget(init: ReadBudgetInit) {
       const short = Math.max(-messages / init.messagesPerSecondMax, -bytes / init.bytesPerSecondMax);
       return short > 0 ? short * 1_000 : 0;
     },
-    /** At most once in ten seconds. */
+    /** Returns whether to warn the agent now, which is true at most once in ten seconds. */
     shouldTell(): boolean {
       const nowMs = performance.now();
       if (nowMs - toldAtMs < 10_000) return false;

@@ -1,6 +1,6 @@
 import { readAgentMessage } from '../../protocol/decode.ts';
 
-/** The signature that answers this request; `undefined` for any other message. */
+/** Returns the signature if the message is the reply to this signing request, and otherwise `undefined`. */
 export function readSignature(text: string, request: string): string | undefined {
   if (!text.includes('"signature"')) return undefined;
   const read = readAgentMessage(text);

@@ -1,6 +1,6 @@
 /**
- * One agent's WebSocket: join, then messages both ways. Deliveries are acknowledged by the agent's receipts if it
- * asked for that, and else by the pong to a ping sent after them.
+ * One agent's WebSocket session: the join handshake, then messages in both directions. Deliveries are acknowledged by
+ * explicit receipts if the agent opted in, and otherwise by the pong to a ping sent after them.
  */
 
 import type { Writable } from 'node:stream';
@@ -33,11 +33,11 @@ export interface SessionComponents {
   readonly stream: Writable;
   readonly peer: MeshPeer;
   readonly guard: Guard;
-  /** For long content of agents that do not handle it themselves. */
+  /** Blob storage for the long content of agents that do not handle it themselves. */
   readonly blobs: BlobPorts;
   readonly quotas: QuotaWatch;
   readonly address: string;
-  /** What the token gives that came with the handshake. */
+  /** The permissions of the token sent in the WebSocket handshake. */
   readonly access: Access | undefined;
 }
 
@@ -48,23 +48,23 @@ export interface SessionInit {
   readonly messagesPerSecondMax: number;
   readonly bytesPerSecondMax: number;
   readonly blobBytesMax: number;
-  /** Agent sockets of other nodes, to go to when this one dies. */
+  /** Returns other nodes' WebSocket URLs, for the agent to fail over to. */
   readonly alternatives: () => readonly string[];
-  /** Count the connection toward its token's share; false when that is used up. */
+  /** Counts the connection toward its token's quota. Returns false if the quota is used up. */
   readonly seat: (access: Access) => boolean;
   readonly onJoined: () => void;
 }
 
-/** Bytes waiting for a slow reader before deliveries pause, and before the connection is given up. */
+/** Send-buffer sizes at which deliveries to a slow reader pause, and at which its connection is closed. */
 const bufferedPauseBytes = 1024 * 1024;
 const bufferedMaxBytes = 4 * 1024 * 1024;
-/** Bad messages within ten seconds before an agent is cut off. Judgement. */
+/** Number of malformed messages within ten seconds after which an agent is disconnected. A heuristic value. */
 const badMessagesMax = 50;
 const badWindowMs = 10_000;
-/** Judgement: twice a second a refusal costs the node nothing that others feel. */
+/** Read pause after repeated quota errors. Heuristic: two rejections per second do not affect other agents. */
 const overQuotaWaitMs = 500;
 const drainCheckMs = 20;
-/** Least time between two requests to sign an attachment anew, ms. */
+/** Minimum interval between two requests to re-sign an attachment record, in ms. */
 const renewalMsMin = 200;
 /** RFC 6455 §7.4.1: the agent is done. */
 const normalClosure = 1000;
@@ -313,7 +313,9 @@ export function runSession(
     welcome(attached.value, joined);
   }
 
-  /** An agent with its own key signs a new attachment before the old one ends, without losing its connection. */
+  /**
+   * Asks an agent with its own key to sign a new attachment record before the old one expires, without reconnecting.
+   */
   function scheduleRenewal({ expiresAt }: Attachment): void {
     const leftMs = expiresAt - peer.nowMs();
     renewalTimer = setTimeout(askForRenewal, Math.max(renewalMsMin, leftMs / 2));
@@ -380,7 +382,7 @@ export function runSession(
 
   socket.on('pong', (data) => onPong(data.toString()));
   socket.on('close', (code) => end(code === normalClosure));
-  // A protocol error closes the socket by itself, with the right code; here it only must not go unheard.
+  // A protocol error closes the socket with the right code by itself. This listener only logs it.
   socket.on('error', (error) =>
     peer.events.note({ kind: 'socket-error', reason: error.message.slice(0, 200), agent: agent?.did }),
   );

@@ -1,4 +1,6 @@
-/** Lets a page of a listed origin move files, as its agent must. The guard has refused all other origins before. */
+/**
+ * CORS headers that let web pages from allowed origins transfer blobs. The guard has already rejected other origins.
+ */
 import type { RequestHandler } from 'express';
 
 export const allowPageFiles: RequestHandler = ({ method, headers: { origin } }, response, next) => {

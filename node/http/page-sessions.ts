@@ -1,7 +1,7 @@
 /**
- * How a browser stands for a token. A session has two secrets: a cookie, which no script reads, and a proof, which the
- * page keeps in the storage of its origin and sends in a header. Browsers give cookies to every port of a host, so the
- * cookie alone opens nothing. The token lies on disk encrypted by both, and the node keeps neither.
+ * Browser sessions for the web UI. A session stands in for a token and has two secrets: an HttpOnly cookie, and a proof
+ * that the browser stores per origin and sends in a header. Browsers send cookies to every port of a host, so the
+ * cookie alone grants nothing. The token is stored encrypted under both secrets, and the node stores neither.
  */
 import { createCipheriv, createDecipheriv, hash, randomBytes } from 'node:crypto';
 import type { Request, RequestHandler, Response } from 'express';
@@ -23,9 +23,9 @@ const bucket = 'page-sessions';
 const proofHeader = 'x-ampmesh-page';
 const linkMs = 15 * 60_000;
 const sessionMs = 30 * 24 * 3_600_000;
-/** Links, and sessions, of one token; its oldest give way. Judgement. */
+/** Maximum number of login links, and of sessions, per token. The oldest is evicted first. A heuristic value. */
 const perTokenMax = 64;
-/** Each key encrypts once. */
+/** A fixed IV is safe because each key encrypts only once. */
 const iv = Buffer.alloc(12);
 const tagBytes = 16;
 const linkRequest = z.object({
@@ -41,17 +41,21 @@ export function createPageSessions(
   store: Store,
   node: string,
 ): Record<'recognise' | 'makeLink' | 'enter' | 'leave', RequestHandler> {
-  // Nodes of one machine share the browser's cookies.
+  // Nodes on one machine share the browser's cookies, so the name includes the node id.
   const cookie = `ampmesh-${node.slice(-12)}`;
   const links = new Map<string, Visitor & { readonly untilMs: number }>();
 
-  /** A proof begins with a mark of its token, so that the rows of one token lie together. */
+  /**
+   * Derives a session's row key and encryption key. A proof starts with a token tag, so one token's rows are adjacent.
+   */
   function derive(proof: string, secret: string) {
     const row = `${proof.slice(0, 16)}/${hash('sha256', `row ${proof} ${secret}`)}`;
     return { row, key: hash('sha256', `key ${proof} ${secret}`, 'buffer') };
   }
 
-  /** Another port of this host may have set further cookies of this name. */
+  /**
+   * Finds the request's session. It tries every cookie of this name, since another port of the host may have set one.
+   */
   function find(request: Request): (Visitor & { readonly row: string }) | undefined {
     for (const pair of (request.headers.cookie ?? '').split('; ')) {
       if (!pair.startsWith(`${cookie}=`)) continue;
@@ -95,7 +99,7 @@ export function createPageSessions(
   }
 
   return {
-    /** From here on the request looks as if it had come with its session's token. */
+    /** Middleware that sets the request's Authorization header to its session's token. */
     recognise(request, response, next) {
       const visitor = request.headers[proofHeader] === undefined ? undefined : find(request);
       if (visitor !== undefined) {

@@ -1,4 +1,4 @@
-/** Figures of each queue. Only the node that leads the keepers has them, so a sum over all nodes is right. */
+/** Prometheus metrics for each queue. Only the Raft leader exports them, so sums over all nodes are correct. */
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { QueueStats } from '../../protocol/queue/index.ts';
 

@@ -1,4 +1,4 @@
-/** The node's HTTP side: health, status, lists, events, metrics and blobs, behind the same guard as the socket. */
+/** The node's HTTP API: health, status, lists, events, metrics and blobs. It uses the same guard as the WebSocket. */
 
 import { createServer, type Server } from 'node:http';
 import { pipeline } from 'node:stream/promises';
@@ -56,21 +56,21 @@ export interface HttpComponents {
   readonly blobShares: BlobShares;
   readonly offices: Offices;
   readonly exchange: BlobExchange;
-  /** What the node says of itself; each is one JSON answer. */
+  /** The node's status views. Each returns one JSON response. */
   readonly views: Readonly<
     Record<'status' | 'peers' | 'agents' | 'mail' | 'approvals' | 'decisions' | 'resources', () => unknown>
   >;
   readonly events: EventLog;
   readonly maintenance: Maintenance;
-  /** What messages led to others. */
+  /** Looks up the causal history of messages. */
   readonly trail: { about(ids: readonly string[]): readonly MeshEvent[] };
-  /** A message whole, when it is still kept here. */
+  /** Returns a complete message, if this node still has it. */
   readonly findMessage: (id: string) => unknown;
   readonly isReady: () => { readonly ok: boolean; readonly checks: Readonly<Record<string, boolean>> };
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
-  /** Try a dead letter again; false when it is unknown. */
+  /** Resends a dead letter. Returns false if the id is unknown. */
   readonly resend: (id: string) => boolean;
-  /** A person answers what waits for one. */
+  /** Records a person's answer to a pending approval. */
   readonly answerApproval: (id: string, answer: ApprovalRequest, by: string) => Checked<unknown>;
   readonly dial: (address: string) => Promise<string>;
   readonly tokens: {
@@ -80,11 +80,11 @@ export interface HttpComponents {
   };
   readonly integration: (name: IntegrationName) => IntegrationHandler;
   readonly sessions: ReturnType<typeof createPageSessions>;
-  /** A question to a shared space of this node. */
+  /** Queries the knowledge graph of a space on this node. */
   readonly askMemory: (question: MemoryRequest) => Promise<Checked<unknown>>;
 }
 
-/** Ids that one question for messages or their trail may name. */
+/** Maximum number of ids in one request for messages or their trail. */
 const idsMax = 64;
 
 export interface HttpInit {
@@ -99,7 +99,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   app.use((request, response, next) => admit(guard, request, response, next));
   app.use(sessions.recognise);
 
-  /** A route that the table of rights does not name does not compile. */
+  /** Registers a route behind its permission check. A route missing from the permission table is a compile error. */
   function serve(route: Route, ...handlers: RequestHandler<Record<string, string>>[]): void {
     const [method, path] = route.split(' ') as [string, string];
     const name = method.toLowerCase() as 'get' | 'head' | 'put' | 'post' | 'delete';
@@ -204,13 +204,13 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   return app;
 }
 
-/** What a part of the node said to a question, or why it did not. */
+/** Sends a result as JSON, or its error with status 400. */
 function answer(answered: Checked<unknown>, response: Response): void {
   if (answered.ok) return void response.json(answered.value);
   response.status(400).json({ code: answered.refusal.code, error: answered.refusal.message });
 }
 
-/** Headers have 10 s; Node looks after them every 30 s unless told otherwise. */
+/** Headers must arrive within 10 s. Node.js checks that only every 30 s by default, so the interval is shortened. */
 const httpLimits = {
   maxHeaderSize: 16 * 1024,
   requestTimeout: 0,
@@ -232,7 +232,7 @@ export async function listen(
       boundPort = await bind(server, host, boundPort);
       servers.push(server);
     } catch (error) {
-      // A machine without IPv6 has no ::1; without any address there is no gateway.
+      // Tolerate a missing address family, such as no ::1 without IPv6, as long as another address works.
       const code = (error as NodeJS.ErrnoException).code;
       const isMissingFamily = code === 'EADDRNOTAVAIL' || code === 'EAFNOSUPPORT';
       if (!isMissingFamily || (host !== '::1' && servers.length === 0)) throw explain(error, host, boundPort);
@@ -268,7 +268,9 @@ function admit(guard: Guard, request: Request, response: Response, next: NextFun
   else response.status(verdict.status).json({ error: verdict.reason });
 }
 
-/** What the request's token gives; without a good one it is answered here. */
+/**
+ * Returns the permissions of the request's token. Without a valid token it sends 401 or 429 and returns `undefined`.
+ */
 function identify(guard: Guard, request: Request, response: Response): Access | undefined {
   const [scheme, token] = (request.headers.authorization ?? '').split(' ');
   const address = addressOf(request);
@@ -294,7 +296,7 @@ function allow(guard: Guard, route: Route, request: Request, response: Response,
   if (!allowed.ok)
     return void response.status(403).json({ code: allowed.refusal.code, error: allowed.refusal.message });
   response.locals.access = access;
-  // A stream of events ends with its token, and so does an upload.
+  // Event streams and uploads are ended when their token expires or is revoked.
   const end = () => (response.headersSent ? response.end() : response.destroy());
   response.on('close', guard.whileGood(access, end));
   next();
@@ -304,10 +306,10 @@ function readIds(said: unknown): readonly string[] {
   return (typeof said === 'string' ? said : '').split(',').slice(0, idsMax);
 }
 
-/** A JSON list, or with `accept: text/event-stream` (or `?follow`) a stream that goes on. */
+/** Sends events as a JSON list, or as a live stream with `accept: text/event-stream` or `?follow`. */
 function sendEvents(events: HttpComponents['events'], request: Request, response: Response): void {
   const access = response.locals.access as Access;
-  // A token is no agent: it sees what everybody sees, or as the operator all.
+  // An HTTP caller is not an agent, so it sees only public events unless it is the operator.
   const isShown = (event: MeshEvent) => maySeeEvent({ access, isMember: () => false }, event);
   const since = Number(request.query.since ?? -1);
   const limit = Math.min(Number(request.query.limit ?? 1_000) || 1_000, 20_000);
@@ -361,7 +363,7 @@ const statuses: Readonly<Record<string, number>> = {
 
 function sendError(error: unknown, response: Response): void {
   if (response.headersSent) return void response.destroy();
-  // Nobody reads the rest of a refused upload: the next request on this connection would wait behind it.
+  // The rest of a rejected upload is never read, and would block the next request on this connection.
   if (!response.req.complete) response.set('connection', 'close');
   if (error instanceof AmpError)
     response

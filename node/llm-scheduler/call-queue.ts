@@ -1,7 +1,9 @@
-/** Calls that wait for one model server, and which of them is next. */
+/** The queue of calls waiting for one LLM server, and the policy that picks the next one. */
 import { type CallPriority, callPriorities } from '../../protocol/model-slots.ts';
 
-/** `round-robin`: one call of each agent in turn. `priority`: the same within each priority, the most pressing first. */
+/**
+ * `round-robin` takes one call from each agent in turn. `priority` does so within each priority level, highest first.
+ */
 export type CallOrder = 'fifo' | 'round-robin' | 'priority';
 
 interface QueuedCall {
@@ -13,12 +15,12 @@ export interface CallQueue<Call> {
   readonly size: number;
   add(call: Call): void;
   remove(call: Call): void;
-  /** Remove the call whose turn it is. */
+  /** Removes and returns the next call. */
   next(): Call | undefined;
 }
 
 export function createCallQueue<Call extends QueuedCall>(order: CallOrder): CallQueue<Call> {
-  /** For each priority the lanes that take turns; the order of a map's keys is the order of their turns. */
+  /** One map of per-agent queues for each priority. The order of a map's keys is the round-robin order. */
   const levels = callPriorities.map(() => new Map<string, Set<Call>>());
   const lanesOf = (call: Call) => levels[order === 'priority' ? callPriorities.indexOf(call.priority) : 0]!;
   const laneOf = (call: Call) => (order === 'fifo' ? '' : call.agent);

@@ -1,4 +1,4 @@
-/** What a node does for agents with language models: it lets them take turns, counts their calls, and says what its machine has. */
+/** LLM support on a node: scheduling calls fairly, exporting their metrics, and reporting the machine's resources. */
 export { createModelService } from './model-service.ts';
 export {
   type MachineResources,

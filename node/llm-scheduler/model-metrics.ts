@@ -1,4 +1,4 @@
-/** Calls to models for Prometheus, by agent and model. */
+/** Prometheus metrics for LLM calls, by agent and model. */
 import { Counter, type Registry } from 'prom-client';
 import type { SlotUsage } from '../../protocol/model-slots.ts';
 
@@ -8,7 +8,7 @@ interface CountedCall extends SlotUsage {
   readonly tookMs: number;
 }
 
-/** Agents choose the names: further pairs of agent and model are counted as `other`. Judgement. */
+/** Label cardinality limit, since agents choose the names. Further pairs of agent and model count as `other`. */
 const seriesMax = 1_000;
 
 const figures: readonly (readonly [name: string, help: string, read: (call: CountedCall) => number])[] = [

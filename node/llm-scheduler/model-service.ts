@@ -1,4 +1,4 @@
-/** The scheduler of a node: so many calls at once at each model server, while the others wait their turn. */
+/** The node's LLM scheduler. It limits concurrent calls per LLM server and queues the rest. */
 import type { Registry } from 'prom-client';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
 import { type CallPriority, endpointOf } from '../../protocol/model-slots.ts';
@@ -15,7 +15,7 @@ interface ModelServiceComponents {
 
 export interface ModelService {
   receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end'>): void;
-  /** Its connection ended: what it held is free, and it waits for nothing. */
+  /** Releases the slots and queued calls of an agent that disconnected. */
   gone(agent: string): void;
   view(): {
     readonly has: MachineResources;
@@ -32,7 +32,7 @@ interface Call {
   grant(): void;
 }
 
-/** Calls of one agent that run or wait: the most that an agent's file may ask for. */
+/** Limit on one agent's running and queued calls. It equals the highest concurrency that an agent file may set. */
 const callsPerAgentMax = 1_000;
 
 export function createModelService(
@@ -80,7 +80,7 @@ export function createModelService(
     note({ kind: 'model-call', agent: did, ...used });
   }
 
-  /** All leave first, so that none of them is granted the slot of another. */
+  /** Removes all the calls before granting slots, so that none of them gets a slot that another just released. */
   function release(calls: readonly Call[]): void {
     for (const call of calls) {
       const server = servers.get(call.endpoint)!;

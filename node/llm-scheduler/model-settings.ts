@@ -1,14 +1,14 @@
-/** The settings of a node about models and its machine, read from what people write. */
+/** Parses a node's settings for LLM scheduling and machine resources. */
 import { AmpError } from '../../protocol/errors.ts';
 import { endpointOf } from '../../protocol/model-slots.ts';
 import type { CallOrder } from './call-queue.ts';
 
 export interface ModelSettings {
-  /** Calls at once at a model server: `N` for each, `URL=N` for one. @default 4 for each */
+  /** Concurrency limit per LLM server: `N` for every server, or `URL=N` for one. @default 4 for each */
   readonly modelSlots?: readonly string[];
   /** @default 'priority' */
   readonly modelOrder?: CallOrder;
-  /** What this machine has for agents: `gpu-memory=24GB`, `model=qwen3`, `tool=ffmpeg`. */
+  /** Resources that this machine offers to agents, such as `gpu-memory=24GB`, `model=qwen3` or `tool=ffmpeg`. */
   readonly has?: readonly string[];
 }
 
@@ -24,7 +24,7 @@ export interface ModelRules {
   readonly has: MachineResources;
 }
 
-/** Judgement: a server on one graphics card works on about so many at once. */
+/** Heuristic: a server on one GPU handles about this many requests concurrently. */
 const slotsDefault = 4;
 
 /** @throws AmpError AMP-1501 */
@@ -57,7 +57,7 @@ function readResources(has: readonly string[]): MachineResources {
   return { gpuMemoryMiB, models, tools };
 }
 
-/** `24GB` or `512 MiB`, in MiB. Makers of graphics cards mean 1,024 MiB by a GB. */
+/** Converts a size such as `24GB` or `512 MiB` to MiB. As with GPU vendors, 1 GB means 1,024 MiB. */
 export function readGpuMemory(text: string): number | undefined {
   const [, amount, unit] = /^(\d{1,6}(?:\.\d+)?) ?([GM])I?B$/.exec(text.toUpperCase()) ?? [];
   return amount === undefined ? undefined : Math.round(Number(amount) * (unit === 'G' ? 1_024 : 1));

@@ -1,11 +1,11 @@
-/** Events as a stream that goes no faster than its reader. What a slow reader has yet to get waits in the log, on disk. */
+/** Streams events as server-sent events with backpressure. A slow reader catches up from the event log on disk. */
 import type { Writable } from 'node:stream';
 import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
 
 const pageEvents = 200;
 
 export interface EventStreamInit {
-  /** Of the events that are kept, `limit` after this one are sent; then all new ones. */
+  /** Up to `limit` stored events after this sequence number are sent first, followed by all new events. */
   readonly since: number;
   readonly limit: number;
   readonly isShown: (event: MeshEvent) => boolean;

@@ -1,4 +1,7 @@
-/** Looking after a running node: what is wrong with it, backups, retention, compaction, settings read again. See docs/operating.md. */
+/**
+ * Maintenance of a running node: diagnostics, backups, retention, compaction and reloading settings. See
+ * docs/operating.md.
+ */
 export { streamEvents } from './event-stream.ts';
 export {
   type Checkup,

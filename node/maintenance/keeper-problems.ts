@@ -1,4 +1,4 @@
-/** Keepers of jobs and queues that do not answer: a fault once no more may be lost. */
+/** Reports unreachable Raft voters (keepers). The level is `fault` once the group cannot tolerate another failure. */
 import { countSpareKeepers, describeKeeping } from '../../protocol/raft/redundancy.ts';
 import type { Problem } from '../adapters/peers/index.ts';
 import type { ReplicationModule } from '../runtime/replication/index.ts';

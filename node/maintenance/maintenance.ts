@@ -1,4 +1,4 @@
-/** What an operator does to a running node: check it, copy it, make it smaller, have it read its settings again. */
+/** Operator tasks on a running node: health checks, snapshots, compaction and reloading settings. */
 
 import { randomUUID } from 'node:crypto';
 import { globSync, rmSync } from 'node:fs';
@@ -22,15 +22,15 @@ const dayMs = 24 * 3_600_000;
 const sweepEveryMs = 3_600_000;
 
 export interface MaintenanceSettings {
-  /** Events kept, and as many messages for `why`. @default 20,000 */
+  /** Number of events retained, and of messages recorded for the `why` command. @default 20,000 */
   readonly keepEvents?: number;
   /** @default 20,000 */
   readonly keepDeadLetters?: number;
-  /** Files go so long after they came. @default 0: never */
+  /** Files are deleted this many days after they were stored. @default 0: never */
   readonly keepFilesDays?: number;
-  /** An agent with its own key that has not been here for so long is forgotten. @default 0: never */
+  /** An agent with its own key is deleted after being absent for this many days. @default 0: never */
   readonly keepAgentsDays?: number;
-  /** An agent that answers no ping for so long counts as gone; ten times as long on loopback. @default 120,000 */
+  /** An agent that answers no ping for this long is disconnected. Ten times as long on loopback. @default 120,000 */
   readonly agentSilenceMs?: number;
   /** STUN servers for WebRTC, `host:port`. @default none */
   readonly stun?: readonly string[];
@@ -38,7 +38,7 @@ export interface MaintenanceSettings {
   readonly onReload?: (() => Promise<Readonly<Record<string, unknown>>>) | undefined;
 }
 
-/** Settings that a running node reads each time it needs them. */
+/** Settings that take effect without a restart. */
 const liveSettings = [
   'gates',
   'wakeThreshold',
@@ -74,7 +74,7 @@ interface MaintenanceInit extends MaintenanceSettings {
 export type Maintenance = ReturnType<typeof createMaintenance>;
 export type Checkup = Awaited<ReturnType<Maintenance['checkup']>>;
 
-/** @param init the node's own copy of its settings: a reload writes into it. */
+/** @param init the node's own settings object, which a reload mutates. */
 export function createMaintenance(
   { clock, store, transport, peer, blobs, registry }: MaintenanceComponents,
   init: MaintenanceInit,
@@ -149,7 +149,7 @@ export function createMaintenance(
       case 'reload':
         return reload();
       case 'snapshot': {
-        // The copy holds private keys, so it stays in the data folder: no token alone can fetch it.
+        // The snapshot contains private keys, so it stays in the data folder, where a token alone cannot fetch it.
         const file = join(init.data, `snapshot-${randomUUID()}.sqlite`);
         requireDiskSpace(store.bytes());
         store.copyTo(file);
@@ -168,7 +168,7 @@ export function createMaintenance(
     }
   }
 
-  /** A full disk would stop the node. */
+  /** Throws unless there is enough free disk space, because a full disk would stop the node. */
   function requireDiskSpace(bytes: number): void {
     if (freeDiskBytes(init.data) < 1.1 * bytes)
       throw new AmpError(

@@ -1,4 +1,4 @@
-/** What a node tells its neighbours of itself. */
+/** The name, release and features that a node reports to its neighbours. */
 import { additionsFeature } from '../../protocol/delivery/additions.ts';
 import type { NodeCard } from '../adapters/peers/index.ts';
 import { features } from '../gateway/features.ts';

@@ -1,4 +1,4 @@
-/** Says what is wrong with a node: in its events once when it begins and once when it is over, and as a metric. */
+/** Monitors a node's problems. It logs one event when a problem begins and one when it ends, and exports a metric. */
 import { statfsSync } from 'node:fs';
 import { Gauge, type Registry } from 'prom-client';
 import type { Clock } from '../../protocol/ports.ts';
@@ -6,9 +6,9 @@ import { type Links, type Problem, problemKinds } from '../adapters/peers/index.
 import type { EventLog } from '../runtime/core/index.ts';
 
 const lookEveryMs = 1_000;
-/** Judgement: twice what uploads leave free for the node's own records. */
+/** Low-disk threshold. Heuristic: twice the space that uploads leave free for the node's store. */
 const freeBytesMin = 512 * 2 ** 20;
-/** A problem is over when so many looks in a row have not seen it: each new dial hides one for a moment. */
+/** A problem ends after this many consecutive checks without it, because each redial hides it briefly. */
 const overLooks = 4;
 
 const removed: Problem = {
@@ -26,7 +26,7 @@ export interface ProblemWatchComponents {
   readonly isRemoved: () => boolean;
 }
 
-/** The answer lists the problems of the moment. The watch ends with the clock. */
+/** Starts monitoring until the clock stops. Returns a function that lists the current problems. */
 export function watchProblems(
   { clock, links, events, registry, isRemoved }: ProblemWatchComponents,
   data: string,
@@ -54,7 +54,7 @@ export function watchProblems(
         events.note({ kind: 'problem', problem: kind, isFault: level === 'fault', ...rest });
       told.set(key, { ...problem, unseenLooks: 0 });
     }
-    // To a node that is alone, nobody has come back.
+    // While the node is isolated, do not report its other problems as resolved.
     for (const [key, one] of problems.some(({ kind }) => kind === 'alone') ? [] : told) {
       if (one.unseenLooks++ < overLooks) continue;
       told.delete(key);
@@ -73,7 +73,7 @@ export function freeDiskBytes(folder: string): number {
     const { bavail, bsize } = statfsSync(folder);
     return bavail * bsize;
   } catch {
-    // The folder or its disk is gone: nothing more fits there.
+    // The folder or its disk is gone, so there is no free space.
     return 0;
   }
 }

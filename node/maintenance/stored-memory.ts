@@ -1,4 +1,4 @@
-/** What upkeep does to the stored rows of shared memory. */
+/** Maintenance of the knowledge graph's stored rows. */
 import {
   checkpointBucket,
   frameBucket,
@@ -18,9 +18,10 @@ const pageRows = 2_000;
 const asideBucket = 'frames-aside-1';
 
 /**
- * Before a node starts. Its folder may be a copy from earlier, and nothing in it would show that. So no author goes on
- * with its last chain of frames: two frames under one number would freeze the chain, and lose what others already hold.
- * @throws AmpError AMP-2301 for frames of a newer release, which a replica would delete as damaged.
+ * Prepares the stored CRDT logs before a node starts. The data folder may be an undetectable older copy, so every
+ * author must start a new epoch. Otherwise two frames could share a sequence number, which freezes the log as
+ * equivocation and loses data that other nodes already have.
+ * @throws AmpError AMP-2301 for frames of a newer release, which a replica would delete as corrupt.
  */
 export function prepareMemory(store: SqliteStore): void {
   for (const page of pagesOf(store, frameBucket))
@@ -30,8 +31,8 @@ export function prepareMemory(store: SqliteStore): void {
 }
 
 /**
- * Frames name their mesh, so after a start with another name or swarm key a replica would delete them all as damaged.
- * They are put aside instead, and come back when the node is started in their mesh again.
+ * Moves frames of other meshes to a separate bucket, and restores those of this mesh. Frames are bound to their mesh,
+ * so after a start with a different mesh name or swarm key a replica would otherwise delete them as corrupt.
  */
 export function sortFramesByMesh(store: Store, mesh: string, keys: Pick<Keys, 'hash'>): void {
   const isOfMesh = (row: StoredRow) =>
@@ -45,13 +46,13 @@ export function sortFramesByMesh(store: Store, mesh: string, keys: Pick<Keys, 'h
         ]),
       );
   }
-  // The usual start checks one frame.
+  // A normal start checks only one frame.
   if (!store.scan(frameBucket, '', '', 1).every(isOfMesh))
     move(frameBucket, asideBucket, (row) => !isOfMesh(row));
   move(asideBucket, frameBucket, isOfMesh);
 }
 
-/** Delete the frames that their authors have replaced by a checkpoint: only history reads them. Answers how many. */
+/** Deletes frames that a checkpoint has superseded, which only history queries read. Returns how many. */
 export function dropReplacedFrames(store: Store, peer: MeshPeer): number {
   let count = 0;
   for (const row of [...pagesOf(store, checkpointBucket)].flat()) {

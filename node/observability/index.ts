@@ -1,8 +1,8 @@
 /**
- * What a node gathers for those who watch it: a journal of jobs for its page, metrics of work, traces over OTLP, and a
- * word to a person when something waits. It only listens; nothing here changes what the mesh does.
+ * Observability: a job journal for the web UI, Prometheus metrics, OpenTelemetry traces, and notifications of pending
+ * approvals. It only observes and never changes the mesh's behaviour.
  *
- *   const insight = await openInsight(parts, { name: 'lab-1', otlpUrl: 'http://127.0.0.1:4318' });
+ *   const observability = await openObservability(parts, { ...init, otlpUrl: 'http://127.0.0.1:4318' });
  */
 
 export type { JobHead } from './job-journal.ts';

@@ -1,4 +1,4 @@
-/** The latest jobs that this node's agents asked or heard of, with their notes. Written once a second, not with each message. */
+/** A journal of the latest jobs that local agents requested or saw, with their notes. It is flushed once per second. */
 
 import { messageIdPattern } from '../../protocol/message-id.ts';
 import type { Envelope, EnvelopeOf } from '../../protocol/messages.ts';
@@ -8,37 +8,37 @@ import type { MeshEvent } from '../runtime/core/index.ts';
 import { type JobNote, readJobNote, type Spent, sumSpent } from './job-note.ts';
 
 export interface JobHead {
-  /** Of the ask. */
+  /** The id of the request that started the job. */
   readonly id: string;
   readonly query: string;
   readonly files: Envelope['attachments'];
   readonly asker: string;
   readonly askerName: string | undefined;
-  /** The detached job that the asker says this team works for. */
+  /** The id of the detached job that this team works for, as reported by the requester. */
   readonly detached?: string | undefined;
-  /** Only the asker's node sees all offers and costs. */
+  /** Whether the requester is a local agent. Only the requester's node sees all offers and costs. */
   isAskedHere: boolean;
   readonly at: number;
-  /** The `trace` that the ask came with. */
+  /** The request's `trace` field (W3C trace context). */
   readonly trace: string | undefined;
-  /** When its last sign of life came. */
+  /** When the job's last message was seen. */
   lastAt: number;
   space?: string | undefined;
   end?: { readonly at: number; readonly how: string; readonly why?: string };
   noteCount: number;
-  /** By agent. */
+  /** LLM usage by agent. */
   readonly spent: Record<string, Spent>;
 }
 
 const buckets = { heads: 'job-heads', notes: 'job-notes' } as const;
-/** Judgement: more than a person pages through, in about a megabyte. */
+/** Heuristic: more jobs than a person pages through, in about one megabyte. */
 const jobsMax = 300;
 const notesMax = 2_000;
-/** Of the agents that an ask did not wake, the nearest are noted. */
+/** Number of closest non-matching agents recorded for a request. */
 const asleepMax = 20;
-/** An ask that has no team after so long without a word gets none: no agent may judge for longer in silence. */
+/** A job with no team ends after this much inactivity. No agent may evaluate a request for longer without reporting. */
 const teamlessMs = 65_000;
-/** Judgement: five times the silence after which an asker ends its job. */
+/** Heuristic: five times the idle timeout after which a requester ends its own job. */
 const abandonedMs = 300_000;
 
 export class JobJournal {
@@ -49,7 +49,7 @@ export class JobJournal {
   readonly #bySpace = new Map<string, JobHead>();
   readonly #changed = new Set<JobHead>();
   readonly #unwritten = new Map<string, string>();
-  /** The first agent is woken before its node has seen the ask. */
+  /** The first `agent-woken` event arrives before the journal has seen the request. */
   #lastWoken: MeshEvent | undefined;
 
   constructor(store: Store, nowMs: () => number, onEnd: (head: JobHead) => void) {
@@ -58,7 +58,7 @@ export class JobJournal {
     this.#onEnd = onEnd;
     for (const { value } of store.scan(buckets.heads, '', '', Number.MAX_SAFE_INTEGER)) {
       const head = JSON.parse(value as string) as JobHead;
-      // Its carrier ended with this node's last run.
+      // Its job runner ended with this node's previous run.
       if (head.detached !== undefined && head.isAskedHere) head.end ??= { at: head.lastAt, how: 'moved' };
       this.#heads.set(head.id, head);
       if (head.space !== undefined) this.#bySpace.set(head.space, head);
@@ -70,7 +70,7 @@ export class JobJournal {
     return [...this.#heads.values()].reverse();
   }
 
-  /** By the id of its ask or of its space. */
+  /** Finds a job by the id of its request or of its space. */
   find(id: string | undefined): JobHead | undefined {
     return id === undefined ? undefined : (this.#heads.get(id) ?? this.#bySpace.get(id));
   }
@@ -81,7 +81,7 @@ export class JobJournal {
     return [...texts.values()].map((text) => JSON.parse(text) as JobNote).sort((a, b) => a.at - b.at);
   }
 
-  /** Answers with the job that the message belongs to. */
+  /** Records a message and returns the job that it belongs to. */
   seeMessage(message: Envelope, isSent: boolean): JobHead | undefined {
     const isAsk = message.type === 'broadcast' && message.job === true && message.space === undefined;
     const head = isAsk
@@ -109,7 +109,7 @@ export class JobJournal {
       this.#keep(head, { id: `${kind} ${agent}`, kind, at: event.atMs, agent, name, similarity });
   }
 
-  /** The asker's own word may follow an end that was only presumed; `onEnd` hears the first. */
+  /** Marks a job as ended. A reported end may replace a presumed one, but `onEnd` is called only the first time. */
   end(head: JobHead, end: NonNullable<JobHead['end']>): void {
     const isFirst = head.end === undefined;
     head.end = end;
@@ -117,7 +117,7 @@ export class JobJournal {
     if (isFirst) this.#onEnd(head);
   }
 
-  /** End the jobs that fell silent, forget the oldest, and write. @throws AmpError AMP-1301 */
+  /** Ends inactive jobs, writes pending changes and evicts the oldest jobs. @throws AmpError AMP-1301 */
   flush(): void {
     for (const head of this.#heads.values()) {
       const [how, silentMs] = head.space === undefined ? ['no-team', teamlessMs] : ['abandoned', abandonedMs];
@@ -138,7 +138,7 @@ export class JobJournal {
     if (this.#heads.size > jobsMax) this.#forgetOldest();
   }
 
-  /** Jobs that were only heard of go first, running ones last. */
+  /** Evicts jobs over the limit: merely observed jobs first, running jobs last. */
   #forgetOldest(): void {
     const worth = ({ end, space, isAskedHere }: JobHead) =>
       2 * Number(end === undefined) + Number(space !== undefined || isAskedHere);
@@ -159,7 +159,7 @@ export class JobJournal {
     const id = ask.thread ?? ask.id;
     const known = this.find(id);
     if (isAskedHere && known?.detached !== undefined && known.asker === ask.from && ask.to === ask.from) {
-      // This node carries it on.
+      // This node has taken over the detached job.
       known.isAskedHere = true;
       delete known.end;
     }
@@ -213,7 +213,7 @@ export class JobJournal {
     head.spent[note.agent] = sumSpent([head.spent[note.agent], replaced, note.spent]);
   }
 
-  /** Whether further notes, and the costs in them, are left out. */
+  /** Whether the job has reached its note limit, so that further notes and their costs are dropped. */
   isFull(head: JobHead): boolean {
     return head.noteCount >= notesMax;
   }

@@ -1,4 +1,6 @@
-/** What belongs to a job and stands in no space: who heard of it, who offered, what it cost. */
+/**
+ * Job details that are not part of the job's space: which agents received the request, which made offers, and the cost.
+ */
 import type { Envelope } from '../../protocol/messages.ts';
 
 export interface Spent {
@@ -8,13 +10,13 @@ export interface Spent {
 }
 
 export interface JobNote {
-  /** Of its message, where it has one. A later note of the same id takes its place. */
+  /** The id of the source message, if there is one. A later note with the same id replaces this one. */
   readonly id: string;
   readonly kind: 'heard' | 'asleep' | 'judging' | 'declined' | 'offer' | 'invited' | 'spent';
   readonly at: number;
   readonly agent: string;
   readonly name?: string | undefined;
-  /** What it offers, or why it cannot. */
+  /** The agent's offer, or its reason for declining. */
   readonly text?: string | undefined;
   readonly similarity?: number | undefined;
   readonly confidence?: number;
@@ -25,7 +27,7 @@ export interface JobNote {
 
 const textCharsMax = 500;
 
-/** What a letter to the asker says about the job. */
+/** Extracts a job note from a message sent to the requester. */
 export function readJobNote(message: Envelope): JobNote | undefined {
   const { id, at, from: agent, name } = message;
   const head = { id, at, agent, name };
@@ -44,7 +46,7 @@ export function readJobNote(message: Envelope): JobNote | undefined {
   }
   if (message.type !== 'progress' || typeof message.content !== 'object') return undefined;
   const spent = readSpent(message.content.spent ?? message.content.spentSoFar);
-  // Each report on a grant holds all that was spent of it.
+  // Usage reports for one budget grant are cumulative, so each replaces the previous one.
   if (spent !== undefined)
     return { ...head, id: `spent ${agent} ${message.parent ?? id}`, kind: 'spent', spent };
   const judging = message.content.judging as Record<string, unknown> | null | undefined;

@@ -1,6 +1,7 @@
 /**
- * A job as one trace over all nodes. Each node tells what its own agents did. All ids follow from the ask's id, so the
- * parts fit together although nothing more travels between nodes. No text of a question or an answer is sent.
+ * Exports each job as one OpenTelemetry trace across all nodes. Each node emits spans for its own agents. All ids are
+ * derived from the request's id, so the spans link up without extra traffic. Question and answer texts are never
+ * exported.
  */
 import { hash } from 'node:crypto';
 import type { GraphAnswer } from '../../crdt/index.ts';
@@ -19,18 +20,18 @@ interface ModelCallEvent extends SlotUsage {
   readonly tookMs: number;
 }
 
-/** What one agent of this node did in a job, from its first step to its last. */
+/** The time span of one local agent's work on a job, from its first step to its last. */
 interface Stint {
   readonly name: string;
   readonly fromMs: number;
   toMs: number;
 }
 
-/** Claims may become facts after their job has ended. Judgement. */
+/** How long a finished job is still watched, because its claims may become facts later. A heuristic value. */
 const afterMs = 60_000;
 const spanIdOf = (...names: string[]) => hash('sha256', names.join(' ')).slice(0, 16);
 
-/** Within the caller's trace where there is one. */
+/** Returns the job's trace id and parent span id, using the caller's trace context if there is one. */
 function placeOf({ id, trace }: { readonly id: string; readonly trace?: string | undefined }) {
   const [, traceId, parentId] = /^\w\w-([0-9a-f]{32})-([0-9a-f]{16})-/.exec(trace ?? '') ?? [];
   const own = id.replaceAll('-', '');
@@ -42,13 +43,13 @@ function placeOf({ id, trace }: { readonly id: string; readonly trace?: string |
 
 export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: FinishedSpan) => void) {
   const stints = new Map<JobHead, Map<string, Stint>>();
-  /** Of jobs that were asked here: the facts that have their span. */
+  /** For jobs requested on this node: the facts that already have a span. */
   const facts = new Map<JobHead, Set<string>>();
   const rootOf = (job: JobHead) => spanIdOf(job.id, 'job');
   const stintId = (job: JobHead, agent: string, { fromMs }: Stint) =>
     spanIdOf(job.id, peer.self, agent, String(fromMs));
 
-  /** Where a step of an agent hangs. */
+  /** Returns the trace id and parent span for one step of an agent. */
   function under(job: JobHead, agent: string, step: Stint) {
     const { traceId } = placeOf(job);
     if (agent === job.asker || job.end !== undefined) return { traceId, parentId: rootOf(job) };
@@ -119,11 +120,11 @@ export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: Fin
   }
 
   return {
-    /** An agent of this node said it. */
+    /** Emits the span for a message that a local agent sent. */
     seeSent(job: JobHead, message: Envelope): void {
       const { type, id, from, name = from, at } = message;
       if (job.isAskedHere && job.end === undefined && !facts.has(job)) facts.set(job, new Set());
-      // The asker has moved here, since its first node is gone.
+      // The requester has moved here because its first node is gone.
       if (type === 'dissolve' && from === job.asker && !job.isAskedHere) writeRoot(job);
       if (type === 'progress') return;
       const causes = [message.parent ?? [], ('references' in message && message.references) || []].flat();
@@ -170,7 +171,7 @@ export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: Fin
       endStints(job);
       if (job.isAskedHere) writeRoot(job);
     },
-    /** Once a second. */
+    /** Emits pending spans and drops finished jobs. Call it once per second. */
     look(): void {
       for (const job of stints.keys()) if (journal.find(job.id) === undefined) endStints(job);
       for (const [job, told] of facts) {

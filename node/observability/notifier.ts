@@ -1,4 +1,4 @@
-/** Tells a person that something waits: by a webhook, and by a command such as `mail`. */
+/** Notifies a person of pending approvals through a webhook or a command such as `mail`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,7 +7,7 @@ import { printableLine } from '../../protocol/printable.ts';
 export interface Notice {
   readonly id: string;
   readonly kind: string;
-  /** The name of the person; none for whoever may approve. */
+  /** The person to notify. Absent if anyone with the approve permission may respond. */
   readonly for?: string;
   readonly text: string;
 }
@@ -18,7 +18,7 @@ interface NotifierInit {
   readonly notifyCommand?: string;
 }
 
-/** What comes within this time after a notification goes into the next one. Judgement. */
+/** Notices within this time after a notification are batched into the next one. A heuristic value. */
 const pauseMs = 5_000;
 const noticesMax = 20;
 const triesMax = 3;
@@ -42,14 +42,14 @@ export function createNotifier(init: NotifierInit, stopped: AbortSignal, onProbl
     if (!response.ok) throw new Error(`it answered ${response.status}`);
   }
 
-  /** Words of agents reach the command on its standard input alone. */
+  /** Runs the command. Agent-supplied text is passed only on stdin, which prevents shell injection. */
   async function run(text: string): Promise<void> {
     const child = spawn(notifyCommand, {
       shell: true,
       stdio: ['pipe', 'ignore', 'ignore'],
       signal: inTime(),
     });
-    // A command need not read; its exit code says how it went.
+    // The command need not read its input. Its exit code decides success.
     child.stdin.on('error', () => undefined).end(`${text}\n`);
     const [code, signal] = await once(child, 'exit');
     if (code !== 0) throw new Error(`it ended with ${code ?? signal}`);
@@ -77,7 +77,7 @@ export function createNotifier(init: NotifierInit, stopped: AbortSignal, onProbl
           (one) => `- ${printableLine(`${one.kind}${one.for ? ` for ${one.for}` : ''}: ${one.text}`, 300)}`,
         ),
       ].join('\n');
-      // Chat programs read <…> as links and mentions.
+      // Chat programs interpret <…> as links and mentions.
       const plain = text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
       await Promise.all([
         notifyUrl !== '' && insist('notifyUrl', () => post({ text: plain, node: name, count, waiting })),

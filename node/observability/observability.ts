@@ -1,4 +1,4 @@
-/** Brings the node's messages and events to the journal, the metrics, the traces and the notifier. */
+/** Feeds the node's messages and events to the job journal, metrics, traces and notifier. */
 import type { Registry } from 'prom-client';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Clock, Store } from '../../protocol/ports.ts';
@@ -16,11 +16,11 @@ export interface ObservabilitySettings {
   readonly otlpUrl?: string;
   /** Each as `name=value`. */
   readonly otlpHeaders?: readonly string[];
-  /** Gets a POST when something waits for a person. */
+  /** A webhook URL that gets a POST when something needs human approval. */
   readonly notifyUrl?: string;
-  /** Is run then, with the text on its standard input. */
+  /** A command that is run when something needs human approval, with the text on its standard input. */
   readonly notifyCommand?: string;
-  /** Files of agents that the operator may edit and start on the page. @default none may be */
+  /** The folder of agent files that the operator may edit and start in the web UI. @default none (disabled) */
   readonly agentFolder?: string;
 }
 
@@ -77,7 +77,7 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
   );
   const spans = init.otlpUrl ? (await import('./span-writer.ts')).openSpanWriter(init, onProblem) : undefined;
   const traces = spans && (await import('./job-traces.ts')).traceJobs(peer, journal, spans.write);
-  /** Of neighbours, kept to say who is missing. */
+  /** Neighbours' names, retained so that missing nodes can be named. */
   const nodeNames = new Map<string, string>();
   const modelUse = new Map<string, Spent>();
   const alarms = new Map<string, MeshEvent>();
@@ -131,7 +131,7 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
     journal,
     notify,
     nodeNames,
-    /** Of this node's agents since it started, by DID. */
+    /** LLM usage of local agents since the node started, by DID. */
     modelUse,
     alarms,
     problems: () => parts.maintenance.status().problems,

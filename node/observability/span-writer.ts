@@ -1,4 +1,4 @@
-/** Finished spans on their way to a collector, under ids that the caller chooses. */
+/** Exports finished spans to an OTLP collector. The caller chooses the span ids. */
 import {
   type Attributes,
   ROOT_CONTEXT,
@@ -19,7 +19,7 @@ export interface FinishedSpan {
   readonly fromMs: number;
   readonly toMs: number;
   readonly attributes: Attributes;
-  /** Spans of the same trace that it builds on. */
+  /** Ids of the spans in the same trace that this span depends on. */
   readonly links?: readonly string[];
   readonly isCall?: boolean;
   readonly error?: string | undefined;

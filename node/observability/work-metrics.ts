@@ -1,4 +1,7 @@
-/** Jobs, tasks and delivery for Prometheus. Work is counted at its asker's node alone, so a sum over nodes is right. */
+/**
+ * Prometheus metrics for jobs, tasks and delivery. Only the requester's node counts work, so sums over nodes are
+ * correct.
+ */
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import type { Envelope } from '../../protocol/messages.ts';
 import type { MeshEvent } from '../runtime/core/index.ts';
@@ -8,7 +11,7 @@ import type { JobHead } from './job-journal.ts';
 const jobEnds = ['complete', 'incomplete', 'deadline', 'budget', 'asker', 'no-team', 'abandoned', 'other'];
 const taskEnds = ['result', 'failure', 'decline'];
 const buckets = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 120, 600, 3_600];
-/** Awards whose answers are waited for, in each of two generations. Judgement. */
+/** Number of unanswered awards tracked in each of two cache generations. A heuristic value. */
 const awardsMax = 10_000;
 
 export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
@@ -16,7 +19,9 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
   const seconds = (name: string, help: string) =>
     new Histogram({ ...named(`${name}_seconds`, help), buckets });
   const total = (name: string, help: string) => new Counter(named(`${name}_total`, help));
-  /** Each series is there from the start: `increase` does not see the first step of a new one. */
+  /**
+   * Creates a counter with every label at zero, because PromQL's `increase` misses the first increment of a new series.
+   */
   function byEnd(name: string, help: string, ends: readonly string[]) {
     const counter = new Counter({ ...named(`${name}_total`, help), labelNames: ['end'] });
     for (const end of ends) counter.inc({ end }, 0);

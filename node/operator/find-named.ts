@@ -1,7 +1,7 @@
 import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, type ErrorCode, refuse } from '../../protocol/errors.ts';
 
-/** The DID that a person means by a name, by the end of a DID, or by a whole one. Names are chosen freely, so two may fit. */
+/** Resolves a name, DID suffix or full DID to a DID. Names are not unique, so an ambiguous one is an error. */
 export function findByNameOrDid(
   all: readonly { readonly did: string; readonly name?: string | undefined }[],
   said: string,

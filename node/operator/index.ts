@@ -1,4 +1,4 @@
-/** What an operator does at a running node: tokens, which nodes belong to the mesh, order in the spaces of its agents. */
+/** Administration of a running node: tokens, mesh membership and space moderation. */
 export {
   MembershipAdmin,
   type MeshChanged,

@@ -1,6 +1,6 @@
 /**
- * Which nodes belong to the mesh. Remembers the nodes that it has seen, so that one that is switched off stays a member
- * when the mesh is closed, and is named when it has not heard of a revocation.
+ * Administers which nodes belong to the mesh. It remembers the nodes it has seen, so that an offline node stays a
+ * member when the mesh becomes invite-only, and can be named if it misses a revocation.
  */
 import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -38,7 +38,7 @@ export interface MeshMembers {
 export interface UnheardNode {
   readonly did: string;
   readonly name?: string | undefined;
-  /** `refuses`: its setting `operators` does not name this node. */
+  /** `refuses` means that the node's `operators` setting does not include this node. */
   readonly why: 'silent' | 'refuses';
 }
 
@@ -56,7 +56,7 @@ interface SeenNode {
 
 const bucket = 'seen-nodes';
 const dayMs = 24 * 3_600_000;
-/** Judgement: longer than a holiday. */
+/** How long an offline node is remembered. Heuristic: longer than a holiday. */
 const rememberedMs = 60 * dayMs;
 const seenMax = 20_000;
 const knockingMax = 64;
@@ -67,7 +67,7 @@ export class MembershipAdmin {
   readonly #onFatal: (error: unknown) => void;
   readonly #operators: readonly string[];
   readonly #seen = new Map<string, SeenNode>();
-  /** Nodes that have the link and no invitation. */
+  /** Nodes that have the join link but no invitation. */
   readonly #knocking = new Set<string>();
 
   constructor(
@@ -91,14 +91,14 @@ export class MembershipAdmin {
     this.#save(old);
     this.#seen.set(peer.self, { version: 1, name: init.name, atMs: peer.nowMs() });
     peer.events.watch(({ kind, peer: node }) => {
-      // An operator learns a neighbour's name while it is there to say it.
+      // An operator asks for a neighbour's name while it is connected.
       if (kind === 'peer-up' && init.operators?.includes(peer.self)) void this.#call([node as NodeId], {});
       if (/^(peer-up|nodes?-up|node-stopping)$/.test(kind)) this.#remember(this.#present());
       if (kind === 'node-down') this.#remember([node as NodeId]);
     });
   }
 
-  /** Asked by the transport of each connection. */
+  /** The transport's connection gate. It also records uninvited nodes that try to connect. */
   mayConnect(node: NodeId): boolean {
     const { admissions } = this.#peer.tokens;
     if (admissions.admits(node)) return true;
@@ -118,7 +118,7 @@ export class MembershipAdmin {
     return this.#show(await this.tell({}));
   }
 
-  /** Tell every member, and answer with those that did not confirm. */
+  /** Sends an update to every member, and returns the nodes that did not confirm it. */
   async tell(news: OperatorNews): Promise<readonly UnheardNode[]> {
     const members = this.#members();
     const answers = await this.#call(members, news);
@@ -144,7 +144,7 @@ export class MembershipAdmin {
     const admitted = wanted.change === 'invite' || wanted.change === 'open';
     const end =
       'expiresAt' in wanted && wanted.expiresAt !== undefined ? { expiresAt: wanted.expiresAt } : {};
-    // Whoever has to go still has the link, and would come back under a new key.
+    // A removed node still has the join link and could return with a new key, so make the mesh invite-only.
     const closes = !admitted || 'expiresAt' in end;
     const own = wanted.change === 'close' ? [] : [{ node, admitted, ...end }];
     const admissions = this.#peer.tokens.admit([...own, ...(closes ? this.#closing(node) : [])]);
@@ -156,7 +156,7 @@ export class MembershipAdmin {
     });
   }
 
-  /** Present members are invited by name, and nobody else belongs. */
+  /** Returns the changes that make the mesh invite-only: admit each current member and deny all others. */
   #closing(without: string): readonly AdmissionChange[] {
     const staying = this.#members().filter(
       (node) => node !== without && this.#peer.tokens.admissions.of(node) === undefined,
@@ -208,7 +208,7 @@ export class MembershipAdmin {
     return [...all] as NodeId[];
   }
 
-  /** Without this node. */
+  /** Returns the admitted nodes other than this one. */
   #members(): readonly NodeId[] {
     return this.#known().filter(
       (node) => node !== this.#peer.self && this.#peer.tokens.admissions.admits(node),
@@ -224,7 +224,7 @@ export class MembershipAdmin {
     );
   }
 
-  /** A node is written down when it is new or has a new name, and then once a day. */
+  /** Persists a node when it is new or renamed, and otherwise at most once a day. */
   #remember(nodes: readonly NodeId[], answers?: Confirmations): void {
     const atMs = this.#peer.nowMs();
     const changed: string[] = [];

@@ -13,7 +13,7 @@ export interface Offices {
   readonly quotas: QuotaWatch;
 }
 
-/** `serve` asks the table of rights before it lets a request through. */
+/** Registers the admin routes. `serve` checks the permission table before each request. */
 export function serveOffices(
   { mesh, spaces, quotas }: Offices,
   serve: (route: Route, ...handlers: RequestHandler<Record<string, string>>[]) => void,

@@ -1,4 +1,4 @@
-/** The spaces of this node's agents, for its operator, who keeps order there in the name of an owner that is attached here. */
+/** Lets the operator list and moderate local agents' spaces, on behalf of a space owner attached to this node. */
 import * as z from 'zod';
 import type { Did, SpaceId } from '../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
@@ -24,7 +24,7 @@ export interface ShownSpace {
     readonly role: 'owner' | 'member' | 'reader' | 'removed';
   }[];
   readonly quarantine: boolean;
-  /** Only when one space is asked for. */
+  /** Present only when a single space is requested. */
   readonly quarantined?: readonly Quarantined[];
 }
 

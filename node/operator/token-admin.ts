@@ -1,4 +1,4 @@
-/** Where the operator makes tokens: draws their secrets, and shows each once. */
+/** Token administration for the operator. It generates each token's secret and shows it only once. */
 
 import { randomBytes } from 'node:crypto';
 import { type Checked, refuse } from '../../protocol/errors.ts';
@@ -10,7 +10,7 @@ import type { MembershipAdmin, UnheardNode } from './membership-admin.ts';
 
 export interface TokenAdmin {
   list(): readonly ShownToken[];
-  /** `token` is shown here and never again. */
+  /** Creates a token. Its secret, `token`, is returned only here. */
   create(
     wanted: Pick<TokenRecord, 'name' | 'may' | 'expiresAt'>,
   ): Checked<ShownToken & { readonly token: string }>;

@@ -1,4 +1,4 @@
-/** What a token lets its holder do: the words of `ampmesh token create --may`, and the tokens that a node makes itself. */
+/** The permissions that `ampmesh token create --may` accepts, and the permissions of the node's built-in tokens. */
 
 export const rights = {
   ask: 'ask, give work, talk and write in own spaces, move files',
@@ -11,32 +11,32 @@ export type Right = keyof typeof rights;
 
 export const rightNames = Object.keys(rights) as Right[];
 
-/** What a right holds besides itself. */
+/** The other permissions that each permission implies. */
 const included: Partial<Record<Right, readonly Right[]>> = {
   join: ['ask'],
   operate: rightNames,
 };
 
-/** What stands behind a connection or a request. */
+/** The identity and permissions behind a connection or request. */
 export interface Access {
-  /** For people. */
+  /** The token's display name. */
   readonly name: string;
   readonly may: readonly Right[];
-  /** What a further token is known by: it may end or be revoked while it is used. */
+  /** The hash of an issued token, which may expire or be revoked while in use. Absent for built-in tokens. */
   readonly hash?: string;
 }
 
 export const noAccess: Access = { name: 'nobody', may: [] };
-/** By the file `token` of a node's data folder. */
+/** The access granted by the file `token` in a node's data folder. */
 export const operatorAccess: Access = { name: 'operator', may: ['operate'] };
-/** By the file `agent-token` beside it. */
+/** The access granted by the file `agent-token` in a node's data folder. */
 export const agentAccess: Access = { name: 'agents', may: ['join'] };
 
 export function hasRight({ may }: Access, right: Right): boolean {
   return may.some((held) => held === right || included[held]?.includes(right) === true);
 }
 
-/** The rights among these words: a newer node may have given some that this one does not know. */
+/** Returns the known permissions among these names. A newer node may have granted some that this release lacks. */
 export function readRights(words: readonly string[]): readonly Right[] {
   return rightNames.filter((right) => words.includes(right));
 }

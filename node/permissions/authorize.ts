@@ -1,14 +1,15 @@
-/** The one question: may the holder of this token do this? */
+/** The single authorization check: whether a token's holder may perform an operation. */
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import { type Access, agentAccess, hasRight, noAccess, operatorAccess } from './access.ts';
 import { type Operation, operations, type Rule } from './operations.ts';
 
-/** What an agent is to the space that something is about. */
+/** An agent's role in the space that an operation concerns. */
 export type Standing = 'stranger' | 'member' | 'owner';
 
 /**
- * Whoever asks for an operation that the table does not have is refused. `standing` is asked only where the table wants it;
- * what is about no space, or about the commons, is asked as a member.
+ * Authorizes an operation. Operations missing from the permission table are denied. `standing` returns the caller's
+ * role in the space and is called only if the rule needs it. Outside spaces and in the commons, callers count as
+ * members.
  */
 export function judge(
   access: Access,
@@ -42,17 +43,20 @@ function refuseUnknown(operation: string): Checked<never> {
   return refuse('AMP-1005', `"${rest.join(' ')}" is none of ${known.join(', ')}.`, paths[verb] ?? 'type');
 }
 
-/** The agent through which whoever runs a node speaks: its word is heard as that person's. */
+/** The reserved name of the agent that represents a node's operator. Its messages count as that person's. */
 export const operatorName = 'operator';
 
-/** May an agent of this name connect? One that comes to offer something and may not is told now, not left unfound. */
+/**
+ * Checks whether an agent may join under this name. Offering capabilities without permission fails here, not silently
+ * later.
+ */
 export function judgeJoin(access: Access, name: string | undefined, offers = false): Checked<undefined> {
   const allowed = judge(access, offers ? 'say announce' : 'say join');
   if (!allowed.ok || name !== operatorName || hasRight(access, 'operate')) return allowed;
   return refuse('AMP-1212', `The name "${operatorName}" is for whoever runs the node.`, 'name');
 }
 
-/** The columns of the table in the docs: who somebody is at a node, and in the space that it is about. */
+/** Typical combinations of token and space role. They form the columns of the table in docs/permissions.md. */
 export const roles = {
   nobody: { access: noAccess, standing: 'stranger' },
   /** Holds a token that may only `ask`. */
@@ -60,7 +64,7 @@ export const roles = {
   agent: { access: agentAccess, standing: 'stranger' },
   member: { access: agentAccess, standing: 'member' },
   owner: { access: agentAccess, standing: 'owner' },
-  /** Its agents are members where they were invited, like others. */
+  /** The operator's agents become members of a space only by invitation, like any other agent. */
   operator: { access: operatorAccess, standing: 'stranger' },
 } as const satisfies Record<string, { readonly access: Access; readonly standing: Standing }>;
 export type Role = keyof typeof roles;

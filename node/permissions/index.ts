@@ -1,11 +1,11 @@
 /**
- * Who may see and do what at a node. One table names every route, message, question, topic and command with the right
- * that it takes; one question is asked of it, whatever way somebody comes:
+ * Authorization. One table lists every route, message, query, topic and command with the permission that it requires,
+ * and every entry point uses the same check:
  *
  *   const allowed = judge(access, 'GET /status');
  *   if (!allowed.ok) refuse(allowed.refusal);
  *
- * and one about each message and event before it is told: `maySeeMessage`, `maySeeEvent`.
+ * `maySeeMessage` and `maySeeEvent` filter each message and event before it is sent to a client.
  */
 export {
   type Access,

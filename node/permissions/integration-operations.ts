@@ -1,10 +1,10 @@
-/** The rows of the table of rights for callers of other protocols: their routes, MCP's tools and A2A's methods. */
+/** Permission table entries for the MCP and A2A integrations: their routes, MCP tools and A2A methods. */
 import { pageFileRoutes, pageRoutes } from './page-operations.ts';
 
 const ask = { right: 'ask' } as const;
 const join = { right: 'join' } as const;
 
-/** Each with the door that answers it. */
+/** Each route with its permission and the integration that serves it. */
 export const integrationRoutes = {
   'POST /mcp': { ...ask, integration: 'mcp' },
   'GET /mcp': { ...ask, integration: 'mcp' },
@@ -30,7 +30,7 @@ export const mcpToolRules = {
 };
 export type McpToolName = keyof typeof mcpToolRules;
 
-/** By their names in JSON-RPC; REST asks the same rows. */
+/** Keyed by JSON-RPC method name. The REST binding uses the same entries. */
 export const a2aMethodRules = {
   SendMessage: ask,
   SendStreamingMessage: ask,
@@ -42,7 +42,7 @@ export const a2aMethodRules = {
   GetTaskPushNotificationConfig: ask,
   ListTaskPushNotificationConfigs: ask,
   DeleteTaskPushNotificationConfig: ask,
-  /** Makes the node post to another server: not for guests. */
+  /** Makes the node send requests to another server, so `ask`-only tokens may not use it. */
   CreateTaskPushNotificationConfig: join,
 };
 export type A2aMethodName = keyof typeof a2aMethodRules;

@@ -1,6 +1,6 @@
 /**
- * The one table of what can be done at a node, and who may: each HTTP route, message, question, topic and command.
- * What is missing here is refused, and where its name is typed it does not compile.
+ * The permission table: every HTTP route, message, query, topic and command, with the permission that it requires. An
+ * operation missing here is denied at run time, and is a compile error where its name is typed.
  */
 import type { EdgeType, EnvelopeType } from '../../protocol/messages.ts';
 import type { Right } from './access.ts';
@@ -8,9 +8,9 @@ import { a2aMethodRules, integrationRoutes, mcpToolRules } from './integration-o
 import { sessionRoutes } from './page-operations.ts';
 
 export interface Rule {
-  /** What the token must give; `everybody` needs none, and `nobody` is for what only nodes say. */
+  /** The required permission. `everybody` needs no token, and `nobody` marks messages that only nodes send. */
   readonly right: Right | 'any token' | 'everybody' | 'nobody';
-  /** What the agent must be to the space that it is about. In the commons everybody is a member. */
+  /** The required role in the space concerned. In the commons, every agent is a member. */
   readonly of?: 'member' | 'owner';
 }
 
@@ -62,7 +62,7 @@ export const routes = {
 } as const satisfies Record<`${'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'} /${string}`, Rule>;
 export type Route = keyof typeof routes;
 
-/** Between agents. */
+/** Messages between agents. */
 const envelopes: Record<EnvelopeType, Rule> = {
   broadcast: ask,
   question: ask,
@@ -90,7 +90,7 @@ const envelopes: Record<EnvelopeType, Rule> = {
   bid: join,
   refuse: join,
   decline: join,
-  // Askers grant budgets and give signs of life by it.
+  // Requesters use it too, for budget grants and heartbeats.
   progress: ask,
   partial: join,
   result: join,
@@ -99,7 +99,7 @@ const envelopes: Record<EnvelopeType, Rule> = {
   approve,
 };
 
-/** Between an agent and its node. */
+/** Messages between an agent and its node. */
 const edge: Record<EdgeType, Rule> = {
   join: ask,
   signature: ask,
@@ -112,7 +112,7 @@ const edge: Record<EdgeType, Rule> = {
   query: ask,
   subscribe: ask,
   unsubscribe: ask,
-  /** Who may do what to whose task: `protocol/queue/queue-call.ts`. */
+  /** Per-task authorization is in `protocol/queue/queue-call.ts`. */
   queue: ask,
   announce: join,
   withdraw: join,
@@ -138,25 +138,25 @@ const edge: Record<EdgeType, Rule> = {
   sign_request: nobody,
 };
 
-/** What is said between agents, when it is said in a space. */
+/** Additional rules for agent-to-agent messages sent in a space. */
 export const inSpaces = {
   speak: member,
-  /** A new space belongs to whoever invites into it first. */
+  /** The first agent to invite into a new space becomes its owner. */
   invite: owner,
 } as const satisfies Record<string, Rule>;
 
-/** `query.what`. */
+/** Rules by the value of `query.what`. */
 export const queries = {
   agents: ask,
   discover: ask,
   asks: ask,
   experience: ask,
-  /** Of own messages. */
+  /** Returns only the caller's own messages. */
   mail: ask,
-  /** What the agent heard, said or may hear of it. */
+  /** Returns only the thread's messages that the caller may see. */
   thread: ask,
   peers: join,
-  /** The ids of its own. */
+  /** Returns only the ids of the caller's own spaces. */
   spaces: ask,
   space: member,
   quarantine: owner,
@@ -175,7 +175,7 @@ export const queries = {
 } as const satisfies Record<string, Rule>;
 export type QueryKind = keyof typeof queries;
 
-/** `subscribe.filter.topic`. */
+/** Rules by the value of `subscribe.filter.topic`. */
 export const topics = {
   messages: ask,
   events: ask,
@@ -208,7 +208,7 @@ export const operations = {
 };
 export type Operation = keyof typeof operations;
 
-/** Commands of `ampmesh`, each with what it asks of a node; `undefined` for those that work on own files. */
+/** The operation that each `ampmesh` command needs on a node, or `undefined` for commands that only use local files. */
 export const commands = {
   ask: 'say broadcast',
   jobs: 'say queue',
@@ -239,7 +239,7 @@ export const commands = {
   compact: 'POST /upkeep',
   forget: 'POST /upkeep',
   'config reload': 'POST /upkeep',
-  /** It reads the node's own files, and has the store copied by `POST /upkeep`. */
+  /** Reads the node's files directly, and calls the maintenance route to snapshot the store. */
   backup: undefined,
   link: undefined,
   restore: undefined,

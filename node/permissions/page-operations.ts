@@ -1,11 +1,11 @@
-/** The rows of the table of rights for the node's page. What a route answers is filtered by the other rows. */
+/** Permission table entries for the web UI. Each route's response is further filtered by the other entries. */
 
 const everybody = { right: 'everybody' } as const;
 const anyToken = { right: 'any token' } as const;
 const files = { ...everybody, integration: 'pageFiles' } as const;
 const look = { ...anyToken, integration: 'page' } as const;
 const ask = { right: 'ask', integration: 'page' } as const;
-/** An agent's file names commands, which starting it runs. */
+/** Agent files need `operate`, because starting one runs the commands that it names. */
 const operate = { right: 'operate', integration: 'page' } as const;
 
 export const sessionRoutes = {

@@ -1,4 +1,4 @@
-/** What `docs/permissions.md` says of each operation, as Markdown, from the table that the node asks. */
+/** Generates the Markdown tables of `docs/permissions.md` from the permission table. */
 import { rightNames, rights } from './access.ts';
 import { mayRole, type Role, roles } from './authorize.ts';
 import { commands, type Operation, operations } from './operations.ts';
@@ -14,7 +14,7 @@ const groups: readonly { readonly title: string; readonly prefix: RegExp }[] = [
   { title: 'Methods of A2A', prefix: /^a2a / },
 ];
 
-/** The page with its tables in place, between `<!-- rights -->` and `<!-- /rights -->`. */
+/** Returns the document with fresh tables between `<!-- rights -->` and `<!-- /rights -->`. */
 export function fillPermissionsDoc(page: string): string {
   return page.replace(
     /(?<=<!-- rights -->\n)[\s\S]*(?=<!-- \/rights -->)/,
@@ -61,7 +61,7 @@ function renderEvents(): string {
   return `### Events, by who hears them\n\nThe operator hears all.\n\n| \`event.kind\` | |\n|---|---|\n${rows.join('\n')}\n`;
 }
 
-/** What the same callers may do shares a row. What only nodes say is open to nobody, and no news. */
+/** Renders one table. Operations with identical permissions share a row, and node-only messages are omitted. */
 function renderTable(title: string, shown: readonly (readonly [string, Operation])[]): string {
   const columns = Object.keys(roles) as Role[];
   const rows = new Map<string, string[]>();

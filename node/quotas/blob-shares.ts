@@ -1,19 +1,22 @@
-/** The files of one token take at most three quarters of the room that the others leave. The operator's key has no share. */
+/**
+ * Per-token disk quotas for blobs. A token may use three quarters of the space that others leave. Operators have no
+ * quota.
+ */
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
 import { type Access, hasRight } from '../permissions/index.ts';
 import type { QuotaWatch } from './quota-watch.ts';
 
-/** The store as the holder of a token writes to it. */
+/** Returns the blob store's `write` with the quota of this token applied. */
 export type BlobShares = (access: Access, address: string) => Pick<BlobStore, 'write'>;
 
-/** Keys are `<token> <SHA-256>`, values the version of this form. */
+/** Records which token stored which blob. Keys are `<token> <SHA-256>`, and values are the row format version. */
 const bucket = 'blob-senders';
 const heldPerLeft = 3;
-/** What the smallest file takes of a disk. */
+/** The minimum disk usage charged for one file. */
 const blockBytes = 4_096;
-/** How often the files of a token that is over its share are counted again: some may have been removed. */
+/** Interval for recounting the files of a token that is over quota, since some may have been deleted. */
 const recountMs = 60_000;
 
 export function createBlobShares({

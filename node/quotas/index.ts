@@ -1,3 +1,3 @@
-/** One cannot shut out the others: who ran into which quota, for the operator, and each token's share of the disk. */
+/** Quotas that stop one client from starving others: violation reports for the operator, and per-token disk shares. */
 export { type BlobShares, createBlobShares } from './blob-shares.ts';
 export { type Quota, type QuotaHit, QuotaWatch, quotaOf } from './quota-watch.ts';

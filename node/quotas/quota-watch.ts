@@ -1,4 +1,4 @@
-/** Counts who was refused by which quota, tells the operator, and says when somebody keeps trying. */
+/** Counts quota rejections per caller, reports them to the operator, and detects callers that keep retrying. */
 
 import { TokenBucket } from '../adapters/token-bucket.ts';
 import type { Access } from '../permissions/index.ts';
@@ -15,7 +15,7 @@ export type Quota =
   | 'messages'
   | 'wrong tokens';
 
-/** As much as the node knows of who it was. */
+/** What the node knows about a caller's identity. */
 export interface Caller {
   readonly tokenName?: string | undefined;
   readonly address?: string | undefined;
@@ -30,14 +30,14 @@ export interface QuotaHit extends Caller {
   readonly lastAtMs: number;
 }
 
-/** Judgement, all four: what a person reads, and more refusals than a program collects before it notices. */
+/** Heuristic limits: as many rows as a person reads, and more rejections than a well-behaved program causes. */
 const rowsMax = 1_000;
 const agentsPerTokenMax = 5;
 const tellEveryMs = 60_000;
 const tolerance = { perSecond: 2, burst: 100 };
 
 interface Tally {
-  /** By agent; further agents share the row without one. */
+  /** Counts by agent. Agents beyond the limit share the entry with the key `undefined`. */
   readonly hits: Map<string | undefined, QuotaHit>;
   readonly tolerance: TokenBucket;
   toldAtMs: number;
@@ -46,17 +46,17 @@ interface Tally {
 export class QuotaWatch {
   readonly lanes = new SlowLanes(() => this.#peer.nowMs());
   readonly #peer: Pick<MeshPeer, 'events' | 'nowMs'>;
-  /** By quota, token and address, since names of agents cost nothing. The latest comes last. */
+  /** Keyed by quota, token and address, since agent names are free to create. Ordered from least to most recent. */
   readonly #tallies = new Map<string, Tally>();
 
   constructor(peer: Pick<MeshPeer, 'events' | 'nowMs'>) {
     this.#peer = peer;
   }
 
-  /** Note a refusal. True when this token keeps running into the quota, and the caller should be made to wait. */
+  /** Records a rejection. Returns true if this token keeps exceeding the quota and the caller should be delayed. */
   report(quota: Quota, from: Caller, access?: Access): boolean {
     const caller = { tokenName: access?.name, ...from };
-    // Sending too fast is answered by reading more slowly already.
+    // Exceeding the message rate already causes backpressure.
     const forMs = access === undefined || quota === 'messages' ? undefined : this.lanes.strike(access);
     if (forMs !== undefined) this.#peer.events.note({ kind: 'token-slowed', ...caller, quota, forMs });
     const nowMs = this.#peer.nowMs();
@@ -81,7 +81,7 @@ export class QuotaWatch {
     return !tally.tolerance.take(1, nowMs);
   }
 
-  /** The most refused first. */
+  /** Lists the callers that exceeded a quota, most rejections first. */
   list(): readonly QuotaHit[] {
     return [...this.#tallies.values()]
       .flatMap(({ hits }) => [...hits.values()])
@@ -99,7 +99,10 @@ const quotasByRefusal: ReadonlyMap<string | undefined, Quota> = new Map([
   ['refused', 'mail'],
 ]);
 
-/** The quota that a node's answer to an agent speaks of, if any. Every desk answers this way, so none has to report. */
+/**
+ * Returns the quota that an error or dead-letter receipt refers to, if any. Services thus need not report quotas
+ * themselves.
+ */
 export function quotaOf(answer: string): Quota | undefined {
   if (!answer.startsWith('{"type":"error"') && !answer.startsWith('{"type":"receipt","level":"dead"'))
     return undefined;

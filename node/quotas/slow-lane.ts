@@ -1,18 +1,18 @@
 /**
- * A further token that keeps running into quotas gets a two-hundredth of the node's time for a while. All that it asks, on
- * however many connections, waits in one line; nothing is lost. Refusing alone does not protect the others: a node has one
- * thread, and reading a request costs about as much as granting it.
+ * Throttles an issued token that keeps exceeding quotas to 1/200 of the node's time, temporarily. Its requests from all
+ * connections wait in one queue, and none is lost. Rejection alone would not protect other clients, because the node
+ * has one thread and parsing a request costs about as much as serving it.
  */
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { TokenBucket } from '../adapters/token-bucket.ts';
 import { type Access, hasRight } from '../permissions/index.ts';
 
-/** Judgement: a program that reads its errors stops long before. */
+/** Rejections tolerated before throttling. Heuristic: a program that handles its errors stops long before. */
 const tolerance = { burst: 30, perSecond: 3 / 60 };
-/** The first time, and after each relapse. A day without one starts over. */
+/** Throttling periods for the first and for repeated offences. A day without an offence resets the sequence. */
 const termsMs = [60_000, 5 * 60_000, 30 * 60_000];
 const forgivenMs = 24 * 3_600_000;
-/** Then less than one in a hundred of the others' messages meets its work. */
+/** Ratio of pause to work. At this ratio, fewer than 1% of other clients' messages wait for the throttled token. */
 const pausePerWork = 200;
 const pauseMsMax = 2_000;
 
@@ -20,7 +20,7 @@ interface Lane {
   readonly tolerance: TokenBucket;
   termCount: number;
   untilMs: number;
-  /** Resolves when the next in line may go. */
+  /** Resolves when the next queued request may run. */
   last: Promise<void>;
 }
 
@@ -33,7 +33,7 @@ export class SlowLanes {
     this.#nowMs = nowMs;
   }
 
-  /** Count a refusal; when it is the one too many, the answer says for how many ms the token is slowed. */
+  /** Counts a rejection. If it starts throttling, returns the throttling period in ms. */
   strike(access: Access): number | undefined {
     if (access.hash === undefined || hasRight(access, 'operate')) return undefined;
     const nowMs = this.#nowMs();
@@ -45,7 +45,7 @@ export class SlowLanes {
     };
     this.#lanes.set(access.hash, lane);
     const isSlowed = nowMs < lane.untilMs;
-    // A term counts from the last refusal.
+    // The throttling period restarts with each rejection.
     if (isSlowed) lane.untilMs = nowMs + termsMs[lane.termCount - 1]!;
     if (lane.tolerance.take(1, nowMs) || isSlowed) return undefined;
     lane.termCount = nowMs - lane.untilMs > forgivenMs ? 1 : Math.min(lane.termCount + 1, termsMs.length);
@@ -54,14 +54,14 @@ export class SlowLanes {
     return termMs;
   }
 
-  /** Wait for this before doing one thing for the token; `undefined` when it is not slowed. */
+  /** Returns a promise to await before serving one request of the token, or `undefined` if it is not throttled. */
   turnOf({ hash }: Access): Promise<void> | undefined {
     const lane = this.#lanes.get(hash);
     if (lane === undefined || this.#nowMs() >= lane.untilMs) return undefined;
     const turn = lane.last;
     lane.last = turn.then(async () => {
       const startedAtMs = performance.now();
-      // The work follows at once, and its commit one turn of the loop later.
+      // Measure both the work, which runs immediately, and its commit one event-loop turn later.
       await nextTurn();
       await nextTurn();
       const pauseMs = Math.min(pauseMsMax, (performance.now() - startedAtMs) * pausePerWork);

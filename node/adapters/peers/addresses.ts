@@ -1,11 +1,11 @@
-/** What a multiaddr says, and in which order a node's addresses are worth trying. */
+/** Helpers for inspecting multiaddrs and ordering them for dialing. */
 import { networkInterfaces } from 'node:os';
 import { peerIdFromString } from '@libp2p/peer-id';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { toNodeId } from '../node-id.ts';
 
-/** Addresses that are kept, told and tried of one node. */
+/** Maximum number of addresses stored, advertised and dialed per node. */
 export const addressesMax = 16;
 
 export function ipOf(address: string): string | undefined {
@@ -24,7 +24,7 @@ export function withoutName(address: string): string {
   return address.replace(/\/p2p\/[^/]+$/, '');
 }
 
-/** The node that an address names at its end. */
+/** Returns the node identified by the address's trailing `/p2p/` component. */
 export function nodeInAddress(address: string): NodeId | undefined {
   const last = multiaddr(address).getComponents().at(-1);
   return last?.name === 'p2p' && last.value !== undefined
@@ -33,8 +33,8 @@ export function nodeInAddress(address: string): NodeId | undefined {
 }
 
 /**
- * Best first. A node of this machine is tried on loopback first. A node of another machine is never tried there:
- * that port belongs to somebody else here.
+ * Sorts addresses in dialing order. A node on this machine is tried on loopback first. A remote node's loopback
+ * addresses are dropped, because that port belongs to a different process here.
  */
 export function orderAddresses(told: readonly string[]): readonly string[] {
   const all = [...new Set(told.map(withoutName))];

@@ -1,7 +1,7 @@
 /**
- * Ends the connections that are of no use: silent ones, relayed ones beside a direct one, those of nodes that are no
- * longer let in, and at a full node the one that is needed least. Any byte is a sign of life, so a slow link whose pings
- * wait behind large messages stays.
+ * Closes connections that are unresponsive, relayed while a direct one exists, or to nodes that are no longer admitted.
+ * At the connection limit it closes the least needed one. Any received byte counts as a heartbeat, so a slow link whose
+ * pings wait behind large messages stays open.
  */
 import type { Connection, Stream } from '@libp2p/interface';
 import { PING_PROTOCOL } from '@libp2p/ping';
@@ -12,18 +12,18 @@ import { spareWindowUpdates } from '../small-packets.ts';
 import { gossipPartnersOf, insideOf } from './libp2p-inside.ts';
 
 /**
- * Silence is counted in looks, one a second, so the time in which this process stood still does not count.
- * Judgement: half of the 30 s in which the ways that led through a vanished relay are to be replaced.
+ * Idle timeout, counted in one-second checks so that pauses of this process do not count. Heuristic: half of the 30 s
+ * within which routes through a failed relay should be replaced.
  */
 const silentLooksMax = 15;
-/** A connection is pinged when it has been quiet for so long, in either direction. */
+/** A connection is pinged after this many checks without traffic in one direction. */
 const quietLooksMax = 5;
 /**
- * A node that connects a second time may have lost the first connection: that one must answer a ping this soon.
- * So must a new relayed one bring its first byte: now and then one carries nothing after its handshake.
+ * Shorter idle timeout for suspect connections: an older one after the same node connects again, and a new relayed one,
+ * which occasionally carries no data after its handshake.
  */
 const doubtedLooksMax = 6;
-/** What is under way on a relayed connection has this long once there is a direct one. */
+/** Grace period, in checks, for traffic on a relayed connection once a direct one exists. */
 const replacedLooksMax = 5;
 
 export interface ConnectionWatchComponents {
@@ -35,12 +35,12 @@ export interface ConnectionWatchComponents {
 interface Watch {
   readonly node: NodeId;
   looksLeft: number;
-  /** Since this node last wrote to it. */
+  /** Number of checks since this node last wrote to the connection. */
   quietLooks: number;
   replacedLooks: number;
 }
 
-/** Call the answer every second. */
+/** Starts tracking connections. Returns the check function, which must be called every second. */
 export function watchConnections(
   { libp2p, mayConnect, onSilent }: ConnectionWatchComponents,
   { connectionsMax }: { readonly connectionsMax: number },
@@ -65,14 +65,16 @@ export function watchConnections(
     maConn.addEventListener('message', () => {
       watch.looksLeft = silentLooksMax;
     });
-    // Says that all which was to be written has been.
+    // `idle` fires when all pending writes have been flushed.
     maConn.addEventListener('idle', () => {
       watch.quietLooks = 0;
     });
   });
   libp2p.addEventListener('connection:close', ({ detail }) => watched.delete(detail));
 
-  /** Who called first has long learned of other nodes. Those that pass on this node's gossip stay, if others can go. */
+  /**
+   * Evicts the oldest inbound connection, whose peer knows other nodes by now. Spares gossipsub mesh peers if possible.
+   */
   function freeCapacity(): void {
     const needed = gossipPartnersOf(libp2p);
     const callers = [...watched.keys()].filter(({ direction }) => direction === 'inbound');
@@ -88,14 +90,14 @@ export function watchConnections(
   async function ping(connection: Connection): Promise<void> {
     const options = { signal: AbortSignal.timeout(silentLooksMax * 1_000), runOnLimitedConnection: true };
     try {
-      // Agreeing on the protocol is a question and an answer already.
+      // Protocol negotiation is already a full round trip.
       const stream = await connection.newStream(PING_PROTOCOL, options);
-      // WebRTC has no socket whose bytes would tell of the answer.
+      // WebRTC has no socket on which the reply's bytes could be observed.
       const watch = watched.get(connection);
       if (watch !== undefined) watch.looksLeft = silentLooksMax;
       stream.abort(new Error('answered'));
     } catch {
-      // The answer may wait behind large messages. Only silence ends a connection.
+      // The reply may be queued behind large messages. Only the idle timeout closes a connection.
     }
   }
 

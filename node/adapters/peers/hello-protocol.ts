@@ -1,6 +1,6 @@
 /**
- * `/amp/<mesh>/hello/1`: a node asks a neighbour who it is, what it can, what its clock says and whom it is connected
- * to. One frame of JSON each way; fields that a reader does not know are passed over.
+ * The protocol `/amp/<mesh>/hello/1`, which asks a neighbour for its name, features, clock time and connections. Each
+ * side sends one JSON frame, and readers ignore unknown fields.
  */
 import { connect } from 'node:net';
 import type { Connection, Stream } from '@libp2p/interface';
@@ -16,14 +16,14 @@ const callBackMs = 4_000;
 
 const addresses = z.array(z.string().max(400)).max(addressesMax);
 
-/** A hash over the names of a node and all its neighbours: equal at nodes that are connected to the same. */
+/** A hash of the ids of a node and all its neighbours. It is equal on all nodes of a fully connected mesh. */
 const circle = z.string().max(64).optional();
 
 const question = z.object({
   circle,
   nowMs: z.number(),
   addresses,
-  /** Try whether the asker can be dialled. */
+  /** Asks the receiver to test whether the sender can be dialed. */
   wantsCall: z.boolean().optional(),
 });
 export type HelloQuestion = z.infer<typeof question>;
@@ -33,7 +33,7 @@ const answer = z.object({
   name: z.string().max(128),
   release: z.string().max(64),
   features: z.array(z.string().max(64)).max(64),
-  /** When the question came, and when this answer left. */
+  /** When the request arrived (`heardAtMs`) and when this reply was sent (`nowMs`). */
   heardAtMs: z.number(),
   nowMs: z.number(),
   addresses,
@@ -61,8 +61,9 @@ export function answerHello(
 }
 
 /**
- * Whether the asker's port takes a connection: `reached`, `blocked`, or `translated` when it comes from an address that
- * it does not listen on. Only the address that it comes from is called, so nobody can aim this node at a third party.
+ * Dials the requester back to test its reachability. The result is `reached`, `blocked`, or `translated` if it connects
+ * from an address that it does not listen on (NAT). Only the connection's source address is dialed, so a peer cannot
+ * direct this node at a third party.
  */
 export async function callBack(
   { remoteAddr, direct }: Connection,

@@ -1,4 +1,4 @@
-/** Puts the parts of this folder together and looks after them once a second. */
+/** Wires up the connection-management components and runs their checks once per second. */
 import type { Connection, IdentifyResult } from '@libp2p/interface';
 import type { NodeId } from '../../../protocol/brand.ts';
 import type { Clock, Rng, Store } from '../../../protocol/ports.ts';
@@ -12,9 +12,9 @@ import { type NeighbourFacts, Neighbours, type NodeCard } from './neighbours.ts'
 import { createPeerDialer, type PeerDialerInit, type WantedPeer } from './peer-dialer.ts';
 
 const lookEveryMs = 1_000;
-/** Looks before a node that is not there counts as missing: time for a handshake over a slow link. */
+/** Number of checks before an unconnected node counts as missing. Allows for a handshake over a slow link. */
 const missingLooks = 6;
-/** Names of nodes that left, to say who is missing. */
+/** Number of disconnected nodes whose names are retained for diagnostics. */
 const namesMax = 256;
 
 export interface LinksComponents {
@@ -34,19 +34,19 @@ export interface LinksInit extends PeerDialerInit {
   readonly connectionsMax: number;
 }
 
-/** How a node stands with others, for whoever operates it. */
+/** The node's connection status, for operators. */
 export interface Links {
   neighbours(): readonly NeighbourFacts[];
-  /** Send each neighbour a question and wait for the answers, 15 s at most. */
+  /** Sends every neighbour a hello request and waits up to 15 s for the replies. */
   askAll(): Promise<void>;
-  /** Known nodes that are being dialled, and not yet for long enough to count as missing. */
+  /** Returns the names of known nodes that are being dialed and do not count as missing yet. */
   awaited(): readonly string[];
   problems(): readonly Problem[];
   setBootstrap(addresses: readonly string[]): void;
 }
 
 export interface KeptLinks extends Links {
-  /** Before libp2p starts. */
+  /** Registers the protocol handlers. Call it before libp2p starts. */
   serve(): Promise<void>;
   start(): void;
   featuresOf(node: NodeId): readonly string[] | undefined;
@@ -83,7 +83,7 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
     components.onLook();
   }
 
-  /** Being connected here means that the two have yet to tell each other who they are. */
+  /** A connected peer can be overdue too, if the identify exchange has not finished. */
   const isOverdue = ({ node, isConnected, isConfigured }: WantedPeer) =>
     lookCount - (left.get(node)?.atLook ?? 0) > missingLooks && (isConfigured || !isConnected);
 

@@ -1,10 +1,10 @@
-/** Nodes this one was connected to, with their addresses, kept in the store so that a restart finds them again. */
+/** Persists previously connected nodes and their addresses, so that the node can reconnect after a restart. */
 import type { NodeId } from '../../../protocol/brand.ts';
 import { isDid } from '../../../protocol/did.ts';
 import type { Clock, Store } from '../../../protocol/ports.ts';
 
 const knownPeersBucket = 'known-peers';
-/** The oldest are forgotten first. Judgement: more than a node ever dials, 256 KiB on disk. */
+/** The oldest entries are evicted first. Heuristic: more than a node ever dials, and 256 KiB on disk. */
 const peersMax = 1_000;
 const addressesMax = 8;
 
@@ -16,7 +16,7 @@ export interface KnownPeer {
 }
 
 export interface KnownPeers {
-  /** Last seen first. */
+  /** Lists the known peers, most recently seen first. */
   list(): readonly KnownPeer[];
   remember(node: NodeId, addresses: readonly string[]): void;
 }
@@ -50,7 +50,7 @@ export function createKnownPeers({
   };
 }
 
-/** `undefined` for a row that an older or a damaged version wrote: the peer will be found again. */
+/** Returns `undefined` for an outdated or corrupt row. The peer will be discovered again. */
 function readPeer(key: string, value: unknown): KnownPeer | undefined {
   if (!isDid(key) || typeof value !== 'string') return undefined;
   try {

@@ -1,4 +1,4 @@
-/** The parts of libp2p that its interfaces leave out. `links.test.ts` fails when a new release moves one. */
+/** Internals of libp2p that its public interfaces omit. `links.test.ts` fails if a libp2p upgrade changes one. */
 import type { Socket } from 'node:net';
 import type { Connection, DialOptions, DialTarget, PeerId, Transport, Upgrader } from '@libp2p/interface';
 import type { Multiaddr } from '@multiformats/multiaddr';
@@ -15,14 +15,14 @@ interface Components {
   };
 }
 
-/** This node's places at relays. */
+/** This node's circuit relay reservations. */
 interface Reservations {
   hasReservation(relay: PeerId): boolean;
   addRelay(relay: PeerId, type: 'configured'): Promise<unknown>;
 }
 
 interface ConnectionInside {
-  /** The socket, below encryption: it tells of each piece that arrives. */
+  /** The raw connection below the encryption layer. It emits an event for every chunk received. */
   readonly maConn: EventTarget & { readonly socket?: Socket };
 }
 
@@ -34,13 +34,13 @@ export function insideOf(connection: Connection): ConnectionInside {
   return connection as unknown as ConnectionInside;
 }
 
-/** Peer ids of the neighbours to which gossip is passed on unasked. */
+/** Returns the peer ids of this node's gossipsub mesh peers. */
 export function gossipPartnersOf(libp2p: MeshLibp2p): ReadonlySet<string> {
   const { mesh } = libp2p.services.pubsub as unknown as { mesh: Map<string, Set<string>> };
   return new Set([...mesh.values()].flatMap((peers) => [...peers]));
 }
 
-/** libp2p makes a TCP packet of each frame. From now on, what one turn writes to this connection leaves together. */
+/** Coalesces a connection's writes within one event-loop turn. By default libp2p sends a TCP packet per frame. */
 export function gatherWrites(connection: Connection): void {
   const { socket } = insideOf(connection).maConn;
   if (socket === undefined) return;

@@ -1,4 +1,4 @@
-/** What is wrong between this node and others, in words, with what to do: facts in, problems out. */
+/** Pure functions that diagnose connectivity problems and suggest a fix for each. */
 import type { NodeId } from '../../../protocol/brand.ts';
 import { isRelayed } from './addresses.ts';
 import { isClockOff, type NeighbourFacts } from './neighbours.ts';
@@ -9,7 +9,7 @@ export const problemKinds = ['alone', 'clock', 'link', 'hidden', 'absent', 'disk
 
 export interface Problem {
   readonly kind: (typeof problemKinds)[number];
-  /** A `fault` keeps messages from flowing; with a `note` the mesh works. */
+  /** A `fault` blocks messages. With a `note`, the mesh still works. */
   readonly level: 'fault' | 'note';
   readonly peer?: NodeId | undefined;
   readonly what: string;
@@ -18,13 +18,13 @@ export interface Problem {
 
 export interface LinkFacts {
   readonly neighbours: readonly NeighbourFacts[];
-  /** Empty while the first dials are young. */
+  /** The nodes that should be connected. Empty shortly after start-up, while the first dials are running. */
   readonly wanted: readonly WantedPeer[];
-  /** Whether a connected node has said which protocols it speaks. */
+  /** Whether a connected node has completed the identify exchange. */
   readonly isIdentified: (node: NodeId | undefined) => boolean;
   readonly hasEnough: boolean;
   readonly addresses: readonly string[];
-  /** What has failed for a while between this node and a connected one. */
+  /** Lists the protocols that keep failing between this node and a connected one. */
   readonly brokenWith: (node: NodeId) => readonly string[];
   readonly nameOf: (node: NodeId | undefined) => string;
 }

@@ -1,4 +1,7 @@
-/** What a node knows of each neighbour: name, release, features, clock, and whom it can relay to. Asked at the first meeting, then in turn. */
+/**
+ * Tracks each neighbour's name, release, features, clock offset and connections. Neighbours are queried on connection
+ * and then in rotation.
+ */
 import { hash } from 'node:crypto';
 import { RELAY_V2_HOP_CODEC } from '@libp2p/circuit-relay-v2';
 import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interface';
@@ -19,25 +22,25 @@ import {
 import { componentsOf } from './libp2p-inside.ts';
 import type { PeerDialer } from './peer-dialer.ts';
 
-/** One neighbour is asked this often, and each one that has a wrong clock or did not answer. */
+/** Interval for querying the next neighbour, and for retrying those with clock skew or no reply. */
 const turnMs = 5_000;
 const answerMs = 15_000;
-/** Clocks that differ by more are named. Judgement: half of what makes nodes refuse each other's messages. */
+/** Clock skew above this is reported. Heuristic: half of the skew at which nodes reject each other's messages. */
 export const clockOffMs = 30_000;
 const relaysMax = 3;
 
-/** What a node tells of itself. */
+/** The information that a node reports about itself. */
 export type NodeCard = Pick<HelloAnswer, 'name' | 'release' | 'features'>;
 
-/** Nodes of the first release tell no card and no time. */
+/** What is known about a neighbour. Nodes of the first release report neither a card nor their time. */
 export interface NeighbourFacts extends Partial<NodeCard> {
   readonly node: NodeId;
-  /** By how much its clock is ahead of this node's at least; negative when it is behind. */
+  /** A conservative estimate of how far its clock is ahead of this node's. Negative if it is behind. */
   clockAheadMs?: number;
   roundTripMs?: number;
-  /** Whether it could dial this node. */
+  /** The result of its attempt to dial this node back. */
   call?: HelloAnswer['call'];
-  /** Questions in a row that it did not answer. */
+  /** Number of consecutive unanswered requests. */
   unansweredCount: number;
 }
 
@@ -57,7 +60,7 @@ export interface NeighboursComponents {
   readonly rng: Rng;
   readonly libp2p: MeshLibp2p;
   readonly dialer: PeerDialer;
-  /** The two clocks agree again: what either refused meanwhile must be told anew. */
+  /** Called when clock skew with a node ends, so that records rejected in the meantime can be resent. */
   readonly onClockRecovered: (node: NodeId) => void;
 }
 
@@ -86,7 +89,7 @@ export class Neighbours {
     });
   }
 
-  /** A node of this mesh has said which protocols it speaks. */
+  /** Adds a neighbour that has completed the identify exchange. */
   add(node: NodeId, { peerId: peer, protocols, listenAddrs, connection }: IdentifyResult): void {
     const neighbour: Neighbour = this.#all.get(node) ?? {
       peer,
@@ -102,7 +105,7 @@ export class Neighbours {
     this.#parts.dialer.met(node, usableHere(connection, listenAddrs.map(String)));
     this.#reserve(neighbour);
     const isFirstAfar = this.#all.size === 1 && !isLoopback(connection.remoteAddr.toString());
-    // The call comes second: it may take seconds, and the list of others is wanted at once.
+    // Request the dial-back second, because it can take seconds and the neighbour list is needed immediately.
     void this.#ask(neighbour, false).then(() => (isFirstAfar ? this.#ask(neighbour, true) : undefined));
   }
 
@@ -119,7 +122,7 @@ export class Neighbours {
     return neighbour?.protocols.includes(this.#protocol) === false ? [] : neighbour?.facts.features;
   }
 
-  /** Peer ids of those that have the same neighbours as this node. */
+  /** Returns the peer ids of neighbours that have the same connections as this node. */
   wellConnected(): ReadonlySet<string> {
     const own = this.#circle();
     return new Set(
@@ -127,7 +130,7 @@ export class Neighbours {
     );
   }
 
-  /** How many other nodes there are at least: the neighbours of this one, or of one of them. */
+  /** Returns a lower bound on the number of other nodes, from this node's and its neighbours' connection counts. */
   nearCount(): number {
     return Math.max(
       this.#all.size,
@@ -135,12 +138,15 @@ export class Neighbours {
     );
   }
 
-  /** Ask all of them now, and have each try to dial this node. */
+  /** Queries all neighbours now, and asks each to dial this node back. */
   async askAll(): Promise<void> {
     await Promise.all([...this.#all.values()].map((neighbour) => this.#ask(neighbour, true)));
   }
 
-  /** Ways to a node through neighbours that relay: those known to be connected to it, or that cannot tell all of theirs. */
+  /**
+   * Returns circuit addresses to a node, through relays that are connected to it or whose connection list is
+   * incomplete.
+   */
   relayedConnectionsTo(node: NodeId): readonly string[] {
     const relays = this.#shuffled().filter((one) => one.facts.node !== node && this.#isRelay(one));
     const informed = relays.filter(({ connectedTo }) => connectedTo.has(node));
@@ -152,11 +158,11 @@ export class Neighbours {
       .map(({ peer }) => `/p2p/${peer}/p2p-circuit`);
   }
 
-  /** Call it every second. */
+  /** Runs the periodic checks. Call it every second. */
   look(): void {
     const nowMs = this.#parts.clock.nowMs();
     const addresses = this.#addresses().join();
-    // A question tells the asker's time and addresses: when either changed, all are asked.
+    // A request carries this node's time and addresses, so query all neighbours when either has changed.
     const hasChanged = nowMs - this.#lookedAtMs > clockOffMs || addresses !== this.#toldAddresses;
     this.#lookedAtMs = nowMs;
     this.#toldAddresses = addresses;
@@ -203,7 +209,7 @@ export class Neighbours {
     const { facts } = neighbour;
     const { name, release, features, call = facts.call } = answer;
     const wasOff = isClockOff(facts);
-    // The true difference lies between these two, however long either way took.
+    // The true clock offset lies between these bounds, whatever the delay in each direction.
     const [leastMs, mostMs] = [answer.nowMs - clock.nowMs(), answer.heardAtMs - sentAtMs];
     const clockAheadMs = Math.max(leastMs, Math.min(0, mostMs));
     Object.assign(facts, {
@@ -250,14 +256,17 @@ export class Neighbours {
     };
   }
 
-  /** A relay connects others only to nodes that hold a place there. libp2p asks for none again when a relay returns. */
+  /**
+   * Ensures a reservation at a relay, which others need to reach this node. libp2p does not renew it after a relay
+   * restarts.
+   */
   #reserve(neighbour: Neighbour): void {
     const { clock, libp2p } = this.#parts;
     if (!this.#isRelay(neighbour) || clock.nowMs() < neighbour.reserveAtMs) return;
     neighbour.reserveAtMs = clock.nowMs() + turnMs;
     for (const { reservationStore } of componentsOf(libp2p).transportManager.getTransports())
       if (reservationStore?.hasReservation(neighbour.peer) === false)
-        // Asked for again at a later look.
+        // A later check retries it.
         reservationStore.addRelay(neighbour.peer, 'configured').catch(() => undefined);
   }
 
@@ -265,7 +274,7 @@ export class Neighbours {
     return neighbour.protocols.includes(RELAY_V2_HOP_CODEC) && this.#isDirect(neighbour);
   }
 
-  /** By a connection over which libp2p relays. */
+  /** Whether the neighbour has a direct, non-WebRTC connection, which is required for relaying. */
   #isDirect({ peer }: Neighbour): boolean {
     return this.#parts.libp2p
       .getConnections(peer)
@@ -293,12 +302,12 @@ export function isClockOff({ clockAheadMs = 0 }: NeighbourFacts): boolean {
   return Math.abs(clockAheadMs) > clockOffMs;
 }
 
-/** As much as the reader's schema takes. */
+/** Truncates an address list to the limits of the receiver's schema. */
 function toTell(addresses: readonly string[]): string[] {
   return addresses.filter(({ length }) => length <= 400).slice(0, addressesMax);
 }
 
-/** Another machine's loopback is not this one's. */
+/** Drops loopback addresses unless the peer runs on this machine. */
 function usableHere({ remoteAddr }: Connection, addresses: readonly string[]): readonly string[] {
   const from = remoteAddr.toString();
   return isLoopback(from) && !isRelayed(from)

@@ -1,6 +1,6 @@
 /**
- * Keeps a node connected: dials what the configuration names, whom it knew before the restart, and whom the local
- * network or the others make known. Every dial of a node by its name comes here, also those of libp2p's own services.
+ * Keeps the node connected by dialing bootstrap nodes, peers known from before a restart, and peers learned through
+ * mDNS or neighbours. All dials by peer id go through it, including those of libp2p's own services.
  */
 import { setMaxListeners } from 'node:events';
 import { type Connection, isPeerId, type PeerId, type PeerInfo } from '@libp2p/interface';
@@ -14,18 +14,18 @@ import type { KnownPeers } from './known-peers.ts';
 import { componentsOf } from './libp2p-inside.ts';
 import { type DialState, type Race, raceAddresses } from './race-addresses.ts';
 
-/** Known peers are dialed spread over this time, so that a mesh that restarts together does not storm. */
+/** Initial dials of known peers are spread over this time, to avoid a thundering herd when a whole mesh restarts. */
 const startJitterMs = 2_000;
-/** Above the 1,000 known peers, so that these never keep a new one out. */
+/** Larger than the 1,000 stored peers, so that they never crowd out a new one. */
 const candidatesMax = 2_048;
 const parallelMax = 16;
-/** A node that was only heard of is forgotten after so many failures in a row; one that was met, never. */
+/** A node known only from others is dropped after this many consecutive failures. Previously connected nodes stay. */
 const failuresMax = 12;
-/** For a day after a node was last seen, the time from one dial to the next stops growing at this failure: 4 to 8 s. */
+/** For a day after a node was last seen, its backoff is capped at this failure count, which gives 4 to 8 s. */
 const eager = { forMs: 24 * 3_600_000, failureCount: 5 };
-/** With fewer connections a node holds on to its configured addresses; with more it leaves their room to newcomers. */
+/** With fewer connections than this, a node keeps its bootstrap connections. With more, it leaves them to new nodes. */
 const connectionsFew = 8;
-/** Nodes that fell silent and are dialed even by a node with enough connections: they may be a mesh's other half. */
+/** Number of timed-out nodes that are redialed even with enough connections, in case the mesh is partitioned. */
 const silencedMax = 4;
 
 export interface PeerDialerComponents {
@@ -33,7 +33,7 @@ export interface PeerDialerComponents {
   readonly rng: Rng;
   readonly knownPeers: KnownPeers;
   readonly libp2p: MeshLibp2p;
-  /** Addresses of the node by way of neighbours, without its name. */
+  /** Returns circuit addresses to the node through neighbours, without its peer id. */
   readonly relayedConnectionsTo: (node: NodeId) => readonly string[];
   readonly mayConnect: (node: NodeId) => boolean;
 }
@@ -45,7 +45,7 @@ export interface PeerDialerInit {
   readonly dialTimeoutMs: number;
 }
 
-/** A node that is configured or was met, and how the last dial went. */
+/** A configured or previously connected node, with the result of its last dial. */
 export interface WantedPeer {
   readonly node: NodeId | undefined;
   readonly isConfigured: boolean;
@@ -55,11 +55,11 @@ export interface WantedPeer {
 
 export interface PeerDialer {
   start(): void;
-  /** Dial what is due; call it every second. */
+  /** Starts the dials that are due. Call it every second. */
   plan(): void;
-  /** A neighbour is connected to this node just now. */
+  /** Records addresses that a neighbour reported for a node it is currently connected to. */
   heardOf(node: NodeId, addresses: readonly string[]): void;
-  /** The node itself told its addresses: they replace all earlier ones. */
+  /** Records the addresses that a node reported itself. They replace all earlier ones. */
   met(node: NodeId, addresses: readonly string[]): void;
   addressesOf(node: NodeId): readonly string[];
   onPeerDown(node: NodeId): void;
@@ -70,15 +70,15 @@ export interface PeerDialer {
 }
 
 interface Candidate {
-  /** The node, or for a configured address without a name the address itself. */
+  /** The node id, or the address itself for a configured address without a peer id. */
   readonly key: string;
-  /** For an address without a name: who answered there last. */
+  /** The peer id. For an address without one, the peer that last answered there. */
   peer: PeerId | undefined;
   configured: readonly string[];
   addresses: readonly string[];
   seenAtMs: number | undefined;
   dialing: Promise<Connection> | undefined;
-  /** Ends the dial under way. */
+  /** Cancels the running dial. */
   cancel: (() => void) | undefined;
   race?: Race | undefined;
   onCalled?: ((connection: Connection) => void) | undefined;
@@ -122,7 +122,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     return candidate;
   }
 
-  /** One that was only heard of, or else the one seen longest ago. */
+  /** Evicts a candidate that was never connected, or otherwise the least recently seen one. */
   function forgetOne(): void {
     const idle = [...candidates.values()].filter(
       (one) => one.configured.length === 0 && one.dialing === undefined,
@@ -131,7 +131,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     if (least !== undefined) candidates.delete(least.key);
   }
 
-  /** A direct one before a relayed one, and the newest: an older one may lead to where the node no longer is. */
+  /** Returns the best open connection: direct before relayed, and newest first, since an older one may be dead. */
   function connectionOf({ peer }: Candidate): Connection | undefined {
     const open =
       peer === undefined ? [] : libp2p.getConnections(peer).filter(({ status }) => status === 'open');
@@ -141,14 +141,14 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
   function heardOf(node: NodeId, addresses: readonly string[]): void {
     const candidate = candidateOf(node);
     if (connectionOf(candidate) !== undefined) return;
-    // Hearsay fills half of the list at most, and is never written to disk.
+    // Second-hand addresses fill at most half of the list and are never persisted.
     const told = addresses.slice(0, addressesMax / 2).map(withoutName);
     candidate.addresses = [...new Set([...candidate.addresses.slice(0, addressesMax / 2), ...told])];
     candidate.retryAtMs = Math.min(candidate.retryAtMs, clock.nowMs());
     candidate.race?.add(named([...orderAddresses(told), ...relayedConnectionsTo(node)], candidate.peer));
   }
 
-  /** The node has called first: who waits for a dial takes this connection. */
+  /** Resolves a pending dial with an inbound connection from the same node. */
   function onConnection({ detail }: CustomEvent<Connection>): void {
     if (detail.direction === 'inbound') candidates.get(toNodeId(detail.remotePeer) ?? '')?.onCalled?.(detail);
   }
@@ -186,7 +186,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     for (const { key } of planned) void dial(candidateOf(key));
   }
 
-  /** One dial at a time for each node, which all who want it share. */
+  /** Dials a node. Concurrent callers share one dial. */
   function dial(candidate: Candidate): Promise<Connection> {
     if (candidate.dialing !== undefined) return candidate.dialing;
     const controller = new AbortController();
@@ -196,7 +196,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const later = (call: () => void) => clock.setTimer(clock.nowMs() + init.dialTimeoutMs, call);
     const startedAtMs = clock.nowMs();
     const isShakingHands = () => [...candidate.states.values()].includes('no-handshake');
-    // A handshake under way gets twice the time: beginning anew would only add to a busy machine's work.
+    // A handshake in progress gets twice the time, since restarting it would only add load to a busy machine.
     let cancelTimeout = later(() => {
       if (isShakingHands()) cancelTimeout = later(cancel);
       else cancel();
@@ -204,7 +204,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const called = Promise.withResolvers<Connection>();
     candidate.onCalled = (connection) => {
       called.resolve(connection);
-      // A handshake goes on: if both ends gave up theirs for the other's, none would be left.
+      // Let a running handshake finish. If both sides cancelled theirs, no connection would remain.
       if (!isShakingHands()) cancel();
     };
     const reaching = reach(candidate, controller.signal).finally(() => {
@@ -247,7 +247,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     if (peer === undefined) return race(candidate.configured);
     if (!mayConnect(node)) throw new Error('it is not let in');
     const ways = [...candidate.configured, ...orderAddresses(await findAddresses(candidate, peer, signal))];
-    // The two agree on WebRTC over their relayed connection; the one with the lower name begins.
+    // WebRTC is negotiated over the relayed connection. The node with the lower id initiates.
     const byWebRtc = init.hasWebRtc && self! < node ? ['/webrtc'] : [];
     const all =
       connectionOf(candidate) === undefined
@@ -256,7 +256,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     return race(named(all, peer));
   }
 
-  /** What is known here; the table of routes is asked only when that is nothing. */
+  /** Returns the locally known addresses of a peer. Queries the DHT only if there are none. */
   async function findAddresses(
     candidate: Candidate,
     peer: PeerId,
@@ -347,7 +347,7 @@ function named(addresses: readonly string[], peer: PeerId | undefined): readonly
   return addresses.map((address) => `${address}/p2p/${peer}`);
 }
 
-/** The caller stops waiting; the dial goes on for the others. */
+/** Stops waiting when `signal` aborts, without cancelling the dial that other callers share. */
 async function untilAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   signal?.throwIfAborted();
   const { promise, reject } = Promise.withResolvers<never>();

@@ -1,6 +1,6 @@
 /**
- * Dials the addresses of one node side by side, each a moment after the one before, and takes the first that answers.
- * libp2p tries them one after the other, so one silent address would use up the time of all.
+ * Dials a node's addresses concurrently with staggered starts, and uses the first that connects. libp2p tries them
+ * sequentially, so one unresponsive address would use up the whole timeout.
  * @see RFC 8305, Happy Eyeballs, section 5
  */
 import type { Connection, Upgrader } from '@libp2p/interface';
@@ -10,12 +10,15 @@ import type { MeshLibp2p } from '../libp2p-node.ts';
 import { addressesMax, ipOf, isRelayed } from './addresses.ts';
 import { componentsOf } from './libp2p-inside.ts';
 
-/** How long an address has to itself: the RFC's 250 ms; longer before a relay is troubled, and once it took the call. */
+/**
+ * Delay before the next address starts: the RFC's 250 ms, or longer before using a relay or once an address has
+ * answered.
+ */
 const headStartMs = { usual: 250, beforeRelay: 1_500, answered: 4_000 };
-/** Addresses of one race, however many the neighbours tell. */
+/** Maximum number of addresses in one race, however many the neighbours report. */
 const enteredMax = 3 * addressesMax;
 
-/** How far a dial has come, or how it failed. */
+/** The progress of a dial, or the reason that it failed. */
 export type DialState =
   | 'silent'
   | 'refused'
@@ -27,7 +30,7 @@ export type DialState =
 
 export interface RaceInit {
   readonly addresses: readonly string[];
-  /** An IP address that has not taken the call by then has failed: TCP itself would knock ever more rarely. */
+  /** Connect timeout for an IP address. Without it, TCP would keep retrying at ever longer intervals. */
   readonly silentMs: number;
   readonly signal: AbortSignal;
   readonly onState: (address: string, state: DialState) => void;
@@ -35,7 +38,7 @@ export interface RaceInit {
 
 export interface Race {
   readonly winner: Promise<Connection>;
-  /** Let addresses join that became known meanwhile. Each runs once. */
+  /** Adds newly learned addresses to the running race. Each address is tried once. */
   add(addresses: readonly string[]): void;
 }
 
@@ -76,7 +79,7 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
     let state: DialState = 'silent';
     const enter = (next: DialState) => {
       state = next;
-      // A neighbour will answer.
+      // A dial through a connected neighbour counts as answered.
       running.set(own, { sinceMs: clock.nowMs(), isAnswered: next !== 'silent' || isViaRelay(address) });
       race.onState(address, next);
       plan();
@@ -109,7 +112,7 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
   return { winner, add };
 }
 
-/** Through a neighbour. An address that says where its relay is may name one that is gone. */
+/** True for a circuit address through a connected neighbour. One with a full relay address may name a dead relay. */
 function isViaRelay(address: string): boolean {
   return address.startsWith('/p2p/');
 }
@@ -127,7 +130,7 @@ async function dialOne(
   const address = multiaddr(text);
   const { transportManager, upgrader } = componentsOf(libp2p);
   const transport = transportManager.dialTransportForMultiaddr(address);
-  // libp2p resolves a `/dnsaddr/`, and says what is wrong with anything else.
+  // libp2p resolves a `/dnsaddr/`, and reports a suitable error for any other address.
   if (transport === undefined) return libp2p.dial(address, { signal });
   const telling: Upgrader = Object.create(upgrader);
   telling.upgradeOutbound = (socket, options) => {

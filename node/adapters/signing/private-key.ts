@@ -1,6 +1,6 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 
-/** What goes before the seed in the DER form of a key (RFC 8410 §7). */
+/** The DER prefix of an Ed25519 private key seed (RFC 8410 §7). */
 const header = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 /** The Ed25519 key of a 32-byte seed. */

@@ -1,22 +1,25 @@
 /**
- * Signatures on a second core, while a flood of messages lasts. The main thread never waits for it: what is not ready
- * when it is needed is signed on the spot, and Ed25519 gives the same bytes either way.
+ * Offloads signing to a worker thread under heavy load. The main thread never waits: it computes a signature itself if
+ * the worker has not finished, and Ed25519 is deterministic, so the result is the same.
  */
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { openSlots, slotBytesMax, slotCount, slotStates } from './slots.ts';
 
-/** The thread takes some 10 MB, so it starts only at this many signatures in one second. Judgement. */
+/** The worker uses about 10 MB, so it starts only at this many signatures per second. A heuristic value. */
 const floodPerSecond = 1_000;
 const { free, waiting, signing, signed } = slotStates;
 
 export class SigningThread {
   #ring: ReturnType<typeof openSlots> | undefined;
-  /** Slots whose signature has not been asked for yet. */
+  /** Slots whose signature has not been collected yet. */
   readonly #lent = new Set<object>();
   #second = { endMs: 0, count: 0 };
 
-  /** @returns how to ask for the signature, once; it answers `undefined` when that is not ready. */
+  /**
+   * Queues a signature. Returns a one-shot getter that yields `undefined` if it is not ready, or `undefined` if not
+   * queued.
+   */
   begin(seed: Uint8Array, bytes: Uint8Array): (() => Uint8Array | undefined) | undefined {
     if (this.#ring === undefined) return void this.#startInFlood();
     const { slots, next } = this.#ring;
@@ -46,7 +49,7 @@ export class SigningThread {
     new Worker(program, { workerData: this.#ring.memory, env: {}, execArgv: [] })
       .on('error', (error) => process.emitWarning(`Signing stays on the main thread: ${error.message}`))
       .on('exit', (code) => {
-        // One that failed is not started again.
+        // A worker that failed is not restarted.
         if (code === 0) this.#ring = undefined;
       })
       .unref();

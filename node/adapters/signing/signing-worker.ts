@@ -1,4 +1,4 @@
-/** The signing thread: signs what waits in the slots, in their order, and ends when nothing comes for a while. */
+/** The signing worker. It signs the queued slots in order and exits after an idle timeout. */
 import { type KeyObject, sign } from 'node:crypto';
 import { workerData } from 'node:worker_threads';
 import { readPrivateKey } from './private-key.ts';

@@ -1,9 +1,9 @@
-/** The memory that the main thread and the signing thread share: a ring of slots, each for one signature. */
+/** The ring buffer that the main thread shares with the signing worker. Each slot holds one signing request. */
 
 export const slotCount = 256;
 /** A longer message is signed on the main thread. */
 export const slotBytesMax = 4_000;
-/** Only the signing thread leaves `signing`, and nobody writes to a slot's message while it is in that state. */
+/** Only the worker moves a slot out of `signing`, and no thread writes to the slot's message in that state. */
 export const slotStates = { free: 0, waiting: 1, signing: 2, signed: 3 } as const;
 
 const slotBytes = 8 + 32 + 64 + slotBytesMax;

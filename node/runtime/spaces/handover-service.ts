@@ -1,8 +1,8 @@
 /**
- * An agent came here from another node. Its old node is asked for the spaces that the agent belongs to, and speaks for
- * it no more from then on; until its answer is here, this node changes no members in the agent's name, so that one
- * version of a space's members is one record. What the agent says meanwhile to a space that is not here yet is held
- * back, in order and within limits, and the agent is told so: it is not accepted before it is taken in.
+ * Hands an agent's spaces over from its old node to its new one. The new node asks the old one for the agent's spaces,
+ * and the old node stops signing for the agent. Until the reply arrives, the new node makes no membership changes for
+ * the agent, so two nodes never write the same version. Messages to a space that has not arrived yet are held in a
+ * bounded FIFO queue. The agent gets a `held` event, and no `accepted` receipt until they are processed.
  */
 
 import * as z from 'zod';
@@ -18,21 +18,25 @@ import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, PresenceModule } from '../presence/index.ts';
 import type { SpaceService } from './space-service.ts';
 
-/** How long a message to a space that is not here may wait: several losses long, and less than a client waits. */
+/**
+ * How long a message may wait for its space. Long enough for several retries, and shorter than the client's timeout.
+ */
 const holdMs = 10_000;
-/** Held for one agent; what is beyond is answered at once, as it would be without holding. Judgement. */
+/** Maximum number of held messages per agent. Further messages are processed without holding. A heuristic value. */
 const heldMax = 256;
 const heldCharsMax = 1024 * 1024;
 const askEveryMs = 500;
-/** A node that is not connected is waited for so long: its connection may be opening. Judgement. */
+/**
+ * How long to wait for an old node that is not connected, in case its connection is just opening. A heuristic value.
+ */
 const absentMs = 2_000;
-/** A node that is connected and silent is waited for so long, then the agent's own node speaks for it. Judgement. */
+/** How long to wait for a connected but unresponsive old node before taking over anyway. A heuristic value. */
 const silentMs = 30_000;
 const editsMax = 64;
-/** Spaces of one agent in one answer. */
+/** Maximum number of spaces in one handover reply. */
 const spacesMax = 256;
 const invitesMax = 256;
-/** Old nodes that are asked for one agent. Judgement: an agent that moves every second meets few silent ones. */
+/** Maximum number of old nodes asked for one agent. Heuristic: few are unresponsive even if the agent moves often. */
 const unheardMax = 16;
 const waitingBucket = 'handover';
 export const invitesBucket = 'invites';
@@ -43,13 +47,13 @@ const bodySchema = z.discriminatedUnion('kind', [
     kind: z.literal('answer'),
     agent: f.did,
     seq: f.unixMs,
-    /** The spaces of the agent, at the version that the old node has and will not add to. */
+    /** The agent's spaces, each with the last membership version that the old node has. */
     spaces: z.array(z.strictObject({ space: f.spaceId, version: f.count })).max(spacesMax),
-    /** Where the agent was before, as far as the old node knows. */
+    /** The agent's earlier attachment records, as far as the old node knows them. */
     earlier: z.array(attachmentSchema).max(16),
-    /** Nodes that the old one had asked in vain, when the agent came to it. */
+    /** Nodes that never answered the old node's own handover request for this agent. */
     unheard: z.array(f.did).max(unheardMax),
-    /** Whom the agent invited: by space and agent, and how. */
+    /** The agent's invitations, as pairs of storage key (`space|invitee`) and stored value. */
     invites: z.array(z.tuple([z.string().max(200), z.string().max(32)])).max(invitesMax),
   }),
 ]);
@@ -62,7 +66,7 @@ export interface HandoverServiceComponents {
 export interface Held {
   readonly about: string | undefined;
   readonly text: string;
-  /** It changes who belongs to the space: it waits until no other node speaks for the agent. */
+  /** True if the message changes membership. It then waits until no other node can sign for the agent. */
   readonly isChange: boolean;
   readonly take: () => void;
 }
@@ -70,13 +74,13 @@ export interface Held {
 interface Waiting {
   readonly seq: number;
   readonly sinceMs: number;
-  /** Nodes that the agent was attached to before, and whether they answered. */
+  /** The agent's previous nodes, and whether each has replied. */
   readonly nodes: Map<NodeId, boolean>;
   readonly versions: Map<SpaceId, number>;
   readonly edits: (() => void)[];
 }
 
-/** Messages of one agent to spaces that are not here yet, or that it is not admitted to yet. */
+/** One agent's held messages, for spaces that have not arrived here or have not admitted it yet. */
 interface HeldMessages {
   untilMs: number;
   isComing: boolean;
@@ -101,7 +105,7 @@ export class HandoverService {
     this.#spaces = spaces;
   }
 
-  /** The agent has a connection here, and its attachment is announced. */
+  /** Starts the handover for an agent that has connected here and whose attachment record is announced. */
   arrived(agent: LocalAgent): void {
     const [present, before] = this.#parts.presence.registry.history(agent.did);
     const asked = new Set(this.#unheardOf(agent.did));
@@ -124,7 +128,7 @@ export class HandoverService {
     this.#core.turn.persist(waitingBucket, did, JSON.stringify(unheard.slice(-unheardMax)));
   }
 
-  /** Nodes that were asked for this agent here and have not answered. */
+  /** Returns the nodes that were asked to hand this agent over and have not replied. */
   #unheardOf(did: Did): readonly NodeId[] {
     return JSON.parse((this.#core.store.get(waitingBucket, did) as string | undefined) ?? '[]') as NodeId[];
   }
@@ -156,7 +160,7 @@ export class HandoverService {
     for (const { space, version } of answer.spaces)
       one.versions.set(space as SpaceId, Math.max(version, one.versions.get(space as SpaceId) ?? 0));
     for (const [key, value] of answer.invites) this.#core.turn.persist(invitesBucket, key, value);
-    // The agent may have been elsewhere in between.
+    // The agent may have been attached to yet another node in between.
     const [, before] = this.#parts.presence.registry.history(did);
     for (const node of [before?.node, ...answer.unheard] as (NodeId | undefined)[]) {
       if (
@@ -220,7 +224,7 @@ export class HandoverService {
     if (!this.#parts.presence.attachments.admitAll([attachment]))
       return this.#core.countIgnored('handover', 'bad-attachment');
     const did = attachment.agent as Did;
-    // By now this node has let the agent go, and writes nothing in its name.
+    // At this point this node has released the agent and no longer signs for it.
     if (attachment.node !== from || this.#parts.presence.local.get(did) !== undefined)
       return this.#core.countIgnored('handover', 'not-there');
     const known = this.#spaces.spacesOf(did).slice(0, spacesMax);
@@ -250,9 +254,11 @@ export class HandoverService {
     });
   }
 
-  // What is held.
+  // Held messages.
 
-  /** True when the message is kept back: `take` is called later, in order. `about` is what an answer would name. */
+  /**
+   * Returns true if the message is held. Its `take` is then called later, in order. `about` identifies it in events.
+   */
   hold(agent: LocalAgent, space: SpaceId, message: Held): boolean {
     const one = this.#heldFor(agent.did, space);
     if (one === undefined || one.untilMs <= this.#core.clock.nowMs()) return false;
@@ -268,7 +274,7 @@ export class HandoverService {
     return true;
   }
 
-  /** An agent that just came here, or just accepted an invitation into this space, may speak too early. */
+  /** Returns the hold queue of an agent that has just moved here or just accepted an invitation to this space. */
   #heldFor(did: Did, space: SpaceId): HeldMessages | undefined {
     const one = this.#held.get(did);
     if (one === undefined || one.accepted.has(space)) return one;
@@ -293,7 +299,7 @@ export class HandoverService {
     this.#arm();
   }
 
-  /** Take in what waits for spaces that are here now, in the order in which it was said. */
+  /** Processes the held messages whose spaces are now available, in their original order. */
   #release(did: Did): void {
     const one = this.#held.get(did);
     for (const [space, messages] of [...(one?.bySpace ?? [])]) {
@@ -317,19 +323,19 @@ export class HandoverService {
     for (const { take } of messages) take();
   }
 
-  /** The space did not come: the agent hears why nothing was taken in. */
+  /** Processes the held messages after a timeout, so that the agent gets the normal errors for them. */
   #expire(did: Did): void {
     const one = this.#held.get(did)!;
     this.#held.delete(did);
     for (const [space, messages] of [...one.bySpace]) this.#takeFirst(one, space, messages.length);
   }
 
-  /** The agent accepted an invitation: what it says there until it is admitted is held as well. */
+  /** Starts holding an agent's messages to a space whose invitation it accepted, until it is admitted. */
   accepted(agent: LocalAgent, space: SpaceId): void {
     this.#openHeld(agent.did, space);
   }
 
-  /** Do this once no other node speaks for the agent; false when too much waits. */
+  /** Defers `edit` until the agent's handover ends. Returns false if there is no handover or the queue is full. */
   later(did: Did, edit: () => void): boolean {
     const one = this.#waiting.get(did);
     if (one === undefined || one.edits.length >= editsMax) return false;
@@ -338,8 +344,8 @@ export class HandoverService {
   }
 
   /**
-   * Write the next version of a space's members, as one of the owners: once no other node writes one in the owner's
-   * name. `undefined` when it is not written, or not yet.
+   * Writes the next version of a space's membership record as one of its owners, after any handover of that owner has
+   * ended. Returns `undefined` if the change is refused or deferred.
    */
   changeMembers(
     space: SpaceId,
@@ -353,19 +359,19 @@ export class HandoverService {
 
   membersChanged(space: SpaceId): void {
     const record = this.#spaces.machine.members(space);
-    // Whoever was removed just now waits for no admission, and is refused at once.
+    // A member that was just removed is not waiting for admission, so reject its messages immediately.
     for (const [did, one] of this.#held)
       if (record !== undefined && removedIn(record, did) === record.version) one.accepted.delete(space);
     for (const [did, one] of [...this.#waiting]) if (one.versions.has(space)) this.#settle(did, one);
     for (const [did, one] of [...this.#held]) if (one.bySpace.has(space)) this.#release(did);
   }
 
-  /** Its connection ended: what was held was not accepted, and is forgotten. */
+  /** Drops the held messages of a disconnected agent. They were never acknowledged as accepted. */
   disconnected(did: Did): void {
     this.#held.delete(did);
   }
 
-  /** The agent is at another node now. */
+  /** Drops the handover state of an agent that has moved to another node. */
   left(did: Did): void {
     this.#held.delete(did);
     this.#waiting.delete(did);

@@ -1,4 +1,4 @@
-/** Where groups meet: members and entries of spaces, and what moves along with an agent. */
+/** Spaces (groups of agents): their membership, their message log, and the handover when an agent changes nodes. */
 
 export { mayHandOver } from './entry-gate.ts';
 export { type HandoverService, invitesBucket } from './handover-service.ts';

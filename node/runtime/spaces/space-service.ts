@@ -1,4 +1,7 @@
-/** Drives the space machine: opens spaces, changes their members, passes entries on and keeps the holders in step. */
+/**
+ * Runs the space state machine: creates spaces, changes their membership, and replicates their entries between the
+ * nodes that host members (the holders).
+ */
 
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
@@ -35,7 +38,7 @@ export interface SpaceServiceComponents {
   readonly core: PeerCore;
   readonly presence: PresenceModule;
   readonly listener: {
-    /** An entry is new here: hand it to the local members. */
+    /** Called with each new entry, for delivery to local members. */
     readonly onEntry: (message: SealedEnvelope, wasHeld?: boolean) => void;
     readonly onMembers: (record: Members, added: readonly Did[], removed: readonly Did[]) => void;
   };
@@ -45,7 +48,7 @@ export class SpaceService implements TimerOwner {
   readonly #parts: SpaceServiceComponents;
   readonly #core: PeerCore;
   readonly machine = new SpaceMachine();
-  /** Opened envelopes of entries on their way through the machine. */
+  /** Parsed envelopes of the entries that the state machine is still processing. */
   readonly #opened = new CompactMap<string, SealedEnvelope>();
   readonly #holdersOf = new CompactMap<SpaceId, Holders>();
   readonly #turns: Turns;
@@ -86,7 +89,7 @@ export class SpaceService implements TimerOwner {
       }
       case 'members-changed':
         this.#parts.listener.onMembers(effect.record, effect.added, effect.removed);
-        // Who comes new has all to learn; the others were told by the owner, and compare soon.
+        // A new local member needs the whole log now. Other nodes got the record from the owner and will sync soon.
         if (effect.added.some((agent) => this.#parts.presence.local.get(agent) !== undefined))
           this.#compareInTurn(effect.record.space as SpaceId);
         return;
@@ -117,7 +120,7 @@ export class SpaceService implements TimerOwner {
     );
   }
 
-  /** Compare notes on a space with this node now, if it is a holder. */
+  /** Starts anti-entropy for a space with this node, if the node hosts one of its members. */
   greet(space: SpaceId, node: NodeId): void {
     if (this.holders(space).includes(node)) this.#compare(space, [node]);
   }
@@ -130,7 +133,9 @@ export class SpaceService implements TimerOwner {
     if (nodes.length > 0) this.#step({ type: 'holders-found', space, nodes, atMs: this.#core.clock.nowMs() });
   }
 
-  /** Asked with each packet of a space, and the same until the members or an attachment change. */
+  /**
+   * Returns the other nodes that host members of the space. Cached until the membership or an agent's location changes.
+   */
   holders(space: SpaceId): readonly NodeId[] {
     const record = this.machine.members(space);
     if (record === undefined) {
@@ -154,19 +159,19 @@ export class SpaceService implements TimerOwner {
       .sort(compareText);
   }
 
-  /** Members of all spaces here that are attached elsewhere; sorted. */
+  /** Returns the remote members of all spaces on this node, sorted. */
   companions(): readonly Did[] {
     const members = this.machine.spaces().flatMap((space) => this.machine.members(space)?.members ?? []);
     const dids = new Set(members.map((member) => member.agent as Did));
     return [...dids].filter((did) => this.#parts.presence.local.get(did) === undefined).sort(compareText);
   }
 
-  /** The spaces that this agent is a member of, as far as known here. */
+  /** Returns the locally known spaces that the agent is a member of. */
   spacesOf(agent: Did): readonly SpaceId[] {
     return this.machine.spaces().filter((space) => this.machine.isMember(space, agent));
   }
 
-  /** Holders of the spaces that this agent belongs to; sorted. */
+  /** Returns the other nodes that host members of this agent's spaces, sorted. */
   nodesBeside(agent: Did): readonly NodeId[] {
     return [...new Set(this.spacesOf(agent).flatMap((space) => this.holders(space)))].sort(compareText);
   }
@@ -198,7 +203,7 @@ export class SpaceService implements TimerOwner {
       this.#announce({ envelope: entry as Verified<Envelope>, text: JSON.stringify(entry) }, true);
   }
 
-  /** Open a space, if it is not open: its owner is the only member at first. */
+  /** Creates a space unless it exists. Its owner is initially the only member. */
   ensure(space: SpaceId, owner: LocalAgent, policy: JsonObject | undefined): Members {
     const known = this.machine.members(space);
     if (known !== undefined) return known;
@@ -218,7 +223,9 @@ export class SpaceService implements TimerOwner {
     return record;
   }
 
-  /** Write the next version of the members, as one of the owners; `undefined` when it is not written. */
+  /**
+   * Writes the next membership version as one of the owners. Returns `undefined` for an unknown space or a non-owner.
+   */
   change(
     space: SpaceId,
     owner: LocalAgent,
@@ -236,20 +243,20 @@ export class SpaceService implements TimerOwner {
       at: this.#core.clock.nowMs(),
     });
     this.#see(next);
-    // Whoever is removed is told as well.
+    // Notify the nodes of removed members too.
     for (const node of [...new Set([...before, ...this.holders(space)])].sort(compareText))
       this.#core.turn.afterCommit(() => this.#send(node, { kind: 'members', records: [next] }));
     return next;
   }
 
-  /** Show a node the members of a space. */
+  /** Sends a node the membership record of a space. */
   sendMembers(node: NodeId, space: SpaceId): void {
     const record = this.machine.members(space);
     if (record !== undefined)
       this.#core.turn.afterCommit(() => this.#send(node, { kind: 'members', records: [record] }));
   }
 
-  /** Take in a member record from elsewhere; false when it is provably bad. */
+  /** Verifies and applies a membership record from another node. Returns false if it is provably invalid. */
   admitMembers(record: Members): boolean {
     if (record.mesh !== this.#core.mesh || !isMembersAuthorized(record)) return false;
     if (
@@ -265,7 +272,9 @@ export class SpaceService implements TimerOwner {
     return true;
   }
 
-  /** Words of a removed member count only from a node that still holds the space, which had them before it heard. */
+  /**
+   * Adds an entry. A removed member's entry is accepted only from a current holder, which got it before the removal.
+   */
   add(message: SealedEnvelope, isFromHolder = false): void {
     const { id, space, from, at, type } = message.envelope;
     const record = this.machine.members(space as SpaceId);
@@ -280,7 +289,7 @@ export class SpaceService implements TimerOwner {
     if (this.#opened.size > openedMax) this.#opened.delete(this.#opened.keys().next().value!);
   }
 
-  /** All that was said in the space, in its order, but for what waits in quarantine. */
+  /** Returns the entries of the space in order, excluding quarantined ones. */
   envelopes(space: SpaceId): readonly Envelope[] {
     const record = this.machine.members(space);
     const all = this.machine.entries(space).map((entry) => JSON.parse(entry.text) as Envelope);
@@ -291,7 +300,7 @@ export class SpaceService implements TimerOwner {
     return listQuarantined(this.machine, space);
   }
 
-  /** An owner's node wants its new record confirmed, or another node confirms ours. */
+  /** Handles a request to confirm a new membership record, or another node's confirmation of a local one. */
   onModeration(from: NodeId, body: JsonObject): void {
     this.rollCall.onPacket(from, body, () => {
       const read = matchReceived(membersSchema, body.record);
@@ -301,7 +310,7 @@ export class SpaceService implements TimerOwner {
     });
   }
 
-  /** A node whose only member was removed is told so, if it missed that, and nothing else. */
+  /** Refuses to sync with a node whose only member was removed. It gets only the removal record, if it missed that. */
   #turnAway(node: NodeId, space: SpaceId, version: number): boolean {
     const record = this.machine.members(space);
     if (record?.removed === undefined || this.holders(space).includes(node)) return false;
@@ -312,13 +321,13 @@ export class SpaceService implements TimerOwner {
     return removals.length > 0;
   }
 
-  /** Who wrote before, left and came back to read, wrote what it wrote. */
+  /** True if the agent was read-only at time `at`. Entries from an earlier period as a writing member stay valid. */
   #wasReader(space: SpaceId, agent: Did, at: number): boolean {
     const member = this.machine.members(space)?.members.find((one) => one.agent === agent);
     return member?.reader === true && at >= member.joinedAt;
   }
 
-  /** The agent belongs to the space to read along only. */
+  /** Returns whether the agent is a read-only member of the space. */
   isReader(space: SpaceId, agent: Did): boolean {
     return this.machine.members(space)?.members.find((member) => member.agent === agent)?.reader === true;
   }
@@ -351,7 +360,7 @@ export class SpaceService implements TimerOwner {
   }
 
   #admitEntry(node: NodeId, object: JsonObject): void {
-    // What was said in a space stays, beyond its time to live.
+    // Space entries remain valid after their TTL.
     const message = this.#parts.presence.envelopes.open(object, true);
     if (message.ok)
       this.add(message.value, this.holders(message.value.envelope.space as SpaceId).includes(node));
@@ -379,7 +388,7 @@ export class SpaceService implements TimerOwner {
   }
 }
 
-/** The nodes that hold a space, as long as its member record and the registry are those that said so. */
+/** Cached holders of a space, valid while its membership record and the registry version are unchanged. */
 interface Holders {
   readonly record: Members;
   readonly registryVersion: number;
@@ -388,9 +397,9 @@ interface Holders {
 
 const nobody: readonly NodeId[] = [];
 /**
- * Holders compared with at once, others each time: what one of them lacks or has, all know after a few rounds.
- * Judgement: in a round, somebody who missed a message is found by three others on the average, and asks three.
+ * Number of holders per anti-entropy round; the selection rotates. Heuristic: a node that missed an entry contacts
+ * three others per round and is contacted by three on average, so all converge in a few rounds.
  */
 const fanOut = 3;
-/** Parked entries whose envelopes are kept ready. */
+/** Maximum number of cached envelopes of deferred entries. */
 const openedMax = 512;

@@ -1,25 +1,25 @@
 /**
- * Which topics of spaces this node hears: a space that may soon be too large for direct sends is heard on its topic.
- * The others are heard nowhere, for each topic costs a gossip mesh of its own.
+ * Subscribes to the gossipsub topics of spaces that are approaching the size limit for direct sends. Smaller spaces use
+ * no topic, because each topic needs its own gossipsub mesh.
  */
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { Members } from '../../../protocol/records.ts';
 import { type PeerCore, spaceTopicOf } from '../core/index.ts';
 
-/** Half of what direct sends reach: who is told late of many new members hears the topic already. */
+/** Half the limit for direct sends, so that a node that learns late of many new members is already subscribed. */
 const membersMin = limits.directSpaceNodesMax / 2;
 
 export class SpaceTopics {
   readonly #core: Pick<PeerCore, 'transport' | 'topics'>;
-  /** Made when the first is heard: most nodes have no space so large. */
+  /** Subscribed topics. Allocated on demand, because most nodes have no space this large. */
   #heard: Set<string> | undefined;
 
   constructor(core: Pick<PeerCore, 'transport' | 'topics'>) {
     this.#core = core;
   }
 
-  /** The members of a space have changed, or were loaded. */
+  /** Subscribes if necessary after a space's membership has changed or was loaded. */
   look(space: SpaceId, members: Members | undefined): void {
     const topic = spaceTopicOf(this.#core.topics, space);
     if (members === undefined || members.members.length <= membersMin || this.#heard?.has(topic)) return;

@@ -1,4 +1,4 @@
-/** The desks of this room, each made from those above it. */
+/** Creates the space services in dependency order. */
 import { HandoverService } from './handover-service.ts';
 import { SpaceService, type SpaceServiceComponents } from './space-service.ts';
 import { SpaceTopics } from './space-topics.ts';

@@ -1,6 +1,6 @@
 /**
- * Which nodes belong to the mesh, as its operators signed it: one record for each node that was invited or removed, and
- * one for all others. Without any record, whoever has the join link belongs.
+ * The operator-signed allow-list of nodes: one record per invited or removed node, and one default record for all
+ * others. Without any record, every node that has the join link is a member.
  */
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
@@ -12,7 +12,7 @@ import * as f from '../../../protocol/message-fields.ts';
 import { checkSignature, signObject } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 
-/** Stands for every node without a record of its own. */
+/** The wildcard for all nodes without a record of their own. */
 export const otherNodes = '*';
 
 const admissionSchema = z.strictObject({
@@ -21,7 +21,7 @@ const admissionSchema = z.strictObject({
   mesh: f.name,
   node: z.union([z.literal(otherNodes), f.did]),
   admitted: z.boolean(),
-  /** When an invitation ends. */
+  /** When the invitation expires. */
   expiresAt: f.unixMs.optional(),
   at: f.unixMs,
   signer: f.did,
@@ -49,7 +49,7 @@ export class Admissions {
     return node === this.#core.self || this.#operators.includes(node);
   }
 
-  /** Operators always belong: only a node's own settings change who they are. */
+  /** Returns whether a node is a member. Operators always are, since only local settings define them. */
   admits(node: string): boolean {
     const record = this.#byNode.get(node) ?? this.#byNode.get(otherNodes);
     if (record === undefined || this.isOperator(node)) return true;
@@ -60,7 +60,7 @@ export class Admissions {
     return this.#byNode.get(node);
   }
 
-  /** The record for all others comes last: a node that is told in this order never shuts a member out. */
+  /** Lists the records with the wildcard last, so that a node applying them in order never locks out a member. */
   list(): readonly NodeAdmission[] {
     return [...this.#byNode.values()].sort((a, b) => (a.node < b.node ? 1 : -1));
   }
@@ -72,7 +72,10 @@ export class Admissions {
     return this.#keep(signObject(keys, self, domain, { ...change, ...head }));
   }
 
-  /** A record from another node; the value is `undefined` when it is no news. The latest wins, in any order. */
+  /**
+   * Applies a record from another node (last writer wins). The result's value is `undefined` if the record is not
+   * newer.
+   */
   receive(said: unknown): Checked<NodeAdmission | undefined> {
     const read = matchReceived(admissionSchema, said);
     if (!read.ok) return read;

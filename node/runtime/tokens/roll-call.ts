@@ -1,4 +1,7 @@
-/** Tells nodes something directly and waits for each to confirm it, so that whoever takes a right away learns where it still holds. */
+/**
+ * Sends an update directly to nodes and collects their acknowledgements, so that an operator who revokes a permission
+ * learns which nodes have not applied the change.
+ */
 import type { NodeId } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
@@ -7,13 +10,13 @@ import { limits } from '../../../protocol/limits.ts';
 import { encodePacket, type PeerCore } from '../core/index.ts';
 
 export interface RollCallResult {
-  /** Whether the node acts on what it was told. */
+  /** Whether the node applied the update. */
   readonly follows: boolean;
-  /** What the node calls itself. */
+  /** The node's display name. */
   readonly name?: string | undefined;
 }
 
-/** Nodes that did not answer in time are missing. */
+/** Acknowledgements by node. Nodes that did not reply in time are absent. */
 export type Confirmations = ReadonlyMap<NodeId, RollCallResult>;
 
 interface OpenCall {
@@ -22,7 +25,7 @@ interface OpenCall {
   readonly done: (answers: Confirmations) => void;
 }
 
-/** A packet may be lost, so silent nodes are told again. Judgement: a person waits three seconds. */
+/** Attempts per unresponsive node, in case of packet loss. Heuristic: a user will wait three seconds. */
 const tryCount = 3;
 const tryMs = 1_000;
 
@@ -31,13 +34,13 @@ export class RollCall {
   readonly #machine: string;
   readonly #open = new CompactMap<string, OpenCall>();
 
-  /** @param machine names the packets of both directions */
+  /** @param machine the `machine` name in both request and reply packets */
   constructor(core: PeerCore, machine: string) {
     this.#core = core;
     this.#machine = machine;
   }
 
-  /** `done` is called once: when all have answered, or after three seconds. */
+  /** Sends `news` to the nodes. Calls `done` once, when all have replied or after three seconds. */
   call(nodes: readonly NodeId[], news: object, done: OpenCall['done']): void {
     const id = toHex(this.#core.rng.bytes(8));
     this.#open.set(id, { silent: new Set(nodes), answers: new Map(), done });
@@ -58,7 +61,7 @@ export class RollCall {
     this.#core.turn.afterCommit(() => done(answers));
   }
 
-  /** Answer a packet that is a call, with what `confirm` says; count one that is an answer. */
+  /** Replies to a request packet with the result of `confirm`, or records a reply packet. */
   onPacket(from: NodeId, { call, answers, follows, name }: JsonObject, confirm: () => RollCallResult): void {
     if (typeof call === 'string') return this.send(from, { ...confirm(), answers: call.slice(0, 16) });
     if (typeof answers !== 'string') return;
@@ -69,7 +72,7 @@ export class RollCall {
     if (open.silent.size === 0) this.#finish(answers, open);
   }
 
-  /** Leaves after the commit: what a node confirms survives its crash. */
+  /** Sends after the commit, so that an acknowledged update survives a crash. */
   send(node: NodeId, body: Record<string, unknown>): void {
     const packet = encodePacket({ packet: 'machine', machine: this.#machine, body });
     this.#core.turn.afterCommit(() => this.#core.transport.send(node, packet));

@@ -1,7 +1,7 @@
 /**
- * Further tokens of a mesh: signed by an operator, kept by every node that the operator is named to, and passed on from
- * neighbour to neighbour. They are few and change seldom, so a node that comes is simply told all of them.
- * Admissions of nodes travel the same way.
+ * Replicates the access tokens that operators issue. Every node that trusts the signing operator stores a token and
+ * forwards it to its neighbours. Tokens are few and rarely change, so a new neighbour simply receives all of them. Node
+ * admissions are replicated in the same way.
  */
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
@@ -23,9 +23,9 @@ import { type AdmissionChange, Admissions, type NodeAdmission } from './admissio
 import { type Confirmations, RollCall } from './roll-call.ts';
 
 export const tokenBucket = 'tokens';
-/** Judgement: more than people keep track of. */
+/** Heuristic: more tokens than people can manage. */
 const tokensMax = 1_000;
-/** Each has about 500 bytes; a packet may have 64 KiB. */
+/** A record has about 500 bytes, and a packet holds up to 64 KiB. */
 const recordsPerPacket = 50;
 
 export interface OperatorNews {
@@ -35,7 +35,7 @@ export interface OperatorNews {
 
 export interface TokenServiceInit {
   readonly nodeName: string;
-  /** Whose tokens count here, beside those that this node signs itself. @default none */
+  /** The nodes whose tokens this node accepts, in addition to its own. @default none */
   readonly operators?: readonly Did[] | undefined;
 }
 
@@ -44,7 +44,7 @@ export class TokenService {
   readonly admissions: Admissions;
   readonly #rollCall: RollCall;
   readonly #nodeName: string;
-  /** By the hash of the secret. */
+  /** Token records, keyed by the hash of their secret. */
   readonly #tokens = new CompactMap<string, TokenRecord>();
   #turn = 0;
 
@@ -57,7 +57,7 @@ export class TokenService {
       this.#tokens.set(key, JSON.parse(value as string) as TokenRecord);
   }
 
-  /** What the holder of the secret with this hash may do now. */
+  /** Returns the permissions of the token with this hash, or `undefined` if it is unknown, expired or revoked. */
   accessOf(hash: string): Access | undefined {
     const token = this.#tokens.get(hash);
     if (token === undefined || !this.#isGood(token)) return undefined;
@@ -68,7 +68,7 @@ export class TokenService {
     return revoked !== true && expiresAt > this.#core.clock.nowMs() && this.admissions.isOperator(signer);
   }
 
-  /** By name; those that were revoked too, until they would have ended. */
+  /** Lists tokens by name. Revoked tokens are included until their original expiry. */
   list(): readonly TokenRecord[] {
     return [...this.#tokens.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
@@ -81,7 +81,7 @@ export class TokenService {
     return this.#sign(token);
   }
 
-  /** The answer is what was revoked: two operators may have given one name. Revoking again is no mistake. */
+  /** Revokes all tokens with this name, since two operators may have used it, and returns them. Idempotent. */
   revoke(name: string): Checked<readonly TokenRecord[]> {
     const good = this.#named(name);
     const earlier = this.list().filter(
@@ -124,7 +124,7 @@ export class TokenService {
     this.#spread('records', [record], from);
   }
 
-  // Between nodes.
+  // Replication between nodes.
 
   greet(node: NodeId): void {
     this.#tell(node, 'records', [...this.#tokens.values()]);
@@ -140,14 +140,14 @@ export class TokenService {
       this.#rollCall.send(node, { [kind]: records.slice(at, at + recordsPerPacket) });
   }
 
-  /** Invite or remove nodes, and tell the neighbours. */
+  /** Signs invitations or removals of nodes and sends them to the neighbours. */
   admit(changes: readonly AdmissionChange[]): readonly NodeAdmission[] {
     const records = changes.map((change) => this.admissions.sign(change));
     this.#spread('admissions', records);
     return records;
   }
 
-  /** Tell these nodes directly, neighbours or not, and hear which of them act on it. */
+  /** Sends an update directly to these nodes, neighbours or not, and reports which of them applied it. */
   confirm(
     nodes: readonly NodeId[],
     { records = [], admissions = [] }: OperatorNews,
@@ -186,7 +186,7 @@ export class TokenService {
     return accept(undefined);
   }
 
-  /** Now and then: forget what has ended, and tell the next neighbour all, for a packet may have been lost. */
+  /** Periodically deletes expired tokens and resends all records to the next neighbour, to repair packet loss. */
   sweep(): void {
     const nowMs = this.#core.clock.nowMs();
     for (const { hash, expiresAt } of this.#tokens.values()) {
