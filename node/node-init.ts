@@ -63,7 +63,9 @@ export interface NodeInit extends ModelSettings, MaintenanceSettings, Observabil
   readonly onEvent?: ((event: MeshEvent) => void) | undefined;
   /** Hosts that A2A's push notifications may go to. @default none */
   readonly webhooks?: readonly string[];
-  /** What answers at `/mcp` and `/a2a`. @default nothing */
+  /** Serves the web UI, `/mcp` and `/a2a`. `ampmesh/server` provides it. @default these routes answer 404 */
+  readonly openIntegrations?: OpenIntegrations | undefined;
+  /** @deprecated Use `openIntegrations`. */
   readonly openDoors?: OpenIntegrations | undefined;
   /** Where the time comes from, for experiments. @default the machine */
   readonly time?: TimeSource | undefined;

@@ -49,6 +49,8 @@ export interface RunningNode extends OwnTokens {
   /** `ws://127.0.0.1:7700/amp/mesh` */
   readonly agentUrl: string;
   readonly httpUrl: string;
+  /** Calls the listener whenever this node stores an unfinished job or workflow run. Returns an unsubscribe function. */
+  onDetachedWork(listener: () => void): () => void;
   /** Drain and leave nothing running. Idempotent. */
   stop(): Promise<void>;
 }
@@ -61,7 +63,14 @@ export interface RunningNode extends OwnTokens {
 export async function startNode(given: NodeInit): Promise<RunningNode> {
   // A reload writes into this copy; the parts read what may change through getters.
   let init = { ...given };
-  let node = await startOnce(init, restart);
+  const workListeners = new Set<() => void>();
+  const hooks: NodeHooks = {
+    onAhead: restart,
+    onDetachedWork() {
+      for (const listener of workListeners) listener();
+    },
+  };
+  let node = await startOnce(init, hooks);
   let beginning: Promise<void> | undefined;
   let stopping: Promise<void> | undefined;
 
@@ -71,7 +80,7 @@ export async function startNode(given: NodeInit): Promise<RunningNode> {
     init = { ...init, port: Number(new URL(node.httpUrl).port) };
     beginning = node
       .stop()
-      .then(() => startOnce(init, restart))
+      .then(() => startOnce(init, hooks))
       .then((next) => {
         node = next;
       })
@@ -93,20 +102,30 @@ export async function startNode(given: NodeInit): Promise<RunningNode> {
     get transport() {
       return node.transport;
     },
+    onDetachedWork(listener) {
+      workListeners.add(listener);
+      return () => workListeners.delete(listener);
+    },
     stop: () => (stopping ??= Promise.resolve(beginning).then(() => node.stop())),
   };
 }
 
-type Restart = (aheadMs: number) => void;
+interface NodeHooks {
+  /** The system clock was set back by `aheadMs`. */
+  onAhead(aheadMs: number): void;
+  onDetachedWork(): void;
+}
 
-async function startOnce(init: NodeInit, onAhead: Restart): Promise<RunningNode> {
+type StartedNode = Omit<RunningNode, 'onDetachedWork'>;
+
+async function startOnce(init: NodeInit, hooks: NodeHooks): Promise<StartedNode> {
   mkdirSync(init.data, { recursive: true, mode: 0o700 });
   // First of all: on a full disk it makes the room without which no record is written.
   const blobs = createBlobStore({ folder: join(init.data, 'blobs'), bytesMax: init.blobStoreBytesMax });
   const store = openSqliteStore({ file: join(init.data, 'node.sqlite') });
   try {
     prepareMemory(store);
-    return await startOn({ store, blobs }, init, onAhead);
+    return await startOn({ store, blobs }, init, hooks);
   } catch (error) {
     store.close();
     throw error;
@@ -116,8 +135,8 @@ async function startOnce(init: NodeInit, onAhead: Restart): Promise<RunningNode>
 async function startOn(
   { store, blobs }: { readonly store: SqliteStore; readonly blobs: BlobStore },
   init: NodeInit,
-  onAhead: Restart,
-): Promise<RunningNode> {
+  { onAhead, onDetachedWork }: NodeHooks,
+): Promise<StartedNode> {
   checkObservabilitySettings(init);
   const modelRules = readModelSettings(init);
   const clock = createSystemClock({ time: init.time, onAhead });
@@ -164,6 +183,7 @@ async function startOn(
       mesh: meshId,
       nodeName: init.name,
       onFatal: init.onFatal,
+      onDetachedWork,
       operators: readNodes('operators', init.operators),
       keepers: readNodes('keepers', init.keepers),
       get wakeThreshold() {
@@ -246,7 +266,7 @@ async function startOn(
     init,
   );
   const integrations = lazyIntegrations(
-    { ...init, observability },
+    { ...init, observability, openIntegrations: init.openIntegrations ?? init.openDoors },
     peer.events,
     (): readonly Server[] => servers,
   );

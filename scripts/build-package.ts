@@ -38,7 +38,7 @@ function leadExports(to: 'source' | 'built'): void {
   const text = readFileSync(file, 'utf8');
   const led =
     to === 'built'
-      ? text.replace(/"\.\/(client|node)\/([\w-]+)\.ts"/g, '"./dist/$1/$2.js"')
-      : text.replace(/"\.\/dist\/(client|node)\/([\w-]+)\.js"/g, '"./$1/$2.ts"');
+      ? text.replace(/"\.\/(client|node|server)\/([\w-]+)\.ts"/g, '"./dist/$1/$2.js"')
+      : text.replace(/"\.\/dist\/(client|node|server)\/([\w-]+)\.js"/g, '"./$1/$2.ts"');
   writeFileSync(file, led);
 }

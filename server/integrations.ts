@@ -1,13 +1,7 @@
-/**
- * Doors: ways into the mesh for programs that speak another protocol. Behind each stands an ordinary agent of `client/`.
- * `mcp/` serves assistants, `install/` writes their settings, `a2a/` serves A2A callers, and `members/` makes a
- * command, a coding agent or an A2A agent work for the mesh.
- *
- *   await startNode({ ...settings, openDoors });
- */
+/** The HTTP integrations of a complete node: MCP, A2A and the web UI. Each caller is represented by an ordinary agent. */
 import type { IntegrationHandler, IntegrationHost, Integrations } from '../node/http/integrations.ts';
 
-/** A door's code is loaded at its first call. */
+/** Returns the request handlers. The code of each is loaded at its first request. */
 export async function openIntegrations(host: IntegrationHost): Promise<Integrations> {
   const callers = (await import('./callers/callers.ts')).openCallers(host);
   let closePage: (() => unknown) | undefined;

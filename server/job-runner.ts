@@ -1,33 +1,33 @@
-/** A node that keeps a job or a flow also offers to carry it. The client is loaded only then. */
+/** Runs detached jobs and workflows on each node that stores some. The client code is loaded on first use. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RunningNode } from '../node/start-node.ts';
 
-const lookMs = 250;
-const againMs = 5_000;
-/** A node that stops hands its jobs on if it can at once; else their leases run out. */
-const handOnMs = 1_000;
+const retryMs = 5_000;
+/** How long a stopping node tries to hand its leases back. After that they expire by themselves. */
+const handBackMs = 1_000;
 
-/** The answer ends it. */
+/** Starts the runners for jobs and workflows. Returns a function that stops them. */
 export function runDetachedWork(
   node: RunningNode,
-  name = 'carrier',
+  name = 'runner',
   onProblem: (problem: string) => void = (problem) => process.emitWarning(problem),
 ): () => Promise<void> {
-  const stops = (['Jobs', 'Flows'] as const).map((what) => carryAt(node, { what, name, onProblem }));
+  const stops = (['Jobs', 'Flows'] as const).map((what) => startRunner(node, { what, name, onProblem }));
   return async () => void (await Promise.all(stops.map((stop) => stop())));
 }
 
-interface Carrying {
+interface RunnerInit {
   readonly what: 'Jobs' | 'Flows';
   readonly name: string;
   readonly onProblem: (problem: string) => void;
 }
 
-function carryAt(node: RunningNode, { what, name, onProblem }: Carrying): () => Promise<void> {
+function startRunner(node: RunningNode, { what, name, onProblem }: RunnerInit): () => Promise<void> {
   const stopped = Promise.withResolvers<void>();
-  let carrying: Promise<void> | undefined;
+  let retry: NodeJS.Timeout | undefined;
+  let running: Promise<void> | undefined;
 
-  async function carry(): Promise<void> {
+  async function run(): Promise<void> {
     const [{ connectAgent, createAgentKey }, { carryJobs }, { followJob }] = await Promise.all([
       import('../client/connection/index.ts'),
       import('../client/detached/index.ts'),
@@ -47,22 +47,29 @@ function carryAt(node: RunningNode, { what, name, onProblem }: Carrying): () => 
         narrate: followJob,
       });
       await Promise.race([worker.ended, stopped.promise]);
-      await Promise.race([worker.stop({ giveBack: true }), sleep(handOnMs, undefined, { ref: false })]);
+      await Promise.race([worker.stop({ giveBack: true }), sleep(handBackMs, undefined, { ref: false })]);
     } finally {
       runner.close();
     }
   }
 
-  const timer = setInterval(() => {
-    if (carrying !== undefined || !node.peer.keeping[`hasOpen${what}`]) return;
-    carrying = carry().catch((error: Error) => {
+  function startIfNeeded(): void {
+    if (running !== undefined || !node.peer.keeping[`hasOpen${what}`]) return;
+    running = run().catch((error: Error) => {
       onProblem(error.message);
-      setTimeout(() => (carrying = undefined), againMs).unref();
+      retry = setTimeout(() => {
+        running = undefined;
+        startIfNeeded();
+      }, retryMs).unref();
     });
-  }, lookMs).unref();
+  }
+
+  const unsubscribe = node.onDetachedWork(startIfNeeded);
+  startIfNeeded();
   return async () => {
-    clearInterval(timer);
+    unsubscribe();
     stopped.resolve();
-    await carrying;
+    await running;
+    clearTimeout(retry);
   };
 }

@@ -44,3 +44,8 @@ export function readJoinLink(link: string): JoinFacts {
 function areTexts(said: unknown): said is readonly string[] {
   return Array.isArray(said) && said.every((one) => typeof one === 'string');
 }
+
+/** Returns whether a multiaddr can be reached from this machine only. */
+export function isLoopbackAddress(address: string): boolean {
+  return /^\/ip(4\/127\.|6\/::1\/)/.test(address);
+}

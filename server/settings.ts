@@ -23,6 +23,7 @@ export interface NodeSettings
       | 'onEvent'
       | 'onReload'
       | 'openDoors'
+      | 'openIntegrations'
       | 'time'
     >
   > {

@@ -1,12 +1,8 @@
 /** `ampmesh node`: run one node until it is told to stop. */
-import { existsSync, realpathSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { publishLocalNode } from '../../node/local/local-nodes.ts';
 import type { RunningNode } from '../../node/start-node.ts';
-import { openIntegrations } from '../../server/integrations.ts';
-import { runDetachedWork } from '../../server/job-runner.ts';
-import { writeJoinLink } from '../../server/join-link.ts';
+import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
 import { type NodeSettings, settingNames, settings, toFlag } from '../../server/settings.ts';
 import { createNodeLog } from '../log.ts';
@@ -49,7 +45,8 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     process.title = 'ampmesh node';
   const file = (flags.config as string | undefined) ?? process.env.AMPMESH_CONFIG;
   const sources = { flags, environment: process.env, file };
-  const { values, origins, passing, remember } = await settleNode(sources, joined);
+  const resolved = await settleNode(sources, joined);
+  const { values, origins, passing } = resolved;
   const log = createNodeLog(values.logLevel, values.name);
   if (file === undefined && origins.mesh === 'default' && existsSync('ampmesh.yaml'))
     log.info(
@@ -61,26 +58,21 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
       { flags: passing.map(toFlag) },
       'these flags hold for this start only: --remember keeps them, except secrets and the name of the mesh',
     );
-  // Loaded only here: it brings libp2p, which no other command needs.
-  const { startNode } = await import('../../node/start-node.ts');
-  const node = await startNode({
-    ...values,
-    openDoors: openIntegrations,
-    async onReload() {
-      const { values: next } = await settleNode({ ...sources, flags: { ...joined, ...flags } });
-      log.setLevel(next.logLevel);
-      return { ...next };
-    },
+  // Loaded only here, because no other command needs libp2p.
+  const { startResolvedNode } = await import('../../server/start-node.ts');
+  const node = await startResolvedNode(resolved, sources, {
+    joined,
+    onReloaded: (next) => log.setLevel(next.logLevel),
     onEvent: (event) => log.event(event),
+    onProblem: (error) => log.info({ error }, 'could not run detached jobs'),
     onFatal(error) {
       log.fatal(
         { error: error instanceof Error ? error.message : String(error) },
-        'the disk refused: stopping, nothing more is acknowledged',
+        'a write to disk failed: stopping, nothing more is acknowledged',
       );
       process.exit(1);
     },
   });
-  remember();
   tuneCompiler();
   if (
     values.bootstrap.length === 0 &&
@@ -92,24 +84,6 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
       { did: node.did, data: values.data },
       'this node is none of its `operators`: the key that "ampmesh init" made lies in another data folder',
     );
-  const stopCarrying = runDetachedWork(node, values.name, (error) =>
-    log.info({ error }, 'could not carry jobs'),
-  );
-  const config = file === undefined || !existsSync(file) ? undefined : resolve(file);
-  const forget = publishLocalNode({
-    name: values.name,
-    pid: process.pid,
-    mesh: values.mesh,
-    agentUrl: node.agentUrl,
-    httpUrl: node.httpUrl,
-    tokenFile: node.tokenFile,
-    agentTokenFile: node.agentTokenFile,
-    startedAtMs,
-    config,
-    folder: config === undefined ? process.cwd() : realpathSync(dirname(config)),
-    isFirst: values.bootstrap.length === 0 && !values.mdns,
-    link: linkOf(node.transport.addresses(), values),
-  });
   if (log.isForPeople) printBanner(node, values, Date.now() - startedAtMs);
   else
     log.info(
@@ -130,7 +104,6 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
       const facts =
         error instanceof Error ? { error: error.message, stack: error.stack } : { error: String(error) };
       log.fatal({ ...facts, kind }, 'a fault in the node itself: stopping');
-      forget();
       process.exit(1);
     });
   }
@@ -140,8 +113,6 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     if (isStopping) return;
     isStopping = true;
     log.info({ signal }, 'stopping');
-    forget();
-    await stopCarrying();
     await node.stop();
     process.exitCode = signal === 'SIGINT' ? 130 : 0;
   };
@@ -149,36 +120,17 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   process.once('SIGINT', () => void stop('SIGINT'));
 }
 
-function isLocal(address: string): boolean {
-  return /^\/ip(4\/127\.|6\/::1\/)/.test(address);
-}
-
-/** It leads to this node, and to those that this one started from. */
-function linkOf(
-  addresses: readonly string[],
-  { mesh, swarmKey, operators, bootstrap }: NodeSettings,
-): string {
-  const all = [...addresses, ...bootstrap];
-  const outside = all.filter((address) => !isLocal(address));
-  return writeJoinLink({
-    mesh,
-    operators,
-    bootstrap: (outside.length > 0 ? outside : all).slice(0, 8),
-    ...(swarmKey === '' ? {} : { swarmKey }),
-  });
-}
-
 function printBanner(node: RunningNode, values: NodeSettings, readyMs: number): void {
   const addresses = node.transport.addresses();
   const list = (label: string, items: readonly string[]) =>
     items.map((address, at) => `  ${(at === 0 ? label : '').padEnd(11)}${address}`);
-  const outside = addresses.filter((address) => !isLocal(address));
+  const outside = addresses.filter((address) => !isLoopbackAddress(address));
   const lines = [
     `${values.name} is up in mesh "${values.mesh}" (${(readyMs / 1000).toFixed(1)} s)`,
     '',
     `  agents     ${node.agentUrl}`,
     `  token      ${node.agentTokenFile}`,
-    ...list('nodes', addresses.filter(isLocal)),
+    ...list('nodes', addresses.filter(isLoopbackAddress)),
     `  data       ${values.data}`,
     `  your key   ${node.tokenFile} (opens everything: not for agents)`,
     '',

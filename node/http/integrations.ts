@@ -28,9 +28,11 @@ export type OpenIntegrations = (host: IntegrationHost) => Promise<Integrations>;
 
 export function lazyIntegrations(
   {
-    openDoors: openIntegrations,
+    openIntegrations,
     ...host
-  }: Omit<IntegrationHost, 'agentUrl' | 'onProblem'> & { readonly openDoors?: OpenIntegrations | undefined },
+  }: Omit<IntegrationHost, 'agentUrl' | 'onProblem'> & {
+    readonly openIntegrations?: OpenIntegrations | undefined;
+  },
   events: MeshPeer['events'],
   servers: () => readonly Server[],
 ) {
@@ -42,7 +44,7 @@ export function lazyIntegrations(
       async (request, response) => {
         if (openIntegrations === undefined)
           return void response.status(404).json({
-            error: `Only a node that "ampmesh node" started ${name.startsWith('page') ? 'has a page' : `speaks ${name}`}.`,
+            error: `This node was started from "ampmesh/node", which does not serve ${name.startsWith('page') ? 'the web UI' : name}. Use "ampmesh/server".`,
           });
         integrations ??= openIntegrations({ ...host, agentUrl: ownUrl(servers()), onProblem });
         return (await integrations)[name](request, response);

@@ -21,7 +21,7 @@ export const ampmesh = [process.execPath, bin] as const;
 
 /** Call at the top of a test file; all ends with the file. */
 export function useIntegrationMesh(settings: Partial<NodeInit> = {}) {
-  const mesh = nodesInProcess({ openDoors: openIntegrations, blobBytesMax: 2 ** 26, ...settings });
+  const mesh = nodesInProcess({ openIntegrations, blobBytesMax: 2 ** 26, ...settings });
   const children: ChildProcess[] = [];
   const endings: (() => unknown)[] = [];
   const home = { PATH: process.env.PATH!, HOME: mesh.folder, AMPMESH_HOME: join(mesh.folder, 'home') };

@@ -93,3 +93,22 @@ test('programs import the client and the node by name: in a clone without a buil
   await run(process.execPath, [tsc, '--ignoreConfig', '--noEmit', '--skipLibCheck', ...strict, 'program.ts']);
   expect(await run(process.execPath, ['program.ts'])).toBe(heard);
 }, 120_000);
+
+test('a program starts a complete node from the installed package: web UI, MCP and a detached job work', async () => {
+  cpSync(join(import.meta.dirname, 'server-program.ts'), join(home, 'server-program.ts'));
+  const tsc = join(root, 'node_modules/typescript/bin/tsc');
+  const strict = ['--strict', '--module', 'nodenext', '--target', 'es2024', '--types', 'node'];
+  await run(process.execPath, [
+    tsc,
+    '--ignoreConfig',
+    '--noEmit',
+    '--skipLibCheck',
+    ...strict,
+    'server-program.ts',
+  ]);
+  expect(JSON.parse(await run(process.execPath, ['server-program.ts']))).toEqual({
+    page: 'text/html; charset=utf-8',
+    hasAskTool: true,
+    isAnswered: true,
+  });
+}, 120_000);

@@ -22,7 +22,7 @@ export type Scene = Awaited<ReturnType<typeof startScene>>;
 /** @param extra goes into the answer and its HTML file */
 export async function startScene(settings: Partial<NodeInit> = {}, extra = { text: '', html: '' }) {
   const mesh = nodesInProcess({
-    openDoors: openIntegrations,
+    openIntegrations,
     mesh: 'acme',
     blobBytesMax: 2 ** 26,
     ...settings,

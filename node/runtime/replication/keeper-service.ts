@@ -1,12 +1,22 @@
 /** Runs the Raft state machine that replicates the queues, and connects local agents to it. */
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
-import { judgeCall, type QueueRole, QueueService, readQueueRequest } from '../../../protocol/queue/index.ts';
+import type { Write } from '../../../protocol/ports.ts';
+import {
+  flowsQueue,
+  jobsQueue,
+  judgeCall,
+  type QueueRole,
+  QueueService,
+  readQueueRequest,
+  rowPrefixes,
+} from '../../../protocol/queue/index.ts';
 import {
   type KeeperInput,
   KeeperMachine,
   type KeeperPacket,
   type KeeperWordOf,
+  keeperBuckets,
   keeperTickMs,
   packLines,
   writeKeeperPacket,
@@ -21,6 +31,8 @@ import { type FetchKeptFile, KeptFiles } from './replicated-files.ts';
 
 export interface KeepingInit {
   readonly nodeName: string;
+  /** Called after the row of an unfinished job or workflow run has been committed on this node. */
+  readonly onDetachedWork?: (() => void) | undefined;
   /** The nodes that may become keepers (Raft voters). Must be the same on every node. @default all */
   readonly keepers?: readonly Did[] | undefined;
   /** Fetches files that tasks refer to. If omitted, as in simulations, all files count as present. */
@@ -29,11 +41,14 @@ export interface KeepingInit {
   readonly keptEntriesLengthMax?: number | undefined;
 }
 
+const detachedWorkPrefixes = [jobsQueue, flowsQueue].map((queue) => `${rowPrefixes.open}${queue}/`);
+
 export class KeeperService implements TimerOwner {
   readonly #core: PeerCore;
   readonly #relay: CallRelay;
   readonly #files: KeptFiles;
   readonly machine: KeeperMachine<QueueService>;
+  readonly #onDetachedWork: (() => void) | undefined;
   #isTurnOpen = false;
   #isTicking = false;
   isStopped = false;
@@ -45,6 +60,7 @@ export class KeeperService implements TimerOwner {
     { sinceMs, tokens }: { sinceMs: number; tokens: TokenService },
   ) {
     this.#core = core;
+    this.#onDetachedWork = init.onDetachedWork;
     this.#relay = new CallRelay(core);
     const fetch = init.fetchKeptFile ?? ((_file, _from, done) => core.clock.defer(() => done()));
     this.#files = new KeptFiles(core.store, (...wanted) => {
@@ -115,11 +131,18 @@ export class KeeperService implements TimerOwner {
   #step(input: KeeperInput): void {
     if (this.isStopped) return;
     for (const effect of this.machine.step(input)) {
-      if (effect.type === 'persist') this.#core.turn.persist(effect.bucket, effect.key, effect.value);
+      if (effect.type === 'persist') this.#persist(effect);
       else if (effect.type === 'send') this.#send(effect.to, effect);
       else this.#files.want(effect.file);
     }
     this.#openTurn();
+  }
+
+  #persist({ bucket, key, value }: Write): void {
+    const { turn } = this.#core;
+    turn.persist(bucket, key, value);
+    if (value === null || bucket !== keeperBuckets.rows || this.#onDetachedWork === undefined) return;
+    if (detachedWorkPrefixes.some((prefix) => key.startsWith(prefix))) turn.afterCommit(this.#onDetachedWork);
   }
 
   #send(to: NodeId, packet: KeeperPacket): void {

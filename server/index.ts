@@ -1,0 +1,10 @@
+/**
+ * The complete node, for use in a program: web UI, MCP and A2A servers, detached jobs and workflows, default settings.
+ * `ampmesh/node` has the bare peer without these.
+ *
+ * @example
+ * const node = await startNode({ data: './node-data' });
+ * console.log(node.httpUrl);
+ */
+export type { NodeSettings } from './settings.ts';
+export { type CompleteNode, type NodeListeners, type NodeOptions, startNode } from './start-node.ts';
