@@ -1,16 +1,25 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { slowFiles } from './test/slow-files.ts';
+import { type Tier, tier } from './test/tiers.ts';
 
-export default defineConfig(({ mode }) => ({
+const filesOf: Record<Tier, { include: string[]; exclude: string[] }> = {
+  quick: { include: ['**/*.test.ts'], exclude: ['**/*.system.test.ts', '**/*.long.test.ts'] },
+  system: { include: ['**/*.system.test.ts'], exclude: [] },
+  long: { include: ['**/*.test.ts'], exclude: [] },
+};
+/** Without a tier, as in `npx vitest run FILE`, any file can be named and the commands run from source. */
+const hasTier = process.env.AMPMESH_TEST_TIER !== undefined;
+const { include, exclude } = filesOf[hasTier ? tier : 'long'];
+
+export default defineConfig({
   test: {
-    include: ['**/*.test.ts'],
-    exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...(mode === 'everyday' ? slowFiles : [])],
-    globalSetup: mode === 'everyday' ? ['test/harness/build-once.ts'] : [],
-    // Real sockets and processes: while one file waits for them, two others keep two cores busy.
-    maxWorkers: 3,
-    testTimeout: 30_000,
+    include,
+    exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...exclude],
+    globalSetup: hasTier ? ['test/harness/build-once.ts'] : [],
+    // While one file waits for sockets and processes, two others keep two cores busy.
+    maxWorkers: { quick: 3, system: 2, long: 1 }[tier],
+    testTimeout: { quick: 30_000, system: 180_000, long: 3_600_000 }[tier],
     hookTimeout: 30_000,
     // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
     experimental: { viteModuleRunner: false, nodeLoader: false },
@@ -22,4 +31,4 @@ export default defineConfig(({ mode }) => ({
       AMPMESH_EMBEDDER: 'builtin',
     },
   },
-}));
+});

@@ -5,8 +5,14 @@
  */
 import type { BenchReport } from './report.ts';
 
-/** What a person may say beside the name; each bench takes what concerns it. */
+/** `tiny` only shows that a benchmark runs. `large` adds the slow cases of `sim`. */
+export const benchSizes = ['tiny', 'normal', 'large'] as const;
+export type BenchSize = (typeof benchSizes)[number];
+
+/** The flags of `ampmesh bench`. Each benchmark reads those that apply to it. */
 export interface BenchFlags {
+  /** @default 'normal' */
+  readonly size?: BenchSize | undefined;
   /** A folder with labelled data, for `discovery`. */
   readonly data?: string | undefined;
   /** One line of progress for people. */
@@ -18,22 +24,36 @@ export interface Bench {
   run(flags: BenchFlags): Promise<BenchReport>;
 }
 
+const tinyDht = { nodeCounts: [20], agentsPerNode: 2, queryCount: 5 };
+
+function ifTiny<Options>({ size }: BenchFlags, options: Options): Partial<Options> {
+  return size === 'tiny' ? options : {};
+}
+
 export const benches: Readonly<Record<string, Bench>> = {
   ws: {
     about: 'messages a second between two agents of one node, against a bare signing relay',
-    run: async () => (await import('./ws.ts')).runWsBench(),
+    run: async (flags) =>
+      (await import('./ws.ts')).runWsBench(ifTiny(flags, { pairCount: 1, messageCount: 300 })),
   },
   gossip: {
     about: 'verified envelopes a second over 50 nodes, batched against one publication each',
-    run: async () => (await import('./gossip.ts')).runGossipBench(),
+    run: async (flags) =>
+      (await import('./gossip.ts')).runGossipBench(
+        ifTiny(flags, { nodeCount: 10, publisherCount: 2, pairCount: 1, lightCount: 2 }),
+      ),
   },
   tasks: {
     about: 'ten agents, three nodes, a thousand tasks: rate, latency, memory',
-    run: async () => (await import('./tasks.ts')).runTasksBench(),
+    run: async (flags) =>
+      (await import('./tasks.ts')).runTasksBench(
+        ifTiny(flags, { agentCount: 3, tasksPerAgent: 10, nodeCount: 2 }),
+      ),
   },
   queue: {
     about: 'tasks a second through a queue on five nodes, against BullMQ on one Redis',
-    run: async () => (await import('./queue.ts')).runQueueBench(),
+    run: async (flags) =>
+      (await import('./queue.ts')).runQueueBench(ifTiny(flags, { taskShare: 0.01, roundCount: 1 })),
   },
   discovery: {
     about: 'how well agents are found by meaning, against BM25',
@@ -42,55 +62,81 @@ export const benches: Readonly<Record<string, Bench>> = {
   },
   'discovery-index': {
     about: 'a query over 10,000 agents, against a plain scan',
-    run: async () => (await import('./discovery/discovery-index.ts')).runDiscoveryIndexBench(),
+    run: async (flags) =>
+      (await import('./discovery/discovery-index.ts')).runDiscoveryIndexBench(
+        ifTiny(flags, { agentCount: 300, pairCount: 3 }),
+      ),
   },
   'discovery-dht': {
     about: 'finding through the DHT in meshes of growing size, with liars',
-    run: async () => (await import('./discovery/discovery-dht.ts')).runDhtBench(),
+    run: async (flags) => (await import('./discovery/discovery-dht.ts')).runDhtBench(ifTiny(flags, tinyDht)),
   },
   'discovery-words': {
     about: 'the same with the table of words, as nodes without the model have it',
-    run: async () => (await import('./discovery/discovery-dht.ts')).runDhtBench({ layers: 'words' }),
+    run: async (flags) =>
+      (await import('./discovery/discovery-dht.ts')).runDhtBench({
+        layers: 'words',
+        ...ifTiny(flags, tinyDht),
+      }),
   },
   'discovery-model': {
     about: 'the same with the sentence model at each of 200 nodes',
-    run: async ({ progress }) =>
+    run: async (flags) =>
       (await import('./discovery/discovery-dht.ts')).runDhtBench({
         layers: 'model',
         // Nothing was chosen on these.
         seed: 101,
         textSeed: 101,
         nodeCounts: [200],
-        progress,
+        progress: flags.progress,
+        ...ifTiny(flags, tinyDht),
       }),
   },
   reputation: {
     about: 'choosing by reputation, with liars, drift and renaming',
-    run: async () => (await import('./reputation.ts')).runReputationBench(),
+    run: async (flags) =>
+      (await import('./reputation.ts')).runReputationBench(ifTiny(flags, { runCount: 1, roundCount: 4 })),
   },
   graph: {
     about: 'the shared knowledge graph: merging, views and answers',
-    run: async () => (await import('./graph/graph.ts')).runGraphBench(),
+    run: async (flags) =>
+      (await import('./graph/graph.ts')).runGraphBench(
+        ifTiny(flags, { claimCount: 500, pairCount: 1, largeCount: 1_000, authorCount: 100 }),
+      ),
   },
   teams: {
     about: 'forming teams and awarding work',
-    run: async () => (await import('./teams.ts')).runTeamsBench(),
+    run: async (flags) =>
+      (await import('./teams.ts')).runTeamsBench(ifTiny(flags, { instanceCount: 5, roundCount: 1 })),
   },
   learning: {
     about: 'what a mesh learns from its outcomes',
-    run: async () => (await import('./learning.ts')).runLearningBench(),
+    run: async (flags) => (await import('./learning.ts')).runLearningBench(ifTiny(flags, { worldCount: 3 })),
   },
   experience: {
     about: 'whether ask learns whom to take: 200 jobs in a virtual week',
-    run: async () => (await import('./experience.ts')).runExperienceBench(),
+    run: async (flags) =>
+      (await import('./experience.ts')).runExperienceBench(ifTiny(flags, { seedCount: 3, peerSeedCount: 1 })),
   },
   consensus: {
     about: 'Byzantine agreements a second, against their bare signatures',
-    run: async () => (await import('./consensus.ts')).runConsensusBench(),
+    run: async (flags) =>
+      (await import('./consensus.ts')).runConsensusBench(
+        ifTiny(flags, { sizes: [4], pairCount: 1, halfMs: 20 }),
+      ),
   },
   sim: {
     about: 'simulated events a second, against SimPy',
-    run: async ({ progress }) =>
-      (await import('./sim.ts')).runSimBench(progress === undefined ? {} : { progress }),
+    run: async (flags) =>
+      (await import('./sim.ts')).runSimBench({
+        progress: flags.progress,
+        fullPeers: { isLong: flags.size === 'large' },
+        ...ifTiny(flags, {
+          populationPeers: 1_000,
+          floodPeers: 1_000,
+          pairs: 1,
+          fullPeers: { peerCounts: [10], directoryPeerCounts: [10], virtualSeconds: 2, faultyPeers: 10 },
+        }),
+      }),
   },
 };

@@ -28,10 +28,9 @@ const loads = [
   { concurrency: 25, taskCount: 10_000 },
   { concurrency: 1, taskCount: 3_000 },
 ] as const;
-const roundCount = 3;
 const ratioMin = 0.25;
 
-export async function runQueueBench(): Promise<BenchReport> {
+export async function runQueueBench({ taskShare = 1, roundCount = 3 } = {}): Promise<BenchReport> {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-queue-'));
   const nodes: NodeProcess[] = [];
   const agents: Agent[] = [];
@@ -54,7 +53,8 @@ export async function runQueueBench(): Promise<BenchReport> {
     }
     const findKeepers = async () => (await new QueueLink(agents[0]!, undefined).call('keepers', {})).explain;
     while ((await findKeepers()).keeperCount < nodeCount) await sleep(200);
-    for (const { concurrency, taskCount } of loads) {
+    for (const { concurrency, taskCount: fullCount } of loads) {
+      const taskCount = Math.ceil(fullCount * taskShare);
       const [ours, theirs]: [number[], number[]] = [[], []];
       for (let round = 0; round < roundCount; round++) {
         const values = Array.from({ length: taskCount }, (_, at) => ({ file: `picture-${at}.png` }));

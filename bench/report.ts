@@ -78,7 +78,10 @@ export function round(value: number): number {
   return Number(value.toPrecision(4));
 }
 
+/** Bound now, because a simulated run replaces `process.cpuUsage` with a function that throws. */
+const readCpuUsage = process.cpuUsage.bind(process);
+
 export function cpuSeconds(since: NodeJS.CpuUsage): number {
-  const { user, system } = process.cpuUsage(since);
+  const { user, system } = readCpuUsage(since);
   return (user + system) / 1e6;
 }

@@ -8,7 +8,7 @@ import { atMost, type BenchGoal, type BenchPart, cpuSeconds, round } from './rep
 import { measureFaultyPeers } from './sim-faults.ts';
 
 export interface FullPeersOptions {
-  /** Also the sizes that take minutes. Default whether AMPMESH_BENCH_LONG is 1. */
+  /** Also the sizes that take minutes. @default false */
   readonly isLong?: boolean;
   /** Sizes of the mesh, smallest first. Default 100 and 300, long also 1,000. */
   readonly peerCounts?: readonly number[];
@@ -28,7 +28,7 @@ export interface FullPeersOptions {
 export function measureFullPeers(options: FullPeersOptions = {}): BenchPart {
   const figures: Record<string, number> = {};
   const goals: BenchGoal[] = [];
-  const isLong = options.isLong ?? process.env.AMPMESH_BENCH_LONG === '1';
+  const isLong = options.isLong ?? false;
   const seconds = options.virtualSeconds ?? (isLong ? 60 : 20);
   const counts = options.peerCounts ?? (isLong ? [100, 300, 1_000] : [100, 300]);
   const runs = counts.map((count) => {

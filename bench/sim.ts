@@ -19,7 +19,7 @@ import {
   skippedGoal,
   spread,
 } from './report.ts';
-import { measureFullPeers } from './sim-peers.ts';
+import { type FullPeersOptions, measureFullPeers } from './sim-peers.ts';
 
 export interface SimBenchOptions {
   /** Peers of the population run. Default 1,000,000. */
@@ -29,9 +29,8 @@ export interface SimBenchOptions {
   /** Interleaved pairs against SimPy. Default 5. */
   readonly pairs?: number;
   readonly python?: string;
-  readonly progress?: (line: string) => void;
-  /** Figures of full peers on the standard workload. Default {@link measureFullPeers}. */
-  readonly runFullPeers?: () => BenchPart | Promise<BenchPart>;
+  readonly progress?: ((line: string) => void) | undefined;
+  readonly fullPeers?: FullPeersOptions;
 }
 
 export async function runSimBench(options: SimBenchOptions = {}): Promise<BenchReport> {
@@ -45,7 +44,7 @@ export async function runSimBench(options: SimBenchOptions = {}): Promise<BenchR
   await run('published histogram', measureHistogram);
   await run('flood against SimPy', () => compareWithSimPy(options));
   await run('population', () => measurePopulation(options.populationPeers ?? 1_000_000));
-  await run('full peers', () => (options.runFullPeers ?? (() => measureFullPeers({ progress })))());
+  await run('full peers', () => measureFullPeers({ ...options.fullPeers, progress }));
   return {
     bench: 'sim',
     machine: describeMachine(),

@@ -12,6 +12,7 @@ import {
   sealedOf,
   standInDid,
 } from '../test/discovery/fakes.ts';
+import { isLong } from '../test/tiers.ts';
 import {
   type CapabilityContext,
   type CapabilityDraft,
@@ -28,7 +29,7 @@ const nowMs = fakeNowMs;
 const keys = createStandInKeys();
 const context: CapabilityContext = { mesh: fakeMesh, nowMs, keys, checkAuthority: ownKeyOnly };
 /** 100,000 and more in the long run; CI takes a slice. */
-const mutantCount = Number(process.env.AMPMESH_MUTANTS ?? 8_000);
+const mutantCount = isLong ? 1_000_000 : 8_000;
 
 const full: CapabilityDraft = draftOf(1, 'Books flights and hotels in any city', {
   tags: ['travel', 'booking'],

@@ -8,6 +8,7 @@ import {
   sealedOf,
   standInDid,
 } from '../test/discovery/fakes.ts';
+import { isLong } from '../test/tiers.ts';
 import { ownKeyOnly } from './capability-record.ts';
 import {
   cutIntoPages,
@@ -27,7 +28,7 @@ const keys = createStandInKeys();
 const context = { mesh: fakeMesh, nowMs: fakeNowMs, keys, checkAuthority: ownKeyOnly };
 const node = standInDid(1, 'node');
 const capability = sealedOf(1, 'books flights', { node });
-const mutantCount = Number(process.env.AMPMESH_MUTANTS ?? 4_000);
+const mutantCount = isLong ? 1_000_000 : 4_000;
 
 const beacon = sealBeacon(
   {

@@ -323,8 +323,6 @@ const otherVariables = new Set([
   'AMPMESH_HOME',
   'AMPMESH_MAX_AGE',
   'AMPMESH_MODEL_URLS',
-  'AMPMESH_SEEDS',
-  'AMPMESH_MUTANTS',
 ]);
 
 function refuseUnknownVariables(environment: SettingSources['environment']): void {

@@ -220,7 +220,11 @@ describe('the project speaks of itself alone', () => {
 describe('the manual', () => {
   const list = (folder: string): readonly string[] =>
     readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path));
-  const paths = ['README.md', ...[...folders, 'docs'].flatMap((folder) => [folder, ...list(folder)])];
+  const paths = [
+    'README.md',
+    'CONTRIBUTING.md',
+    ...[...folders, 'docs'].flatMap((folder) => [folder, ...list(folder)]),
+  ];
   /** Each path from its root, and from each folder on its way: a page may name a file of its own folder briefly. */
   const names = new Set(
     paths.flatMap((path) => path.split('/').map((_, at, parts) => parts.slice(at).join('/'))),

@@ -1,7 +1,7 @@
 /** `ampmesh bench <name>`: measure, compare, and say whether the goals are met. */
 import Table from 'cli-table3';
-import type { Command } from 'commander';
-import { type BenchFlags, benches } from '../../bench/index.ts';
+import { type Command, Option } from 'commander';
+import { type BenchFlags, type BenchSize, benches, benchSizes } from '../../bench/index.ts';
 import type { BenchGoal, BenchReport } from '../../bench/report.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
@@ -10,6 +10,7 @@ import { block, json, note, print } from '../screen.ts';
 
 interface Flags {
   readonly json?: boolean;
+  readonly size: BenchSize;
   readonly data?: string;
 }
 
@@ -31,6 +32,14 @@ export function addBenchCommand(program: Command): void {
       `\nBenchmarks:\n${names.map((name) => `  ${name.padEnd(16)} ${benches[name]!.about}`).join('\n')}\n`,
     )
     .option('--data <folder>', 'labelled agents and queries (discovery)')
+    .addOption(
+      new Option(
+        '--size <size>',
+        'tiny only checks that the benchmark runs; large adds the slow cases of sim',
+      )
+        .choices(benchSizes)
+        .default('normal'),
+    )
     .option('--json', 'one line of JSON, last')
     .action(runBench);
 }
@@ -42,12 +51,14 @@ async function runBench(name: string, flags: Flags): Promise<void> {
     throw new AmpError('AMP-1502', `There is no benchmark "${name}".${suggest(name, names)}`, { name });
   }
   const given: BenchFlags = {
+    size: flags.size,
     data: flags.data,
     progress: (line) => note(line),
   };
   const report = await bench.run(given);
   print(flags.json === true ? json(report) : block(renderReport(report)));
-  if (report.goals.some((goal) => !goal.ok)) process.exitCode = exitCodes.threshold;
+  // The goals apply to the normal size.
+  if (flags.size !== 'tiny' && report.goals.some((goal) => !goal.ok)) process.exitCode = exitCodes.threshold;
 }
 
 /** Figures and goals as two tables. */

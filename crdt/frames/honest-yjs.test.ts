@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import * as Y from 'yjs';
+import { isLong } from '../../test/tiers.ts';
 import { Refused } from './byte-reader.ts';
 import type { EntryValue } from './entry-value.ts';
 import { type FrameMark, GrammarIndex } from './grammar-index.ts';
@@ -9,7 +10,7 @@ import { parseUpdate, rootName } from './update-parser.ts';
 import { type Edit, writeUpdate } from './update-writer.ts';
 
 const client = 7;
-const seedCount = Math.min(Number(process.env.AMPMESH_SEEDS ?? 300), 20_000);
+const seedCount = Math.min(isLong ? 20_000 : 300, 20_000);
 const mark = (seq: number): FrameMark => ({ epoch: 'e', seq, at: seq, members: '' });
 
 const key = fc.constantFrom('a', 'b', 'c', 'claim/1', 'ключ', 'k'.repeat(40));

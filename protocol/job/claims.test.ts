@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimKernel } from '../../sim/clock/kernel.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { isLong } from '../../test/tiers.ts';
 import type { Did } from '../brand.ts';
 import { type ClaimEffect, type ClaimInput, type ClaimMachine, createClaims } from './claims.ts';
 
@@ -109,7 +110,7 @@ function race(seed: number): { held: number; most: number } {
 }
 
 test('whatever the network does, two never hold one thing at a time, and mostly one does', () => {
-  const seeds = Number(process.env.AMPMESH_SEEDS ?? 2_000);
+  const seeds = isLong ? 50_000 : 2_000;
   let withHolder = 0;
   for (let seed = 1; seed <= seeds; seed += 1) {
     const { held, most } = race(seed);

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { isLong } from '../../test/tiers.ts';
 import type { Did } from '../brand.ts';
 import {
   agingPerMs,
@@ -241,8 +242,7 @@ describe('conflicts', () => {
 
   it('of a generated set are solved without a person in at least 70 of 100 cases, and facts rightly', () => {
     const { settled, facts, right, byKind } = run();
-    if (process.env.AMPMESH_FIGURES)
-      console.log({ share: settled / count, facts, right: right / facts, byKind });
+    if (isLong) console.log({ share: settled / count, facts, right: right / facts, byKind });
     expect(settled / count).toBeGreaterThanOrEqual(0.7);
     expect(right / facts).toBeGreaterThanOrEqual(0.8);
   });

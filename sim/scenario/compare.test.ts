@@ -1,5 +1,6 @@
-/** What `compare` calls a difference. AMPMESH_SEEDS=30 takes 10,000 cases of each, and prints the shares. */
+/** What `compare` calls a difference. The long tier takes 10,000 cases of each, and prints the shares. */
 import { expect, test } from 'vitest';
+import { isLong } from '../../test/tiers.ts';
 import { RandomStream } from '../clock/random.ts';
 import { votesModel } from '../models/index.ts';
 import { compareExperiments } from './compare.ts';
@@ -14,7 +15,6 @@ function runsOf(values: readonly Readonly<Record<string, number>>[], point = {})
   }));
 }
 
-const isLong = process.env.AMPMESH_SEEDS !== undefined;
 const random = RandomStream.fromSeed(7);
 const draw = (count: number, value: () => number) => Array.from({ length: count }, () => ({ x: value() }));
 

@@ -1,6 +1,6 @@
 /**
  * Personas with a scripted model: the same figures however often and on however many workers, and no question asked twice.
- * Each commit: five of them; AMPMESH_SEEDS=30 takes fifty.
+ * Each commit: five of them; the long tier takes fifty.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,10 +8,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createModelCaller } from '../../cli/sim/call-model.ts';
 import { type ModelServer, startModelServer } from '../../test/models/model-server.ts';
+import { isLong } from '../../test/tiers.ts';
 import { openScenario } from '../scenario/built-in.ts';
 import { runExperiment } from '../scenario/experiment.ts';
 
-const personas = process.env.AMPMESH_SEEDS === undefined ? 5 : 50;
+const personas = isLong ? 50 : 5;
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-discussion-'));
 const before = process.cwd();
 let server: ModelServer;

@@ -1,10 +1,11 @@
 /**
  * The opinions on real nodes beside their simulation, paired by seed. Real time passes, five minutes of it: only with
- * AMPMESH_SEEDS.
+ * the long tier.
  */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runLiveAgents } from '../../cli/sim/live-agents.ts';
+import { isLong } from '../../test/tiers.ts';
 import { SimModelService } from '../llm/index.ts';
 import { type PeersScenario, runPeers } from '../peers/index.ts';
 import { comparePairs, deviationOf } from '../scenario/statistics.ts';
@@ -21,7 +22,7 @@ const seeds = Array.from({ length: 16 }, (_, i) => i + 1);
 /** Half an agent. */
 const margin = 0.05;
 
-test.skipIf(process.env.AMPMESH_SEEDS === undefined)(
+test.skipIf(!isLong)(
   'real nodes give the share of their simulation within half an agent, and not that of another rule',
   { timeout: 1_800_000 },
   async ({ signal }) => {

@@ -1,5 +1,5 @@
 /**
- * The study beside the Markov chain of its rule. Each commit: one run; AMPMESH_SEEDS=30 makes all of it, in ten minutes.
+ * The study beside the Markov chain of its rule. Each commit: one run; the long tier makes all of it, in ten minutes.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { afterAll, expect, test } from 'vitest';
 import { openScenario } from '../scenario/built-in.ts';
 import { runExperiment } from '../scenario/experiment.ts';
 
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 1);
+const seedCount = isLong ? 30 : 1;
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-opinions-'));
 const before = process.cwd();
 process.chdir(import.meta.dirname);

@@ -2,9 +2,10 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readTable, workModules } from '../../agents/builtin/work/index.ts';
 import { dataBytesMax } from '../../agents/builtin/work/work.ts';
+import { isLong } from '../tiers.ts';
 
-/** More with AMPMESH_SEEDS. */
-const runs = Number(process.env.AMPMESH_SEEDS ?? 150);
+/** More in the long tier. */
+const runs = isLong ? 2_000 : 150;
 
 const cell = fc.oneof(
   fc.constantFrom(

@@ -5,11 +5,12 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { csvProfile, outliers, readTable, report, statistics } from '../../agents/builtin/work/index.ts';
 import type { ColumnStatistics } from '../../agents/builtin/work/table/column-figures.ts';
+import { reportMissing } from '../tiers.ts';
 import { horrors } from './horrors.ts';
 
 const python = '/usr/bin/python3';
 const hasPython = existsSync(python);
-if (!hasPython) console.log('SKIPPED csv-horrors: no python3 for the independent computation');
+if (!hasPython) reportMissing('csv-horrors: no python3 for the independent computation');
 
 interface Expected {
   readonly rows: number;

@@ -1,5 +1,5 @@
 /**
- * A table too large to hold is read once on a machine, exactly, in little memory. `AMPMESH_BIG=1` takes 1 GB and 12 million
+ * A table too large to hold is read once on a machine, exactly, in little memory. The long tier takes 1 GB and 12 million
  * rows, and a tenth of them to compare with.
  */
 import { createHash } from 'node:crypto';
@@ -10,8 +10,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readLargeTable } from '../../agents/builtin/large/large-tables.ts';
 import { statistics } from '../../agents/builtin/work/index.ts';
 import type { Table } from '../../agents/builtin/work/table/table.ts';
+import { isLong } from '../tiers.ts';
 
-const isBig = process.env.AMPMESH_BIG === '1';
+const isBig = isLong;
 const mib = 1024 ** 2;
 
 let home = '';

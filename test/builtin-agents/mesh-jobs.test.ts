@@ -12,6 +12,7 @@ import { leaseMs } from '../../protocol/job/coordination.ts';
 import type { JobView } from '../../protocol/job/job-view.ts';
 import { coordinate, holderOf } from '../../protocol/job/roles.ts';
 import { bin } from '../harness/command.ts';
+import { isLong } from '../tiers.ts';
 import { horrors } from './horrors.ts';
 import { startMesh, type TestMesh } from './mesh.ts';
 import { runApp } from './run-app.ts';
@@ -153,11 +154,10 @@ describe('apps on five nodes', () => {
     }
   }, 60_000);
 
-  /** Each of the six and whoever coordinates with AMPMESH_REMOVE=all; else whoever coordinates and one in turn. */
-  const removed: readonly string[] =
-    process.env.AMPMESH_REMOVE === 'all'
-      ? ['coordinator', ...experts.map((expert) => expert.name)]
-      : ['coordinator', experts[new Date().getUTCDate() % experts.length]!.name];
+  /** Each of the six and whoever coordinates in the long tier; else whoever coordinates and one in turn. */
+  const removed: readonly string[] = isLong
+    ? ['coordinator', ...experts.map((expert) => expert.name)]
+    : ['coordinator', experts[new Date().getUTCDate() % experts.length]!.name];
 
   test('whoever is cut off in mid-job, the coordinator included: the deliverable comes, or what is missing is named', async () => {
     for (const who of removed) {

@@ -3,6 +3,7 @@ import { teams } from '../../agents/builtin/catalog.ts';
 import { collectFiles, experts } from '../../agents/builtin/saas/index.ts';
 import { runSequentially } from '../../agents/builtin/sequential.ts';
 import { readHeard } from '../../agents/builtin/wire.ts';
+import { isLong } from '../tiers.ts';
 import { startMesh } from './mesh.ts';
 import { runApp } from './run-app.ts';
 import { acceptApp } from './saas-acceptance.ts';
@@ -58,7 +59,7 @@ test('the mesh takes at most 1/2.5 of the time of the same agents one after anot
     expect(failures[1]).toEqual(['password guessing is stopped by a rate limit']);
     expect(atOnce).toBeGreaterThanOrEqual(3);
     // The goal is 2.5 on a machine with nothing else to do; beside other tests a real clock only has to show the gain.
-    expect(ratio).toBeGreaterThanOrEqual(process.env.AMPMESH_BENCH_STRICT === '1' ? 2.5 : 1.3);
+    expect(ratio).toBeGreaterThanOrEqual(isLong ? 2.5 : 1.3);
   } finally {
     await mesh.stop();
   }

@@ -1,6 +1,6 @@
 /**
  * Frozen questions of first-day users, typed into `ampmesh ask` as they stand, to all example agents at once. Every
- * fourth of them always; all with `AMPMESH_QUESTIONS=all`. See test/data/questions/README.md for what counts.
+ * fourth of them always; all in the long tier. See test/data/questions/README.md for what counts.
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { catalog, teams } from '../../agents/builtin/catalog.ts';
 import { bin } from '../harness/command.ts';
+import { isLong } from '../tiers.ts';
 import { type Expected, isPresent } from './figures.ts';
 import { startMesh, type TestMesh } from './mesh.ts';
 
@@ -23,7 +24,7 @@ interface Question {
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const all = JSON.parse(readFileSync(join(root, 'test/data/questions/questions.json'), 'utf8')) as Question[];
-const asked = process.env.AMPMESH_QUESTIONS === 'all' ? all : all.filter((_, at) => at % 4 === 3);
+const asked = isLong ? all : all.filter((_, at) => at % 4 === 3);
 /** Agents whose trade is neither tables nor texts: no question here is theirs. */
 const others = [...catalog.keys()].filter((name) => !(teams.data as readonly string[]).includes(name));
 

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { otherDomains } from '../../agents/builtin/domains/index.ts';
 import { kindOf, readHeard } from '../../agents/builtin/wire.ts';
+import { isLong } from '../tiers.ts';
 import { startMesh, type TestAgent } from './mesh.ts';
 import { runApp } from './run-app.ts';
 import { acceptApp } from './saas-acceptance.ts';
@@ -32,8 +33,8 @@ const rosters: Readonly<Record<number, readonly TestAgent[]>> = {
 };
 
 // One after another: each app's acceptance test has the cores for itself.
-// In between, the fifteen of `mesh-jobs.test.ts` do the same; ten as well with AMPMESH_ROSTERS=all.
-describe.each(process.env.AMPMESH_ROSTERS === 'all' ? [3, 10, 30] : [3, 30])('with %i agents', (count) => {
+// In between, the fifteen of `mesh-jobs.test.ts` do the same; ten as well in the long tier.
+describe.each(isLong ? [3, 10, 30] : [3, 30])('with %i agents', (count) => {
   test('the same job ends in an app that passes the same acceptance test', async () => {
     const roster = rosters[count]!;
     expect(roster.length).toBe(count);

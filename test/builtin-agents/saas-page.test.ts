@@ -4,11 +4,12 @@ import { expect, test } from 'vitest';
 import { collectFiles, experts } from '../../agents/builtin/saas/index.ts';
 import { runSequentially } from '../../agents/builtin/sequential.ts';
 import { renderPage } from '../../agents/builtin/work/html.ts';
+import { reportMissing } from '../tiers.ts';
 import { runApp } from './run-app.ts';
 
 const executablePath = '/usr/bin/chromium';
 const hasChromium = existsSync(executablePath);
-if (!hasChromium) console.log('SKIPPED saas-page: no chromium');
+if (!hasChromium) reportMissing('saas-page: no chromium');
 
 test.skipIf(!hasChromium)('a report fits on a phone, and no table of it has to be pushed aside', async () => {
   const cells = Array.from({ length: 12 }, (_, index) => `column_${index}`);

@@ -9,13 +9,14 @@ import type { Did } from '../../protocol/brand.ts';
 import { leaseMs } from '../../protocol/job/coordination.ts';
 import { coordinate } from '../../protocol/job/roles.ts';
 import { until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 import { startMesh, type TestMesh } from './mesh.ts';
 
 const intent = 'Book travel to NYC';
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 /** The goal for both; on cores shared with other tests the assertion is three times as long. */
 const takenMs = 2_000;
-const isStrict = process.env.AMPMESH_BENCH_STRICT === '1';
+const isStrict = isLong;
 
 let mesh: TestMesh;
 beforeAll(async () => {
@@ -136,7 +137,7 @@ function whatHappened(at: number, { unmet, view, names }: JobResult): string {
 }
 
 test('a planted gap and a planted concern are each taken by one agent that nobody named, soon, in every job', async () => {
-  const jobs = Number(process.env.AMPMESH_PLANTED ?? (isStrict ? 20 : 10));
+  const jobs = isStrict ? 20 : 10;
   const atOnce = isStrict ? 1 : 5;
   const all: Planted[] = [];
   for (let from = 0; from < jobs; from += atOnce) {

@@ -1,6 +1,6 @@
 /**
  * The commands that the README prints, and that of the simulator, run as they stand there. Those of the first five minutes always; with
- * `AMPMESH_README=all` the others too, which take minutes.
+ * the long tier the others too, which take minutes.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { teams } from '../../agents/builtin/catalog.ts';
 import { startMesh, type TestMesh } from '../builtin-agents/mesh.ts';
+import { isLong } from '../tiers.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-readme-'));
@@ -149,7 +150,7 @@ describe('the first five minutes', () => {
   });
 });
 
-describe.runIf(process.env.AMPMESH_README === 'all')('the other commands', () => {
+describe.runIf(isLong)('the other commands', () => {
   // What stays up stays, as at a reader's: the agents of a swarm join the nodes that run.
   const running: Running[] = [];
   afterAll(() => Promise.all(running.map(interrupt)), 60_000);

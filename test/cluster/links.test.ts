@@ -17,6 +17,7 @@ import { utf8 } from '../../protocol/bytes.ts';
 import type { Clock, TransportEvent } from '../../protocol/ports.ts';
 import { createSimDisk } from '../../sim/shell/index.ts';
 import { until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 import { startSlowWire } from './slow-wire.ts';
 
 const topic = '/amp/1/links/commons';
@@ -135,7 +136,7 @@ test('a dial under way takes a way that a neighbour tells of', async () => {
   await meet(a, await run({ bootstrap, listen: [], dialTimeoutMs: 600_000, isDhtServer: false }));
 });
 
-test.runIf(process.env.AMPMESH_TEST_MACHINES === 'all')(
+test.runIf(isLong)(
   'a message that takes 25 real seconds arrives',
   async () => {
     const a = await run({ connectionsWanted: 0 }, 1);

@@ -1,4 +1,4 @@
-/** What only whole processes show: their command line, log and memory. On loopback, with `AMPMESH_TEST_MACHINES=all`. */
+/** What only whole processes show: their command line, log and memory. On loopback, in the long tier. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -8,8 +8,9 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import type { RunningNode } from '../../node/start-node.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 
-const isOn = process.env.AMPMESH_TEST_MACHINES === 'all' && process.platform === 'linux';
+const isOn = isLong && process.platform === 'linux';
 const swarmKey = 'ab'.repeat(32);
 
 describe.runIf(isOn)('a process', { timeout: 180_000 }, () => {

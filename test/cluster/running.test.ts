@@ -8,6 +8,7 @@ import { type Agent, type AgentInit, connectAgent, createAgentKey, openMemory } 
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 import { startSlowWire } from './slow-wire.ts';
 
 let mesh: NodesInProcess;
@@ -66,7 +67,7 @@ test.each([
       .toEqual([right.did, right.did]);
 });
 
-test.each(process.env.AMPMESH_TEST_MACHINES === 'all' ? ['hosted', 'with its own key'] : ['hosted'])(
+test.each(isLong ? ['hosted', 'with its own key'] : ['hosted'])(
   'what an agent %s claimed while the clock was ahead reaches the others, and a later word replaces it',
   async (kind) => {
     const key = await createAgentKey();

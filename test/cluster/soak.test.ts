@@ -1,5 +1,5 @@
 /**
- * Three nodes on loopback under a light mixed load for `AMPMESH_TEST_SOAK_MINUTES`. A burst first fills what a node keeps
+ * Three nodes on loopback under a light mixed load for two hours. A burst first fills what a node keeps
  * by count (20,000 messages), as days of light load would. Each minute's sample goes to `.scratch/soak.jsonl` at once.
  */
 import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,10 +9,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { type NodeProcess, spawnNode } from '../../bench/spawn-node.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
+import { isLong } from '../tiers.ts';
 import { type Figure, measureNode, probeFlags } from './measure-node.ts';
 import { startMixedLoad } from './mixed-load.ts';
 
-const minutes = Number(process.env.AMPMESH_TEST_SOAK_MINUTES ?? 0);
+const minutes = isLong ? 120 : 0;
 const samplesFile = '.scratch/soak.jsonl';
 /** A step brings three messages, each to one of three nodes. */
 const burstSteps = 24_000;

@@ -1,6 +1,6 @@
 /**
  * The first mesh of docs/operating.md, by its own commands, on three hosts: a public one, one behind a NAT and one with
- * IPv6 only. The tests are one story; `AMPMESH_TEST_MACHINES=all` adds those that wait for real time to pass.
+ * IPv6 only. The tests are one story; the long tier adds those that wait for real time to pass.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -9,12 +9,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { until } from '../harness/nodes.ts';
+import { isLong, reportMissing } from '../tiers.ts';
 import { Machine, untilAllMeet } from './hosts/machine.ts';
 import { type Lan, publicIp4, publicIp6, setAddress, TestNetwork, whyNoHosts } from './hosts/network.ts';
 
 const whyNot = whyNoHosts();
-if (whyNot !== undefined) console.log(`SKIPPED three hosts: ${whyNot}`);
-const long = test.runIf(process.env.AMPMESH_TEST_MACHINES === 'all');
+if (whyNot !== undefined) reportMissing(`three hosts: ${whyNot}`);
+const long = test.runIf(isLong);
 const page = readFileSync(new URL('../../docs/operating.md', import.meta.url), 'utf8');
 /** The words after `ampmesh` of the page's first command that begins so. */
 const typed = (start: string) =>

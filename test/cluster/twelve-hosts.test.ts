@@ -1,7 +1,7 @@
 /**
  * Twelve hosts on three LANs: four public ones, of which one has IPv6 only, and four behind each of two NATs. Each NAT's
  * link carries 1 Mbit/s, delays by 200 ms and loses 2 %, each way. Clocks differ by up to 22 s. The tests are one story.
- * `AMPMESH_TEST_PARTITIONS=1,60` turns it on and names the minutes of its partitions; logs go to `.scratch/hosts/`.
+ * The long tier runs it with partitions of 1 and 60 minutes; logs go to `.scratch/hosts/`.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -10,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { createSimRng } from '../../sim/shell/index.ts';
+import { isLong, reportMissing } from '../tiers.ts';
 import { Machine, untilAllMeet } from './hosts/machine.ts';
 import {
   cutOff,
@@ -21,9 +22,9 @@ import {
   whyNoHosts,
 } from './hosts/network.ts';
 
-const partitions = process.env.AMPMESH_TEST_PARTITIONS?.split(',').map(Number);
+const partitions = isLong ? [1, 60] : undefined;
 const whyNot = partitions === undefined ? undefined : whyNoHosts();
-if (whyNot !== undefined) console.log(`SKIPPED twelve hosts: ${whyNot}`);
+if (whyNot !== undefined) reportMissing(`twelve hosts: ${whyNot}`);
 const badLink = { bitsPerSecond: 1e6, delayMs: 200, lossPercent: 2 };
 const [ip6Only, sleeper] = [3, 11];
 /** A letter that has not arrived by then is given up, and its sender told. */

@@ -1,5 +1,5 @@
 /**
- * The last release beside this one. With `AMPMESH_TEST_MACHINES=all` it is taken from git, installed with its own
+ * The last release beside this one. In the long tier it is taken from git, installed with its own
  * libraries, and a mesh of it is upgraded and downgraded under load.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -11,11 +11,12 @@ import { release } from '../../node/maintenance/node-card.ts';
 import { additions } from '../../protocol/delivery/additions.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import { isLong, reportMissing } from '../tiers.ts';
 import { startMixedLoad } from './mixed-load.ts';
 
 const released = '0c10ee5';
 const hasHistory = spawnSync('git', ['cat-file', '-e', released]).status === 0;
-if (!hasHistory) console.log(`SKIPPED upgrades: this copy has no commit ${released}`);
+if (!hasHistory) reportMissing(`upgrades: this copy has no commit ${released}`);
 
 /** The way to every type and field of a published schema. */
 function fieldsOf(schema: unknown, path = ''): readonly string[] {
@@ -62,7 +63,7 @@ test('the published schemas allow additions to what a node says, and none to wha
   ]);
 });
 
-test.runIf(hasHistory && process.env.AMPMESH_TEST_MACHINES === 'all')(
+test.runIf(hasHistory && isLong)(
   'three nodes go up to this release and back, one at a time under load: nothing is lost, nothing refused',
   { timeout: 1_200_000 },
   async () => {

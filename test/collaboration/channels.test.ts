@@ -9,7 +9,8 @@ import {
   createAgentKey,
 } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { longRuns, type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 
 let mesh: NodesAsProcesses;
 let left: Agent;
@@ -220,7 +221,7 @@ test('an open channel goes on when every other node is killed', async () => {
   }
 }, 60_000);
 
-test.runIf(longRuns.isBench)(
+test.runIf(isLong)(
   'throughput of one channel, in 32 KiB words',
   async () => {
     const { here, there } = await openBoth(left, right);

@@ -1,13 +1,14 @@
-/** A large file crosses three nodes, and two of them are killed on the way. `AMPMESH_BIG=1` takes 1 GiB. */
+/** A large file crosses three nodes, and two of them are killed on the way. The long tier takes 1 GiB. */
 import { createCipheriv, createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
 import type { NodeProcess } from '../../bench/spawn-node.ts';
-import { longRuns, type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
+import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 import { type MeshEventOf, readEvents } from './events.ts';
 
 const mib = 1024 * 1024;
-const bytes = (longRuns.isBig ? 1024 : 192) * mib;
+const bytes = (isLong ? 1024 : 192) * mib;
 /**
  * What a node may grow by while a file of any size passes through it. Measured, at a load of 17: 5 to 13 MiB for who
  * takes an upload and sends it on, 22 MiB for who fetches it and passes it out, of 256 MiB; 31 MiB of 1 GiB. Without the collections

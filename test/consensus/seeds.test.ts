@@ -1,12 +1,12 @@
 /**
- * Random adversaries. The slice runs in CI; AMPMESH_CONSENSUS_SEEDS=long runs a million. One seed again:
+ * Random adversaries. The slice runs in CI; the long tier runs a million. One seed again:
  * `runSeed({ engine: realEngine, n, seed })`.
  */
 import { expect, test } from 'vitest';
 import { realEngine } from '../../sim/consensus/engine.ts';
+import { isLong } from '../tiers.ts';
 import { percentile, runSeed } from './harness/seeds.ts';
 
-const isLong = process.env.AMPMESH_CONSENSUS_SEEDS === 'long';
 const slices = [
   { n: 4, ci: 3_450, long: 700_000 },
   { n: 7, ci: 480, long: 200_000 },

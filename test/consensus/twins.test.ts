@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { realEngine } from '../../sim/consensus/engine.ts';
+import { isLong } from '../tiers.ts';
 import { runTwins, scheduleCount, scheduleOf } from './harness/twins.ts';
 
 /** All splits of three rounds take four times as long as the slice; the long run takes them all. */
-const stepOfThree = process.env.AMPMESH_CONSENSUS_SEEDS === 'long' ? 1 : 5;
+const stepOfThree = isLong ? 1 : 5;
 
 for (const { roundCount, step } of [
   { roundCount: 1, step: 1 },

@@ -9,10 +9,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openSqliteStore } from '../../node/adapters/index.ts';
 import type { Store } from '../../protocol/ports.ts';
 import { createSharedRows, createSimDisk, createSimRng, SimCrash } from '../../sim/shell/index.ts';
+import { isLong } from '../tiers.ts';
 import { describeStoreContract } from './store-contract.ts';
 
-/** Kill cycles; each starts a process. `AMPMESH_KILLS=1000` for the long run. */
-const killCount = Number(process.env.AMPMESH_KILLS ?? 30);
+/** Kill cycles; each starts a process. The long tier for the long run. */
+const killCount = isLong ? 1_000 : 30;
 
 let folder: string;
 beforeEach(() => {

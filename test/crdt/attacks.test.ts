@@ -72,10 +72,11 @@ function oneStruct(...struct: Part[]): Uint8Array {
 }
 
 function judge(update: Uint8Array, index = openIndex()): string {
-  const startedAt = performance.now();
+  const before = process.threadCpuUsage();
   const parsed = parseUpdate(update);
   const outcome = parsed instanceof Refused ? parsed : index.check(parsed);
-  expect(performance.now() - startedAt).toBeLessThan(50);
+  // Microseconds of this thread's processor time, which other load on the machine does not change.
+  expect(process.threadCpuUsage(before).user).toBeLessThan(50_000);
   return outcome instanceof Refused ? outcome.reason : 'accepted';
 }
 

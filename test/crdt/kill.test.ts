@@ -2,7 +2,7 @@
  * Sudden ends. A real writer process over SQLite is killed again and again; a simulated disk loses and tears
  * what was not synced, since `kill -9` keeps the page cache. No acknowledged claim is lost, no seq is used twice.
  *
- * AMPMESH_KILLS=10000 runs the long one.
+ * the long tier runs the long one.
  */
 
 import { spawn } from 'node:child_process';
@@ -14,14 +14,15 @@ import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
 import { didOf, drawEpoch, MemoryRows, settle, TestNode } from './harness.ts';
 
-const killCount = Number(process.env.AMPMESH_KILLS ?? 40);
+const killCount = isLong ? 1_000 : 40;
 /** Kills of one writer over one file; then another begins. A writer reads all it wrote before at each start. */
 const killsPerFile = 50;
 /** Writers at a time: they wait for the disk most of the time. */
 const writersAtOnce = 2;
-const seedFrom = Number(process.env.AMPMESH_SEED_FROM ?? 0);
+const seedFrom = readFirstSeed(0);
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-kill-'));
 const script = join(folder, 'kill-writer.mjs');
 const author = didOf('killed');

@@ -2,7 +2,7 @@
  * Mutants: honest bytes, damaged. Nothing may be thrown, nothing may take long, and what passes the grammar must
  * mean to Yjs what it means to us. One family for each decoder that meets a stranger's bytes.
  *
- * A slice runs here; AMPMESH_MUTANTS=10000000 runs the long one, for each family.
+ * A slice runs here; the long tier runs the long one, for each family.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -29,11 +29,12 @@ import {
 import type { Frame } from '../../crdt/index.ts';
 import { readRanges, readSummary } from '../../crdt/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
 import { didOf, hash, members, mesh, signFrame, space, TestNode } from './harness.ts';
 
-const mutantCount = Number(process.env.AMPMESH_MUTANTS ?? 50_000);
+const mutantCount = isLong ? 1_000_000 : 50_000;
 /** Another one draws other mutants: long runs go by parts. */
-const seed = Number(process.env.AMPMESH_SEED_FROM ?? 0);
+const seed = readFirstSeed(0);
 const slowMs = 50;
 const epoch = '0000002a'.padEnd(32, '0');
 const client = clientOfEpoch(epoch);

@@ -8,6 +8,7 @@ import { clientOfEpoch, writeUpdate } from '../../crdt/frames/index.ts';
 import { toForkProofRecord, verifyForkProof } from '../../crdt/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { isLong } from '../tiers.ts';
 import {
   drawEpoch,
   hash,
@@ -25,7 +26,7 @@ import {
 
 const nodeCount = 10;
 const healMs = 5_000;
-const runCount = Math.max(4, Math.min(Math.floor(Number(process.env.AMPMESH_SEEDS ?? 2_000) / 250), 2_000));
+const runCount = Math.max(4, Math.min(Math.floor((isLong ? 100_000 : 2_000) / 250), 2_000));
 
 interface Delivery {
   readonly dueAtMs: number;

@@ -3,7 +3,7 @@
  * the restarts and the way replicas met, they end with one view; honest authors' entries are what they would be
  * without the other; and Yjs, opened on the same frames, holds the same.
  *
- * A slice of the seeds runs here; AMPMESH_SEEDS=100000 runs the long one.
+ * A slice of the seeds runs here; the long tier runs the long one.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -23,6 +23,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
 import {
   didOf,
   drawEpoch,
@@ -40,8 +41,8 @@ import {
 } from './harness.ts';
 import { openDocument } from './open-document.ts';
 
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 500);
-const seedFrom = Number(process.env.AMPMESH_SEED_FROM ?? 1);
+const seedCount = isLong ? 100_000 : 500;
+const seedFrom = readFirstSeed(1);
 /** Every so many seeds all frames are signed and verified with Ed25519, by the keyed hash in the others. */
 const realEvery = 50;
 const relay = didOf('relay');

@@ -3,8 +3,8 @@ import { runDhtBench } from '../../bench/discovery/discovery-dht.ts';
 import { runBucketKeysBench } from './compare-bucket-keys.ts';
 
 /** 1,000 in the long run; CI takes a slice. */
-const nodeCount = Number(process.env.AMPMESH_DHT_NODES ?? 200);
-const queryCount = Number(process.env.AMPMESH_DHT_QUERIES ?? 60);
+const nodeCount = 200;
+const queryCount = 60;
 
 test(`${nodeCount} nodes, a tenth replaced a minute, a tenth lying: the DHT finds what exhaustive search finds`, {
   timeout: 300_000,

@@ -6,11 +6,12 @@ import { openWordVectors } from '../../node/adapters/embedders/index.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { makeCapabilityText, makeQuestion } from '../../sim/models/discovery/capability-texts.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 import { discover } from './discover.ts';
 
 const nodeCount = 12;
 /** Five in the long run: attaching one takes dozens of messages among twelve nodes on this machine. */
-const agentsPerNode = Number(process.env.AMPMESH_TEST_DHT_AGENTS ?? 2);
+const agentsPerNode = isLong ? 5 : 2;
 const questionCount = 24;
 const seed = 4;
 

@@ -3,7 +3,7 @@
  * their sockets, started again on the same folder, and so on. A second node, never killed, keeps the same space: what
  * left the killed one before its end is there to be compared.
  *
- * AMPMESH_NODE_KILLS=200 runs the long one.
+ * the long tier runs the long one.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,9 +20,9 @@ import { membersBucket } from '../../protocol/space/space-machine.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { spawnNode } from '../harness/command.ts';
 import { until, untilKnown } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 
-const killCount = Number(process.env.AMPMESH_NODE_KILLS ?? 4);
-delete process.env.AMPMESH_NODE_KILLS;
+const killCount = isLong ? 100 : 4;
 /** Claims that one agent has on their way at once. */
 const windowSize = 8;
 /** A kill falls after 1 to so many acknowledgements. */

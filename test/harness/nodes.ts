@@ -14,12 +14,6 @@ import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { spawnNode } from './command.ts';
 
-/** What the long runs are asked for by; taken out of the environment, where nodes look for their settings. */
-export const longRuns = {
-  isBig: process.env.AMPMESH_BIG === '1',
-  isBench: process.env.AMPMESH_BENCH === '1',
-} as const;
-
 type Capabilities = readonly CapabilityAnnouncement[];
 
 interface TestNodes<Node, Init> {
@@ -57,8 +51,6 @@ export function nodesInProcess(shared: Partial<NodeInit> = {}): NodesInProcess {
 
 /** `ampmesh node` as people run it: for tests of flags, of memory and of `kill -9`. */
 export function nodesAsProcesses(shared: Partial<SpawnNodeInit> = {}): NodesAsProcesses {
-  delete process.env.AMPMESH_BIG;
-  delete process.env.AMPMESH_BENCH;
   return createNodes<NodeProcess, SpawnNodeInit>({
     start: (place, own) => spawnNode({ ...place, ...shared, ...own }),
     addressesOf: (node) => node.addresses,

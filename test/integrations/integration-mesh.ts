@@ -13,10 +13,11 @@ import { openIntegrations } from '../../server/integrations.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { bin } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 
 export const fromRoot = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
 /** Whether the slower tests run too. */
-export const isLong = process.env.AMPMESH_TEST_DOORS === 'all';
+export { isLong };
 export const ampmesh = [process.execPath, bin] as const;
 
 /** Call at the top of a test file; all ends with the file. */

@@ -5,10 +5,11 @@ import { build } from 'esbuild';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { type Agent, requestTask } from '../../client/index.ts';
 import { serveHeadlineGraph } from '../../examples/langgraph.ts';
+import { reportMissing } from '../tiers.ts';
 import { fromRoot, isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
 const executablePath = '/usr/bin/chromium';
-if (!existsSync(executablePath)) console.log('SKIPPED page as an agent: no chromium');
+if (!existsSync(executablePath)) reportMissing('page as an agent: no chromium');
 const { mesh, serve, atEnd } = useIntegrationMesh();
 let origin: string;
 let asker: Agent;

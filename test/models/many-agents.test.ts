@@ -1,5 +1,5 @@
 /**
- * Many agents and two slots, judged by what the model server saw. With `AMPMESH_MODELS=slow` they are 250, each with its
+ * Many agents and two slots, judged by what the model server saw. In the long tier they are 250, each with its
  * socket and its store, and a call takes half a second.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-/** The two example jobs, with agents from files beside the offline ones. They run with `AMPMESH_MODELS=slow`. */
+/** The two example jobs, with agents from files beside the offline ones. They run in the long tier. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { teams } from '../../agents/builtin/catalog.ts';

@@ -1,12 +1,12 @@
 /**
  * Three agents with language models on three nodes answer `ampmesh ask`, whatever the models are like. All teams work
- * at once. `AMPMESH_MODELS=slow` gives the models their full times (`npm run test:long -- models`).
+ * at once. The long tier gives the models their full times (`npm run test:long -- models`).
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { isLong } from '../tiers.ts';
 import { type Manner, verboseLength } from './model-server.ts';
 import { type AskEnd, type ModelTeams, startModelTeams } from './model-teams.ts';
 
-const isLong = process.env.AMPMESH_MODELS === 'slow';
 /** Seconds; ample, since other tests share the cores. */
 const timeout = isLong ? 600 : 90;
 const limit = { timeout: (timeout + 30) * 1_000 };

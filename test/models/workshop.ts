@@ -14,9 +14,10 @@ import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { bin } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 import { type ModelServerInit, startModelServer } from './model-server.ts';
 
-export const isLongRun = process.env.AMPMESH_MODELS === 'slow';
+export const isLongRun = isLong;
 const pathOf = (file: string) => fileURLToPath(new URL(`../../${file}`, import.meta.url));
 
 /** The official server, for the folder `docs` beside the agent's file. */

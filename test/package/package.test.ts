@@ -1,6 +1,6 @@
 /**
  * The package as people install it: packed from a clean copy, unpacked into an empty folder, and used there.
- * `AMPMESH_BIG=1` has npm install it from the last commit as well, with all that it depends on.
+ * The long tier has npm install it from the last commit as well, with all that it depends on.
  */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { isLong } from '../tiers.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-package-'));
@@ -73,7 +74,7 @@ async function expectJob(where: string): Promise<void> {
 
 test('the installed command starts nodes and agents, and they do a job', () => expectJob(home), 120_000);
 
-test.runIf(process.env.AMPMESH_BIG === '1')(
+test.runIf(isLong)(
   'npm installs the package from its repository',
   async () => {
     const empty = join(folder, 'empty');

@@ -1,7 +1,7 @@
 /**
  * One program goes for every quota of a node while twenty agents write to each other there. Twenty more do the same at a node
  * of their own, letter for letter in turn, so that the machine's load weighs on both alike.
- * Runs with AMPMESH_QUOTA_MINUTES=10; `shares.test.ts` has the everyday checks.
+ * Runs in the long tier; `shares.test.ts` has the everyday checks.
  */
 import { fork } from 'node:child_process';
 import { loadavg } from 'node:os';
@@ -11,11 +11,11 @@ import type { NodeProcess } from '../../bench/spawn-node.ts';
 import type { QuotaHit } from '../../node/quotas/index.ts';
 import { type AgentSocket, joinAgent } from '../gateway/agent-socket.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 import type { GreedyInit } from './greedy-agent.ts';
 import { runCommand } from './scene.ts';
 
-const runMs = Number(process.env.AMPMESH_QUOTA_MINUTES ?? 0) * 60_000;
-delete process.env.AMPMESH_QUOTA_MINUTES;
+const runMs = (isLong ? 10 : 0) * 60_000;
 const quotas = ['mail', 'memory', 'approvals', 'capabilities', 'connections', 'files'];
 
 /** Twenty agents in a ring; each letter carries the time at which it left. */

@@ -1,4 +1,4 @@
-/** The package in `python/` on a real node. `AMPMESH_TEST_DOORS=all` also installs it, and checks its types (python3-mypy). */
+/** The package in `python/` on a real node. The long tier also installs it, and checks its types (python3-mypy). */
 import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,10 +6,11 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { type Agent, ask, callForProposals, composeAnswer, requestTask } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { fromRoot, isLong, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { reportMissing } from '../tiers.ts';
 
 const python = '/usr/bin/python3';
 const hasPython = spawnSync(python, ['-c', 'import websockets']).status === 0;
-if (!hasPython) console.warn('SKIPPED: the Python package needs python3-websockets');
+if (!hasPython) reportMissing('the Python package needs python3-websockets');
 const { mesh, launch, carryJobs, restart } = useIntegrationMesh();
 const run = (...args: string[]) => launch([python, '-B', ...args], { PYTHONPATH: fromRoot('python') });
 const counter = fromRoot('examples/python/counter.py');

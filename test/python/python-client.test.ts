@@ -9,6 +9,7 @@ import type { NodeProcess } from '../../bench/spawn-node.ts';
 import { type Agent, connectAgent, createAgentKey, requestTask } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { bin as command, spawnNode } from '../harness/command.ts';
+import { reportMissing } from '../tiers.ts';
 
 const run = promisify(execFile);
 const python = '/usr/bin/python3';
@@ -16,7 +17,7 @@ const script = new URL('../../examples/python/agent.py', import.meta.url).pathna
 const readme = new URL('../../README.md', import.meta.url).pathname;
 const source = readFileSync(script, 'utf8').trim();
 const missing = findMissing();
-if (missing !== undefined) process.stdout.write(`SKIPPED python client: ${missing}\n`);
+if (missing !== undefined) reportMissing(`python client: ${missing}`);
 
 function findMissing(): string | undefined {
   if (!existsSync(python)) return `there is no ${python}`;

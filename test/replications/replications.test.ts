@@ -1,4 +1,4 @@
-/** The replications: a slice of seeds on each commit, all of them with AMPMESH_REPLICATIONS=all. */
+/** The replications: a slice of seeds on each commit, all of them in the long tier. */
 import { expect, test } from 'vitest';
 import { eil51, tourLength } from '../../sim/replications/ant-colony.ts';
 import { MajorityQuestion } from '../../sim/replications/ballots.ts';
@@ -9,8 +9,8 @@ import {
   replications,
   runReplications,
 } from '../../sim/replications/index.ts';
+import { isLong } from '../tiers.ts';
 
-const isLong = process.env.AMPMESH_REPLICATIONS === 'all';
 /** Enough seeds for the intervals that the figures ask for, in seconds. */
 const sliceSeeds: Readonly<Record<string, number>> = {
   'gossip-histogram': 5,

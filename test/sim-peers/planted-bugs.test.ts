@@ -1,6 +1,6 @@
 /**
  * The simulator earns its keep when it finds what was broken on purpose. Each commit: the quick half, on six
- * peers; AMPMESH_SEEDS above 1 hunts all of them on twelve peers and shrinks what it finds.
+ * peers; the long tier hunts all of them on twelve peers and shrinks what it finds.
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -8,7 +8,7 @@ import { breachOf, hunt, scenarioOf } from './hunt.ts';
 import { plantBug } from './plant-bug.ts';
 import { plantedBugs } from './planted-bugs.ts';
 
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 1);
+const seedCount = isLong ? 5 : 1;
 const isLong = seedCount > 1;
 const peers = isLong ? 12 : 6;
 const points = { 'peers-faults': { peers, settleMs: 60_000 }, 'peers-moves': { peers } } as const;

@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import { type Behaviour, type BehaviourContext, PeerWorld, Workload } from '../../sim/peers/index.ts';
 import { meanOf } from '../../sim/scenario/statistics.ts';
+import { isLong } from '../tiers.ts';
 
 const agentCount = 4;
 const taskCount = 16;
@@ -77,7 +78,7 @@ function run(seed: number, withTraces: boolean): { readonly double: number; read
 test('on full peers too marks spare double work, and no mark leaves it', { timeout: 60_000 }, () => {
   const seeds = [1, 2, 3, 4];
   const [marked, bare] = [true, false].map((withTraces) => seeds.map((seed) => run(seed, withTraces)));
-  if (process.env.AMPMESH_FIGURES) console.log({ marked, bare });
+  if (isLong) console.log({ marked, bare });
   expect(meanOf(marked!.map(({ double }) => double))).toBeLessThan(
     0.5 * meanOf(bare!.map(({ double }) => double)),
   );

@@ -3,9 +3,10 @@
 import { describe, expect, it } from 'vitest';
 import { allocateTasks } from '../../protocol/contract-net/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { isLong } from '../tiers.ts';
 import { solveAssignment } from './hungarian.ts';
 
-const instanceCount = Number(process.env.AMPMESH_SEEDS ?? 400);
+const instanceCount = isLong ? 50_000 : 400;
 
 /** Uniform values, shared agent quality, sparse ability: three families of instances. */
 function drawValues(random: RandomStream, seed: number): number[][] {
@@ -36,7 +37,7 @@ describe('allocation of several tasks', () => {
       expect(valueMax).toBeGreaterThanOrEqual(optimum - 1e-9);
       if (optimum > 0) worst = Math.min(worst, value / optimum);
     }
-    if (process.env.AMPMESH_SEEDS) console.log('worst share of the optimum', worst);
+    if (isLong) console.log('worst share of the optimum', worst);
     expect(worst).toBeGreaterThanOrEqual(0.95);
   });
 

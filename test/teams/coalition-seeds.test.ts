@@ -1,6 +1,6 @@
 /**
  * Coalitions under crashes, partitions, loss, delay and unreliable agents.
- * The long run: AMPMESH_SEEDS=50000 npx vitest run test/teams/coalition-seeds.test.ts
+ * The long run: npm run test:long -- test/teams/coalition-seeds.test.ts
  */
 import { describe, expect, it } from 'vitest';
 import type { Did, MessageId } from '../../protocol/brand.ts';
@@ -11,11 +11,12 @@ import {
   createAsker,
   createMember,
 } from '../../protocol/coalition/index.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
 import { type CoalitionMachines, type CoalitionReport, runCoalitionWorld } from './coalition-world.ts';
 import { importPatched } from './patched.ts';
 
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 1_500);
-const firstSeed = Number(process.env.AMPMESH_FIRST_SEED ?? 1);
+const seedCount = isLong ? 50_000 : 1_500;
+const firstSeed = readFirstSeed(1);
 const machines: CoalitionMachines = { createAsker, createMember };
 
 describe('a team whose every member dies', () => {
@@ -105,7 +106,7 @@ describe('coalitions on a bad network', () => {
       if (report.violations.length > 0) bad.push(report);
       for (const name of report.seen) seen.set(name, (seen.get(name) ?? 0) + 1);
     }
-    if (process.env.AMPMESH_SEEDS) console.log(seedCount, 'seeds', Object.fromEntries([...seen].sort()));
+    if (isLong) console.log(seedCount, 'seeds', Object.fromEntries([...seen].sort()));
     expect(bad.slice(0, 5).map(({ seed, violations }) => ({ seed, violations }))).toEqual([]);
     if (seedCount >= 1_000) for (const name of mustHappen) expect(seen.has(name), name).toBe(true);
   });

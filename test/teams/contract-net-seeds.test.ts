@@ -1,15 +1,16 @@
 /**
  * Contract nets under crash, duplication, delay, loss and forgery.
- * The long run: AMPMESH_SEEDS=100000 npx vitest run test/teams/contract-net-seeds.test.ts
- * One seed again: AMPMESH_FIRST_SEED=<seed> AMPMESH_SEEDS=1 (same command).
+ * The long run: npm run test:long -- test/teams/contract-net-seeds.test.ts
+ * To start at one seed: AMPMESH_TEST_SEED=<seed>.
  */
 import { describe, expect, it } from 'vitest';
 import { createInitiator, createParticipant } from '../../protocol/contract-net/index.ts';
+import { isLong, readFirstSeed } from '../tiers.ts';
 import { type ContractMachines, runContractWorld, type WorldReport } from './contract-net-world.ts';
 import { importPatched } from './patched.ts';
 
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 8_000);
-const firstSeed = Number(process.env.AMPMESH_FIRST_SEED ?? 1);
+const seedCount = isLong ? 50_000 : 8_000;
+const firstSeed = readFirstSeed(1);
 const machines: ContractMachines = { createInitiator, createParticipant };
 
 describe('contract nets on a bad network', () => {
@@ -23,7 +24,7 @@ describe('contract nets on a bad network', () => {
       if (report.violations.length > 0) bad.push(report);
       for (const name of report.seen) seen.set(name, (seen.get(name) ?? 0) + 1);
     }
-    if (process.env.AMPMESH_SEEDS) console.log(seedCount, 'seeds', Object.fromEntries([...seen].sort()));
+    if (isLong) console.log(seedCount, 'seeds', Object.fromEntries([...seen].sort()));
     expect(bad.slice(0, 5).map(({ seed, violations }) => ({ seed, violations }))).toEqual([]);
     if (seedCount >= 1_000) for (const name of mustHappen) expect(seen.has(name), name).toBe(true);
   });

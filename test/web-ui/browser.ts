@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import { chromium, type Page } from 'playwright-core';
 import { until } from '../harness/nodes.ts';
+import { reportMissing } from '../tiers.ts';
 
 const executablePath = '/usr/bin/chromium';
 export const hasChromium = existsSync(executablePath);
-if (!hasChromium) console.log('SKIPPED the page in a browser: no chromium');
+if (!hasChromium) reportMissing('the page in a browser: no chromium');
 
 const args = [
   '--no-sandbox',

@@ -1,10 +1,11 @@
-/** Three open pages at a node with 500 agents and 100 events a second. Runs with `AMPMESH_TEST_PAGE=all`, on Linux. */
+/** Three open pages at a node with 500 agents and 100 events a second. Runs in the long tier, on Linux. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { makeId } from '../../client/connection/index.ts';
 import { type Agent, runExpert } from '../../client/index.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 import { hasChromium, inspectView, launchAsChild } from './browser.ts';
 import { callRoute, linkOf } from './scene.ts';
 
@@ -19,7 +20,7 @@ const windowMs = 15_000;
 const frameMicros = 1e6 / 60;
 const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[values.length >> 1]!;
 
-test.runIf(hasChromium && process.env.AMPMESH_TEST_PAGE === 'all')(
+test.runIf(hasChromium && isLong)(
   'the page stays light, and so does its node',
   async () => {
     const mesh = nodesAsProcesses();

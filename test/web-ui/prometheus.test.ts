@@ -1,4 +1,4 @@
-/** The files of `deploy/` in Debian's Prometheus. `AMPMESH_TEST_PAGE=all` also runs it against a mesh on loopback. */
+/** The files of `deploy/` in Debian's Prometheus. The long tier also runs it against a mesh on loopback. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -7,10 +7,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { isLong, reportMissing } from '../tiers.ts';
 
 const deployed = (name: string) => fileURLToPath(new URL(`../../deploy/${name}`, import.meta.url));
 const isThere = existsSync('/usr/bin/promtool');
-if (!isThere) console.log('SKIPPED alert rules and dashboard: no prometheus');
+if (!isThere) reportMissing('alert rules and dashboard: no prometheus');
 
 test.runIf(isThere)(
   'promtool passes the alert rules',
@@ -22,7 +23,7 @@ test.runIf(isThere)(
   60_000,
 );
 
-test.runIf(isThere && process.env.AMPMESH_TEST_PAGE === 'all')(
+test.runIf(isThere && isLong)(
   'each query of the dashboard has a series, and each rule its metrics',
   async () => {
     const { ask, requestTask, serveWork } = await import('../../client/index.ts');

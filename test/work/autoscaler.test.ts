@@ -1,4 +1,4 @@
-/** Three nodes, each with a supplier of one folder; its agents are real processes. `AMPMESH_BIG=1` runs all, and holds the time. */
+/** Three nodes, each with a supplier of one folder; its agents are real processes. The long tier runs all, and holds the time. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -8,7 +8,8 @@ import { runAutoscaler } from '../../agents/autoscaler/run-autoscaler.ts';
 import { readScalingFile } from '../../agents/autoscaler/scaling-file.ts';
 import { type Agent, ask, composeAnswer, getDone } from '../../client/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
-import { longRuns, nodesInProcess, until } from '../harness/nodes.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 const mesh = nodesInProcess();
@@ -21,7 +22,7 @@ const write = (name: string, can: string, script: string, rest: object) =>
   writeFileSync(join(folder, `${name}.yaml`), JSON.stringify({ can, run: ['sh', '-c', script], ...rest }));
 const writeScribe = (script: string, serve = {}) =>
   write('scribe', capability, script, { needs: { tools: ['whisper'] }, serve });
-const long = test.runIf(longRuns.isBig);
+const long = test.runIf(isLong);
 let suppliers: Promise<void>[];
 let asker: Agent;
 
@@ -47,7 +48,7 @@ afterAll(async () => {
   stop.abort();
   await Promise.all(suppliers);
   await mesh.stop();
-  if (longRuns.isBig) console.log(lines.filter((line) => !line.includes('failed:')).join('\n'));
+  if (isLong) console.log(lines.filter((line) => !line.includes('failed:')).join('\n'));
 });
 
 test('an unmet need starts an agent on the one machine that has what it needs', async () => {
@@ -61,7 +62,7 @@ test('an unmet need starts an agent on the one machine that has what it needs', 
   const tookMs = await until(() => offers.length > 0);
   lines.push(`offered after ${Math.round(tookMs)} ms`);
   expect(said(/started/)).toEqual([expect.stringMatching(/^n2 scribe: started scribe-0/)]);
-  if (longRuns.isBig) expect(tookMs).toBeLessThan(5_000);
+  if (isLong) expect(tookMs).toBeLessThan(5_000);
 });
 
 long('a version that fails half its tasks is rolled back', async () => {

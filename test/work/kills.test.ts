@@ -1,4 +1,4 @@
-/** Five nodes as processes, and `kill -9`. Only with `AMPMESH_BIG=1`: it takes a quarter of an hour. */
+/** Five nodes as processes, and `kill -9`. The long tier runs the full sizes, which take a quarter of an hour. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,9 +10,13 @@ import { connectAgent, createAgentKey, openJobs, readAgentKey } from '../../clie
 import { QueueLink } from '../../client/queue/index.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
-import { longRuns, nodesAsProcesses, until } from '../harness/nodes.ts';
+import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import { isLong } from '../tiers.ts';
 
-const long = test.runIf(longRuns.isBig);
+const killCount = isLong ? 50 : 4;
+const tasksPerKill = isLong ? 2_000 : 400;
+const taskCount = killCount * tasksPerKill;
+const workerCount = isLong ? 20 : 5;
 
 async function startFive() {
   const mesh = nodesAsProcesses();
@@ -67,28 +71,25 @@ async function startFive() {
   };
 }
 
-long(
-  "the asker's node and the team's are killed as --detach returns, and a third has the result",
-  async () => {
-    const { mesh, startAgent, ampmesh, findLeader } = await startFive();
-    const [leader, said] = [await findLeader(), [] as string[]];
-    // Whichever of the two experts coordinates, its node is the leader's, and dies.
-    for (const part of ['white', 'black']) startAgent(leader, [part, '3', '1000'], (line) => said.push(line));
-    await until(() => said.length === 2);
-    writeFileSync(join(mesh.folder, 'a.txt'), 'On the hill. ');
-    const id = await ampmesh((leader + 1) % 5, 'ask', 'Count sheep', '--attach', 'a.txt', '--detach');
-    await Promise.all([leader, (leader + 1) % 5].map((at) => mesh.nodes[at]!.kill()));
-    const killedAtMs = Date.now();
-    const answer = await ampmesh((leader + 3) % 5, 'jobs', 'result', id);
-    console.log(
-      `result after ${Date.now() - killedAtMs} ms\n${await ampmesh((leader + 2) % 5, 'jobs', 'show', id)}`,
-    );
-    for (const part of ['white', 'black'])
-      expect(answer).toContain(`On the hill. The ${part} were counted: 0 1 2`);
-  },
-);
+test("the asker's node and the team's are killed as --detach returns, and a third has the result", async () => {
+  const { mesh, startAgent, ampmesh, findLeader } = await startFive();
+  const [leader, said] = [await findLeader(), [] as string[]];
+  // Whichever of the two experts coordinates, its node is the leader's, and dies.
+  for (const part of ['white', 'black']) startAgent(leader, [part, '3', '1000'], (line) => said.push(line));
+  await until(() => said.length === 2);
+  writeFileSync(join(mesh.folder, 'a.txt'), 'On the hill. ');
+  const id = await ampmesh((leader + 1) % 5, 'ask', 'Count sheep', '--attach', 'a.txt', '--detach');
+  await Promise.all([leader, (leader + 1) % 5].map((at) => mesh.nodes[at]!.kill()));
+  const killedAtMs = Date.now();
+  const answer = await ampmesh((leader + 3) % 5, 'jobs', 'result', id);
+  console.log(
+    `result after ${Date.now() - killedAtMs} ms\n${await ampmesh((leader + 2) % 5, 'jobs', 'show', id)}`,
+  );
+  for (const part of ['white', 'black'])
+    expect(answer).toContain(`On the hill. The ${part} were counted: 0 1 2`);
+});
 
-long(
+test.runIf(isLong)(
   'a job of ten minutes goes on from its checkpoints while its carriers and its expert are killed',
   async () => {
     const { mesh, agent, patient, startAgent, ampmesh, killAndRestart } = await startFive();
@@ -136,24 +137,27 @@ long(
   },
 );
 
-long('100,000 tasks have one accepted result each after 50 kills of nodes and workers', async () => {
+test(`${taskCount} tasks have one accepted result each after ${killCount} kills of nodes and workers`, async () => {
   const { agent, patient, startAgent, killAndRestart, findLeader } = await startFive();
   const random = RandomStream.fromSeed(1);
   const queue = agent.queue<number, [number, number]>('squares', patient);
   const told: string[] = [];
   const startWorker = (at: number) => startAgent(at, [], (line) => told.push(line));
-  const workers = Array.from({ length: 20 }, (_, at) => startWorker(at));
+  const workers = Array.from({ length: workerCount }, (_, at) => startWorker(at));
   const ids: string[] = [];
   const kills = { leaders: 0, others: 0, workers: 0 };
-  // Each kill falls into 2,000 tasks that are being added and done.
-  for (let round = 0; round < 50; round++) {
-    const [leader, before] = [await findLeader(), told.length + random.below(1_000)];
+  // Each kill happens while a batch of tasks is being added and done.
+  for (let round = 0; round < killCount; round++) {
+    const [leader, before] = [await findLeader(), told.length + random.below(tasksPerKill / 2)];
     const adding = queue.addAll(
-      Array.from({ length: 2_000 }, (_, at) => ids.length + at),
+      Array.from({ length: tasksPerKill }, (_, at) => ids.length + at),
       { tries: 20 },
     );
     await until(() => told.length > before);
-    const [kind, at] = [random.pick(['leaders', 'others', 'workers', 'workers'] as const), random.below(20)];
+    const [kind, at] = [
+      (['leaders', 'workers', 'others', 'workers'] as const)[round % 4]!,
+      random.below(workerCount),
+    ];
     kills[kind] += 1;
     if (kind !== 'workers') await killAndRestart(kind === 'leaders' ? leader : (leader + 1 + (at % 4)) % 5);
     else if (workers[at]!.kill('SIGKILL')) workers[at] = startWorker(at);
@@ -175,10 +179,10 @@ long('100,000 tasks have one accepted result each after 50 kills of nodes and wo
     `${told.length} acceptances told, ${results.filter(([, attempt]) => attempt > 1).length} tasks ran again`,
   );
   expect(stats).toMatchObject({
-    done: 100_000,
+    done: taskCount,
     dead: 0,
     waiting: 0,
     working: 0,
-    totals: { added: 100_000, done: 100_000 },
+    totals: { added: taskCount, done: taskCount },
   });
 });

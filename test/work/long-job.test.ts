@@ -1,4 +1,4 @@
-/** The carrier and the expert as they ship, in virtual time. Only with `AMPMESH_BIG=1`. */
+/** The carrier and the expert as they ship, in virtual time. Only in the long tier. */
 import { writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,6 +7,7 @@ import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { TaskShown } from '../../protocol/queue/task-record.ts';
 import { FreshModule, OutsideReader, readProgram } from '../../sim/behaviour/index.ts';
 import { ProgramHost } from '../../sim/programs/index.ts';
+import { isLong } from '../tiers.ts';
 import { createQueueWorld } from './queue-world.ts';
 
 /** Simulated sockets have no tokens, and a carrier needs the operator's. */
@@ -22,7 +23,7 @@ const createPeer: typeof createMeshPeer = (components, init) => {
   return peer;
 };
 
-test.runIf(process.env.AMPMESH_BIG === '1')(
+test.runIf(isLong)(
   'a job of four hours outlives 20 crashes of its carrier, its expert and the leader',
   () => {
     const mesh = createQueueWorld({ nodeCount: 5, createPeer });

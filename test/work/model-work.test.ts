@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { ask, composeAnswer, getDone, openJobs } from '../../client/index.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
-import { longRuns, until } from '../harness/nodes.ts';
+import { until } from '../harness/nodes.ts';
 import { callLine, obey } from '../models/obedient-model.ts';
 import { readQuoted } from '../models/plausible-model.ts';
 import { openWorkshop, type Workshop } from '../models/workshop.ts';
+import { isLong } from '../tiers.ts';
 
 vi.setConfig({ testTimeout: 180_000, hookTimeout: 120_000 });
-const long = test.runIf(longRuns.isBig);
+const long = test.runIf(isLong);
 const by = 'Paints pictures in oil';
 const tasks = [
   { id: 'sky', by, task: 'sky' },

@@ -1,10 +1,10 @@
-/** Queues in simulation. `AMPMESH_SEEDS=1000` runs that many seeds, and plants each bug. */
+/** Queues in simulation. The long tier runs 1,000 seeds, and plants each bug. */
 import { expect, test } from 'vitest';
 import { plantBug } from '../sim-peers/plant-bug.ts';
+import { isLong } from '../tiers.ts';
 import { runQueueSeed } from './queue-seed.ts';
 
-const isLong = process.env.AMPMESH_SEEDS !== undefined;
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 2);
+const seedCount = isLong ? 1_000 : 12;
 
 test(
   `each task has one accepted result in ${seedCount} seeds of crashes, partitions and liars`,

@@ -3,15 +3,16 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { runDetachedWork } from '../../server/job-runner.ts';
-import { longRuns, until } from '../harness/nodes.ts';
+import { until } from '../harness/nodes.ts';
 import { openWorkshop, type Workshop } from '../models/workshop.ts';
+import { isLong } from '../tiers.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 let shop: Workshop;
 let stopCarrying: () => Promise<void>;
 const flow = (...words: string[]) => shop.ampmesh(['flow', ...words], { node: 0 });
 const write = (name: string, text: string) => writeFileSync(join(shop.folder, name), text);
-const long = test.runIf(longRuns.isBig);
+const long = test.runIf(isLong);
 
 beforeAll(async () => {
   shop = await openWorkshop([{}]);

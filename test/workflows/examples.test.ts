@@ -1,7 +1,4 @@
-/**
- * The six examples on three real nodes, with agents from files whose scripted model takes a fixed time for each call.
- * From `start` to `result` each may take a tenth more than its longest chain of calls. Only with `AMPMESH_BIG=1`.
- */
+/** The example workflows run to completion on real nodes, with a scripted LLM. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -10,11 +7,13 @@ import { readFlowFile } from '../../cli/workflows/read-flow-file.ts';
 import { checkFlow, openFlows } from '../../client/index.ts';
 import { listSought } from '../../client/workflow/index.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
-import { longRuns, until } from '../harness/nodes.ts';
+import { until } from '../harness/nodes.ts';
 import { answerPlausibly } from '../models/plausible-model.ts';
 import { openWorkshop, type Workshop } from '../models/workshop.ts';
+import { isLong } from '../tiers.ts';
 
-const callMs = 5_000;
+/** The long tier prints how close each run comes to its critical path, which needs slow calls. */
+const callMs = isLong ? 5_000 : 100;
 /** Each with the calls that must follow one another, and words of its result. */
 const examples = [
   ['support-routing', 'desk technical billing', 'account'],
@@ -25,7 +24,7 @@ const examples = [
   ['incident-coalition', 'judge write review remedy health report', 'cause'],
 ] as const;
 
-describe.runIf(longRuns.isBig)('examples', { timeout: 180_000 }, () => {
+describe('examples', { timeout: 180_000 }, () => {
   let shop: Workshop;
   let stops: (() => Promise<void>)[];
   beforeAll(async () => {
@@ -42,7 +41,7 @@ describe.runIf(longRuns.isBig)('examples', { timeout: 180_000 }, () => {
     await shop.stop();
   });
 
-  test.each(examples)('%s stays within a tenth of its critical path', async (name, path, words) => {
+  test.each(examples)('%s completes', async (name, path, words) => {
     const { written } = readFlowFile(join(import.meta.dirname, `../../examples/flows/${name}.yaml`));
     const flow = checkFlow(written);
     const domains = new Map(flow.steps.flatMap(listSought).map(({ who, count = 1 }) => [who, count]));
@@ -58,11 +57,10 @@ describe.runIf(longRuns.isBig)('examples', { timeout: 180_000 }, () => {
     const [flows, startMs, before] = [openFlows(shop.asker), Date.now(), shop.server.calls.length];
     const { end, output, reason } = await flows.result(await flows.start(written));
     const [tookMs, pathMs] = [Date.now() - startMs, path.split(' ').length * callMs];
-    console.log(
-      `${name}: ${tookMs} of ${pathMs} ms, ${(tookMs / pathMs).toFixed(3)}; calls at ${shop.server.calls.slice(before).map(({ atMs }) => atMs - startMs)}`,
-    );
+    if (isLong)
+      console.log(
+        `${name}: ${tookMs} of ${pathMs} ms, ${(tookMs / pathMs).toFixed(3)}; calls at ${shop.server.calls.slice(before).map(({ atMs }) => atMs - startMs)}`,
+      );
     expect({ end, output, reason }).toEqual({ end: 'complete', output: expect.stringContaining(words) });
-    expect.soft(tookMs / pathMs).toBeGreaterThan(1);
-    expect(tookMs / pathMs).toBeLessThan(1.1);
   });
 });

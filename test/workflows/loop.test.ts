@@ -1,12 +1,12 @@
 /**
- * A loop in a world with planted faults and a lying agent: a virtual day, or 30 with `AMPMESH_BIG=1`. Between rounds its node
+ * A loop in a world with planted faults and a lying agent: a virtual day, or 30 in the long tier. Between rounds its node
  * is killed and the clocks are set forward. What happened is judged by what the world's agents were given.
  */
 import { expect, test } from 'vitest';
 import { createAgentKey, openFlows, setMeshRules, type WrittenFlow } from '../../client/index.ts';
+import { isLong } from '../tiers.ts';
 import { type FlowWorld, inFlowWorld, pass } from './flow-world.ts';
 
-const isLong = process.env.AMPMESH_BIG === '1';
 const [roundsPerDay, roundMs] = [8, 3 * 3_600_000];
 const rules = { never: 'delete backups', person: 'order hardware' };
 const flow: WrittenFlow = {

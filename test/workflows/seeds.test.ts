@@ -1,10 +1,11 @@
-/** Ten steps while a random node is killed every 5 s, in simulation. `AMPMESH_SEEDS=1000` runs that many, from `AMPMESH_FIRST_SEED` on. */
+/** Ten steps while a random node is killed every 5 s, in simulation. The long tier runs 1,000. */
 import { expect, test } from 'vitest';
+import { isLong, readFirstSeed } from '../tiers.ts';
 import { type FlowWorld, inFlowWorld, pass } from './flow-world.ts';
 import { domains, findFaults, tenSteps } from './ten-steps.ts';
 
-const seedCount = Number(process.env.AMPMESH_SEEDS ?? 4);
-const firstSeed = Number(process.env.AMPMESH_FIRST_SEED ?? 1);
+const seedCount = isLong ? 1_000 : 4;
+const firstSeed = readFirstSeed(1);
 const nodeCount = 3;
 
 async function play({ world, hire, flows, kill, boot }: FlowWorld) {
@@ -56,7 +57,7 @@ test(
     expect(runs.filter(({ faults }) => faults.length > 0)).toEqual([]);
     for (const name of ['kills', 'takeovers', 'repeatedAwards', 'begun', 'undone'] as const) {
       const sum = runs.reduce((all, run) => all + run[name], 0);
-      if (process.env.AMPMESH_SEEDS !== undefined) console.log(`${name}: ${sum}`);
+      if (isLong) console.log(`${name}: ${sum}`);
       expect(sum).toBeGreaterThan(0);
     }
   },

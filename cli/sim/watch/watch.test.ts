@@ -10,11 +10,12 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { builtInModels, openScenario } from '../../../sim/scenario/built-in.ts';
 import { planRuns, runTask } from '../../../sim/scenario/run-task.ts';
 import { type FilmPart, filmModel } from '../../../sim/watch/index.ts';
+import { reportMissing } from '../../../test/tiers.ts';
 import { readFilm } from '../../../web/sim-watch/read-film.ts';
 import { prepareFilmPage, serveFilm } from './serve-film.ts';
 
 const executablePath = '/usr/bin/chromium';
-if (!existsSync(executablePath)) console.log('SKIPPED sim watch: no chromium');
+if (!existsSync(executablePath)) reportMissing('sim watch: no chromium');
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-watch-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -20,7 +20,7 @@ function createPart(rows: Map<string, unknown>) {
     },
   };
   const core = {
-    clock: { nowMs: () => performance.now(), defer: (callback: () => void) => void setImmediate(callback) },
+    clock: { nowMs: () => cpuMs(), defer: (callback: () => void) => void setImmediate(callback) },
     store: { get: (_bucket: string, key: string) => rows.get(key) },
     turn: { persist: (_bucket: string, key: string, value: unknown) => void rows.set(key, value) },
     keys: { hash: (bytes: Uint8Array) => bytes.slice(-32) },
@@ -36,11 +36,12 @@ test('the first question by meaning leaves the loop free in between, and after a
   const texts = Array.from({ length: 8_000 }, (_, i) => ({ id: `a/${i}`, text: textOf(i) }));
   const before = createPart(rows);
   before.part.want(texts);
+  const cpuMs = () => process.threadCpuUsage().user / 1_000;
   let longestMs = 0;
-  let lastMs = performance.now();
+  let lastMs = cpuMs();
   const look = () => {
-    longestMs = Math.max(longestMs, performance.now() - lastMs);
-    lastMs = performance.now();
+    longestMs = Math.max(longestMs, cpuMs() - lastMs);
+    lastMs = cpuMs();
   };
   const watch = setInterval(look, 1);
   await new Promise<void>((resolve) => before.part.whenKnown(resolve));

@@ -1,0 +1,31 @@
+/**
+ * The three test tiers. `AMPMESH_TEST_TIER` selects one, and the npm scripts set it.
+ *
+ * - `quick` (`npm test`): every `*.test.ts`, except those of the other two tiers.
+ * - `system` (`npm run test:system`): every `*.system.test.ts`. These kill processes, install packages or call a real LLM.
+ * - `long` (`npm run test:long -- FILTER`): all files, including `*.long.test.ts`, at their full sizes. This takes hours.
+ */
+const tiers = ['quick', 'system', 'long'] as const;
+export type Tier = (typeof tiers)[number];
+
+export const tier: Tier = readTier();
+export const isLong = tier === 'long';
+
+/** The first seed of a seeded test. Set `AMPMESH_TEST_SEED` to start at a seed that failed. */
+export function readFirstSeed(usual: number): number {
+  return Number(process.env.AMPMESH_TEST_SEED ?? usual);
+}
+
+/** Reports a missing tool. In CI this fails the test file; elsewhere the caller skips the tests that need the tool. */
+export function reportMissing(what: string): void {
+  if (process.env.CI) throw new Error(`CI may not skip tests. ${what}`);
+  console.log(`SKIPPED ${what}`);
+}
+
+function readTier(): Tier {
+  const name = process.env.AMPMESH_TEST_TIER ?? 'quick';
+  const found = tiers.find((one) => one === name);
+  if (found === undefined)
+    throw new Error(`AMPMESH_TEST_TIER must be one of ${tiers.join(', ')}, not "${name}".`);
+  return found;
+}
