@@ -7,7 +7,7 @@ import type { BenchReport } from '../report.ts';
 import { createBm25 } from './bm25.ts';
 import { halfOfQueries, judgeRanking, runDiscoveryBench } from './discovery.ts';
 
-const data = join(import.meta.dirname, '..', '..', '..', 'test', 'data', 'agent-search');
+const data = join(import.meta.dirname, '..', '..', 'test', 'data', 'agent-search');
 
 let report: BenchReport;
 

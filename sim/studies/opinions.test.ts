@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { isLong } from '../../test/tiers.ts';
 import { openScenario } from '../scenario/built-in.ts';
 import { runExperiment } from '../scenario/experiment.ts';
 

@@ -1,5 +1,5 @@
 /**
- * A program gone wrong, for `quotas.test.ts`: it takes all that its node gives, of every kind at once, and
+ * A program gone wrong, for `quotas.long.test.ts`: it takes all that its node gives, of every kind at once, and
  * goes on asking when it is refused. It ends with the test that forked it.
  */
 import { createHash, randomBytes } from 'node:crypto';

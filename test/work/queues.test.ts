@@ -1,4 +1,4 @@
-/** Queues and jobs as a program uses them, over three real nodes; `kills.test.ts` has the same with `kill -9`. */
+/** Queues and jobs as a program uses them, over three real nodes; `kills.system.test.ts` has the same with `kill -9`. */
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';

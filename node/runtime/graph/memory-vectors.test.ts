@@ -20,7 +20,7 @@ function createPart(rows: Map<string, unknown>) {
     },
   };
   const core = {
-    clock: { nowMs: () => cpuMs(), defer: (callback: () => void) => void setImmediate(callback) },
+    clock: { nowMs: () => performance.now(), defer: (callback: () => void) => void setImmediate(callback) },
     store: { get: (_bucket: string, key: string) => rows.get(key) },
     turn: { persist: (_bucket: string, key: string, value: unknown) => void rows.set(key, value) },
     keys: { hash: (bytes: Uint8Array) => bytes.slice(-32) },

@@ -33,7 +33,7 @@ const rosters: Readonly<Record<number, readonly TestAgent[]>> = {
 };
 
 // One after another: each app's acceptance test has the cores for itself.
-// In between, the fifteen of `mesh-jobs.test.ts` do the same; ten as well in the long tier.
+// In between, the fifteen of `mesh-jobs.system.test.ts` do the same; ten as well in the long tier.
 describe.each(isLong ? [3, 10, 30] : [3, 30])('with %i agents', (count) => {
   test('the same job ends in an app that passes the same acceptance test', async () => {
     const roster = rosters[count]!;

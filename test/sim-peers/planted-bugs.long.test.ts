@@ -6,10 +6,10 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { breachOf, hunt, scenarioOf } from './hunt.ts';
 import { plantBug } from './plant-bug.ts';
+import { isLong } from '../tiers.ts';
 import { plantedBugs } from './planted-bugs.ts';
 
 const seedCount = isLong ? 5 : 1;
-const isLong = seedCount > 1;
 const peers = isLong ? 12 : 6;
 const points = { 'peers-faults': { peers, settleMs: 60_000 }, 'peers-moves': { peers } } as const;
 
