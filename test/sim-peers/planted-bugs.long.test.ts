@@ -4,9 +4,9 @@
  */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { isLong } from '../tiers.ts';
 import { breachOf, hunt, scenarioOf } from './hunt.ts';
 import { plantBug } from './plant-bug.ts';
-import { isLong } from '../tiers.ts';
 import { plantedBugs } from './planted-bugs.ts';
 
 const seedCount = isLong ? 5 : 1;
