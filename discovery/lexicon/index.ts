@@ -9,12 +9,14 @@ import { dailyLife } from './data/daily-life.ts';
 import { dataAi } from './data/data-ai.ts';
 import { everyday } from './data/everyday.ts';
 import { everydayLife } from './data/everyday-life.ts';
+import { everydayPersonal } from './data/everyday-personal.ts';
 import { further } from './data/further.ts';
 import { health } from './data/health.ts';
 import { lawMoney } from './data/law-money.ts';
 import { science } from './data/science.ts';
 import { security } from './data/security.ts';
 import { situations } from './data/situations.ts';
+import { situationsPersonal } from './data/situations-personal.ts';
 import { software } from './data/software.ts';
 import { wordsArts } from './data/words-arts.ts';
 import { work } from './data/work.ts';
@@ -36,6 +38,8 @@ export const lexiconSources: readonly string[] = [
   dailyLife,
   further,
   everyday,
+  everydayPersonal,
   everydayLife,
   situations,
+  situationsPersonal,
 ];

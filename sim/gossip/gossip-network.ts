@@ -11,38 +11,22 @@ import type { GossipVerdict } from '../../protocol/ports.ts';
 import type { RandomStream } from '../clock/random.ts';
 import type { EventScheduler } from '../clock/scheduler.ts';
 import { ticksPerMs } from '../clock/ticks.ts';
-import type { FaultRules } from '../network/faults.ts';
-import { type LinkModel, lost } from '../network/link-model.ts';
-import { hasBit, lowestBit, type PeerGraph } from '../network/peer-graph.ts';
+import { lowestBit, type PeerGraph } from '../network/peer-graph.ts';
 import { GossipCounters } from './counters.ts';
+import { controlBytes, type GossipComponents, GossipWire, gossipKinds } from './gossip-wire.ts';
+import { MeshMaintenance, type MeshMaintenanceInit } from './mesh-maintenance.ts';
 import { MessageCache, type MessageGroup, messagesPerGroup, wordsPerPeer } from './message-cache.ts';
 import type { PeerScores } from './peer-scores.ts';
 import { checkGossipSettings, type SimGossipSettings } from './settings.ts';
 import { TopicMesh } from './topic-mesh.ts';
 
-/** Event kinds 1 to 10 are gossip's. The upper four bits of an event's second integer. */
-export const gossipKinds = {
-  message: 1,
-  ihave: 2,
-  iwant: 3,
-  graft: 4,
-  prune: 5,
-  heartbeat: 6,
-  dontWant: 7,
-  release: 8,
-  validated: 9,
-  subscription: 10,
-} as const;
-
 const contentMask = 0x0fffffff;
-/** Approximate bytes of a control packet, and of each message id in it, for bandwidth. */
-const controlBytes = 64;
+/** Approximate size of one message id in a control packet. */
 const messageIdBytes = 40;
 /** How long a closed connection's slot rests: longer than any packet can be under way. */
 const releaseAfterMs = 30_000;
 
-export interface GossipInit {
-  readonly settings: SimGossipSettings;
+export interface GossipInit extends MeshMaintenanceInit {
   readonly topicCount: number;
   /**
    * A message came to a peer for the first time. The receiver answers with {@link GossipNetwork.resolve}, at
@@ -51,17 +35,6 @@ export interface GossipInit {
   readonly arrive?: (peer: number, message: number, edge: number) => void;
   /** Every acceptance, the publisher's own excluded, and the receiver's edge by which it came. */
   readonly delivered?: (peer: number, message: number, edge: number) => void;
-  /** A peer puts a neighbour into its mesh, or takes it out, and tells it: the peer's edge. */
-  readonly meshed?: (edge: number, what: 'graft' | 'prune') => void;
-}
-
-export interface GossipComponents {
-  readonly scheduler: EventScheduler;
-  readonly graph: PeerGraph;
-  readonly link: LinkModel;
-  readonly random: RandomStream;
-  readonly faults?: FaultRules;
-  readonly scores?: PeerScores;
 }
 
 export class GossipNetwork {
@@ -73,9 +46,7 @@ export class GossipNetwork {
 
   readonly #scheduler: EventScheduler;
   readonly #graph: PeerGraph;
-  readonly #link: LinkModel;
   readonly #random: RandomStream;
-  readonly #faults: FaultRules | undefined;
   readonly #scores: PeerScores | undefined;
   readonly #settings: SimGossipSettings;
   readonly #init: GossipInit;
@@ -84,19 +55,16 @@ export class GossipNetwork {
   readonly #validationTicks: number;
   /** By peer: how often it stopped, so that the heartbeats of an earlier life end. */
   readonly #lives: Uint16Array;
+  readonly #wire: GossipWire;
+  readonly #meshes: MeshMaintenance;
   readonly #list: Int32Array;
-  readonly #others: Int32Array;
   #retireTick = 0;
-  /** By peer, only with scores: heartbeats since the start, for opportunistic grafting. */
-  readonly #heartbeatCounts: Uint32Array | undefined;
 
   constructor(components: GossipComponents, init: GossipInit) {
     checkGossipSettings(init.settings);
     this.#scheduler = components.scheduler;
     this.#graph = components.graph;
-    this.#link = components.link;
     this.#random = components.random;
-    this.#faults = components.faults;
     this.#scores = components.scores;
     this.#settings = init.settings;
     this.#init = init;
@@ -112,8 +80,8 @@ export class GossipNetwork {
     this.isAlive = new Uint8Array(peerCount).fill(1);
     this.#lives = new Uint16Array(peerCount);
     this.#list = new Int32Array(slotsPerPeer);
-    this.#others = new Int32Array(slotsPerPeer);
-    this.#heartbeatCounts = components.scores === undefined ? undefined : new Uint32Array(peerCount);
+    this.#wire = new GossipWire(components, this.isAlive, this.counters);
+    this.#meshes = new MeshMaintenance(components, this.#wire, init);
     this.cache = new MessageCache({
       peerCount,
       historyHeartbeats: init.settings.historyHeartbeats,
@@ -141,10 +109,10 @@ export class GossipNetwork {
         this.#onIWant(a, content);
         return true;
       case gossipKinds.graft:
-        this.#onGraft(a, this.topics[content]!);
+        this.#meshes.onGraft(a, this.topics[content]!);
         return true;
       case gossipKinds.prune:
-        this.#onPrune(a, content);
+        this.#meshes.onPrune(a, this.topics[content & 0xffff]!, content);
         return true;
       case gossipKinds.heartbeat:
         if (content === this.#lives[a]) this.#onHeartbeat(a);
@@ -153,13 +121,14 @@ export class GossipNetwork {
         this.#onDontWant(a, content);
         return true;
       case gossipKinds.subscription:
-        this.#onSubscription(a, this.topics[content]!);
+        this.#meshes.onSubscription(a, this.topics[content]!);
         return true;
       case gossipKinds.release:
         this.#graph.release(a);
         return true;
       case gossipKinds.validated:
-        if (this.#isOpen(a)) this.#accept(a >> this.#graph.slotBits, content, this.cache.groupOf(content), a);
+        if (this.#wire.isOpen(a))
+          this.#accept(a >> this.#graph.slotBits, content, this.cache.groupOf(content), a);
         return true;
       default:
         return false;
@@ -175,9 +144,9 @@ export class GossipNetwork {
   subscribe(peer: number, topicIndex: number): void {
     const topic = this.topics[topicIndex]!;
     if (topic.isSubscribed[peer] === 1) return;
-    if (this.#isJsLibp2p) this.#tellSubscription(peer, topic);
+    if (this.#isJsLibp2p) this.#meshes.tellSubscription(peer, topic);
     else topic.subscribe(peer);
-    this.#graftMore(peer, topic, this.#settings.degree, false);
+    this.#meshes.graftMore(peer, topic, this.#settings.degree, false);
   }
 
   /** Leave a topic: the mesh is pruned with the short backoff (LEAVE). */
@@ -186,7 +155,7 @@ export class GossipNetwork {
     if (topic.isSubscribed[peer] === 0) return;
     const count = topic.listMesh(peer, this.#list);
     for (let i = 0; i < count; i++)
-      this.#prune(peer, this.#list[i]!, topic, this.#settings.unsubscribeBackoffMs);
+      this.#meshes.prune(peer, this.#list[i]!, topic, this.#settings.unsubscribeBackoffMs);
     topic.unsubscribe(peer);
   }
 
@@ -238,7 +207,7 @@ export class GossipNetwork {
     if (this.isAlive[dialler] === 0 || this.isAlive[listener] === 0) return false;
     if (!this.#graph.connect(dialler, listener)) return false;
     const edge = this.#graph.findEdge(dialler, listener);
-    for (const topic of this.topics) this.#meet(edge, topic);
+    for (const topic of this.topics) this.#meshes.meet(edge, topic);
     return true;
   }
 
@@ -316,7 +285,9 @@ export class GossipNetwork {
     if (topic.isSubscribed[peer] === 1) return topic.listMesh(peer, this.#list);
     const now = this.#scheduler.nowTick;
     const kept = topic.fanout(peer, now)?.filter((edge) => this.#graph.reverse[edge] !== -1);
-    const count = kept?.length ?? this.#pick(topic.listSubscribers(peer, this.#list), this.#settings.degree);
+    const count =
+      kept?.length ??
+      this.#wire.pick(this.#list, topic.listSubscribers(peer, this.#list), this.#settings.degree);
     kept?.forEach((edge, i) => {
       this.#list[i] = edge;
     });
@@ -331,7 +302,7 @@ export class GossipNetwork {
     for (let i = 0; i < count; i++) {
       if (this.#list[i] === from) continue;
       this.counters.dontWant++;
-      this.#transmit(peer, this.#list[i]!, (gossipKinds.dontWant << 28) | message, controlBytes);
+      this.#wire.transmit(peer, this.#list[i]!, (gossipKinds.dontWant << 28) | message, controlBytes);
     }
   }
 
@@ -347,16 +318,17 @@ export class GossipNetwork {
     const peer = edge >> this.#graph.slotBits;
     const group = this.cache.groups[content >> 16]!;
     const wanted = content & 0xffff & ~group.state[peer * wordsPerPeer]!;
-    if (wanted === 0 || !this.#isOpen(edge) || this.topics[group.topic]!.isSubscribed[peer] === 0) return;
+    if (wanted === 0 || !this.#wire.isOpen(edge) || this.topics[group.topic]!.isSubscribed[peer] === 0)
+      return;
     if (this.#scores?.isBelowGossip(edge)) return;
     this.counters.iwant++;
     const kindAndGroup = (gossipKinds.iwant << 28) | (group.index << 16);
-    this.#transmit(peer, edge, kindAndGroup | wanted, controlBytes + messageIdBytes);
+    this.#wire.transmit(peer, edge, kindAndGroup | wanted, controlBytes + messageIdBytes);
   }
 
   /** Whatever is still in the history goes out; the limit of three sends per neighbour cannot bind here. */
   #onIWant(edge: number, content: number): void {
-    if (!this.#isOpen(edge) || this.#scores?.isBelowGossip(edge)) return;
+    if (!this.#wire.isOpen(edge) || this.#scores?.isBelowGossip(edge)) return;
     const peer = edge >> this.#graph.slotBits;
     const group = this.cache.groups[content >> 16]!;
     let found = content & 0xffff & this.cache.recent(group, peer, this.#settings.historyHeartbeats);
@@ -367,70 +339,6 @@ export class GossipNetwork {
     }
   }
 
-  // --- meshes ---
-
-  #tellSubscription(peer: number, topic: TopicMesh): void {
-    topic.subscribeUnheard(peer);
-    for (const edge of this.#graph.edgesOf(peer)) this.#sendSubscription(peer, edge, topic);
-  }
-
-  #sendSubscription(peer: number, edge: number, topic: TopicMesh): void {
-    this.#transmit(peer, edge, (gossipKinds.subscription << 28) | topic.index, controlBytes);
-  }
-
-  /** js-libp2p fills a mesh that is too small from whoever is heard of first. */
-  #onSubscription(edge: number, topic: TopicMesh): void {
-    const peer = edge >> this.#graph.slotBits;
-    if (!this.#isOpen(edge) || topic.isSubscribed[this.#graph.neighbourAt(edge)] === 0) return;
-    topic.noteSubscriber(edge);
-    if (topic.isSubscribed[peer] === 0 || topic.has(edge)) return;
-    if (topic.size(peer) >= this.#settings.degreeLow) return;
-    if (topic.isBackedOff(edge, this.#scheduler.nowTick) || this.#scores?.isNegative(edge)) return;
-    this.#graft(peer, edge, topic);
-  }
-
-  /** Two peers have just met: they know each other's subscriptions at once, or tell them. */
-  #meet(edge: number, topic: TopicMesh): void {
-    if (!this.#isJsLibp2p) return topic.noteConnection(edge);
-    for (const end of [edge, this.#graph.reverse[edge]!]) {
-      const peer = end >> this.#graph.slotBits;
-      if (topic.isSubscribed[peer] === 1) this.#sendSubscription(peer, end, topic);
-    }
-  }
-
-  #onGraft(edge: number, topic: TopicMesh): void {
-    const peer = edge >> this.#graph.slotBits;
-    if (!this.#isOpen(edge) || topic.isSubscribed[peer] === 0 || topic.has(edge)) return;
-    const now = this.#scheduler.nowTick;
-    if (topic.isBackedOff(edge, now)) {
-      this.#scores?.notePenalty(edge);
-      this.#prune(peer, edge, topic, this.#settings.pruneBackoffMs);
-    } else if ((this.#scores?.isNegative(edge) ?? false) || this.#isFull(peer, edge, topic))
-      this.#prune(peer, edge, topic, this.#settings.pruneBackoffMs);
-    else {
-      topic.add(edge);
-      this.#scores?.noteGraft(edge, now);
-    }
-  }
-
-  /** A full mesh takes in only peers that this peer dialled (v1.1, outbound quotas). */
-  #isFull(peer: number, edge: number, topic: TopicMesh): boolean {
-    const { outbound, wordsPerPeer: words, slotBits } = this.#graph;
-    return topic.size(peer) >= this.#settings.degreeHigh && !hasBit(outbound, words, slotBits, edge);
-  }
-
-  /** Content: the topic, and in bit 27 whether the short backoff of an unsubscription applies. */
-  #onPrune(edge: number, content: number): void {
-    if (!this.#isOpen(edge)) return;
-    const topic = this.topics[content & 0xffff]!;
-    const isLeaving = (content & (1 << 27)) !== 0;
-    const backoffMs = isLeaving ? this.#settings.unsubscribeBackoffMs : this.#settings.pruneBackoffMs;
-    const now = this.#scheduler.nowTick;
-    if (topic.has(edge)) this.#scores?.notePrune(edge, now);
-    topic.remove(edge);
-    topic.backOff(edge, now + backoffMs * ticksPerMs, now);
-  }
-
   #onHeartbeat(peer: number): void {
     if (this.isAlive[peer] === 0) return;
     const now = this.#scheduler.nowTick;
@@ -439,7 +347,7 @@ export class GossipNetwork {
       this.cache.retire(now);
     }
     this.#scores?.decay(peer, now);
-    for (const topic of this.topics) if (topic.isSubscribed[peer] === 1) this.#keepMesh(peer, topic);
+    for (const topic of this.topics) if (topic.isSubscribed[peer] === 1) this.#meshes.keepMesh(peer, topic);
     for (const group of this.cache.active) this.#announce(peer, group);
     this.cache.shift(peer);
     this.#scheduler.schedule(
@@ -449,109 +357,6 @@ export class GossipNetwork {
     );
   }
 
-  #keepMesh(peer: number, topic: TopicMesh): void {
-    const s = this.#settings;
-    if (this.#scores !== undefined) this.#pruneNegative(peer, topic, this.#scores);
-    const size = topic.size(peer);
-    if (size < s.degreeLow) this.#graftMore(peer, topic, s.degree - size, false);
-    else if (size > s.degreeHigh) this.#cutDown(peer, topic, size);
-    else if (s.degreeOut > 0) {
-      const missing = s.degreeOut - topic.outboundCount(peer);
-      if (missing > 0) this.#graftMore(peer, topic, missing, true);
-    }
-    if (this.#scores !== undefined) this.#graftOpportunistically(peer, topic, this.#scores);
-  }
-
-  #graftMore(peer: number, topic: TopicMesh, wanted: number, outboundOnly: boolean): void {
-    const now = this.#scheduler.nowTick;
-    const { outbound, wordsPerPeer: words, slotBits } = this.#graph;
-    const found = topic.listOthers(peer, this.#list);
-    let count = 0;
-    for (let i = 0; i < found; i++) {
-      const edge = this.#list[i]!;
-      if (outboundOnly && !hasBit(outbound, words, slotBits, edge)) continue;
-      if (topic.isBackedOff(edge, now) || this.#scores?.isNegative(edge)) continue;
-      this.#list[count++] = edge;
-    }
-    count = this.#pick(count, wanted);
-    for (let i = 0; i < count; i++) this.#graft(peer, this.#list[i]!, topic);
-  }
-
-  #graft(peer: number, edge: number, topic: TopicMesh): void {
-    topic.add(edge);
-    this.#scores?.noteGraft(edge, this.#scheduler.nowTick);
-    this.counters.graft++;
-    this.#init.meshed?.(edge, 'graft');
-    this.#transmit(peer, edge, (gossipKinds.graft << 28) | topic.index, controlBytes);
-  }
-
-  #prune(peer: number, edge: number, topic: TopicMesh, backoffMs: number): void {
-    const now = this.#scheduler.nowTick;
-    if (topic.has(edge)) this.#scores?.notePrune(edge, now);
-    topic.remove(edge);
-    topic.backOff(edge, now + backoffMs * ticksPerMs, now);
-    this.counters.prune++;
-    this.#init.meshed?.(edge, 'prune');
-    const isLeaving = backoffMs === this.#settings.unsubscribeBackoffMs ? 1 << 27 : 0;
-    this.#transmit(peer, edge, (gossipKinds.prune << 28) | isLeaving | topic.index, controlBytes);
-  }
-
-  /** Too many: keep the best by score, fill up at random, and see that enough of them are outbound. */
-  #cutDown(peer: number, topic: TopicMesh, size: number): void {
-    const s = this.#settings;
-    const { outbound, wordsPerPeer: words, slotBits } = this.#graph;
-    topic.listMesh(peer, this.#list);
-    this.#pick(size, size);
-    const ranked = Array.from(this.#list.subarray(0, size));
-    const scores = this.#scores;
-    if (scores !== undefined) {
-      ranked.sort((a, b) => scores.score(b) - scores.score(a));
-      this.#shuffleTail(ranked, s.degreeScore);
-    }
-    const isOutbound = (edge: number) => hasBit(outbound, words, slotBits, edge);
-    let kept = ranked.slice(0, s.degree).filter(isOutbound).length;
-    for (let i = s.degree; i < size && kept < s.degreeOut; i++) {
-      if (!isOutbound(ranked[i]!)) continue;
-      ranked.splice(0, 0, ...ranked.splice(i, 1));
-      kept++;
-    }
-    for (const edge of ranked.slice(s.degree)) this.#prune(peer, edge, topic, s.pruneBackoffMs);
-  }
-
-  #shuffleTail(list: number[], from: number): void {
-    const tail = this.#random.shuffle(list.slice(from));
-    for (let i = 0; i < tail.length; i++) list[from + i] = tail[i]!;
-  }
-
-  #pruneNegative(peer: number, topic: TopicMesh, scores: PeerScores): void {
-    const count = topic.listMesh(peer, this.#others);
-    for (let i = 0; i < count; i++)
-      if (scores.isNegative(this.#others[i]!))
-        this.#prune(peer, this.#others[i]!, topic, this.#settings.pruneBackoffMs);
-  }
-
-  #graftOpportunistically(peer: number, topic: TopicMesh, scores: PeerScores): void {
-    const counts = this.#heartbeatCounts!;
-    counts[peer] = counts[peer]! + 1;
-    if (counts[peer]! % this.#settings.opportunisticGraftHeartbeats !== 0) return;
-    const size = topic.listMesh(peer, this.#list);
-    if (size < 2) return;
-    const ranked = Array.from(this.#list.subarray(0, size), (edge) => scores.score(edge)).sort(
-      (a, b) => a - b,
-    );
-    const median = ranked[size >> 1]!;
-    if (median >= scores.settings.opportunisticGraftScore) return;
-    const found = topic.listOthers(peer, this.#others);
-    let count = 0;
-    for (let i = 0; i < found; i++) {
-      const edge = this.#others[i]!;
-      if (scores.score(edge) > median && !topic.isBackedOff(edge, this.#scheduler.nowTick))
-        this.#list[count++] = edge;
-    }
-    count = this.#pick(count, this.#settings.opportunisticGraftPeers);
-    for (let i = 0; i < count; i++) this.#graft(peer, this.#list[i]!, topic);
-  }
-
   /** IHAVE for what came in the last windows, to random neighbours outside the mesh. */
   #announce(peer: number, group: MessageGroup): void {
     const mask = this.cache.recent(group, peer, this.#settings.gossipHeartbeats);
@@ -559,11 +364,11 @@ export class GossipNetwork {
     const topic = this.topics[group.topic]!;
     const found = topic.listOthers(peer, this.#list);
     const wanted = Math.max(this.#settings.degreeLazy, Math.floor(this.#settings.gossipShare * found));
-    const count = this.#pick(found, wanted);
+    const count = this.#wire.pick(this.#list, found, wanted);
     const packed = (gossipKinds.ihave << 28) | (group.index << 16) | mask;
     for (let i = 0; i < count; i++) {
       this.counters.ihave++;
-      this.#transmit(peer, this.#list[i]!, packed, controlBytes + messageIdBytes);
+      this.#wire.transmit(peer, this.#list[i]!, packed, controlBytes + messageIdBytes);
     }
   }
 
@@ -575,50 +380,8 @@ export class GossipNetwork {
     this.#scheduler.schedule(this.#scheduler.nowTick + phase, peer, packed);
   }
 
-  /** Move `wanted` random entries of the first `count` of the list to its front; answers how many. */
-  #pick(count: number, wanted: number): number {
-    const list = this.#list;
-    const picked = Math.min(count, wanted);
-    for (let i = 0; i < picked; i++) {
-      const j = i + this.#random.below(count - i);
-      const kept = list[i]!;
-      list[i] = list[j]!;
-      list[j] = kept;
-    }
-    return picked;
-  }
-
-  #isOpen(edge: number): boolean {
-    return this.isAlive[edge >> this.#graph.slotBits] === 1 && this.#graph.reverse[edge] !== -1;
-  }
-
   #sendMessage(peer: number, edge: number, message: number, bytes: number): void {
     this.counters.sends++;
-    this.#transmit(peer, edge, (gossipKinds.message << 28) | message, bytes);
-  }
-
-  #transmit(peer: number, edge: number, packed: number, bytes: number): void {
-    const reverse = this.#graph.reverse[edge]!;
-    if (reverse === -1) return;
-    const to = reverse >> this.#graph.slotBits;
-    const now = this.#scheduler.nowTick;
-    const delay = this.#link.delayTicks(peer, to, bytes, now);
-    if (delay === lost) this.counters.lost++;
-    else if (this.#faults === undefined) this.#scheduler.schedule(now + delay, reverse, packed);
-    else this.#transmitUnderFaults(this.#faults, peer, to, now + delay, reverse, packed);
-  }
-
-  #transmitUnderFaults(
-    faults: FaultRules,
-    peer: number,
-    to: number,
-    dueTick: number,
-    reverse: number,
-    packed: number,
-  ): void {
-    const fate = faults.decide(peer, to, this.#scheduler.nowTick);
-    if (fate.copies === 0) this.counters.lost++;
-    for (let copy = 0; copy < fate.copies; copy++)
-      this.#scheduler.schedule(dueTick + fate.delayTicks + copy, reverse, packed);
+    this.#wire.transmit(peer, edge, (gossipKinds.message << 28) | message, bytes);
   }
 }
