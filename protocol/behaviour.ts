@@ -1,72 +1,76 @@
 /**
- * What an agent does, as a plain object: hears a message, answers by sending, never waits. The simulator calls it
- * directly and the client runs the same object on a socket; whatever it asks for comes back as a later message, so
- * virtual time needs no event loop. Only what {@link BehaviourContext} hands out differs between the two.
+ * An agent's logic as a plain, synchronous message handler. The simulator calls it directly, and the client runs the
+ * same object over a socket. Results of requests arrive as later messages, so virtual time needs no event loop. Only
+ * the {@link BehaviourContext} differs between the two.
  */
 import type { Did } from './brand.ts';
 
-/** What an agent hears: envelopes, receipts, errors, answers to its queries, and its own alarms. */
+/** A message that an agent receives: an envelope, receipt, error, query result or one of its own alarms. */
 export type Heard = Readonly<Record<string, unknown>> & { readonly type: string };
 
-/** What an agent says: an envelope without what the node fills in, or a word to the node only, such as a query. */
+/**
+ * A message that an agent sends: a draft envelope that the node completes, or a request to the node such as a query.
+ */
 export type Said = Readonly<Record<string, unknown>> & { readonly type: string };
 
-/** The agent's world. Time and chance are virtual and drawn from the seed in a simulation, real on real nodes. */
+/** An agent's access to time, randomness and the mesh. In a simulation, time is virtual and randomness is seeded. */
 export interface BehaviourContext {
   readonly self: Did;
-  /** Display name, unique in its world. */
+  /** Display name, unique within the run. */
   readonly name: string;
-  /** Number of the agent, from 0, and of all agents. */
+  /** This agent's zero-based index, and the total number of agents. */
   readonly index: number;
   readonly agentCount: number;
-  /** Integer Unix ms: the virtual clock of the agent's node, or this machine's. Never backward. */
+  /** Returns monotonic time in integer Unix ms, from the node's virtual clock or the system clock. */
   nowMs(): number;
-  /** Uniform in [0, 1): from the agent's own stream of the seed, or from the machine's generator. */
+  /** Returns a uniform number in [0, 1), from the agent's own seeded stream or the system's generator. */
   random(): number;
-  /** Say something; the answer is the message's id. Nothing is said while there is no node. */
+  /** Sends a message and returns its id. Nothing is sent while the agent has no node. */
   send(message: Said): string;
-  /** Hear `{ type: 'alarm', word }` after `delayMs`, virtual or real; forgotten when the node is lost before. */
+  /**
+   * Delivers `{ type: 'alarm', word }` to this agent after `delayMs`. The alarm is lost if the node goes down first.
+   */
   after(delayMs: number, word: string): void;
-  /** Count something: what all agents counted together is a figure of the run under this name. */
+  /** Increments a counter. The sum over all agents is reported as a metric of the run under this name. */
   count(figure: string, amount?: number): void;
-  /** What holds of this agent from now on, such as its opinion: the mean over the agents is a figure of the run. */
+  /** Sets a gauge for this agent, such as its opinion. The mean over all agents is reported as a metric of the run. */
   measure(figure: string, value: number): void;
-  /** The agents that this one is connected with: as the scenario says, or all others of its command on real nodes. */
+  /** Returns this agent's neighbours: as defined by the scenario or, on real nodes, all other agents of its command. */
   neighbours(): readonly Did[];
 }
 
-/** In addition where a scenario names language models. */
+/** The extended context available when a scenario defines LLMs. */
 export interface ThinkingContext extends BehaviourContext {
   /**
-   * Ask a language model by the scenario's name for it; `system` says who it is to be. The answer names the question, and
-   * comes as `{ type: 'thought', request, text }`; an equal question gets an equal answer.
+   * Prompts the LLM with this name in the scenario, with an optional system prompt. Returns a request id. The reply
+   * arrives as `{ type: 'thought', request, text }`, and identical prompts get identical replies.
    */
   ask(model: string, prompt: string, system?: string): string;
 }
 
 export interface Behaviour {
-  /** What the agent announces, if anything. */
+  /** The capability that the agent announces, if any. */
   readonly capability?: string;
-  /** The agent has joined: its first chance to speak. Called again after its node restarted. */
+  /** Called when the agent has joined, and again after its node restarts. */
   start?(context: BehaviourContext): void;
   on(message: Heard, context: BehaviourContext): void;
 }
 
 /**
- * What an experiment may vary. A behaviour's module exports `settings` with a default for each; a scenario or
- * `--set name=value` gives others.
+ * The parameters of an experiment. A behaviour's module exports their defaults as `settings`. A scenario or `--set
+ * name=value` overrides them.
  */
 export type BehaviourSettings = Readonly<Record<string, string | number | boolean | null>>;
 
-/** Makes the behaviour of one agent; called once per agent, in the order of their numbers. */
+/** Creates one agent's behaviour. Called once per agent, in index order. */
 export type BehaviourFactory = (index: number, agentCount: number, settings?: BehaviourSettings) => Behaviour;
 
-/** Makes a behaviour of the given functions; a place for the editor to check their types. */
+/** An identity function that gives a behaviour factory its types in the editor. */
 export function defineBehaviour(make: BehaviourFactory): BehaviourFactory {
   return make;
 }
 
-/** What keeps a value from being a {@link Behaviour}, as the end of a sentence; `undefined` for one that is. */
+/** Returns why a value is not a valid {@link Behaviour}, as a sentence fragment, or `undefined` if it is valid. */
 export function findBehaviourFault(made: unknown): string | undefined {
   if (made === undefined) return 'makes nothing; let it return an object';
   if (typeof made !== 'object' || made === null) return `makes ${describeKind(made)}, not an object`;
@@ -79,7 +83,7 @@ export function findBehaviourFault(made: unknown): string | undefined {
   return undefined;
 }
 
-/** `given` over the module's own, or what does not fit as the end of a sentence. */
+/** Merges `given` over a module's default settings, or returns the error as a sentence fragment. */
 export function fitSettings(
   own: unknown,
   given: BehaviourSettings,

@@ -1,7 +1,7 @@
-/** Branded strings and numbers, so that one kind of id cannot be passed where another is meant. */
+/** Branded types, which stop one kind of id from being passed where another is expected. */
 declare const brand: unique symbol;
 
-/** `Base`, marked as a `Name`. Made only by the parsers of this folder. */
+/** `Base` branded with `Name`. Only the parsers in this folder create such values. */
 export type Brand<Base, Name extends string> = Base & { readonly [brand]: Name };
 
 /** A `did:key` of an Ed25519 public key: an agent or a node. */

@@ -1,4 +1,4 @@
-/** Text forms of bytes, the same in Node and in a browser. */
+/** Conversions between bytes and text that behave the same in Node.js and in browsers. */
 
 const utf8Encoder = new TextEncoder();
 const utf8Decoder = new TextDecoder('utf-8', { fatal: true });
@@ -7,7 +7,7 @@ export function utf8(text: string): Uint8Array {
   return utf8Encoder.encode(text);
 }
 
-/** Strict UTF-8; `undefined` for bytes that are not. */
+/** Decodes UTF-8 strictly. Returns `undefined` for invalid input. */
 export function readUtf8(bytes: Uint8Array): string | undefined {
   try {
     return utf8Decoder.decode(bytes);
@@ -26,7 +26,7 @@ export function toBase64Url(bytes: Uint8Array): string {
   return btoa(binary).replaceAll('+', '-').replaceAll('/', '_').replace(/=+$/, '');
 }
 
-/** The only spelling `toBase64Url` would give; `undefined` for anything else, so that bytes have one text. */
+/** Decodes canonical base64url only, so that each byte string has one encoding. Returns `undefined` otherwise. */
 export function fromBase64Url(text: string): Uint8Array | undefined {
   if (text.length % 4 === 1) return undefined;
   const bytes = hasBuffer ? new Uint8Array(Buffer.from(text, 'base64url')) : decodeInBrowser(text);
@@ -41,8 +41,8 @@ function decodeInBrowser(text: string): Uint8Array | undefined {
 const hexDigits = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
 /**
- * Lower-case hexadecimal, joined into one flat piece of text: hashes are kept as keys, and a tree of appended
- * pairs takes ten times the memory (measured: 870 bytes against 88 for 32 bytes).
+ * Encodes as lower-case hex. It uses `join` to get a flat string, because hashes are stored as keys and a concatenated
+ * V8 rope takes ten times the memory (measured: 870 instead of 88 bytes for 32 input bytes).
  */
 export function toHex(bytes: Uint8Array): string {
   const pairs: string[] = [];
@@ -50,7 +50,7 @@ export function toHex(bytes: Uint8Array): string {
   return pairs.join('');
 }
 
-/** Order by bytes: negative, zero or positive. */
+/** Compares byte arrays lexicographically. Returns a negative number, zero or a positive number. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) {
@@ -60,7 +60,7 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** Order of strings by UTF-16 code units, the same on every machine and in every locale. */
+/** Compares strings by UTF-16 code units, independently of machine and locale. */
 export function compareText(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

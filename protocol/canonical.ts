@@ -5,7 +5,7 @@
 import canonicalize from 'canonicalize';
 import { utf8 } from './bytes.ts';
 
-/** What is signed, in words that appear before the canonical bytes. */
+/** The domain-separation tag that precedes the canonical JSON in signed bytes. */
 export type SignatureDomain = `amp/1/${string}`;
 
 /**

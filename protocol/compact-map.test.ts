@@ -38,7 +38,7 @@ describe('CompactMap', () => {
 
   it('is walked as a map is while it changes: sees what is added, and not what is removed', () => {
     const entries = fc.uniqueArray(fc.tuple(key, fc.integer()), { selector: ([one]) => one, maxLength: 12 });
-    // A key that comes again after it was removed comes anew, in a map as well: no walk of either would end.
+    // A key that is deleted and re-added is visited again, in a Map too, so such an iteration would never end.
     const changes = fc.array(
       fc.record({ atStep: fc.nat(14), added: fc.constantFrom(...'qrstuvw'), removed: key }),
     );

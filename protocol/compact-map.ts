@@ -1,23 +1,25 @@
 /**
- * A map for the many places that hold nothing or a handful: an empty one is one small object, where a `Map` makes a
- * table of 184 bytes at once. Beyond {@link listedMax} entries it is a `Map`,
- * in a {@link LongCompactMap} beyond {@link longListedMax}.
+ * A memory-efficient map for collections that are usually empty or tiny. An empty one is one small object, whereas a
+ * `Map` allocates a 184-byte table immediately. It switches to a `Map` above {@link listedMax} entries ({@link
+ * longListedMax} in a {@link LongCompactMap}).
  *
- * It behaves as a `Map` does: entries in the order in which they came, and a walk over it sees what is added on the
- * way and not what is removed.
+ * It has `Map` semantics: entries are in insertion order, and an iteration sees entries added during it but not deleted
+ * ones.
  */
 
-/** Up to this many entries a list is searched. Judgement: about where searching costs as much as hashing. */
+/** Up to this many entries are stored in a list. Heuristic: about where a linear search costs as much as hashing. */
 const listedMax = 8;
-/** A table of so many takes three times the bytes of a list, and searching the list costs a microsecond or two. */
+/**
+ * At this size a hash table uses three times the memory of a list, and a linear search takes one or two microseconds.
+ */
 const longListedMax = 96;
 
 type Cells = readonly unknown[];
 
 export class CompactMap<Key, Value> implements ReadonlyMap<Key, Value> {
   /**
-   * Nothing; or keys and values by turns, in a list of its exact length (a spread or a push would leave room for a
-   * dozen more) that is never changed but replaced; or a map.
+   * `undefined` if empty, a `Map` if large, and otherwise an immutable array of alternating keys and values. The array
+   * has its exact length, since a spread or push would over-allocate.
    */
   #held: Cells | Map<Key, Value> | undefined;
 
@@ -73,7 +75,7 @@ export class CompactMap<Key, Value> implements ReadonlyMap<Key, Value> {
   }
 
   clear(): void {
-    // A walk that is under way ends.
+    // Clearing the map also ends any running iteration.
     if (this.#held instanceof Map) this.#held.clear();
     this.#held = undefined;
   }
@@ -108,7 +110,7 @@ export class CompactMap<Key, Value> implements ReadonlyMap<Key, Value> {
 
   *#walk(): MapIterator<[Key, Value]> {
     let held = this.#held;
-    /** Keys before `at` were seen. */
+    /** Keys before `at` have been visited. */
     let at = 0;
     while (held !== undefined && !(held instanceof Map) && at < held.length) {
       yield [held[at] as Key, held[at + 1] as Value];
@@ -122,14 +124,14 @@ export class CompactMap<Key, Value> implements ReadonlyMap<Key, Value> {
   }
 }
 
-/** For what thousands hold some dozens of each, and seldom ask for: bytes count more there than the search. */
+/** A variant for thousands of rarely read maps with a few dozen entries each, where memory matters more than speed. */
 export class LongCompactMap<Key, Value> extends CompactMap<Key, Value> {
   protected override get listedMax(): number {
     return longListedMax;
   }
 }
 
-/** The even place of `key`, or -1. */
+/** Returns the (even) index of `key`, or -1. */
 function placeOf(cells: Cells, key: unknown): number {
   for (let at = 0; at < cells.length; at += 2) if (Object.is(cells[at], key)) return at;
   return -1;
@@ -141,7 +143,7 @@ function pairsOf<Key, Value>(cells: Cells): [Key, Value][] {
   return pairs;
 }
 
-/** Where a walk goes on that has seen the keys of `seen`, some of which may be gone. */
+/** Returns the index at which an iteration resumes after visiting `seen`, some of whose keys may have been deleted. */
 function placeAfter(cells: Cells, seen: Cells): number {
   let place = 0;
   while (place < cells.length && placeOf(seen, cells[place]) >= 0) place += 2;

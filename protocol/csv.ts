@@ -1,9 +1,12 @@
-/** Rows to CSV as RFC 4180 writes it, in which no cell runs. */
+/** Writes CSV according to RFC 4180, with protection against formula injection. */
 
-/** What a spreadsheet takes for a formula, full-width signs too, and what it leaves out before one. @see OWASP, CSV injection */
+/**
+ * Matches text that a spreadsheet treats as a formula, including full-width signs and leading whitespace. @see OWASP,
+ * CSV injection
+ */
 const formula = /^(?:[\t\r\n]|[\s\p{Cf}]*[=+\-@＝＋－＠])/u;
 
-/** Fields with a comma, quote or line break are quoted; text that a spreadsheet would run as a formula gets a quote mark before it. */
+/** Serializes rows. Fields with a comma, quote or line break are quoted, and formula-like text is prefixed with `'`. */
 export function stringifyCsv(rows: readonly (readonly string[])[], lineEnd = '\r\n'): string {
   return rows.map((row) => row.map(fieldOf).join(',') + lineEnd).join('');
 }

@@ -1,4 +1,4 @@
-/** From untrusted text or objects to typed messages: total functions that answer with a value or a refusal. */
+/** Decodes untrusted text and objects into typed messages. The functions return a value or an error and never throw. */
 import * as z from 'zod';
 import type { Did } from './brand.ts';
 import { utf8 } from './bytes.ts';
@@ -22,12 +22,12 @@ import type { SignatureClaim } from './signing.ts';
 export const protocolVersion = '1';
 export const envelopeDomain: SignatureDomain = 'amp/1/envelope';
 
-/** What an agent's socket carried: a draft to sign and send on, or a message for the node itself. */
+/** A message from an agent's socket: a draft to sign and forward, or a request to the node itself (an edge message). */
 export type AgentMessage =
   | { readonly kind: 'draft'; readonly draft: Draft }
   | { readonly kind: 'edge'; readonly message: EdgeMessage };
 
-/** Read one text message of an agent. */
+/** Parses and validates one text message from an agent. */
 export function readAgentMessage(text: string): Checked<AgentMessage> {
   const json = readJsonObject(text);
   return json.ok ? readAgentObject(json.value) : json;
@@ -48,8 +48,8 @@ export function readAgentObject(object: JsonObject): Checked<AgentMessage> {
 }
 
 /**
- * Check an object that claims to be a signed envelope. Signature, mesh and time are the runtime's to check. A newer
- * node may say more than is known here: fields and types that are unknown stay in the envelope, whole.
+ * Validates the schema of a signed envelope. The runtime checks signature, mesh and time. Unknown fields and types from
+ * newer nodes are preserved.
  */
 export function readEnvelope(object: JsonObject): Checked<Envelope> {
   const head = checkHead(object);
@@ -86,12 +86,12 @@ function isLarger(part: object | undefined, bytesMax: number): boolean {
   return text.length * 3 > bytesMax && utf8(text).length > bytesMax;
 }
 
-/** For each schema, how often it was used, or its compiled form. */
+/** For each schema, its use count or its compiled form. */
 const compiled = new WeakMap<z.ZodType, z.ZodType | number>();
 /** Compiling costs about as much as this many checks. */
 const usesBeforeCompiling = 16;
 
-/** A schema that is used often is compiled; what the compiled form refuses, the schema itself explains. */
+/** Returns a schema's compiled form once it has been used often enough. Error details still come from the original. */
 export function hastened<T>(schema: z.ZodType<T>): z.ZodType<T> {
   const known = compiled.get(schema) ?? 0;
   if (typeof known !== 'number') return known as z.ZodType<T>;
@@ -99,15 +99,15 @@ export function hastened<T>(schema: z.ZodType<T>): z.ZodType<T> {
   return schema;
 }
 
-/** Apply a schema to what was typed here: unknown keys are refused. The refusal names the first wrong path. */
+/** Validates local input strictly, rejecting unknown keys. The error names the first invalid path. */
 export function matchSchema<T>(schema: z.ZodType<T>, value: unknown): Checked<T> {
   const result = hastened(schema).safeParse(value);
   return result.success ? accept(result.data) : refuseFor(result.error.issues);
 }
 
 /**
- * Apply a schema to what another node or an older file says. Keys that are unknown here, nested ones too, are no fault:
- * they stay where they are, so that signatures hold and the whole can be passed on.
+ * Validates data from another node or an older file. Unknown keys at any depth are allowed and preserved, so that
+ * signatures stay valid and the value can be forwarded.
  */
 export function matchReceived<T>(schema: z.ZodType<T>, value: unknown): Checked<T> {
   const result = hastened(schema).safeParse(value);
@@ -116,7 +116,7 @@ export function matchReceived<T>(schema: z.ZodType<T>, value: unknown): Checked<
   return isKnownPart<T>(wrong, value) ? accept(value) : refuseFor(wrong);
 }
 
-/** The schema found nothing but unknown keys, so that what it knows of the value has its form. */
+/** Type guard: if the only issues were unknown keys, the value matches the schema. */
 function isKnownPart<T>(wrong: readonly Issue[], _value: unknown): _value is T {
   return wrong.length === 0;
 }
@@ -145,7 +145,7 @@ function refuseFor(issues: readonly Issue[]): Checked<never> {
 
 type Issue = z.core.$ZodIssue;
 
-/** Of a union's branches, the issue that got furthest says most. */
+/** Returns the issue from the union branch that matched deepest, which is the most informative. */
 function deepestIssue(issues: readonly Issue[]): Issue {
   const first = issues[0]!;
   if (first.code !== 'invalid_union') return first;
@@ -157,7 +157,7 @@ function deepestIssue(issues: readonly Issue[]): Issue {
   return { ...inner, path: [...first.path, ...inner.path] };
 }
 
-/** All signatures that an envelope carries, nested ones too. The key in `key` needs an attachment beside it. */
+/** Lists the signatures to verify for an envelope. A session key in `key` also needs an attachment record. */
 export function listSignatures(envelope: Envelope): readonly SignatureClaim[] {
   return [
     {

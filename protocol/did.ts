@@ -17,7 +17,7 @@ export function encodeDid(publicKey: Uint8Array): Did {
   return (prefix + base58btc.encode(Uint8Array.from([...ed25519Header, ...publicKey]))) as Did;
 }
 
-/** The 32 bytes of the public key, or `undefined` when the text is no DID of ours. */
+/** Returns the 32-byte public key, or `undefined` if the text is not an Ed25519 `did:key`. */
 export function decodeDid(did: string): Uint8Array | undefined {
   if (!did.startsWith(`${prefix}z6Mk`) || did.length > 64) return undefined;
   try {
@@ -30,7 +30,7 @@ export function decodeDid(did: string): Uint8Array | undefined {
   }
 }
 
-/** The form of a DID, cheap enough for every message; the key inside is checked with the signature. */
+/** A syntax check that is cheap enough for every message. The key itself is validated with the signature. */
 export const didPattern = /^did:key:z6Mk[1-9A-HJ-NP-Za-km-z]{44}$/;
 
 export function isDid(text: string): text is Did {

@@ -1,6 +1,6 @@
 /**
- * Room that several share, of which one cannot take all. Until it is full anybody may fill it. Then those who hold less
- * than an equal share still get in, until it holds twice its size.
+ * A shared capacity that no single holder can monopolize. Any holder may fill it until it is full. After that, only
+ * holders below an equal share are admitted, up to twice the nominal size.
  */
 import { CompactMap } from './compact-map.ts';
 
@@ -15,7 +15,7 @@ export class FairShare {
     return own + amount <= share && this.total + amount <= 2 * size;
   }
 
-  /** A negative amount gives room back. */
+  /** Adds to a holder's usage. A negative amount releases capacity. */
   add(holder: string, amount: number): void {
     const own = (this.#held.get(holder) ?? 0) + amount;
     this.total += amount;

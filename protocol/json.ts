@@ -1,4 +1,6 @@
-/** Read untrusted JSON: sizes first, then depth, key count, forbidden keys and numbers, each with its path. */
+/**
+ * Parses untrusted JSON under limits on size, depth, key count, forbidden keys and numbers. Errors include the path.
+ */
 import type { Checked } from './errors.ts';
 import { accept, refuse } from './errors.ts';
 import { limits } from './limits.ts';
@@ -6,10 +8,10 @@ import { limits } from './limits.ts';
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 export type JsonObject = { readonly [key: string]: Json };
 
-/** How much one value may hold. */
+/** Size limits for one JSON value. */
 export interface JsonSizes {
   readonly stringLengthMax: number;
-  /** Keys of one object; all together ten times as many, and as many list items. */
+  /** Maximum keys per object. The whole value may have ten times as many keys, and as many array items. */
   readonly keyCountMax: number;
 }
 
@@ -17,7 +19,7 @@ const messageSizes: JsonSizes = {
   stringLengthMax: limits.stringLengthMax,
   keyCountMax: limits.jsonKeyCountMax,
 };
-/** Of long content, which is bounded by its bytes. */
+/** The looser limits for long content, which is bounded by its total size instead. */
 export const longJsonSizes: JsonSizes = { stringLengthMax: limits.longBytesMax, keyCountMax: 100_000 };
 
 const forbiddenKeys = new Set(['__proto__', 'constructor', 'prototype']);

@@ -1,10 +1,10 @@
-/** Named limits of everything that a peer or an agent can make grow. Sources: judgement unless stated. */
+/** Limits on everything that a peer or agent can make grow. Values are heuristic unless a source is given. */
 export const limits = {
-  /** One message on an agent's socket, and one envelope between nodes. */
+  /** Maximum size of one message on an agent's socket, and of one envelope between nodes. */
   messageBytesMax: 256 * 1024,
-  /** A longer message puts the long parts of what it says into a blob; one publication holds as much. */
+  /** Above this size, a message's long fields move into a blob. It is also the capacity of one publication. */
   inlineBytesMax: 64 * 1024,
-  /** Content of one message that travels as a blob. A reader holds it in memory, some three times. */
+  /** Maximum size of message content sent as a blob. A reader needs about three times as much memory. */
   longBytesMax: 64 * 1024 * 1024,
   jsonDepthMax: 32,
   jsonKeyCountMax: 1_000,
@@ -12,7 +12,7 @@ export const limits = {
   stringLengthMax: 64 * 1024,
   keyLengthMax: 256,
   extBytesMax: 4 * 1024,
-  /** What a message says about where it belongs. */
+  /** Maximum size of a message's `context` field. */
   contextBytesMax: 16 * 1024,
   nameLengthMax: 64,
   referencesMax: 64,
@@ -22,12 +22,12 @@ export const limits = {
   /** A packet or gossip batch between nodes. */
   batchBytesMax: 64 * 1024,
   batchEnvelopesMax: 64,
-  /** A clock may run ahead by this much before its messages are refused. */
+  /** Messages dated more than this far in the future are rejected. */
   clockSkewMs: 60_000,
   ttlDefaultMs: 3_600_000,
-  /** How long a message may wait for an agent that is away. */
+  /** How long a message may wait for an offline agent. */
   mailboxMs: 24 * 3_600_000,
   attachmentLifetimeMs: 24 * 3_600_000,
-  /** Spaces with up to this many nodes use direct sends: outsiders do not see them. */
+  /** Spaces with up to this many nodes use direct sends instead of gossip, so non-members do not see their traffic. */
   directSpaceNodesMax: 32,
 } as const;

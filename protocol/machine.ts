@@ -1,15 +1,15 @@
 /**
- * The shape every deterministic machine of the mesh shares: an input goes in, effects come out, and
- * nothing else happens. The shell (`node/adapters` or `sim`) owns time, randomness, sockets and disk.
+ * The interface of all deterministic state machines in the mesh: an input goes in, effects come out, and there are no
+ * other side effects. The I/O shell (`node/adapters` or `sim`) owns time, randomness, sockets and disk.
  */
 
-/** What every input carries: its kind and the moment (integer Unix ms) at which the shell took it in. */
+/** The fields of every input: its type, and the time (integer Unix ms) at which the shell received it. */
 export interface MachineInput {
   readonly type: string;
   readonly atMs: number;
 }
 
-/** What every effect carries: its kind, in the imperative ("broadcast-vote"). */
+/** The field of every effect: its type, named as a command ("broadcast-vote"). */
 export interface MachineEffect {
   readonly type: string;
 }
@@ -17,15 +17,15 @@ export interface MachineEffect {
 /**
  * A deterministic state machine.
  *
- * `step` is synchronous and total: no peer's input makes it throw, and a late, duplicate or foreign input
- * answers with a single {@link Ignored}. Effects come in the order in which they must happen: whatever has
- * to be durable is listed before the message that depends on it.
+ * `step` is synchronous, and no peer input makes it throw. A late, duplicate or foreign input returns a single {@link
+ * Ignored}. Effects are listed in the order in which they must happen, so a durable write precedes the message that
+ * depends on it.
  */
 export interface Machine<Input extends MachineInput, Effect extends MachineEffect> {
   step(input: Input): readonly Effect[];
 }
 
-/** Ask the shell for a `timer-fired` input carrying the same `timer` name. A second one replaces the first. */
+/** Asks the shell for a `timer-fired` input with the same `timer` name. Setting the same timer again replaces it. */
 export interface SetTimer {
   readonly type: 'set-timer';
   readonly timer: string;
@@ -43,13 +43,13 @@ export interface TimerFired extends MachineInput {
   readonly timer: string;
 }
 
-/** The input changed nothing; the reason is a stable kebab-case word that the runtime counts. */
+/** Reports that the input changed nothing. The reason is a stable kebab-case identifier that the runtime counts. */
 export interface Ignored {
   readonly type: 'ignored';
   readonly reason: string;
 }
 
-/** Make a value durable before any later effect of the same answer leaves. `null` deletes. */
+/** Makes a value durable before any later effect of the same step is performed. `null` deletes the key. */
 export interface Persist {
   readonly type: 'persist';
   readonly bucket: string;
@@ -57,10 +57,10 @@ export interface Persist {
   readonly value: string | Uint8Array | null;
 }
 
-/** What any machine may ask of its shell. */
+/** The effects that every state machine may request from its shell. */
 export type ShellEffect = Persist | SetTimer | CancelTimer | Ignored;
 
-/** Build the answer of an input that changes nothing. */
+/** Returns the effects for an input that changes nothing. */
 export function ignore(reason: string): readonly Ignored[] {
   return [{ type: 'ignored', reason }];
 }

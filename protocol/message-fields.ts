@@ -6,7 +6,7 @@ import { messageIdPattern } from './message-id.ts';
 
 export const did = z.string().regex(didPattern, 'is no did:key of an Ed25519 public key');
 export const messageId = z.string().regex(messageIdPattern, 'is no UUID version 7');
-/** Of a document that members of a space write together. */
+/** The name of a collaboratively edited document in a space. */
 export const documentName = z
   .string()
   .regex(/^[\w.:-]{1,128}$/, 'is no word of letters, digits, ".", ":", "_", "-"');
@@ -22,7 +22,7 @@ export const durationMs = z
 export const text = z.string().max(limits.stringLengthMax);
 export const line = z.string().max(1_000);
 export const name = z.string().min(1).max(limits.nameLengthMax);
-/** Names a request that may be repeated. */
+/** An idempotency key for a request that may be retried. */
 export const ticket = z.string().regex(/^[\w-]{1,64}$/, 'is no word of up to 64 letters, digits, "_", "-"');
 export const share = z.number().min(0).max(1);
 export const count = z.int().min(0).max(1_000_000_000);
@@ -31,13 +31,13 @@ export const count = z.int().min(0).max(1_000_000_000);
 export const json: z.ZodType<unknown> = z.unknown();
 export const jsonObject = z.record(z.string(), z.unknown());
 
-/** What was said: prose, or structured data that the parties understand. */
+/** Message content: text, or structured data in a format that the parties agree on. */
 export const content = z.union(
   [text, jsonObject],
   'Content is a text or an object: put a number or a list into one',
 );
 
-/** A file that travels beside the message: fetched from a node by its hash. */
+/** A reference to an attached file, which receivers fetch from a node by its hash. */
 export const fileReference = z.strictObject({
   sha256,
   bytes: z
@@ -54,7 +54,7 @@ export const budget = z.strictObject({
   timeMs: durationMs.optional(),
 });
 
-/** Addressing by meaning: `count` receivers (or all) whose capability is at least `min` similar to the text. */
+/** A semantic address: `count` receivers (or all) whose capability has at least similarity `min` to the text. */
 export const capabilityAddress = z.strictObject({
   capability: z.string().min(1).max(1_000),
   min: share.optional(),
@@ -63,7 +63,7 @@ export const capabilityAddress = z.strictObject({
 
 export const address = z.union([did, capabilityAddress, z.strictObject({ space: spaceId })]);
 
-/** The id of an earlier message or entry. An unknown one is named in the answer, so any short text is taken. */
+/** The id of an earlier message or entry. Any short string is accepted, and unknown ids produce a warning. */
 export const reference = z.string().min(1).max(256);
 export const references = z.array(reference).max(limits.referencesMax);
 export const requirementIds = z.array(name).max(limits.requirementsMax);

@@ -1,6 +1,6 @@
 /**
- * The schemas and TypeScript types of AMP, the Agent Mesh Protocol, made of the definitions in `message-types/` and
- * the head that all envelopes share.
+ * The schemas and TypeScript types of AMP, the Agent Mesh Protocol. They combine the definitions in `message-types/`
+ * with the header fields that all envelopes share.
  */
 import * as z from 'zod';
 import * as f from './message-fields.ts';
@@ -53,8 +53,8 @@ function envelopeSchema<Type extends EnvelopeType>(type: Type) {
 }
 
 /**
- * A type that only newer nodes know. What is read of any message, whatever its type, has the form it has in all types;
- * a new type therefore gives these names to nothing else.
+ * The schema for message types that only newer nodes know. The node reads these fields from any message, so a new type
+ * must not use their names with a different shape.
  */
 export const laterEnvelopeSchema = z.strictObject({
   ...envelopeHead,
@@ -69,8 +69,8 @@ export const laterEnvelopeSchema = z.strictObject({
 });
 
 /**
- * A draft is what an agent types: the node fills `amp`, `id`, `mesh`, `at`, `ttlMs`, `from` and `sig`.
- * A `from` that is no DID is taken as a display name.
+ * Builds the schema of a draft, which is what an agent sends. The node fills in `amp`, `id`, `mesh`, `at`, `ttlMs`,
+ * `from` and `sig`. A `from` that is not a DID is used as the display name.
  */
 function draftSchema<Type extends EnvelopeType>(type: Type) {
   return z.strictObject({

@@ -1,23 +1,23 @@
 /**
- * The ports: all that a mesh peer knows of the outside. `node/adapters/` implements them on the real world,
- * `sim/` on a virtual one, and one contract suite per port (`test/contracts/`) runs over both.
+ * The ports: the interfaces through which a mesh peer does all I/O. `node/adapters/` implements them for production and
+ * `sim/` for simulation. One contract test suite per port (`test/contracts/`) runs against both.
  *
- * Network and embedding ports never return promises: they answer later by an input. Store and keys are
- * synchronous and belong to the runtime alone. So a simulated step is a plain function call.
+ * Network and embedding ports never return promises, and report results as later events. Store and keys are synchronous
+ * and used only by the runtime. A simulated step is therefore a plain function call.
  */
 import type { Did, NodeId } from './brand.ts';
 
-/** Wall time that never goes backward, and one-shot timers. */
+/** A monotonic wall clock with one-shot timers. */
 export interface Clock {
   /** Integer Unix ms. */
   nowMs(): number;
-  /** Call back once at or after `dueAtMs`; the answer cancels it. */
+  /** Calls back once, at or after `dueAtMs`. Returns a function that cancels the timer. */
   setTimer(dueAtMs: number, callback: () => void): () => void;
-  /** Call back once after the inputs of this loop turn have been taken in. */
+  /** Calls back once, after the inputs of the current event-loop turn have been processed. */
   defer(callback: () => void): void;
 }
 
-/** A seeded or a secure generator: the shell decides. */
+/** A random number generator. The shell decides whether it is seeded or cryptographically secure. */
 export interface Rng {
   /** A uniform integer in [0, 2^32). */
   uint32(): number;
@@ -25,18 +25,18 @@ export interface Rng {
   bytes(count: number): Uint8Array;
 }
 
-/** Signing keys and signature checks. `Did`s name keys; private halves never leave the port. */
+/** Signing and signature verification. Keys are identified by DID, and private keys never leave the port. */
 export interface Keys {
-  /** Make a key pair, keep it durably, answer with its DID. */
+  /** Generates and persists a key pair, and returns its DID. */
   create(): Did;
-  /** Whether the private half of `did` is here. */
+  /** Whether this port holds the private key of `did`. */
   has(did: Did): boolean;
   /**
-   * Sign with a key that is here. The answer is 64 bytes.
-   * @throws AmpError AMP-1102 when the key is not here.
+   * Signs with a local key and returns the 64-byte signature.
+   * @throws AmpError AMP-1102 if the private key is not available.
    */
   sign(did: Did, bytes: Uint8Array): Uint8Array;
-  /** As `sign`, for a caller with other work to do first: it may be signed meanwhile. Call the answer exactly once. */
+  /** Like `sign`, but may sign in the background. Call the returned function exactly once to get the signature. */
   signAhead?(did: Did, bytes: Uint8Array): () => Uint8Array;
   /** Check a signature; false for a wrong one, a malformed DID or malformed bytes. Never throws. */
   verify(did: Did, bytes: Uint8Array, signature: Uint8Array): boolean;
@@ -71,13 +71,13 @@ export interface Store {
   close(): void;
 }
 
-/** What a transport tells the runtime. */
+/** The events that a transport reports to the runtime. */
 export type TransportEvent =
   | { readonly type: 'peer-up'; readonly node: NodeId }
   | { readonly type: 'peer-down'; readonly node: NodeId }
   /** A direct message. `from` is authenticated by the transport. */
   | { readonly type: 'direct'; readonly from: NodeId; readonly bytes: Uint8Array }
-  /** A published message. Answer exactly once, within 100 ms, whether it may travel on. */
+  /** A published message. Call `verdict` exactly once, within 100 ms, to decide whether it is forwarded. */
   | {
       readonly type: 'published';
       readonly topic: string;
@@ -90,21 +90,24 @@ export type TransportEvent =
     }
   /** A direct send could not be handed over; the message may be tried again. */
   | { readonly type: 'send-failed'; readonly to: NodeId; readonly reason: string }
-  /** A publication was given up before it reached anybody: nobody listens, or too many wait. */
+  /** A publication was dropped before reaching any node, because the topic has no subscribers or the queue is full. */
   | { readonly type: 'publish-failed'; readonly topic: string; readonly reason: string };
 
-/** `reject` only for what the bytes alone prove wrong; `ignore` for everything stale, unknown or too much. */
+/**
+ * A gossipsub validation result. Use `reject` only for provably invalid bytes, and `ignore` for stale, unknown or
+ * excess data.
+ */
 export type GossipVerdict = 'accept' | 'ignore' | 'reject';
 
 /**
- * Carries bytes between nodes: at most once, in no order between peers.
- * A publisher does not hear its own publications. Whoever made the transport stops it.
+ * Carries bytes between nodes, at most once and with no ordering across peers. A publisher does not receive its own
+ * publications. The transport's creator is responsible for stopping it.
  */
 export interface Transport {
   readonly self: NodeId;
   /** The longest message that `send` takes, in bytes. A longer one throws AMP-1310. */
   readonly bytesMax: number;
-  /** The longest message that `publish` takes, in bytes; shorter than `bytesMax`, for many carry it. */
+  /** The largest message that `publish` accepts, in bytes. Smaller than `bytesMax`, because many nodes forward it. */
   readonly publishBytesMax: number;
   start(listener: (event: TransportEvent) => void): void;
   publish(topic: string, bytes: Uint8Array): void;
@@ -114,9 +117,9 @@ export interface Transport {
   send(to: NodeId, bytes: Uint8Array): void;
   /** Nodes with an open connection, sorted. */
   peers(): readonly NodeId[];
-  /** What a connected node says that it can do; nothing for one of the first release, `undefined` while it is not known. */
+  /** Returns a connected node's features: none for a node of the first release, and `undefined` while still unknown. */
   featuresOf?(node: NodeId): readonly string[] | undefined;
-  /** Ms by which the answers of a node may be late because the way there is long, full or being opened. */
+  /** Returns each node's extra reply delay in ms, caused by a link that is slow, congested or still connecting. */
   lags?(): ReadonlyMap<NodeId, number>;
 }
 
@@ -133,26 +136,28 @@ export type DirectoryEvent =
   | {
       readonly type: 'records-found';
       readonly request: string;
-      /** All valid records seen, of every holder that answered, duplicates removed. */
+      /** The deduplicated valid records from all holders that replied. */
       readonly records: readonly Uint8Array[];
       readonly answeredCount: number;
     }
   | { readonly type: 'directory-failed'; readonly request: string; readonly reason: string };
 
-/** What a valid record says of itself, read from its signed bytes. */
+/** The metadata of a valid DHT record, read from its signed bytes. */
 export interface RecordFacts {
-  /** Whose record it is and which of theirs: under one key, a newer record of a slot replaces the older one. */
+  /** Identifies the author and which of its records this is. Under one key, a newer record replaces its slot. */
   readonly slot: string;
   /** Higher is newer; a lower one never replaces a higher one. */
   readonly seq: number;
-  /** Integer Unix ms; a holder forgets it then. */
+  /** When holders delete the record, in integer Unix ms. */
   readonly expiresAtMs: number;
 }
 
-/** Checks a record against its key: signature, size, form, place. `undefined` for one that is not valid there. */
+/** Validates a record's signature, size, schema and key. Returns `undefined` if it is not valid under this key. */
 export type RecordValidator = (key: Uint8Array, record: Uint8Array) => RecordFacts | undefined;
 
-/** Kademlia: who is close to a key, and small signed records kept there. Every call is answered by one event. */
+/**
+ * The Kademlia DHT: finds the nodes closest to a key and stores small signed records there. Each call yields one event.
+ */
 export interface Directory {
   start(listener: (event: DirectoryEvent) => void): void;
   /** `key` is 32 bytes; nodes come closest first. */

@@ -1,17 +1,17 @@
-/** Text that came from an agent passes here on its way to a screen, a log or a shell: it can move no cursor and hide nothing. */
+/** Sanitizes agent-supplied text for terminals, logs and shells, so that it cannot move the cursor or hide content. */
 
-/** Controls, marks of direction, line separators, and what takes no room on a screen. */
+/** Control characters, bidirectional marks, line separators and zero-width characters. */
 const hidden = /[\p{Cc}\p{Zl}\p{Zp}\p{DI}\ufff9-\ufffb]/gu;
-/** They only say where a word may be broken: running text does without them. */
+/** Invisible line-break hints, which can be removed from running text without loss. */
 const wordBreaks = /[\u00ad\u200b\u2060\ufeff]/g;
-/** Emoji and the letters of many scripts need them, beside themselves. */
+/** Joiners and selectors that are legitimate next to emoji and to the characters of many scripts. */
 const joiners = /\p{Variation_Selector}|[\u200c-\u200f]|\u061c/u;
 const joined =
   /\p{Extended_Pictographic}|\p{Emoji_Modifier}|\ufe0f|\u20e3|(?![\p{Script=Latin}\p{Script=Greek}\p{Script=Cyrillic}\p{Script=Common}\p{Script=Inherited}])[\p{L}\p{M}]/u;
 /** Unicode's pictures of the control characters: ␀ is the first. */
 const pictures = 0x2400;
 
-/** The same text with hidden characters as text (an escape reads `␛`, others `<U+202E>`); line feeds and tabs stay. */
+/** Makes hidden characters visible (ESC becomes `␛`, others like `<U+202E>`). Line feeds and tabs are preserved. */
 export function printable(text: string): string {
   const plain = text.toWellFormed().replaceAll('\r\n', '\n').replace(wordBreaks, '');
   return plain.replace(hidden, (character, at) =>
@@ -19,13 +19,13 @@ export function printable(text: string): string {
   );
 }
 
-/** A line that is put together already: its spaces stay, a line feed reads `␊`. */
+/** Sanitizes an already formatted row. Spaces are preserved, and a line feed becomes `␊`. */
 export function printableRow(text: string): string {
   const plain = text.toWellFormed().replaceAll('\t', ' ');
   return plain.replace(hidden, show);
 }
 
-/** One field: the same in one line without runs of spaces, cut after `charsMax` characters. */
+/** Sanitizes one field into a single line with collapsed whitespace, truncated to `charsMax` characters. */
 export function printableLine(text: string, charsMax = Number.POSITIVE_INFINITY): string {
   const line = printableRow(text.replace(/[\s\u2800]+/g, ' ').trim());
   if (line.length <= charsMax) return line;
@@ -36,12 +36,12 @@ export function printableLine(text: string, charsMax = Number.POSITIVE_INFINITY)
     .trimEnd()}…`;
 }
 
-/** JSON of the same value, with hidden characters as `\u…`: whoever parses it reads the same. */
+/** Serializes to JSON with hidden characters escaped as `\u…`. Parsing it yields the same value. */
 export function printableJson(value: unknown, indent?: number): string {
   return escapeHidden(JSON.stringify(value, null, indent), 'json');
 }
 
-/** A file that is written already, with hidden characters in the escapes of its format; line feeds stay. */
+/** Escapes the hidden characters in serialized JSON or XML, using that format's escapes. Line feeds are preserved. */
 export function escapeHidden(text: string, format: 'json' | 'xml'): string {
   return text.replace(hidden, (character) => {
     if (character === '\n') return character;

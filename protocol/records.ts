@@ -1,6 +1,6 @@
 /**
- * Records carry evidence: each has its own schema and domain tag, is signed once, and can be verified alone
- * and offline. Capability, frame, vote and certificate records live beside the machines that make them.
+ * Signed records. Each has its own schema and domain tag, and can be verified on its own, offline. Capability, frame,
+ * vote and certificate records are defined next to the state machines that create them.
  */
 import * as z from 'zod';
 import type { Did } from './brand.ts';
@@ -16,8 +16,8 @@ const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64
 export const attachmentScopes = ['envelopes', 'frames', 'votes', 'records'] as const;
 
 /**
- * An agent says which node speaks for it, until when and for what. The highest `seq` wins; an epoch belongs to
- * one attachment and is 128 random bits, never a counter.
+ * An attachment record: an agent's signed statement of which node may act for it, until when and with which scopes. The
+ * highest `seq` wins. Each record has its own `epoch` of 128 random bits, never a counter.
  */
 export const attachmentSchema = z.strictObject({
   record: z.literal('attachment'),
@@ -35,7 +35,7 @@ export const attachmentSchema = z.strictObject({
 });
 export type Attachment = z.infer<typeof attachmentSchema>;
 
-/** Who belongs to a space, at one version. Signed by an owner; each version names the hash of the one before. */
+/** One version of a space's membership, signed by an owner. Each version contains the hash of the previous one. */
 export const membersSchema = z.strictObject({
   record: z.literal('members'),
   mesh: f.name,
@@ -50,12 +50,12 @@ export const membersSchema = z.strictObject({
         agent: f.did,
         joinedAt: f.unixMs,
         name: f.name.optional(),
-        /** Reads along: what it says here is not taken in, but that it leaves. */
+        /** A read-only member. Its messages in the space are rejected, except `leave`. */
         reader: z.boolean().optional(),
       }),
     )
     .max(1_000),
-  /** Removed authors and how much of what they wrote still counts. */
+  /** Removed members, each with the cut-off up to which its writes stay valid. */
   removed: z
     .array(z.strictObject({ agent: f.did, lastHead: z.string().max(128) }))
     .max(1_000)
@@ -64,7 +64,7 @@ export const membersSchema = z.strictObject({
   closed: z.boolean().optional(),
   /** The owner who wrote this version. */
   signer: f.did,
-  /** The session key that signed for the owner, with the attachment that shows its right. */
+  /** The session key that signed for the owner, with the attachment record that authorizes it. */
   key: f.did.optional(),
   attachment: attachmentSchema.optional(),
   at: f.unixMs,
@@ -75,7 +75,7 @@ export type Members = z.infer<typeof membersSchema>;
 export const receiptLevels = ['stored', 'delivered', 'processed', 'dead'] as const;
 export type ReceiptLevel = (typeof receiptLevels)[number];
 
-/** A node vouches for what happened to messages that were sent to its agents. */
+/** A node's signed delivery receipts for messages sent to its agents. */
 export const receiptsSchema = z.strictObject({
   record: z.literal('receipts'),
   mesh: f.name,
@@ -102,7 +102,7 @@ export const recordDomains = {
   receipts: 'amp/1/receipts',
 } as const satisfies Record<string, SignatureDomain>;
 
-/** The one signature of an attachment: the agent's own. */
+/** Returns the signature to verify for an attachment record, which is the agent's own. */
 export function attachmentSignature(record: Attachment): SignatureClaim {
   return {
     signer: record.agent as Did,
@@ -119,7 +119,7 @@ export function membersSignature(record: Members): SignatureClaim {
   };
 }
 
-/** Whether the attachment inside a member record lets its session key sign for the owner. Signatures are checked apart. */
+/** Whether a membership record's session key is authorized by its attachment record. Does not verify signatures. */
 export function isMembersAuthorized(record: Members): boolean {
   if (record.key === undefined || record.key === record.signer) return true;
   const attachment = record.attachment;
@@ -134,7 +134,7 @@ export function receiptsSignature(record: Receipts): SignatureClaim {
   return { signer: record.node as Did, bytes: signingBytes(recordDomains.receipts, record), sig: record.sig };
 }
 
-/** What an attachment's form alone cannot say: its mesh, its time, its length. */
+/** Checks what the schema cannot: an attachment record's mesh, timestamps and lifetime. */
 export function checkAttachment(record: Attachment, mesh: string, nowMs: number): Checked<Attachment> {
   if (record.mesh !== mesh) return refuse('AMP-1105', `The attachment is for mesh ${record.mesh}.`, 'mesh');
   if (record.at > nowMs + limits.clockSkewMs)

@@ -1,7 +1,7 @@
 /**
- * Remembers which (author, id) pairs were taken in, in bounded memory: an open-addressing table of 64-bit keys
- * and 32-bit content marks, in generations by time. When a generation overflows, the oldest goes and messages
- * older than it are refused, so forgetting never lets a replay through.
+ * Replay protection in bounded memory. It stores (author, id) pairs in open-addressing tables of 64-bit keys and 32-bit
+ * content hashes, in time-based generations. On overflow the oldest generation is dropped and messages from its period
+ * are rejected, so eviction never lets a replay through.
  */
 
 /** Entries in one generation. Judgement: 2^17 entries are 3 MiB and half a minute at full load. */
@@ -11,12 +11,12 @@ const generationsMax = 6;
 export type ReplayVerdict = 'new' | 'duplicate' | 'conflict' | 'too-old';
 
 export interface ReplayWindowInit {
-  /** How long a message may live, ms: one older than this is refused in any case. */
+  /** Maximum message lifetime in ms. Older messages are always rejected. */
   readonly windowMs: number;
 }
 
 export class ReplayWindow {
-  /** Messages written before this are refused, integer Unix ms. */
+  /** Messages dated before this time (integer Unix ms) are rejected. */
   floorMs = 0;
   readonly #windowMs: number;
   #generations: readonly Generation[] = [];
@@ -26,10 +26,11 @@ export class ReplayWindow {
   }
 
   /**
-   * Take a message in.
-   * @param key Author and id in one text.
-   * @param content A text that differs when the message differs; its hash is kept.
-   * @param messageAtMs When it was written; @param nowMs when it came.
+   * Records a message and returns whether it is new.
+   * @param key The author and id in one string.
+   * @param content A string that differs for different messages. Only its hash is stored.
+   * @param messageAtMs The message's timestamp.
+   * @param nowMs The time of arrival.
    */
   add(key: string, content: string, messageAtMs: number, nowMs: number): ReplayVerdict {
     const [high, low] = hashText(key);
@@ -41,12 +42,12 @@ export class ReplayWindow {
     return 'new';
   }
 
-  /** All that is remembered of a message, in 24 hexadecimal digits: what a store keeps. */
+  /** Returns a message's fingerprint as 24 hex digits, for persisting. */
   printOf(key: string, content: string): string {
     return [...hashText(key), hashText(content)[0]].map(toDigits).join('');
   }
 
-  /** Remember what another run took in at that moment. */
+  /** Restores a fingerprint that an earlier run recorded at `atMs`. */
   restore(print: string, atMs: number): void {
     const [high, low, mark] = [0, 8, 16].map((at) => Number.parseInt(print.slice(at, at + 8), 16));
     if (this.#find(high!, low!) === undefined) this.#current(atMs).set(high!, low!, mark!);
@@ -84,7 +85,7 @@ export class ReplayWindow {
   #forget(generations: readonly Generation[], nowMs: number): void {
     const kept = generations.slice(-generationsMax);
     if (kept.length < generations.length) this.floorMs = Math.max(this.floorMs, kept[0]!.openedAtMs);
-    // A copy has no room to spare.
+    // Copying trims the array's spare capacity.
     this.#generations = kept.filter((one) => nowMs - one.openedAtMs < this.#windowMs * 2).slice();
   }
 }
@@ -94,7 +95,7 @@ function toDigits(part: number): string {
   return (part >>> 16).toString(16).padStart(4, '0') + (part & 0xffff).toString(16).padStart(4, '0');
 }
 
-/** Words of one entry: two of key, one of content. */
+/** 32-bit words per entry: two for the key and one for the content hash. */
 const entryWords = 3;
 
 class Generation {
@@ -113,8 +114,7 @@ class Generation {
   }
 
   set(high: number, low: number, mark: number): void {
-    // Seven eighths full, then half as large again: most nodes hear little, and the table is most of what they
-    // remember of it.
+    // Grow by half at 7/8 load. The table stays tight because it is most of an idle node's per-message memory.
     if (this.size * 8 >= this.#capacity * 7) this.#grow();
     const at = this.#slotOf(high, low);
     this.#table[at] = high;

@@ -4,7 +4,7 @@ import { fromBase64Url, toBase64Url, toHex, utf8 } from './bytes.ts';
 import { type SignatureDomain, signingBytes, toCanonicalJson } from './canonical.ts';
 import type { Keys } from './ports.ts';
 
-/** A value whose signatures, nested ones too, have all been checked by the runtime. */
+/** Brands a value whose signatures, including nested ones, have all been verified. */
 declare const verified: unique symbol;
 export type Verified<T> = T & { readonly [verified]: true };
 
@@ -16,7 +16,7 @@ export interface SignatureClaim {
   readonly sig: string;
 }
 
-/** Add `sig`, base64url, made by `signer` over the object under its domain tag. */
+/** Returns the object with `sig` added: `signer`'s base64url signature over it, under the domain tag. */
 export function signObject<T extends object>(
   keys: Keys,
   signer: Did,
@@ -34,7 +34,7 @@ export function checkSignature(keys: Pick<Keys, 'verify'>, claim: SignatureClaim
   return signature?.length === 64 && keys.verify(claim.signer, claim.bytes, signature);
 }
 
-/** Lower-case hexadecimal SHA-256 of the canonical JSON: how records and messages are named by content. */
+/** Returns the SHA-256 (hex) of an object's canonical JSON, which is the content id of records and messages. */
 export function hashObject(keys: Pick<Keys, 'hash'>, object: unknown): string {
   return toHex(keys.hash(utf8(toCanonicalJson(object))));
 }

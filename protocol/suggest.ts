@@ -1,7 +1,7 @@
 /** "Did you mean": the nearest of the known names. */
 import { distance } from 'fastest-levenshtein';
 
-/** A sentence with a leading space, or nothing when no name is near. */
+/** Returns " Did you mean …?" with the closest known name, or an empty string if none is close. */
 export function suggest(given: string, known: readonly string[]): string {
   const nearest = known
     .map((name) => ({ name, distance: distance(given.toLowerCase(), name.toLowerCase()) }))

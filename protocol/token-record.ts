@@ -1,6 +1,6 @@
 /**
- * A token of a mesh as its operator signed it: a name, what it lets its holder do, until when. Of the secret itself only
- * the hash is known to nodes, so that a record may be shown to anybody. The same record with `revoked` ends it.
+ * An operator-signed access token record: its name, permissions and expiry. It contains only the hash of the secret, so
+ * it is safe to publish. The same record with `revoked` set revokes the token.
  */
 import * as z from 'zod';
 import type { Did } from './brand.ts';
@@ -16,7 +16,7 @@ export const tokenSchema = z.strictObject({
   name: f.name,
   /** SHA-256 of the token's text. */
   hash: f.sha256,
-  /** Rights by name; a node passes over those that it does not know. */
+  /** Permission names. A node ignores those that it does not know. */
   may: z.array(f.name).max(16),
   at: f.unixMs,
   expiresAt: f.unixMs,
@@ -32,7 +32,7 @@ export function tokenSignature(record: TokenRecord): SignatureClaim {
   return { signer: record.signer as Did, bytes: signingBytes(tokenDomain, record), sig: record.sig };
 }
 
-/** What the form alone cannot say: its mesh and its time. */
+/** Checks what the schema cannot: a token record's mesh and timestamps. */
 export function checkToken(record: TokenRecord, mesh: string, nowMs: number): Checked<TokenRecord> {
   if (record.mesh !== mesh) return refuse('AMP-1105', `The token is for mesh ${record.mesh}.`, 'mesh');
   if (record.at > nowMs + limits.clockSkewMs)
@@ -42,8 +42,7 @@ export function checkToken(record: TokenRecord, mesh: string, nowMs: number): Ch
 }
 
 /**
- * Whether a record takes the place of another one of the same token. All nodes come to the same, in whatever order they
- * hear: what was revoked stays so.
+ * Whether `next` replaces the known record of the same token. Revocation is final, so all nodes converge in any order.
  */
 export function isNewerToken(next: TokenRecord, known: TokenRecord | undefined): boolean {
   if (known === undefined) return true;

@@ -1,11 +1,11 @@
 /**
- * Attachments by agent. Where a directory tells who is where, a node knows a few dozen: they lie in a list in the order
- * of agents, at a word each, where a map takes six. Where everybody hears of everybody it is a map.
+ * Attachment records by agent. With DHT lookup a node knows only a few dozen, which are stored in a sorted array at one
+ * machine word each instead of a Map's six. Larger tables switch to a Map.
  */
 import type { Did } from '../brand.ts';
 import type { Attachment } from '../records.ts';
 
-/** Up to this many lie in a list: a search compares eight names. */
+/** Maximum size of the sorted array. A binary search then takes eight comparisons. */
 const listedMax = 256;
 
 export class AgentTable {
@@ -22,7 +22,7 @@ export class AgentTable {
     return found?.agent === agent ? found : undefined;
   }
 
-  /** Add, or replace what is known of the agent. */
+  /** Adds or replaces the agent's record. */
   set(attachment: Attachment): void {
     const agent = attachment.agent as Did;
     if (this.#listed?.length === listedMax) {
@@ -48,17 +48,17 @@ export class AgentTable {
     if (this.#listed![place]?.agent === agent) this.#listed = this.#listed!.toSpliced(place, 1);
   }
 
-  /** In no order; the caller's own. */
+  /** Returns all records in a new array, in no particular order. */
   list(): Attachment[] {
     return [...(this.#mapped?.values() ?? this.#listed!)];
   }
 
-  /** In no order. */
+  /** Returns all agent ids in no particular order. */
   agents(): Iterable<Did> {
     return this.#mapped?.keys() ?? this.#listed!.map((one) => one.agent as Did);
   }
 
-  /** Where the agent is in the list, or would be. */
+  /** Binary search for the agent's index or insertion point. */
   #placeOf(agent: Did): number {
     const listed = this.#listed!;
     let low = 0;

@@ -1,6 +1,6 @@
 /**
- * Which node speaks for which agent. The highest `seq` wins, so an agent that re-attaches elsewhere is found
- * there as soon as its new attachment is seen, and an old attachment never comes back.
+ * Tracks which node each agent is attached to. The highest `seq` wins, so a moved agent is found as soon as its new
+ * attachment record is seen, and a replayed old record has no effect.
  */
 
 import type { Did, NodeId } from '../brand.ts';
@@ -32,15 +32,15 @@ export interface RegistryInit {
   readonly attachmentsMax?: number;
 }
 
-/** Earlier attachments of one agent that are remembered. Judgement: a day of an agent that moves every few hours. */
+/** Earlier records retained per agent. Heuristic: one day for an agent that moves every few hours. */
 const earlierMax = 8;
 
 export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect> {
-  /** Grows whenever an agent came, went or moved: what was derived from attachments holds until then. */
+  /** Increases whenever an agent joins, leaves or moves. Use it to invalidate derived caches. */
   version = 0;
   readonly #attachmentsMax: number;
   readonly #byAgent = new AgentTable();
-  /** Attachments before the present one, newest first: messages signed under them may still be on their way. */
+  /** Superseded records, newest first. Messages signed under them may still be in transit. */
   readonly #earlier = new CompactMap<Did, readonly Attachment[]>();
 
   constructor(init: RegistryInit = {}) {
@@ -57,13 +57,13 @@ export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect
     return this.#byAgent.get(agent);
   }
 
-  /** The attachment under which `key` may sign for `agent` with this scope. */
+  /** Returns the attachment record that authorizes `key` to sign for `agent` with this scope. */
   authorize(agent: Did, key: Did, scope: Attachment['scopes'][number]): Attachment | undefined {
     const candidates = [this.#byAgent.get(agent), ...(this.#earlier.get(agent) ?? [])];
     return candidates.find((one) => one?.sessionKey === key && one.scopes.includes(scope));
   }
 
-  /** The present attachment and those before it that still hold, newest first. */
+  /** Returns an agent's current record and its retained earlier ones, newest first. */
   history(agent: Did): readonly Attachment[] {
     const present = this.#byAgent.get(agent);
     return present === undefined ? [] : [present, ...(this.#earlier.get(agent) ?? [])];
@@ -79,7 +79,7 @@ export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect
     return this.#byAgent.agents();
   }
 
-  /** An agent that moves often leaves several session keys behind; each stays good until it expires. */
+  /** Retains a superseded record, because its session key stays valid until it expires. */
   #keepEarlier(agent: Did, attachment: Attachment, atMs: number): void {
     const known = this.#earlier.get(agent) ?? [];
     if (known.some((one) => one.sig === attachment.sig)) return;
@@ -90,7 +90,7 @@ export class AttachmentRegistry implements Machine<RegistryInput, RegistryEffect
   #see(attachment: Attachment, atMs: number): readonly RegistryEffect[] {
     const agent = attachment.agent as Did;
     const known = this.#byAgent.get(agent);
-    // What this node signed while its clock was ahead, no other node has taken: it gives way to any attachment.
+    // A future-dated record was rejected by all other nodes, so any record may replace it.
     if (known !== undefined && known.seq >= attachment.seq && known.at <= atMs + limits.clockSkewMs) {
       if (known.sig !== attachment.sig) this.#keepEarlier(agent, attachment, atMs);
       return ignore('not-newer');

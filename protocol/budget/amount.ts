@@ -1,4 +1,4 @@
-/** Amounts of what agents consume: the unit in which budgets are granted, split, spent and returned. */
+/** Amounts of the resources that agents consume, in which budgets are granted, split, spent and returned. */
 import { z } from 'zod';
 
 /** No amount may reach 2^52, so that the sum of two is still exact. */
@@ -7,18 +7,18 @@ export const amountMax = 2 ** 52 - 1;
 const count = z.int().min(0).max(amountMax);
 
 /**
- * What was spent, granted or asked for. `timeMs` is agent time (the sum over workers), not time on the wall:
- * so all three add up across a team. `moneyMicros` is in millionths of the mesh's currency.
+ * An amount spent, granted or requested. `timeMs` is agent time summed over workers, not wall-clock time, so all fields
+ * add up across a team. `moneyMicros` is in millionths of the mesh's currency.
  */
 export const amountSchema = z.strictObject({
   tokens: count,
   moneyMicros: count,
   timeMs: count,
-  /** Calls to models; absent where nobody counts them. */
+  /** Number of LLM calls. Absent if calls are not counted. */
   calls: count.optional(),
 });
 
-/** Limits; an absent one is no limit. */
+/** Upper limits per resource. An absent field means unlimited. */
 export const ceilingSchema = z.strictObject({
   tokens: count.optional(),
   moneyMicros: count.optional(),
@@ -43,14 +43,14 @@ export function subtractAmounts(a: Amount, b: Amount): Amount {
   return combine(a, b, (x, y) => Math.max(0, x - y));
 }
 
-/** The smaller of the two, kind by kind. */
+/** Returns the per-resource minimum of the amount and the ceiling. */
 export function capAmount(amount: Amount, ceiling: Ceiling): Amount {
   const calls =
     amount.calls === undefined ? {} : { calls: Math.min(amount.calls, ceiling.calls ?? amountMax) };
   return { ...mapAmount((kind) => Math.min(amount[kind], ceiling[kind] ?? amountMax)), ...calls };
 }
 
-/** Whether no kind of `amount` is above the ceiling. */
+/** Whether `amount` is within the ceiling for every resource. */
 export function fitsCeiling(amount: Amount, ceiling: Ceiling): boolean {
   const fits = (kind: AmountKind | 'calls') => (amount[kind] ?? 0) <= (ceiling[kind] ?? amountMax);
   return amountKinds.every(fits) && fits('calls');
@@ -60,14 +60,14 @@ export function sumAmounts(amounts: readonly Amount[]): Amount {
   return amounts.reduce(addAmounts, nothing);
 }
 
-/** Kind by kind; calls only where one of them counts them. */
+/** Combines two amounts per resource. The result has `calls` only if one of the inputs does. */
 function combine(a: Amount, b: Amount, value: (x: number, y: number) => number): Amount {
   const isCounted = a.calls !== undefined || b.calls !== undefined;
   const calls = isCounted ? { calls: value(a.calls ?? 0, b.calls ?? 0) } : {};
   return { ...mapAmount((kind) => value(a[kind], b[kind])), ...calls };
 }
 
-/** Build an amount kind by kind. */
+/** Builds an amount from a function of each resource kind. */
 export function mapAmount(value: (kind: AmountKind) => number): Amount {
   return { tokens: value('tokens'), moneyMicros: value('moneyMicros'), timeMs: value('timeMs') };
 }

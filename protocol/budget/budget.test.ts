@@ -133,7 +133,7 @@ describe('a tree of ledgers', () => {
     return false;
   }
 
-  /** Report to the parent what was spent, plus a lie on top. */
+  /** Reports the spent amount to the parent, inflated by `lie`. */
   function closeNode(
     nodes: { ledger: Ledger; parent: number; isOpen: boolean }[],
     i: number,

@@ -1,6 +1,6 @@
 /**
- * Budgets as grants: a ceiling is stated, an award moves an amount out of the granter's ledger, a result reports
- * what was spent and returns the rest. Tokens, money and agent time, all in whole units, nothing lost or made.
+ * Hierarchical budgets. An award moves an amount out of the granter's ledger, and the result reports what was spent and
+ * returns the rest. Tokens, money and agent time are integers and are conserved exactly.
  *
  * @example
  * const ledger = createLedger({ key: task, granted });

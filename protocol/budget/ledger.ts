@@ -1,10 +1,9 @@
 /**
- * One holder's budget: what it was granted, what it spent, what it passed on. Grants form a tree (an asker's, a
- * coalition's, a sub-coalition's), one ledger per holder.
+ * One holder's budget: what it was granted, what it spent and what it granted to others. Grants form a tree (requester,
+ * coalition, sub-coalition), with one ledger per holder.
  *
- * Conservation, after every step and kind by kind:
- * `granted = available + spent + the open grants`, where `spent` holds own spending and what settled grants cost.
- * A grant is settled once; what it spent beyond its amount is the grantee's loss, not the holder's.
+ * After every step and for each resource, `granted = available + spent + open grants`, where `spent` includes settled
+ * grants. A grant is settled once. Spending beyond a grant is the grantee's loss, not the holder's.
  */
 import { type Ignored, ignore, type Machine, type Persist } from '../machine.ts';
 import {
@@ -17,34 +16,36 @@ import {
   sumAmounts,
 } from './amount.ts';
 
-/** Judgement: more open grants than this is no team any more. */
+/** Heuristic: more open grants than any realistic team needs. */
 export const openGrantsMax = 1_024;
 
 export type LedgerInput =
-  /** Pass an amount on, before the award or invitation that depends on it leaves. */
+  /** Grants an amount. Must precede sending the award or invitation that depends on it. */
   | { readonly type: 'open-grant'; readonly atMs: number; readonly grant: string; readonly amount: Amount }
-  /** The grantee reported; the rest comes back. Absent `spent` (it went silent) counts as all of it. */
+  /**
+   * Settles a grant and takes back the unspent rest. If `spent` is absent (no report), the whole grant counts as spent.
+   */
   | { readonly type: 'settle-grant'; readonly atMs: number; readonly grant: string; readonly spent?: Amount }
-  /** The holder's own use. */
+  /** Records the holder's own spending. */
   | { readonly type: 'spend'; readonly atMs: number; readonly amount: Amount }
-  /** The work is over: report, and take no more. */
+  /** Closes the ledger and reports the total. */
   | { readonly type: 'close-ledger'; readonly atMs: number };
 
 export type LedgerEffect =
   | Persist
   | Ignored
   | { readonly type: 'confirm-grant'; readonly grant: string; readonly amount: Amount }
-  /** It would exceed the budget: nothing was moved. */
+  /** The grant would exceed the budget, so nothing was granted. */
   | { readonly type: 'refuse-grant'; readonly grant: string; readonly available: Amount }
   | {
       readonly type: 'note-settlement';
       readonly grant: string;
       readonly charged: Amount;
       readonly returned: Amount;
-      /** What the grantee spent beyond its grant; zero when it kept to it. */
+      /** How much the grantee spent beyond its grant, or zero. */
       readonly overspent: Amount;
     }
-  /** The next use would exceed the budget: stop with what there is, and say so. */
+  /** The spending would exceed the budget. The job must stop and report its partial result. */
   | {
       readonly type: 'stop-job';
       readonly reason: 'over-budget';
@@ -137,7 +138,7 @@ export function createLedger(init: LedgerInit): Ledger {
     ];
   }
 
-  /** Open grants count as spent: their holders may still be using them. */
+  /** Closes the ledger. Open grants count as spent, because their holders may still be using them. */
   function close(): readonly LedgerEffect[] {
     if (state.phase === 'closed') return ignore('closed');
     for (const amount of Object.values(state.open)) state.spent = addAmounts(state.spent, amount);

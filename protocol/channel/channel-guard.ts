@@ -1,11 +1,10 @@
 /**
- * One direction of a channel as anybody between the ends can check it: words in order, none beyond the credit that
- * the other end granted. Nodes run it on what they pass on, so that an agent that ignores its window cannot fill
- * the connection of another.
+ * Validates one direction of a channel: messages must be in sequence and within the credit that the other end granted.
+ * Nodes run it on the traffic they relay, so an agent that ignores flow control cannot flood another's connection.
  */
 import { type ChannelWord, channelLimits, contentCost } from './channel-messages.ts';
 
-/** Why a word is not passed on; a stable word. */
+/** Why a channel message is rejected. The values are stable identifiers. */
 export type ChannelFault =
   | 'not-open'
   | 'opened-twice'
@@ -16,20 +15,20 @@ export type ChannelFault =
   | 'cut-short';
 
 export interface ChannelGuard {
-  /** What is wrong with a word of this end; `undefined` for nothing. A refused word changes nothing. */
+  /** Validates and applies a message from this end. Returns the fault, if any, in which case the state is unchanged. */
   check(said: ChannelWord): ChannelFault | undefined;
-  /** Bytes of content that this end has let the other send, in all. */
+  /** Total credit in bytes that this end has granted to the other. */
   readonly grantedBytes: number;
-  /** The other end granted so much in all. */
+  /** Sets the total credit that the other end has granted to this one. */
   allow(bytes: number): void;
   readonly isOpen: boolean;
-  /** The next word that this end may say. */
+  /** The sequence number expected in this end's next message. */
   readonly nextSeq: number;
-  /** What the other end consumed of this end's content, as far as it said, bytes. */
+  /** Bytes of this end's content that the other end has reported as consumed. */
   readonly consumedBytes: number;
 }
 
-/** Watch the words of one end. `checkPair` ties two of them together. */
+/** Creates the validator for one end. Use `checkPair` to connect two of them. */
 export function createChannelGuard(): ChannelGuard {
   let isOpen = false;
   let nextSeq = 0;
@@ -83,7 +82,7 @@ export function createChannelGuard(): ChannelGuard {
   };
 }
 
-/** Check a word of one end and let its credit count for the other. */
+/** Validates a message from one end and applies the credit it grants to the other end. */
 export function checkPair(from: ChannelGuard, to: ChannelGuard, said: ChannelWord): ChannelFault | undefined {
   const fault = from.check(said);
   if (fault === undefined) to.allow(from.grantedBytes);

@@ -13,7 +13,7 @@ import {
 
 type Side = 'opener' | 'acceptor';
 
-/** Two ends and the words on their way; the order of arrival, of reading and of sending is chosen from outside. */
+/** Two channel ends with their in-flight messages. The test controls the order of arrivals, reads and sends. */
 function createPair() {
   const ends: Record<Side, ChannelMachine> = {
     opener: createChannelMachine({ side: 'opener', windowBytes }),

@@ -1,6 +1,6 @@
 /**
- * One end of a channel: an ordered, two-way stream with credit in bytes. Each end grants a window when it opens and
- * more as its reader consumes, so a slow reader slows the writer and nothing piles up between.
+ * One end of a channel: an ordered, bidirectional stream with credit-based flow control in bytes. Each end grants a
+ * window when it opens and more as its reader consumes, so a slow reader applies backpressure to the writer.
  * @see Kung, Morris 1995, "Credit-based flow control for ATM networks"; RFC 9000 §4 (flow control of streams)
  */
 import { type CancelTimer, type Ignored, ignore, type MachineInput, type SetTimer } from '../machine.ts';
@@ -8,14 +8,14 @@ import { type ChannelFault, type ChannelGuard, checkPair, createChannelGuard } f
 import { type ChannelContent, type ChannelWord, channelLimits, contentCost } from './channel-messages.ts';
 
 export type ChannelInput =
-  /** Begin: the opener asks, the other end agrees. */
+  /** Starts the handshake. The opener sends `open`, and the acceptor replies with its own. */
   | (MachineInput & { readonly type: 'start' })
   | (MachineInput & { readonly type: 'send'; readonly ticket: number; readonly content: ChannelContent })
-  /** The reader took a content out. */
+  /** The application has consumed one delivered item. */
   | (MachineInput & { readonly type: 'consumed'; readonly costBytes: number })
   | (MachineInput & { readonly type: 'heard'; readonly said: ChannelWord })
   | (MachineInput & { readonly type: 'close'; readonly reason: string })
-  /** What carries the channel is gone. */
+  /** The underlying transport has failed. */
   | (MachineInput & { readonly type: 'broken'; readonly reason: string })
   | (MachineInput & { readonly type: 'timer-fired'; readonly timer: string });
 
@@ -23,9 +23,9 @@ export type ChannelEffect =
   | { readonly type: 'say'; readonly said: ChannelWord }
   | { readonly type: 'opened' }
   | { readonly type: 'deliver'; readonly content: ChannelContent; readonly costBytes: number }
-  /** A send left (`reason` absent), or never will. */
+  /** Completes a send: successfully if `reason` is absent, and otherwise as a permanent failure. */
   | { readonly type: 'settle'; readonly ticket: number; readonly reason?: string }
-  /** The last effect of a channel. Clean when the other end closed, or this one did, and nothing was cut off. */
+  /** The final effect of a channel. `isClean` means that one end closed it and no data was lost. */
   | { readonly type: 'ended'; readonly reason: string; readonly isClean: boolean }
   | SetTimer
   | CancelTimer
@@ -33,7 +33,7 @@ export type ChannelEffect =
 
 export interface ChannelMachineInit {
   readonly side: 'opener' | 'acceptor';
-  /** From `windowBytesMin` to `windowBytesMax`; others are moved to the nearer end. @default channelLimits.windowBytes */
+  /** Clamped to the range from `windowBytesMin` to `windowBytesMax`. @default channelLimits.windowBytes */
   readonly windowBytes?: number;
   /** @default channelLimits.openTimeoutMs */
   readonly openTimeoutMs?: number;
@@ -60,7 +60,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
   let nextSeq = 0;
   let sentBytes = 0;
   let allowedBytes = 0;
-  /** Consumed by the reader and not granted again yet. */
+  /** Bytes that the reader has consumed but that have not been returned as credit yet. */
   let owedBytes = 0;
 
   function step(input: ChannelInput): readonly ChannelEffect[] {
@@ -110,7 +110,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
     return flush();
   }
 
-  /** All that credit allows, oldest first: a large content is never overtaken by a small one. */
+  /** Sends as much queued content as the credit allows, in strict FIFO order. */
   function flush(): readonly ChannelEffect[] {
     const effects: ChannelEffect[] = [];
     while (state === 'open' && waiting.length > 0 && sentBytes + waiting[0]!.cost <= allowedBytes) {
@@ -121,7 +121,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
     return effects;
   }
 
-  /** Credit goes back in halves of the window, so that it costs few words. */
+  /** Returns credit in batches of half a window, to keep the number of credit messages low. */
   function consume(costBytes: number): readonly ChannelEffect[] {
     owedBytes += costBytes;
     if (state !== 'open' || owedBytes * 2 < windowBytes) return [];
@@ -157,7 +157,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
     return [...answer, ...stopTimer, { type: 'opened' }, ...flush()];
   }
 
-  /** Our own words keep the rules by construction; the guard learns what we granted. */
+  /** Sends a message. It is valid by construction, and passes the guard only to record the credit it grants. */
   function say(said: ChannelWord): readonly ChannelEffect[] {
     checkPair(ours, theirs, said);
     return [{ type: 'say', said }];

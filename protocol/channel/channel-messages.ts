@@ -1,4 +1,4 @@
-/** What the two ends of a channel say to each other, and its limits; independent of what carries it. */
+/** The messages and limits of the channel protocol, independent of the transport. */
 import { utf8 } from '../bytes.ts';
 import { toCanonicalJson } from '../canonical.ts';
 import type { Envelope, EnvelopeOf } from '../messages.ts';
@@ -7,36 +7,38 @@ export type ChannelContent = string | Readonly<Record<string, unknown>>;
 
 export type ChannelWord =
   | { readonly word: 'open'; readonly windowBytes: number }
-  /** `seq` counts a direction's `data` words from 0; one without `content` only grants credit. */
+  /** `seq` numbers one direction's `data` messages from 0. A message without `content` only grants credit. */
   | {
       readonly word: 'data';
       readonly seq: number;
       readonly content?: ChannelContent | undefined;
       readonly creditBytes?: number | undefined;
     }
-  /** `seq` is the count of `data` words said before it: a shorter stream is noticed. */
+  /** `seq` is the number of `data` messages sent before it, which lets the receiver detect truncation. */
   | { readonly word: 'close'; readonly seq: number; readonly reason: string };
 
 export const channelLimits = {
-  /** Content in one `data` word; more is split, or attached as a file. Judgement: a quarter of a message. */
+  /**
+   * Maximum content of one `data` message, a quarter of the message limit. Split larger content or attach it as a file.
+   */
   contentBytesMax: 64 * 1024,
-  /** What one end lets the other send ahead of what was consumed. Judgement: 4 full words. */
+  /** Default flow-control window. Heuristic: four maximum-size messages. */
   windowBytes: 256 * 1024,
-  /** Half a window must hold the largest content, or a writer could wait for credit that is never due. */
+  /** Half a window must fit the largest content, or a writer could wait forever for credit. */
   windowBytesMin: 128 * 1024,
-  /** No end grants more than this ahead, so a node holds at most so much per direction. */
+  /** Maximum window, which bounds the data that a node buffers per direction. */
   windowBytesMax: 1024 * 1024,
-  /** Each content costs at least this, so that empty ones are bounded by the window too. */
+  /** Minimum charge per content item, so that the window also limits empty ones. */
   contentCostMin: 64,
   /** Sends that wait for credit at one end. */
   sendsWaitingMax: 1_024,
   /** How long the other end may take to answer `open`, ms. */
   openTimeoutMs: 10_000,
-  /** How long an end that lost its connection may take to come back, ms. Judgement: a restart of a laptop's network. */
+  /** How long a disconnected end may take to resume, in ms. Heuristic: enough for a laptop's network to restart. */
   resumeMs: 15_000,
-  /** Words kept for an end that may have lost its connection, bytes as signed. Judgement: a full window and its signatures. */
+  /** Size of one end's replay buffer, in bytes of signed messages. Heuristic: a full window plus signatures. */
   retainedBytesMax: 2 * 1024 * 1024,
-  /** As above, in words: so many that only grant credit are never on their way at once. */
+  /** Maximum number of messages in a replay buffer. More credit-only messages are never in flight at once. */
   retainedWordsMax: 4_096,
   /** Channels of one agent. */
   channelsPerAgentMax: 64,
@@ -44,7 +46,7 @@ export const channelLimits = {
   channelsPerNodeMax: 1_024,
 } as const;
 
-/** What a content costs of the window, in bytes: its length as UTF-8, objects as canonical JSON. */
+/** Returns the window cost of content: its UTF-8 size in bytes, with objects measured as canonical JSON. */
 export function contentCost(content: ChannelContent): number {
   const text = typeof content === 'string' ? content : toCanonicalJson(content);
   return Math.max(channelLimits.contentCostMin, utf8(text).length);
@@ -79,7 +81,7 @@ export function readChannelWord(envelope: ChannelEnvelope): ChannelWord {
   }
 }
 
-/** The body of the envelope that carries a word. */
+/** Builds the envelope body for a channel message. */
 export function writeChannelWord(channel: string, said: ChannelWord) {
   switch (said.word) {
     case 'open':

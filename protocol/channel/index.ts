@@ -1,5 +1,5 @@
 /**
- * Channels: two agents talk in an ordered, flow-controlled, two-way stream, past spaces and mailboxes.
+ * Channels: ordered, flow-controlled, bidirectional streams between two agents that bypass spaces and mailboxes.
  *
  * @example
  * const end = createChannelMachine({ side: 'opener' });

@@ -1,20 +1,20 @@
 /**
- * Words of one direction that may not have arrived, kept for as long as they may be asked for again: an end that
- * lost its connection names the next word it expects, and gets the rest. What the other end consumed is let go of.
+ * The replay buffer of one direction of a channel. After reconnecting, an end reports the next sequence number that it
+ * expects and receives the rest. Messages that it has consumed are dropped.
  */
 import { type ChannelWord, channelLimits, contentCost } from './channel-messages.ts';
 
 export interface RetainedWords<Carried> {
-  /** `bytes` is what keeping it costs. `open` is not kept: whoever resumes has heard it. */
+  /** Buffers a message whose size is `bytes`. `open` is skipped, since a resuming end has already received it. */
   keep(said: ChannelWord, carried: Carried, bytes: number): void;
-  /** The other end has consumed so much content in all. */
+  /** Drops buffered messages, given the total content bytes that the other end has consumed. */
   consumed(contentBytes: number): void;
-  /** The words from `seq` on, oldest first; `undefined` when one of them is gone. */
+  /** Returns the messages from `seq` on, oldest first, or `undefined` if one of them was already dropped. */
   from(seq: number): readonly Carried[] | undefined;
   readonly bytes: number;
-  /** One more of this size would push out the oldest. */
+  /** Whether adding a message of this size would evict the oldest. */
   isFull(bytes: number): boolean;
-  /** Keep nothing of what was said so far. */
+  /** Drops all buffered messages. */
   clear(): void;
 }
 
@@ -25,7 +25,7 @@ export function createRetainedWords<Carried>(
     readonly seq: number;
     readonly carried: Carried;
     readonly bytes: number;
-    /** Content bytes of this direction up to and with this word; `undefined` without content. */
+    /** Cumulative content bytes up to and including this message, or `undefined` if it has no content. */
     readonly endBytes: number | undefined;
   }[] = [];
   let contentBytes = 0;

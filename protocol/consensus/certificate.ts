@@ -1,11 +1,14 @@
-/** Count a certificate again (its signatures are checked by the runtime before) and list what was signed. */
+/** Validates quorum certificates, and lists the signatures that the runtime must verify beforehand. */
 import { accept, type Checked, refuse } from '../errors.ts';
 import type { SignatureClaim } from '../signing.ts';
 import { type ConsensusInstance, isOfInstance } from './instance.ts';
 import type { Certificate, ConsensusMessage, Proposal, Undecided, Vote } from './records.ts';
 import { recordBytes } from './sign-bytes.ts';
 
-/** A quorum of distinct members, all votes of one round and type, and of one value where the kind says so. */
+/**
+ * Checks for a quorum of distinct members with votes of one round and type and, except in round certificates, one
+ * value.
+ */
 export function checkCertificate(
   instance: ConsensusInstance,
   certificate: Certificate,
@@ -34,8 +37,8 @@ function wrong(what: string): Checked<Certificate> {
 }
 
 /**
- * Every signature in a message, nested ones too, for the runtime to check before the machine sees it.
- * Refuses records of other instances and of strangers: there is no key to check them with.
+ * Lists every signature in a message, including nested ones, for the runtime to verify before the state machine sees
+ * it. Rejects records of other instances and from non-members, since there is no key to verify them with.
  */
 export function listConsensusSignatures(
   instance: ConsensusInstance,
@@ -53,7 +56,7 @@ export function listConsensusSignatures(
 
 export type SignedRecord = Vote | Proposal | Undecided;
 
-/** Who signed a record and what; undefined when it is of another instance or of no member. */
+/** Returns a record's signer and signed bytes, or undefined if it is from another instance or a non-member. */
 export function claimOf(instance: ConsensusInstance, record: SignedRecord): SignatureClaim | undefined {
   if (!isOfInstance(instance, record)) return undefined;
   const index = instance.indexes.get(signerOf(record));
@@ -66,7 +69,7 @@ function signerOf(record: SignedRecord): string {
   return record.record === 'vote-proposal' ? record.proposer : record.member;
 }
 
-/** Call `visit` for every signed record in a message until it answers false. */
+/** Calls `visit` for every signed record in a message, until it returns false. */
 export function visitSigned(message: ConsensusMessage, visit: (record: SignedRecord) => boolean): boolean {
   switch (message.type) {
     case 'vote':

@@ -1,6 +1,7 @@
 /**
- * One member of one Byzantine agreement: inputs are shared out among the parts, effects collected from them.
- * `rounds.ts` holds the algorithm, `intake.ts` what comes in, `outcome.ts` what comes of it.
+ * The state machine of one member in one BFT consensus instance. It dispatches inputs to its components and collects
+ * their effects. `rounds.ts` has the Tendermint algorithm, `intake.ts` input validation and `own-decision.ts` the
+ * result.
  */
 import type { Did } from '../brand.ts';
 import { ignore, type Machine } from '../machine.ts';
@@ -15,11 +16,11 @@ import { Rounds } from './rounds.ts';
 import { UndecidedLog } from './undecided-log.ts';
 
 export interface ConsensusMachine extends Machine<ConsensusInput, ConsensusEffect> {
-  /** Whether a message could change anything: ask before its signatures are checked. Changes nothing itself. */
+  /** Whether a message could change the state. Call it first to skip needless signature checks. Has no side effects. */
   isNews(from: Did, message: ConsensusMessage, atMs: number): boolean;
 }
 
-/** Make the machine of one member for one instance. Its first input is `start`. */
+/** Creates one member's state machine for one instance. Its first input must be `start`. */
 export function createConsensusMachine(
   components: ConsensusComponents,
   init: ConsensusInit,
@@ -93,7 +94,7 @@ class Tendermint implements ConsensusMachine {
     if (memory.type === 'restored') this.#restore(memory.rows);
     else this.#member.write({ type: 'opened', abstains: memory.type === 'lost' });
     if (this.#outcome.decision !== undefined) {
-      // The crash may have come before anybody heard.
+      // The crash may have happened before the decision was announced.
       this.#outcome.announce(this.#outcome.decision);
       return undefined;
     }
@@ -112,7 +113,7 @@ class Tendermint implements ConsensusMachine {
     this.#reportUndecided();
   }
 
-  /** Read the promises back (S3): votes, locks and outcomes are those of the log, never new ones. */
+  /** Replays the write-ahead log (S3), so that votes, locks and outcomes never differ from those before the crash. */
   #restore(rows: readonly LogRow[]): void {
     this.#rounds.restore(restorePlace(rows));
     this.#member.rowCount = rows.length;
@@ -223,7 +224,7 @@ class Tendermint implements ConsensusMachine {
     return undefined;
   }
 
-  /** L6 d: whatever this member last had to say. */
+  /** L6 d: retransmits this member's latest messages. */
   #resend(): void {
     if (this.#outcome.decision !== undefined) {
       this.#outcome.resend();
@@ -237,7 +238,7 @@ class Tendermint implements ConsensusMachine {
 
   // ---- undecided
 
-  /** L9: stop for good, and say so under signature. Nothing is signed in this instance afterwards. */
+  /** L9: stops permanently and signs an `undecided` record. Nothing else is signed in this instance afterwards. */
   #stop(reason: Undecided['reason']): void {
     const { timers, init } = this.#member;
     timers.cancelSteps(this.#rounds.round);
@@ -279,5 +280,5 @@ class Tendermint implements ConsensusMachine {
   }
 }
 
-/** What the honest talk of a member that lags is ignored for; anything else deserves no answer. */
+/** The ignore reasons that indicate an honest but lagging member. Messages ignored for other reasons get no reply. */
 const laggardReasons: ReadonlySet<string> = new Set(['duplicate', 'old-nil', 'too-far-ahead']);

@@ -1,6 +1,6 @@
 /**
- * Consensus messages on the wire and back. A certificate writes what its votes have in common once, which makes
- * it less than half as long. Reading is total: it answers with a value or a refusal.
+ * Encodes and decodes consensus messages. A certificate stores the common fields of its votes once, which more than
+ * halves its size. Decoding returns a value or an error and never throws.
  */
 import type { Sha256 } from '../brand.ts';
 import { toCanonicalJson } from '../canonical.ts';
@@ -37,7 +37,7 @@ export function decodeConsensusMessage(input: unknown): Checked<ConsensusMessage
   return accept(message);
 }
 
-/** The JSON object to send. */
+/** Converts a message to its JSON wire form. */
 export function encodeConsensusMessage(message: ConsensusMessage): ConsensusMessageWire {
   if (!('certificate' in message) && !('polkas' in message)) return message as ConsensusMessageWire;
   return {
@@ -69,7 +69,7 @@ function expandMessage(message: ConsensusMessageWire): ConsensusMessage | undefi
   return { ...message, ...proofs, certificate } as ConsensusMessage;
 }
 
-/** Undefined when a vote would have a form that `voteSchema` refuses. */
+/** Rebuilds a certificate's full votes. Returns undefined if a vote would violate `voteSchema`. */
 function expandCertificate(wire: CertificateWire): Certificate | undefined {
   const { kind, mesh, space, instance, roster, round, value } = wire;
   const type = kind === 'polka' ? 'prevote' : 'precommit';

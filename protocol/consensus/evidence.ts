@@ -1,7 +1,7 @@
 /**
- * Proofs that a member lied: two of its signed messages that no honest member signs both of.
- * @see Buchman, Guerraoui, Komatovic, Milosevic, Seredinschi, Zamfir 2022, "Revisiting Tendermint: Design
- *   Tradeoffs, Accountability, and Practical Use" (prevotes that name the round they rest on)
+ * Evidence of Byzantine behaviour: two signed messages that an honest member would never both sign.
+ * @see Buchman, Guerraoui, Komatovic, Milosevic, Seredinschi, Zamfir 2022, "Revisiting Tendermint: Design Tradeoffs,
+ * Accountability, and Practical Use" (prevotes that name the round that justifies them)
  */
 import type { Did } from '../brand.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
@@ -14,7 +14,7 @@ export function culpritOf(evidence: Evidence): Did {
   return (evidence.kind === 'double-proposal' ? evidence.first.proposer : evidence.first.voter) as Did;
 }
 
-/** Whether the two records, whose signatures were checked before, prove a lie by one member of the roster. */
+/** Checks that two records, whose signatures are already verified, prove misbehaviour by one member. */
 export function checkEvidence(instance: ConsensusInstance, evidence: Evidence): Checked<Evidence> {
   const { first, second } = evidence;
   if (!isOfInstance(instance, first) || !isOfInstance(instance, second)) return weak('of another instance');
@@ -43,8 +43,9 @@ export function isDoubleProposal(a: Proposal, b: Proposal): boolean {
 }
 
 /**
- * Locked on one value, the member prevoted another that rests on nothing newer than the lock. An honest prevote
- * names a round at or after its lock's unless it is for the locked value (S5, S6), so this frames nobody.
+ * Detects an amnesia attack: after locking on one value, the member prevoted another without a newer polka (prevote
+ * quorum). An honest prevote for another value cites a round at or after its lock (S5, S6), so there are no false
+ * positives.
  */
 export function isAmnesia(precommit: Vote, prevote: Vote): boolean {
   return (
@@ -59,7 +60,7 @@ export function isAmnesia(precommit: Vote, prevote: Vote): boolean {
   );
 }
 
-/** What a new vote and the earlier votes of the same member prove together. */
+/** Returns evidence if a new vote and an earlier vote of the same member show an amnesia attack. */
 export function findAmnesia(vote: Vote, earlier: readonly Vote[]): Evidence | undefined {
   for (const other of earlier) {
     const [first, second] = vote.type === 'precommit' ? [vote, other] : [other, vote];

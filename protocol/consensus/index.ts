@@ -1,6 +1,7 @@
 /**
- * Byzantine agreement: members of a roster decide on one value by signed votes, although up to a third of them
- * lie, and anybody can check the outcome later without trusting a single one of them.
+ * BFT consensus (single-shot Tendermint). The members of a roster decide on one value by signed votes. It is safe while
+ * fewer than a third of them are faulty, and anyone can verify the result offline. A "polka" is a quorum of prevotes
+ * for one value. Labels such as S3 and L6 refer to the safety and liveness rules in README.md.
  *
  * ```ts
  * const roster = selectRoster(keys, facts);

@@ -1,11 +1,11 @@
-/** One agreement: its name (S1), its members in order, and who proposes in which round (S4). */
+/** One consensus instance: its identity (S1), its ordered members, and the proposer of each round (S4). */
 import type { Did, Sha256 } from '../brand.ts';
 import { utf8 } from '../bytes.ts';
 import type { Keys } from '../ports.ts';
 import { faultMax, quorum } from './quorum.ts';
 import type { Roster } from './roster.ts';
 
-/** What every signed record of an instance repeats. */
+/** The identifying fields that every signed record of an instance contains. */
 export interface InstanceName {
   readonly mesh: string;
   readonly space: string;
@@ -17,17 +17,17 @@ export interface InstanceName {
 export interface ConsensusInstance extends InstanceName {
   /** Members in the order of the roster; masks and indexes refer to it. */
   readonly members: readonly Did[];
-  /** Who signs for each member: its own DID, or the session key of its attachment. */
+  /** Each member's signing key: its own DID, or the session key from its attachment record. */
   readonly keys: readonly Did[];
   readonly indexes: ReadonlyMap<string, number>;
-  /** Members that may lie, fewer than a third; and votes that decide, more than two thirds. */
+  /** The number of faulty members tolerated (fewer than a third), and the quorum size (more than two thirds). */
   readonly faultMax: number;
   readonly quorum: number;
   /** The index of the proposer of round 0. */
   readonly proposerOffset: number;
 }
 
-/** Open an instance over a roster: every member that holds the roster computes the same. */
+/** Derives an instance from a roster. Every member computes the same result. */
 export function openInstance(keys: Pick<Keys, 'hash'>, roster: Roster): ConsensusInstance {
   const { mesh, space, instance, members } = roster.record;
   const digest = keys.hash(utf8(`amp/1/proposer\n${instance}\n${roster.hash}`));
@@ -46,7 +46,7 @@ export function openInstance(keys: Pick<Keys, 'hash'>, roster: Roster): Consensu
   };
 }
 
-/** The index of the proposer of `round`: pure, total, and the same on all members (S4); it rotates (L4). */
+/** Returns the index of the proposer of `round`. It rotates (L4) and is the same on all members (S4). */
 export function proposerIndex(instance: ConsensusInstance, round: number): number {
   return (instance.proposerOffset + round) % instance.members.length;
 }

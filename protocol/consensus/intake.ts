@@ -1,4 +1,4 @@
-/** What comes in, checked against the instance and put where it counts; lies become evidence on the way. */
+/** Validates incoming votes and proposals against the instance, stores them, and turns equivocation into evidence. */
 
 import type { Did } from '../brand.ts';
 import { CompactMap } from '../compact-map.ts';
@@ -10,7 +10,7 @@ import type { ProposalLog } from './proposal-log.ts';
 import type { Certificate, Evidence, ProposedValue, Vote } from './records.ts';
 import type { VoteLog } from './vote-log.ts';
 
-/** Each `take` answers with why its record was ignored, or undefined. */
+/** Each `admit…` method returns the reason why its record was ignored, or undefined. */
 export class Intake {
   readonly #member: Member;
   readonly #log: VoteLog;
@@ -33,7 +33,7 @@ export class Intake {
     return this.#accused.values();
   }
 
-  /** S2: one vote per member, round and type counts. L5: old votes are taken, old nils are useless. */
+  /** S2: only one vote per member, round and type counts. L5: votes of past rounds are accepted unless they are nil. */
   admitVote(vote: Vote, inQuorum: boolean): string | undefined {
     if (!isOfInstance(this.#member.init.instance, vote)) return 'foreign-instance';
     const index = this.#member.init.instance.indexes.get(vote.voter);
@@ -93,7 +93,7 @@ export class Intake {
     return this.#accuse(evidence) ? undefined : 'duplicate';
   }
 
-  /** L10: one proof per culprit is kept, reported and passed on. */
+  /** L10: stores, reports and forwards one piece of evidence per faulty member. */
   #accuse(evidence: Evidence): boolean {
     const culprit = culpritOf(evidence);
     if (this.#accused.has(culprit)) return false;

@@ -18,7 +18,7 @@ import type {
 import type { Timeouts } from './timeouts.ts';
 
 export type ConsensusInput =
-  /** Once, first: open the instance, or find the place again after a restart. */
+  /** The first input, exactly once. Opens the instance, or restores its state after a restart. */
   | (MachineInput & { readonly type: 'start' })
   /** `from` is the member at the authenticated sending node. */
   | (MachineInput & {
@@ -26,13 +26,13 @@ export type ConsensusInput =
       readonly from: Did;
       readonly message: Verified<ConsensusMessage>;
     })
-  /** The answer to a `sign` effect; for a sovereign agent it may come late or never. */
+  /** The result of a `sign` effect. For an agent that holds its own key it may arrive late or never. */
   | (MachineInput & { readonly type: 'signed'; readonly record: Vote | Proposal | Undecided })
   | TimerFired;
 
 /**
- * The shell answers `sign` with `signed`, as an input of its own after all effects of this one; only then does
- * the machine persist and send, in that order, so a vote is on disk before anybody sees it (S3).
+ * The shell answers `sign` with a separate `signed` input, after all effects of the current step. Only then does the
+ * machine persist and send the vote, in that order, so it is durable before any other member sees it (S3).
  */
 export type ConsensusEffect =
   | { readonly type: 'sign'; readonly record: UnsignedVote | UnsignedProposal | UnsignedUndecided }
@@ -45,15 +45,18 @@ export type ConsensusEffect =
   | { readonly type: 'report-decision'; readonly decision: Decision }
   | UndecidedReport
   | { readonly type: 'report-evidence'; readonly evidence: Evidence; readonly culprit: Did }
-  /** Agreement is broken: more than f members lied. The first decision stands, both proofs are kept (S15). */
+  /**
+   * Safety was violated, so more than f members are faulty. The first decision stands, and both proofs are stored
+   * (S15).
+   */
   | { readonly type: 'raise-alarm'; readonly decision: Decision; readonly conflicting: Certificate }
   /** Retention is over: the shell may drop the machine. */
   | { readonly type: 'finish' }
   | Ignored;
 
 /**
- * `claimed`: signed by fewer than f + 1; `witnessed`: by f + 1, so one of them is honest; `conclusive`: a quorum
- * stopped and its locks show that no decision exists or can come.
+ * The strength of an undecided result. `claimed`: fewer than f + 1 members signed it. `witnessed`: f + 1 did, so one is
+ * honest. `conclusive`: a quorum stopped, and its locks prove that no decision exists or can follow.
  */
 export type UndecidedLevel = 'claimed' | 'witnessed' | 'conclusive';
 
@@ -65,13 +68,13 @@ export interface UndecidedReport {
 
 export interface ConsensusLimits {
   readonly timeouts: Timeouts;
-  /** Period of re-sending until decided, and the least time between two answers to one laggard (L6 d). */
+  /** Retransmission interval until decided, and the minimum time between two replies to one lagging member (L6 d). */
   readonly resendMs: number;
   /** Rounds after which a member stops with `undecided` (L9), at most `roundMax` of records.ts. */
   readonly roundLimit: number;
   /** Integer Unix ms at which a member stops with `undecided` (L9); Infinity for none. */
   readonly deadlineAtMs: number;
-  /** How long an outcome is kept to answer laggards (L6 d). */
+  /** How long the outcome is retained to answer lagging members (L6 d). */
   readonly retentionMs: number;
 }
 
@@ -84,9 +87,9 @@ export interface ConsensusComponents {
 
 export interface ConsensusInit {
   readonly instance: ConsensusInstance;
-  /** Who this is; a DID outside of the roster only listens. */
+  /** This member's DID. A DID outside the roster only observes. */
   readonly self: Did;
-  /** What this member proposes when it is its turn; undefined when it has nothing to propose. */
+  /** The value that this member proposes when it is the proposer, or undefined if it has none. */
   readonly candidate: unknown;
   readonly limits: ConsensusLimits;
   readonly memory: ConsensusMemory;

@@ -1,4 +1,4 @@
-/** What the parts of one member's machine share: its settings, its logs, and its way to effects. */
+/** The state shared by the components of one member's state machine: settings, logs and the effect buffer. */
 import { CompactMap } from '../compact-map.ts';
 import type { CancelTimer, SetTimer } from '../machine.ts';
 import type { InstanceName } from './instance.ts';
@@ -14,19 +14,19 @@ type Unsigned = UnsignedVote | UnsignedProposal | UnsignedUndecided;
 
 export class Member {
   readonly init: ConsensusInit;
-  /** -1 for a listener outside of the roster. */
+  /** This member's index in the roster, or -1 for an observer. */
   readonly self: number;
   readonly log: VoteLog;
   readonly proposals: ProposalLog;
   readonly timers: RoundTimers;
-  /** A member that abstains listens, follows and learns the outcome, but signs nothing. */
+  /** False for a member that abstains. It follows the rounds and learns the outcome, but signs nothing. */
   mayVote: boolean;
-  /** The moment of the present input. */
+  /** The timestamp of the current input. */
   atMs = 0;
-  /** Rows written so far: the number of the next one. */
+  /** The number of log rows written, which is also the index of the next one. */
   rowCount = 0;
   #effects: ConsensusEffect[] = [];
-  /** What was handed out to be signed, by slot; anything else that comes back is not ours to send. */
+  /** Pending signing requests by slot. A `signed` input that matches none of them is never sent. */
   readonly #unsigned = new CompactMap<string, Unsigned>();
 
   constructor(components: ConsensusComponents, init: ConsensusInit) {
@@ -39,7 +39,7 @@ export class Member {
     this.timers = new RoundTimers(init.instance.instance, init.limits.timeouts, emit);
   }
 
-  /** Begin the answer to one input: the effects emitted until the next one. */
+  /** Starts a new step and returns the array that collects its effects. */
   begin(atMs: number): readonly ConsensusEffect[] {
     this.atMs = atMs;
     this.#effects = [];
@@ -50,7 +50,7 @@ export class Member {
     this.#effects.push(effect);
   }
 
-  /** A listener has nothing to say. */
+  /** Sends a message to all members. Observers send nothing. */
   send(message: ConsensusMessage): void {
     if (this.self >= 0) this.emit({ type: 'send-to-roster', message });
   }
@@ -65,14 +65,14 @@ export class Member {
     this.emit({ type: 'persist', bucket: consensusBucket, key, value: JSON.stringify(row) });
   }
 
-  /** S3: a slot is handed out once, and only its own record comes back. */
+  /** Requests a signature. S3: each slot (round and type) has at most one pending request. */
   sign(slot: string, record: Unsigned): void {
     if (!this.mayVote || this.#unsigned.has(slot)) return;
     this.#unsigned.set(slot, record);
     this.emit({ type: 'sign', record });
   }
 
-  /** Whether this came back as it was handed out for the slot, and for the first time. */
+  /** Returns true, once, if a signed record matches the pending request for its slot. */
   settleSigning(slot: string, isSame: (asked: Unsigned) => boolean): boolean {
     const asked = this.#unsigned.get(slot);
     return asked !== undefined && isSame(asked) && this.#unsigned.delete(slot);
@@ -82,7 +82,7 @@ export class Member {
     this.#unsigned.clear();
   }
 
-  /** What every record of the instance repeats (S1). */
+  /** Returns the identifying fields that every record of the instance contains (S1). */
   name(): InstanceName {
     const { mesh, space, instance, roster } = this.init.instance;
     return { mesh, space, instance, roster };

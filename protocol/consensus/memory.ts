@@ -1,15 +1,19 @@
 /**
- * What a member writes down before it speaks, and how it finds its place again after a crash. The log of an
- * instance is append-only; a member whose log is lost or has a hole abstains, for it may have voted before.
+ * The consensus write-ahead log, which a member writes before sending and replays after a crash. It is append-only. A
+ * member whose log is lost or has a gap abstains, because it may already have voted.
  */
 import type { Sha256 } from '../brand.ts';
 import type { Certificate, ProposedValue, Undecided, Vote } from './records.ts';
 
 export const consensusBucket = 'consensus';
 
-/** One row of the log. Own votes and proposals are the promises; polkas and rounds let others catch up. */
+/**
+ * One row of the log. Own votes and proposals prevent equivocation; polkas and round certificates help others catch up.
+ */
 export type LogRow =
-  /** First of all rows. Who abstains once, because its log was lost, abstains after the next restart too. */
+  /**
+   * The first row. It records an abstention after a lost log, so that the member still abstains after the next restart.
+   */
   | { readonly type: 'opened'; readonly abstains: boolean }
   | { readonly type: 'vote'; readonly vote: Vote }
   | { readonly type: 'proposal'; readonly proposed: ProposedValue }
@@ -25,7 +29,7 @@ export interface Decision {
   readonly proposed: ProposedValue;
 }
 
-/** `fresh`: never took part; `restored`: the rows that were found; `lost`: took part or may have, log gone. */
+/** `fresh`: never participated. `restored`: the log was found. `lost`: may have participated, but the log is gone. */
 export type ConsensusMemory =
   | { readonly type: 'fresh' }
   | { readonly type: 'restored'; readonly rows: readonly LogRow[] }
@@ -44,13 +48,13 @@ export function rowRange(instance: string): { readonly fromKey: string; readonly
 export interface MemoryFacts {
   readonly instance: string;
   readonly rows: readonly { readonly key: string; readonly value: string | Uint8Array }[];
-  /** When the asker opened the instance, integer Unix ms. */
+  /** When the requester opened the instance, in integer Unix ms. */
   readonly openedAtMs: number;
-  /** When this node's store was created: a younger store may have forgotten votes. */
+  /** When this node's store was created. A store newer than the instance may have lost votes. */
   readonly storeCreatedAtMs: number;
 }
 
-/** Decide what the log says. A hole, an unreadable row or a store younger than the instance means `lost`. */
+/** Classifies the stored log. A gap, an unreadable row or a store newer than the instance means `lost`. */
 export function readMemory(facts: MemoryFacts): ConsensusMemory {
   if (facts.rows.length === 0) {
     return facts.storeCreatedAtMs > facts.openedAtMs ? { type: 'lost' } : { type: 'fresh' };
@@ -64,7 +68,7 @@ export function readMemory(facts: MemoryFacts): ConsensusMemory {
   return { type: 'restored', rows };
 }
 
-/** The store is our own and transactional: only a torn or foreign row is not JSON. */
+/** Parses a row. The store is local and transactional, so only a torn or foreign row is invalid JSON. */
 function readRow(value: string | Uint8Array): LogRow | undefined {
   if (typeof value !== 'string') return undefined;
   try {
@@ -74,7 +78,7 @@ function readRow(value: string | Uint8Array): LogRow | undefined {
   }
 }
 
-/** Where a member stands according to its own votes. A lock is its newest precommit for a value (S7). */
+/** A member's round, step and lock, derived from its own votes. The lock is its newest precommit for a value (S7). */
 export interface RestoredPlace {
   readonly round: number;
   readonly step: 'propose' | 'prevote' | 'precommit';

@@ -1,10 +1,10 @@
-/** Messages with the proofs that their claims need. */
+/** Builds consensus messages with the polkas (prevote quorums) that justify them. */
 import type { Sha256 } from '../brand.ts';
 import type { ProposalLog } from './proposal-log.ts';
 import type { Certificate, ConsensusMessage, ProposedValue, Vote } from './records.ts';
 import type { VoteLog } from './vote-log.ts';
 
-/** A vote whose claim is proved along with it: for whoever did not get the polka with the proposal. */
+/** Builds a vote message that includes its justifying polka, for members that did not get it with the proposal. */
 export function provedVote(log: VoteLog, vote: Vote): ConsensusMessage {
   const polkas = proofsOf(log, vote.validRound, vote.value);
   return { type: 'vote', vote, ...(polkas && { polkas }) };
@@ -15,7 +15,7 @@ export function provedProposal(log: VoteLog, proposed: ProposedValue): Consensus
   return { type: 'proposal', ...proposed, ...(polkas && { polkas }) };
 }
 
-/** L6 a: a polka with its value and what its own votes rest on. */
+/** L6 a: builds a message with a polka, its value, and the earlier polkas that justify its votes. */
 export function polkaMessage(
   log: VoteLog,
   proposals: ProposalLog,
@@ -33,7 +33,7 @@ export function polkaMessage(
   };
 }
 
-/** The polka that a claim names and what it rests on; after a restart it may be gone, others still have it. */
+/** Returns the polka for a round and value with its own justifications, or undefined if it was lost in a restart. */
 function proofsOf(log: VoteLog, round: number, value: Sha256 | null): Certificate[] | undefined {
   if (round < 0 || !log.hasPolka(round, value)) return undefined;
   const polka = log.certificate('polka', round, value);

@@ -1,6 +1,6 @@
 /**
- * Whether a message could change anything, asked before its signatures are checked: most messages of a round
- * repeat what a quorum has said already, and a signature costs a hundred times more than this.
+ * Filters out messages that cannot change the state, before their signatures are verified. Most messages of a round
+ * repeat what a quorum already established, and verification costs a hundred times more than this check.
  */
 import type { Did } from '../brand.ts';
 import { culpritOf } from './evidence.ts';
@@ -13,7 +13,7 @@ import type { Rounds } from './rounds.ts';
 import type { UndecidedLog } from './undecided-log.ts';
 import { isSameVote, type VoteLog } from './vote-log.ts';
 
-/** What a machine knows, to compare with. */
+/** The parts of the machine's state that incoming messages are compared with. */
 export interface NewsView {
   readonly instance: ConsensusInstance;
   readonly log: VoteLog;
@@ -52,7 +52,7 @@ function isNewsVote(view: NewsView, vote: Vote): boolean {
   if (view.log.holds(index, vote)) return false;
   if (view.log.firstVote(index, vote.type, vote.round) !== undefined) return true;
   if (vote.round < view.rounds.round && vote.value === null) return false;
-  // Past the step that counts it, a prevote beyond a full polka changes nothing.
+  // Once the prevote step is over, a prevote beyond a complete polka changes nothing.
   const isPast =
     vote.round < view.rounds.round || (vote.round === view.rounds.round && view.rounds.step === 'precommit');
   return !(vote.type === 'prevote' && isPast && view.log.polkaValue(vote.round) !== undefined);
@@ -66,7 +66,7 @@ function isNewsCertificate(view: NewsView, certificate: Certificate): boolean {
   return kind === 'decision' || !votes.every((vote) => view.log.holds(indexOf(view, vote.voter), vote));
 }
 
-/** Whether a vote differs from the first one of its slot. */
+/** Whether a vote differs from the same member's first vote of that round and type (equivocation). */
 function isLie(view: NewsView, message: ConsensusMessage): boolean {
   if (message.type !== 'vote') return false;
   const { voter, type, round } = message.vote;

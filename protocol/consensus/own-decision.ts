@@ -1,4 +1,4 @@
-/** The decision of one member: told to all, told again to who lags, and defended against a second one. */
+/** One member's decision. It is broadcast, resent to lagging members, and checked against conflicting decisions. */
 import type { Did } from '../brand.ts';
 import type { Member } from './member.ts';
 import type { Decision, LogRow } from './memory.ts';
@@ -10,7 +10,7 @@ export class OwnDecision {
   readonly #answeredAtMs: number[];
   #decision: Decision | undefined;
   #isAlarmed = false;
-  /** Doubles: outcomes are told again ever more seldom, so that two of them would meet. */
+  /** Doubles after each resend. Resending continues so that conflicting decisions are eventually detected. */
   #resendPeriodMs = 0;
 
   constructor(member: Member, evidence: () => Iterable<Evidence>) {
@@ -23,7 +23,7 @@ export class OwnDecision {
     return this.#decision;
   }
 
-  /** The decision, unless broken agreement makes everything worth hearing again. */
+  /** The decision, or undefined after a safety violation, when all messages become relevant again. */
   get settled(): Decision | undefined {
     return this.#isAlarmed ? undefined : this.#decision;
   }
@@ -41,7 +41,7 @@ export class OwnDecision {
     this.announce(this.#decision);
   }
 
-  /** L6 c: tell the application, then everybody. */
+  /** L6 c: reports the decision to the application and then broadcasts it. */
   announce(decision: Decision): void {
     this.#member.emit({ type: 'report-decision', decision });
     this.#answeredAtMs.fill(this.#member.atMs);
@@ -50,7 +50,10 @@ export class OwnDecision {
     this.#tellAgain(this.#member.init.limits.resendMs);
   }
 
-  /** S15: a second decision is never taken over. All polkas go out, so that everybody can find who lied. */
+  /**
+   * S15: detects a conflicting decision without adopting it, and broadcasts all polkas so that all can find the
+   * culprits.
+   */
   checkAlarm(): void {
     const decision = this.#decision!;
     if (this.#isAlarmed) return;
@@ -64,7 +67,7 @@ export class OwnDecision {
     this.#tellAgain(this.#member.init.limits.resendMs);
   }
 
-  /** The decision; once agreement is broken, also everything that shows who broke it. */
+  /** Broadcasts the decision and, after a safety violation, all polkas and evidence. */
   #sendOutcome(): void {
     this.#member.send({ type: 'certificate', ...this.#decision! });
     if (!this.#isAlarmed) return;
@@ -72,7 +75,7 @@ export class OwnDecision {
     for (const evidence of this.#evidence()) this.#member.send({ type: 'evidence', evidence });
   }
 
-  /** L6 d, L7: who still votes has not heard the outcome. */
+  /** L6 d, L7: sends the decision to a member that is still voting. */
   answerLaggard(from: Did, message: ConsensusMessage): void {
     const index = this.#member.init.instance.indexes.get(from) ?? -1;
     if (!isOpenTalk(message) || !this.mayAnswer(index, this.#member.atMs)) return;
@@ -92,7 +95,7 @@ export class OwnDecision {
     );
   }
 
-  /** The resend timer fired. */
+  /** Resends the outcome and doubles the resend interval. */
   resend(): void {
     this.#sendOutcome();
     this.#tellAgain(2 * this.#resendPeriodMs);
@@ -104,7 +107,7 @@ export class OwnDecision {
   }
 }
 
-/** Talk of a member that has not decided. */
+/** Whether the message shows that its sender has not decided yet. */
 function isOpenTalk(message: ConsensusMessage): boolean {
   if (message.type === 'evidence') return false;
   return message.type !== 'certificate' || message.certificate.kind !== 'decision';

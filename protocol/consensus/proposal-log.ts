@@ -8,7 +8,7 @@ import type { ConsensusComponents } from './machine-types.ts';
 import type { Evidence, Proposal, ProposedValue, UnsignedProposal } from './records.ts';
 import { futureRoundsMax } from './vote-log.ts';
 
-/** A value that hashes to its id (S13), and whether the application takes it (S12). */
+/** A proposed value whose hash matches its id (S13), and whether the application considers it valid (S12). */
 export interface KnownValue {
   readonly proposed: ProposedValue;
   readonly isValid: boolean;
@@ -30,7 +30,7 @@ export class ProposalLog {
     this.#instance = instance;
   }
 
-  /** S4: only from the round's proposer. S13: only with the value it names. */
+  /** Accepts a proposal only from the round's proposer (S4) and only with the value that its id names (S13). */
   admit(proposed: ProposedValue, currentRound: number): Admission {
     const { proposal } = proposed;
     if (!isOfInstance(this.#instance, proposal)) return refused('foreign-instance');
@@ -46,7 +46,7 @@ export class ProposalLog {
     return { type: 'added' };
   }
 
-  /** A value that a quorum voted for is kept wherever its proposal came from. */
+  /** Stores a value that a quorum voted for, regardless of where its proposal came from. */
   keepValue(proposed: ProposedValue): void {
     const id = proposed.proposal.value;
     if (this.#values.has(id) || this.#components.valueIdOf(proposed.value) !== id) return;
@@ -61,7 +61,7 @@ export class ProposalLog {
     return this.#values.get(id);
   }
 
-  /** L8: a proposer's proposals for rounds ahead, the highest two of them. */
+  /** L8: retains only a proposer's two highest proposals for future rounds. */
   #keepAhead(proposal: Proposal, currentRound: number): boolean {
     if (proposal.round <= currentRound) return true;
     const ahead = [...this.#proposals.values()]

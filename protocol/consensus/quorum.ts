@@ -1,11 +1,11 @@
 /** Quorum arithmetic of Byzantine agreement among 1 to 31 members; sets of members are 31-bit masks. */
 
-/** Below four members no lie at all can be tolerated: 3f + 1 with f = 1 (Pease, Shostak, Lamport 1980). */
+/** The smallest roster that tolerates a fault: 3f + 1 with f = 1 (Pease, Shostak, Lamport 1980). */
 export const rosterMin = 4;
-/** Judgement: all talk to all, so messages grow with the square; 31 also keeps a set of members in one integer. */
+/** Heuristic: all-to-all messages grow quadratically. 31 also lets a set of members fit in one integer. */
 export const rosterMax = 31;
 
-/** f: how many of `n` members may lie without harm. */
+/** Returns f, the number of Byzantine members that `n` members tolerate. */
 export function faultMax(n: number): number {
   return Math.floor((n - 1) / 3);
 }

@@ -1,17 +1,17 @@
 /**
- * What members of a Byzantine agreement say to each other, and the proofs made of it: one schema per record.
- * Signed records name the whole instance (S1), so no vote means anything outside of it.
+ * The schemas of BFT consensus messages and certificates. Each signed record identifies its instance completely (S1),
+ * so a vote cannot be replayed in another.
  */
 import * as z from 'zod';
 import type { Sha256 } from '../brand.ts';
 import * as f from '../message-fields.ts';
 import { rosterMax } from './quorum.ts';
 
-/** Rounds that any message may name. Judgement: at growing timeouts the deadline comes long before. */
+/** The highest round that a message may name. Heuristic: with growing timeouts, the deadline comes long before. */
 export const roundMax = 10_000;
-/** The canonical JSON of a proposed value, in UTF-16 code units. Judgement: an outcome, not its attachments. */
+/** Maximum length of a proposed value's canonical JSON, in UTF-16 code units. Sized for a result without its files. */
 export const valueLengthMax = 64 * 1024;
-/** Polkas that prove the claims of one message, lowest round first. Judgement: each needs a round of bad luck. */
+/** Maximum number of justifying polkas in one message, lowest round first. Heuristic: each takes one failed round. */
 export const polkasMax = 32;
 
 const round = z.int().min(0).max(roundMax);
@@ -24,8 +24,8 @@ const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64
 const instanceName = { mesh: f.name, space: f.spaceId, instance: f.name, roster: valueId };
 
 /**
- * A prevote or a precommit; `value` is the id of a value, or null for nil. A prevote's `validRound` is the round
- * of the polka that allows it (-1: none was needed); see README, "Naming who lied".
+ * A prevote or precommit. `value` is a value id, or null for nil. A prevote's `validRound` is the round of the polka
+ * (prevote quorum) that justifies it, or -1 if none is needed. See "Accountability" in README.md.
  */
 export const voteSchema = z
   .strictObject({
@@ -64,7 +64,7 @@ export type UnsignedProposal = Omit<Proposal, 'sig'>;
 
 export const undecidedReasons = ['round-limit', 'deadline'] as const;
 
-/** A member stopped without a decision, will never vote in this instance again, and says what it is locked on. */
+/** States that a member stopped without a decision and will never vote in this instance again, and reports its lock. */
 export const undecidedSchema = z.strictObject({
   record: z.literal('undecided'),
   ...instanceName,
@@ -78,7 +78,7 @@ export const undecidedSchema = z.strictObject({
 export type Undecided = Readonly<z.infer<typeof undecidedSchema>>;
 export type UnsignedUndecided = Omit<Undecided, 'sig'>;
 
-/** A certificate as it travels: what its votes have in common once, then who signed, for what, on what claim. */
+/** The wire form of a certificate: the votes' common fields once, then each voter's signature and differing fields. */
 const certificateSchema = z.strictObject({
   kind: z.enum(['polka', 'round', 'decision']),
   ...instanceName,
@@ -90,7 +90,7 @@ const certificateSchema = z.strictObject({
         voter: f.did,
         /** Only in a round certificate, whose votes differ. */
         value: valueId.nullable().optional(),
-        /** Only where there is a claim. */
+        /** Present only if an earlier polka justifies the vote. */
         validRound: round.optional(),
         sig: signature,
       }),
@@ -111,7 +111,7 @@ export interface Certificate {
   readonly votes: readonly Vote[];
 }
 
-/** Two signed messages that no honest member signs both of. Self-contained and transferable (L10). */
+/** Two signed messages that an honest member would never both sign. Anyone can verify them (L10). */
 export const evidenceSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('double-vote'), first: voteSchema, second: voteSchema }),
   z.strictObject({ kind: z.literal('double-proposal'), first: proposalSchema, second: proposalSchema }),
@@ -145,7 +145,7 @@ export type ConsensusMessageWire = z.infer<typeof consensusMessageSchema>;
 
 type Polkas = { readonly polkas?: readonly Certificate[] | undefined };
 
-/** What members send each other, by direct send only. `polkas` prove the `validRound`s of what goes with them. */
+/** A message between members, always sent directly. `polkas` justify the `validRound` values in its records. */
 export type ConsensusMessage =
   | ({ readonly type: 'proposal' } & ProposedValue & Polkas)
   | ({ readonly type: 'vote'; readonly vote: Vote } & Polkas)

@@ -1,6 +1,6 @@
 /**
- * Who may vote. Members are chosen by a rule that everybody can repeat: in the order of a rendezvous hash of
- * (instance, DID), at most one per node, at most f per owner; too few members call witnesses from `commons`.
+ * Selects the BFT members (the roster) by a reproducible rule: in rendezvous-hash order of (instance, DID), with at
+ * most one per node and f per owner. If the space has too few members, witnesses are added from `commons`.
  * @see Thaler, Ravishankar 1998, "Using name-based mappings to increase hit rates" (rendezvous hashing)
  */
 import * as z from 'zod';
@@ -12,17 +12,17 @@ import type { Keys } from '../ports.ts';
 import { hashObject } from '../signing.ts';
 import { faultMax, rosterMax, rosterMin } from './quorum.ts';
 
-/** The rule below, by name: part of what is hashed, so another rule gives another roster. */
+/** The name of the selection rule. It is part of the roster's hash, so a different rule gives a different roster. */
 export const selectionRule = 'rendezvous-1';
 
 const memberSchema = z.strictObject({
   did: f.did,
   node: f.did,
-  /** Whoever answers for the agent: a person's or an organisation's DID, or the node's. */
+  /** The party responsible for the agent: the DID of a person, an organisation or the node. */
   owner: f.did,
-  /** Who signs its votes: its own DID, or the session key of its attachment. */
+  /** The key that signs its votes: its own DID, or the session key from its attachment record. */
   key: f.did,
-  /** Called from `commons`, because the space alone had too few. */
+  /** True if it was added from `commons` because the space had too few members. */
   witness: z.boolean(),
 });
 export type RosterMember = Readonly<z.infer<typeof memberSchema>>;
@@ -35,7 +35,9 @@ export const rosterSchema = z.strictObject({
   instance: f.name,
   rule: z.literal(selectionRule),
   membersVersion: f.count,
-  /** `not-byzantine`: fewer than four independent members were eligible; one lie can change the outcome. */
+  /**
+   * `not-byzantine`: fewer than four independent members were eligible, so one faulty member can change the outcome.
+   */
   label: z.enum(['byzantine', 'not-byzantine']),
   /** Sorted by DID. */
   members: z.array(memberSchema).min(1).max(rosterMax),
@@ -80,7 +82,7 @@ export function selectRoster(keys: Pick<Keys, 'hash'>, facts: RosterFacts): Rost
   return { record, hash: hashObject(keys, record) as Sha256 };
 }
 
-/** Check a roster that came from outside: form, order, caps, label and hash. */
+/** Validates a roster from another node: schema, order, per-node and per-owner caps, and label. Computes its hash. */
 export function checkRoster(keys: Pick<Keys, 'hash'>, input: unknown): Checked<Roster> {
   const parsed = rosterSchema.safeParse(input);
   if (!parsed.success) return refuse('AMP-1851', 'The roster has a wrong form.', 'roster');
@@ -99,7 +101,7 @@ export function checkRoster(keys: Pick<Keys, 'hash'>, input: unknown): Checked<R
   return accept({ record, hash: hashObject(keys, record) as Sha256 });
 }
 
-/** By rendezvous hash, so that nobody chooses where it stands; each DID once. */
+/** Deduplicates candidates and sorts them by rendezvous hash, so that none can choose its position. */
 function order(
   keys: Pick<Keys, 'hash'>,
   facts: RosterFacts,

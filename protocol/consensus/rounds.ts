@@ -37,7 +37,7 @@ export class Rounds {
   #lockedValue: Sha256 | null = null;
   #validRound = -1;
   #validValue: Sha256 | null = null;
-  /** The precommits that ended the round before, for whoever is still in it (L6 b). */
+  /** The precommits that ended the previous round, for members that are still in it (L6 b). */
   #roundProof: Certificate | undefined;
 
   constructor(components: ConsensusComponents, member: Member, hooks: RoundsHooks) {
@@ -60,12 +60,12 @@ export class Rounds {
     return { round: this.#lockedRound, value: this.#lockedValue };
   }
 
-  /** No vote of this member any more: it decided, or it stopped. */
+  /** Stops this member from voting, because it has decided or given up. */
   end(step: 'decided' | 'stopped'): void {
     this.#step = step;
   }
 
-  /** Take the place back that the own votes of the log show (S3). */
+  /** Restores the round, step and lock derived from the write-ahead log (S3). */
   restore(place: RestoredPlace): void {
     this.#round = place.round;
     this.#step = place.step;
@@ -141,10 +141,10 @@ export class Rounds {
       (asked) => asked.record === 'vote' && isSameVote(asked, vote),
     );
     if (!isSame) return 'not-asked';
-    // S3: on disk before anybody sees it.
+    // S3: persist the vote before sending it.
     this.#member.write({ type: 'vote', vote });
     this.#ownVotes.push(vote);
-    // A claim travels with its proof, unless the proposal brought it to everybody.
+    // Attach the justifying polka unless the proposal already carried it to all members.
     const isProved = this.#proposals.ofRound(vote.round)?.proposal.validRound === vote.validRound;
     this.#member.send(isProved ? { type: 'vote', vote } : provedVote(this.#log, vote));
     this.#hooks.admitOwnVote(vote);
@@ -211,7 +211,7 @@ export class Rounds {
     return false;
   }
 
-  /** S8, line 42: the newest polka is what to propose again, also when it is too late to lock on it. */
+  /** S8, line 42: the newest polka's value is the one to re-propose, even if it is too late to lock on it. */
   #updateValid(): void {
     for (const round of this.#log.rounds()) {
       if (round <= this.#validRound) continue;
@@ -266,7 +266,7 @@ export class Rounds {
     return false;
   }
 
-  /** A step waited long enough; the lock stays (S9). */
+  /** Handles a step's timeout. The lock is unchanged (S9). */
   timeOut(step: TimedStep): void {
     switch (step) {
       case 'propose':
@@ -278,14 +278,14 @@ export class Rounds {
         if (this.#step === 'prevote') this.castVote('precommit', null, -1);
         break;
       case 'precommit':
-        // Lines 65 to 67, and L6 b: whoever lags can leave the round too.
+        // Lines 65 to 67, and L6 b: the certificate lets lagging members leave the round too.
         this.leaveRound();
         this.#member.send({ type: 'certificate', certificate: this.#roundProof! });
         break;
     }
   }
 
-  /** L6 d: own votes of the last round voted in, the proofs of that round and of the valid value. */
+  /** L6 d: resends this member's latest votes, the previous round's certificate and the valid value's polka. */
   resend(): void {
     if (this.#roundProof !== undefined)
       this.#member.send({ type: 'certificate', certificate: this.#roundProof });

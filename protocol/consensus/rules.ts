@@ -17,7 +17,9 @@ export interface Prevote {
   readonly validRound: number;
 }
 
-/** Lines 22 to 33. The polka of `proposal.validRound` is here when it names one. */
+/**
+ * Chooses the prevote (lines 22 to 33). The caller has checked that the polka of `proposal.validRound`, if any, exists.
+ */
 export function choosePrevote(lock: Lock, proposal: Proposal, isValid: boolean): Prevote {
   const isLockedValue = lock.value === proposal.value;
   // S5, lines 22-27: a fresh proposal is taken when nothing else is locked.
@@ -32,8 +34,8 @@ export function choosePrevote(lock: Lock, proposal: Proposal, isValid: boolean):
 }
 
 /**
- * How much signed `undecided` records say (L9). A decision's quorum and a stopped quorum share n - 3f honest
- * members, locked on the decided value; if no value has so many locks, no decision exists, and the stopped
+ * Rates the strength of signed `undecided` records (L9). A deciding quorum and a stopped quorum share n - 3f honest
+ * members, which are locked on the decided value. If no value has that many locks, no decision exists, and the stopped
  * quorum leaves too few voters for a later one.
  */
 export function undecidedLevel(instance: ConsensusInstance, records: readonly Undecided[]): UndecidedLevel {

@@ -1,7 +1,7 @@
 /**
- * The bytes that are signed. They equal `signingBytes` of protocol/canonical.ts; writing the keys in sorted order
- * here lets the engine's own JSON writer do the work (RFC 8785 and ECMAScript agree on strings and integers).
- * A test holds the two together.
+ * Fast serialization of the bytes to sign. The result equals `signingBytes` in protocol/canonical.ts, which a test
+ * checks. Listing the keys in sorted order lets `JSON.stringify` do the work, since RFC 8785 and ECMAScript agree on
+ * strings and integers.
  */
 import type { Did } from '../brand.ts';
 import { toBase64Url, utf8 } from '../bytes.ts';
@@ -34,15 +34,15 @@ export function undecidedBytes(undecided: UnsignedUndecided): Uint8Array {
 
 type Unsigned = UnsignedVote | UnsignedProposal | UnsignedUndecided;
 
-/** The bytes of any record that a machine asks to be signed. */
+/** Returns the bytes to sign for any consensus record. */
 export function recordBytes(record: Unsigned): Uint8Array {
   if (record.record === 'vote') return voteBytes(record);
   return record.record === 'vote-proposal' ? proposalBytes(record) : undecidedBytes(record);
 }
 
 /**
- * Answer a `sign` effect: `signer` is the member's key in the roster.
- * @throws AmpError AMP-1102 when the key is not here.
+ * Performs a `sign` effect. `signer` is the member's key in the roster.
+ * @throws AmpError AMP-1102 if the private key is not available.
  */
 export function signRecord<T extends Unsigned>(
   keys: Pick<Keys, 'sign'>,

@@ -1,6 +1,6 @@
 /**
- * The timers of one machine. A step's timer has its round in its name and starts once; one that was cancelled or
- * belongs to an earlier round is unknown when it fires (L1).
+ * The timers of one consensus machine. A step timer includes its round in its name and starts only once. A cancelled
+ * timer, or one from an earlier round, is ignored when it fires (L1).
  */
 import type { CancelTimer, SetTimer } from '../machine.ts';
 import { dueAtMs, type TimedStep, type Timeouts } from './timeouts.ts';

@@ -1,4 +1,4 @@
-/** Who stopped without a decision, and how much their words weigh together (L9). */
+/** Collects the `undecided` records of members that stopped without a decision, and rates their strength (L9). */
 import { type ConsensusInstance, isOfInstance } from './instance.ts';
 import type { UndecidedLevel, UndecidedReport } from './machine-types.ts';
 import type { Undecided } from './records.ts';
@@ -13,7 +13,7 @@ export class UndecidedLog {
     this.#instance = instance;
   }
 
-  /** Answers with why a record was ignored. */
+  /** Stores a record, or returns the reason why it was ignored. */
   admit(undecided: Undecided): string | undefined {
     if (!isOfInstance(this.#instance, undecided)) return 'foreign-instance';
     const index = this.#instance.indexes.get(undecided.member);
@@ -28,7 +28,7 @@ export class UndecidedLog {
     return this.#records[index];
   }
 
-  /** A report when the records weigh more, or less, than at the last one. */
+  /** Returns a report if the strength level has changed since the last one. */
   report(): UndecidedReport | undefined {
     const records = this.#records.filter((record) => record !== undefined);
     const level = undecidedLevel(this.#instance, records);

@@ -1,6 +1,6 @@
 /**
- * Check what an agreement left behind, offline: with the roster, the signatures and nothing else. Who the members
- * are is for the reader to judge: the roster's hash is in every signed vote.
+ * Verifies the result of a consensus instance offline, using only the roster and the signatures. The reader must judge
+ * whether the members are trustworthy. Every signed vote contains the roster's hash.
  */
 import * as z from 'zod';
 import type { Did, Sha256 } from '../brand.ts';
@@ -18,7 +18,7 @@ import type { ConsensusMessage, Undecided } from './records.ts';
 import { checkRoster, type Roster } from './roster.ts';
 import { undecidedLevel } from './rules.ts';
 
-/** One file: the roster, where session keys signed their attachments, and what was agreed or proved. */
+/** A certificate file: the roster, the attachment records of any session keys, and the decision or evidence. */
 const fileSchema = z.strictObject({
   certificate: z.enum(['agreement', 'undecided', 'evidence']),
   roster: z.unknown(),
@@ -35,7 +35,7 @@ export interface VerifiedAgreement {
   readonly space: string;
   readonly instance: string;
   readonly roster: Sha256;
-  /** `not-byzantine`: a single lie could have changed this outcome. */
+  /** `not-byzantine`: a single faulty member could have changed this outcome. */
   readonly label: 'byzantine' | 'not-byzantine';
   readonly memberCount: number;
   readonly faultMax: number;

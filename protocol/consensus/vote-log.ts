@@ -1,9 +1,9 @@
 /**
- * Every vote of one instance that may still matter, and what quorums they make.
+ * Stores the relevant votes of one instance and detects quorums.
  *
- * A member's first vote of a (round, type) counts toward thresholds; a different second one is evidence, and
- * counts for its value only inside a certificate (S14). A prevote that claims to rest on a polka counts toward a
- * polka only once that polka is here too; so every polka held by an honest member rests on true ones (L10).
+ * A member's first vote of a (round, type) counts toward thresholds. A different second one is evidence of
+ * equivocation, and counts for its value only inside a certificate (S14). A prevote that cites an earlier polka counts
+ * only once that polka is known, so every polka that an honest member holds is fully justified (L10).
  */
 
 import type { Sha256 } from '../brand.ts';
@@ -15,7 +15,7 @@ import type { Certificate, UnsignedVote, Vote, VoteType } from './records.ts';
 /** Rounds beyond the current one that are kept per member (L8). */
 export const futureRoundsMax = 2;
 
-/** Votes of one (round, type) for the same value with the same claim. `votes` is sparse, by member index. */
+/** Votes of one (round, type) with the same value and `validRound`. `votes` is sparse, by member index. */
 interface Tally {
   readonly value: Sha256 | null;
   readonly validRound: number;
@@ -37,7 +37,7 @@ interface RoundLog {
   readonly polkas: (Sha256 | null)[];
 }
 
-/** `conflict`: the member signed something else before; `other` is that vote. */
+/** `conflict` means that the member already signed a different vote, which is `other`. */
 export type AddResult =
   | { readonly type: 'added' }
   | { readonly type: 'known' }
@@ -63,7 +63,7 @@ export class VoteLog {
     this.#highest = instance.members.map(() => -1);
   }
 
-  /** Take in one vote of a roster member; `inQuorum` when it came inside a full certificate. */
+  /** Adds one member's vote. `inQuorum` is true if it arrived inside a complete certificate. */
   add(index: number, vote: Vote, currentRound: number, inQuorum: boolean): AddResult {
     if (vote.round > currentRound && !inQuorum && !this.#keepAhead(index, vote.round)) return tooFarAhead;
     const round = this.#openRound(vote.round);
@@ -145,7 +145,7 @@ export class VoteLog {
     return undefined;
   }
 
-  /** Whether a quorum of members prevoted `value` in `round`, each claim of them proved. */
+  /** Whether a quorum prevoted `value` in `round`, counting only prevotes whose cited polka is known. */
   hasPolka(round: number, value: Sha256 | null): boolean {
     const log = this.#rounds.get(round);
     if (log === undefined) return false;
@@ -184,7 +184,7 @@ export class VoteLog {
     return votes;
   }
 
-  /** The certificate of a quorum that is here, with the fewest claims. */
+  /** Builds the certificate of an existing quorum, preferring votes that need no justifying polka. */
   certificate(kind: 'polka' | 'decision', round: number, value: Sha256 | null): Certificate {
     const log = this.#rounds.get(round)![kind === 'polka' ? 'prevote' : 'precommit'];
     const tallies = log.tallies
@@ -203,7 +203,7 @@ export class VoteLog {
     };
   }
 
-  /** The polkas that the votes of `certificate` rest on, and those rest on, lowest round first. */
+  /** Returns the polkas that justify the votes of `certificate`, transitively, lowest round first. */
   proofs(certificate: Certificate): Certificate[] {
     const found = new Map<number, Certificate>();
     const visit = (votes: readonly Vote[]) => {
@@ -237,7 +237,7 @@ export class VoteLog {
     return picked;
   }
 
-  /** Make room for a vote in a round ahead: the two highest rounds of each member are kept. */
+  /** Admits a vote for a future round. Only each member's two highest future rounds are retained. */
   #keepAhead(index: number, round: number): boolean {
     const kept = this.#futureRounds[index]!;
     if (kept.includes(round)) return true;
@@ -252,7 +252,7 @@ export class VoteLog {
     return true;
   }
 
-  /** The member moved far ahead: its votes in a round that was never reached make room. */
+  /** Evicts a member's votes in a future round, because the member has moved further ahead. */
   #forget(index: number, round: number): void {
     const log = this.#rounds.get(round);
     if (log === undefined || log.polkas.length > 0) return;
@@ -269,7 +269,7 @@ export class VoteLog {
     this.#sortedRounds = [];
   }
 
-  /** Rounds up to `currentRound` are no longer ahead: their votes are kept for good. */
+  /** Marks rounds up to `currentRound` as reached, so that their votes are no longer evicted. */
   reachRound(currentRound: number): void {
     for (let index = 0; index < this.#futureRounds.length; index++) {
       const kept = this.#futureRounds[index]!;
@@ -309,7 +309,7 @@ function count(log: TypeLog, index: number, vote: Vote): void {
   tally.votes[index] = vote;
 }
 
-/** Same slot, same content: the same statement, however it was signed. */
+/** Whether two votes have the same round, type and content, regardless of their signatures. */
 export function isSameVote(a: UnsignedVote, b: UnsignedVote): boolean {
   return a.value === b.value && a.validRound === b.validRound && a.round === b.round && a.type === b.type;
 }

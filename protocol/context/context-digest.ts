@@ -1,6 +1,6 @@
 /**
- * The context a message was said in, as it travels with the message: where it belongs, what the job is about, what
- * is still open, and the entries it refers to, each with the hash of the version that its author saw.
+ * A summary of a message's context that travels with it: its space and thread, the job's goal, the open requirements,
+ * and the entries it refers to, each with the hash of the version that its author saw.
  */
 import { utf8 } from '../bytes.ts';
 import type { JobView } from '../job/job-view.ts';
@@ -25,7 +25,7 @@ export interface ContextDigest {
   readonly goal: string;
   readonly open: readonly { readonly id: string; readonly text?: string }[];
   readonly entries: readonly DigestEntry[];
-  /** What was pruned away, by count. */
+  /** How many items were omitted to fit the size limit. */
   readonly omitted?: { readonly open: number; readonly entries: number };
 }
 
@@ -39,7 +39,7 @@ export interface DigestFacts {
   readonly entries: readonly { readonly entry: Envelope; readonly hash: string }[];
 }
 
-/** Lengths before and after pruning, in UTF-16 code units. Judgement: a headline, and its first words. */
+/** Text lengths before and after pruning, in UTF-16 code units. Heuristic: a headline, and its first few words. */
 export const digestLengths = { excerpt: 240, shortExcerpt: 60, goal: 2_000, shortGoal: 200 } as const;
 
 /**
@@ -91,7 +91,7 @@ function shortenGoal(digest: ContextDigest): ContextDigest {
   return { ...digest, goal: cut(digest.goal, digestLengths.shortGoal) };
 }
 
-/** As many of a list, from its start, as fit. */
+/** Truncates one of the digest's lists to the longest prefix that fits. */
 function keepMost(
   digest: ContextDigest,
   bytesMax: number,
@@ -114,14 +114,14 @@ function keepMost(
   return keep(fits);
 }
 
-/** What an entry says, in a line. */
+/** Returns a single-line excerpt of an entry's content. */
 export function excerptOf(entry: Envelope, lengthMax: number): string {
   const said = 'content' in entry ? entry.content : 'query' in entry ? entry.query : '';
   const text = typeof said === 'string' ? said : JSON.stringify(said ?? '');
   return cut(text.slice(0, lengthMax * 4).replaceAll(/\s+/g, ' '), lengthMax);
 }
 
-/** Never half a surrogate pair. */
+/** Truncates text without leaving a lone surrogate. */
 function cut(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text.toWellFormed();
   return text.slice(0, lengthMax).toWellFormed();
@@ -138,7 +138,7 @@ export function referencesOf(message: { readonly [field: string]: unknown }): re
   return [...new Set(all.filter((id): id is string => typeof id === 'string'))];
 }
 
-/** Types that carry a digest: what is said about the work, and neither the goal itself nor announcements. */
+/** The message types that carry a digest: contributions and discussion, but not the goal or announcements. */
 export const digestedTypes: ReadonlySet<string> = new Set([
   'proposal',
   'build_on',

@@ -1,5 +1,5 @@
 /**
- * The digest of the context that a message was said in.
+ * The context digest that is attached to a message in a space.
  *
  * @example
  * const context = { digest: digestContext({ space, parent, membersVersion, view, entries }) };

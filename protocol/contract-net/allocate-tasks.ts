@@ -1,29 +1,28 @@
 /**
- * One asker, several tasks at once, each agent good for so many of them: give every task the agent under whom the
- * sum of values is greatest. Awarding one task after the other would let an early task take the agent that a
- * later one needs more.
+ * Assigns several tasks to agents with limited capacity so that the total value is maximal. Awarding tasks one by one
+ * could give an early task the agent that a later one needs more.
  *
- * Bertsekas' auction: each unassigned task offers its favourite agent a price that beats the runner-up by a small
- * step. The prices that remain prove how far from the optimum the answer can be.
+ * It uses Bertsekas' auction algorithm: each unassigned task bids for its best agent, beating the runner-up by a small
+ * step. The final prices bound the distance from the optimum.
  * @see D. P. Bertsekas, The auction algorithm: a distributed relaxation method for the assignment problem, 1988
  */
 
 export interface Allocation {
-  /** Agent per task, by index; `undefined` where no agent is worth it. */
+  /** The agent index for each task, or `undefined` if no agent has a positive value for it. */
   readonly agents: readonly (number | undefined)[];
   readonly value: number;
-  /** No allocation is worth more (weak duality). */
+  /** An upper bound on the value of any allocation (weak duality). */
   readonly valueMax: number;
 }
 
-/** The step of a price, as a share of the greatest value: the answer is at most tasks × step below the optimum. */
+/** The price increment as a fraction of the greatest value. The result is at most tasks × step below the optimum. */
 export const priceStepShare = 1 / 2_048;
-/** Agent slots (agents × capacity) beyond this are refused as a caller's mistake would be: too slow to answer. */
+/** Agent slots (agents × capacity) beyond this limit are ignored, to bound the running time. */
 export const slotsMax = 4_096;
 
 /**
- * @param values `values[task][agent]`: what the asker gains; zero or less where the agent may not have the task.
- * @param capacities how many tasks each agent takes; one each when absent.
+ * @param values `values[task][agent]` is the requester's gain, or zero or less if the agent may not have the task.
+ * @param capacities the number of tasks that each agent can take. The default is one each.
  */
 export function allocateTasks(
   values: readonly (readonly number[])[],

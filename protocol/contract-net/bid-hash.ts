@@ -1,4 +1,4 @@
-/** The forms of a bid, how a bid is named by content, and how a sealed one commits to its offer. */
+/** Classifies bids, computes their content hashes, and implements the commitment for sealed bids. */
 import type { Did, MessageId, Sha256 } from '../brand.ts';
 import type { Keys } from '../ports.ts';
 import { hashObject } from '../signing.ts';
@@ -12,9 +12,7 @@ export function readBidForm(bid: Bid): BidForm {
   return seal && !offer && !nonce ? 'sealed' : 'malformed';
 }
 
-/**
- * The name of a bid in an award. A sealed bid keeps the name of its seal: opening it adds nothing to the list.
- */
+/** Returns the hash that identifies a bid in an award. A revealed sealed bid has the same hash as its commitment. */
 export function hashBid(keys: Pick<Keys, 'hash'>, bidder: Did, bid: Bid): Sha256 {
   const { task, offer, nonce } = bid;
   const named = offer && nonce ? { task, seal: commitToOffer(keys, { bidder, task, offer, nonce }) } : bid;
@@ -22,7 +20,9 @@ export function hashBid(keys: Pick<Keys, 'hash'>, bidder: Did, bid: Bid): Sha256
   return hashObject(keys, { kind: 'bid', bidder, task: taskId, offer: openOffer, seal }) as Sha256;
 }
 
-/** Binds and hides: the nonce is at least 16 random characters; bidder and task stop a seal from being copied. */
+/**
+ * Returns a sealed bid's commitment. The nonce (16+ random characters) hides it; bidder and task prevent copying it.
+ */
 export function commitToOffer(
   keys: Pick<Keys, 'hash'>,
   facts: { bidder: Did; task: MessageId; offer: BidOffer; nonce: string },

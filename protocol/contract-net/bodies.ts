@@ -1,7 +1,6 @@
 /**
- * The bodies of the contract net's messages: raw zod shapes, in the form in which the message table takes them.
- * The envelope around them (sender, id, time, signature) is not repeated. A machine receives a body only after
- * schema and signature were checked.
+ * The zod shapes of the contract net's message bodies, without the envelope fields (sender, id, time, signature). A
+ * state machine receives a body only after its schema and signature have been checked.
  * @see FIPA Contract Net Interaction Protocol, SC00029H, 2002
  */
 import * as z from 'zod';
@@ -9,19 +8,19 @@ import type { Did, MessageId, Sha256 } from '../brand.ts';
 import { amountSchema, ceilingSchema } from '../budget/amount.ts';
 import * as f from '../message-fields.ts';
 
-/** Judgement: a list of this many bids takes 40 KiB, well within one message. */
+/** Heuristic: a list of this many bids takes 40 KiB, well within one message. */
 export const bidsPerCallMax = 256;
-/** Judgement: more skills than this is not one task. */
+/** Heuristic: work that needs more skills should be split into several tasks. */
 export const skillsPerCallMax = 16;
 
 /** Typed as branded strings; at run time plain string schemas, so that JSON Schema can be derived. */
 export const didField = f.did as unknown as z.ZodType<Did>;
 export const hashField = f.sha256 as unknown as z.ZodType<Sha256>;
-/** Chosen by the asker; (asker, task) names one contract. */
+/** The task id, chosen by the requester. The pair (requester, task) identifies one contract. */
 export const taskField = f.messageId as unknown as z.ZodType<MessageId>;
-/** Grows with each award of a task: no result with a lower one is accepted. */
+/** The fencing token. It increases with each award of a task, and results with a lower one are rejected. */
 export const fencingField = f.count.min(1);
-/** For an award that nobody had to bid for. */
+/** The placeholder bid hash of an award made without bidding. */
 export const noBid = '0'.repeat(64) as Sha256;
 const skills = z.array(f.line.min(1)).max(skillsPerCallMax);
 
@@ -29,7 +28,7 @@ const task = { task: taskField };
 const fenced = { ...task, fencing: fencingField };
 
 export const offerSchema = z.strictObject({
-  /** What the bidder asks for; `timeMs` is its promise of duration. */
+  /** The requested budget. `timeMs` is the promised duration. */
   cost: amountSchema,
   /** Expected quality of the result. */
   quality: f.share,
@@ -37,7 +36,7 @@ export const offerSchema = z.strictObject({
   confidence: f.share,
   skills,
   plan: f.content.optional(),
-  /** How much of the task's context the bidder holds already, as it says: for the choice of a team's coordinator. */
+  /** The bidder's self-reported share of the task's context, used to choose a team's coordinator. */
   context: f.share.optional(),
 });
 
@@ -53,20 +52,20 @@ export const contractBodies = {
     }),
     ceiling: ceilingSchema,
     minConfidence: f.share,
-    /** Present when the bids are for places in a team of up to so many: then `task` names the coalition. */
+    /** The maximum team size, if the bids are for places in a team. `task` is then the coalition's id. */
     team: f.count.min(1).optional(),
-    /** The first so many bids are taken; a loser beyond them cannot claim omission. */
+    /** Only this many bids are accepted, in arrival order. A later bidder cannot claim that it was omitted. */
     bidsMax: z.int().min(1).max(bidsPerCallMax),
-    /** Bids arrive before this moment of the asker's clock. */
+    /** The bidding deadline, by the requester's clock. */
     deadlineAt: f.unixMs,
-    /** Present when bids are sealed: openings arrive before this moment. */
+    /** For sealed bids: the deadline for revealing them. */
     openUntil: f.unixMs.optional(),
-    /** A winner silent for longer loses the award. */
+    /** A winner that sends nothing for this long loses the award. */
     leaseMs: f.durationMs.min(1),
-    /** The asker gives up at this moment. */
+    /** The time at which the requester gives up. */
     endsAt: f.unixMs,
   },
-  /** Open: `offer`. Sealed: `seal` first, `offer` and `nonce` after the deadline. */
+  /** An open bid has `offer`. A sealed bid first sends `seal`, then `offer` and `nonce` after the deadline. */
   bid: {
     ...task,
     offer: offerSchema.optional(),
@@ -74,7 +73,7 @@ export const contractBodies = {
     nonce: z.string().min(16).max(64).optional(),
   },
   refuse: { ...task, reason: f.line },
-  /** Goes to every bidder: to the winner as its award, to the others as the news that they lost. */
+  /** Sent to every bidder, so that the winner starts work and the others learn that they lost. */
   award: {
     ...fenced,
     winner: didField,
@@ -82,7 +81,7 @@ export const contractBodies = {
     bid: hashField,
     /** Every bid taken before the deadline. */
     bids: z.array(z.strictObject({ bidder: didField, bid: hashField })).max(bidsPerCallMax),
-    /** Moved out of the asker's ledger. */
+    /** The budget granted to the winner, from the requester's ledger. */
     grant: amountSchema,
   },
   /** A winner turns its award down. */
@@ -98,7 +97,7 @@ export const contractBodies = {
     reason: f.line.optional(),
   },
   failure: { ...fenced, reason: f.line, spent: amountSchema },
-  /** The asker ends the contract for whoever receives it. */
+  /** The requester ends the contract for the receiver. */
   cancel: { ...task, reason: z.enum(['done', 'withdrawn', 'no-award', 'failed', 'expired']) },
 } as const;
 

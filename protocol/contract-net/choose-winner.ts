@@ -1,4 +1,4 @@
-/** Which bids may win, and which of them is best. No state: bids in, order out. */
+/** Pure functions that filter bids for eligibility and rank them. */
 import type { Did, Sha256 } from '../brand.ts';
 import { amountKinds, fitsCeiling } from '../budget/amount.ts';
 import { compareText } from '../bytes.ts';
@@ -8,13 +8,13 @@ export interface RankedBid {
   readonly bidder: Did;
   readonly hash: Sha256;
   readonly offer: BidOffer;
-  /** 0 to 1, from signed outcomes; 0.5 for a stranger. */
+  /** From 0 to 1, based on signed outcomes. 0.5 for an unknown agent. */
   readonly reputation: number;
 }
 
 export type UnfitReason = 'over-budget' | 'missing-skill' | 'low-confidence';
 
-/** Why the offer cannot win this call; `undefined` when it can. */
+/** Returns why an offer is not eligible for this call, or `undefined` if it is. */
 export function findUnfitReason(cfp: Cfp, offer: BidOffer): UnfitReason | undefined {
   if (!fitsCeiling(offer.cost, cfp.ceiling)) return 'over-budget';
   if (!cfp.skills.every((skill) => offer.skills.includes(skill))) return 'missing-skill';
@@ -23,8 +23,8 @@ export function findUnfitReason(cfp: Cfp, offer: BidOffer): UnfitReason | undefi
 }
 
 /**
- * Fit bids, best first. Ties fall to the higher reputation, then to the hash of the bid.
- * Cost and time count relative to the dearest fit bid, so that no unit outweighs another by its size.
+ * Returns the eligible bids, best first. Ties are broken by reputation and then by bid hash. Cost and time are
+ * normalized by the most expensive eligible bid, so that no unit dominates through its scale.
  */
 export function rankBids(cfp: Cfp, bids: readonly RankedBid[]): readonly RankedBid[] {
   const fit = bids.filter((bid) => findUnfitReason(cfp, bid.offer) === undefined);

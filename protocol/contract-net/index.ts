@@ -1,11 +1,11 @@
 /**
- * Work given out by bidding: an asker calls for proposals, chooses by a stated rule, awards with a fencing number,
- * and watches the winner. Both sides are pure machines.
+ * The contract net protocol. A requester calls for proposals, picks a bid by a stated rule, awards the task with a
+ * fencing token and monitors the winner. Both sides are pure state machines.
  *
  * @example
- * const asker = createInitiator({ keys }, { self, cfp });
- * asker.step({ type: 'open-call', atMs }); // persist, two timers, send-cfp
- * asker.step({ type: 'bid-received', atMs, from, body }); // persist
+ * const requester = createInitiator({ keys }, { self, cfp });
+ * requester.step({ type: 'open-call', atMs }); // persist, two timers, send-cfp
+ * requester.step({ type: 'bid-received', atMs, from, body }); // persist
  */
 export { allocateTasks } from './allocate-tasks.ts';
 export { commitToOffer, hashBid } from './bid-hash.ts';

@@ -1,8 +1,8 @@
 /**
- * The bidder's side of one contract: consider, bid or refuse, work under an award, report.
+ * The bidder's side of one contract: evaluate the call, bid or refuse, work under an award and report.
  *
- * It starts work only for the asker it bid to, for the very bid it made, and never twice under one fencing.
- * What it promises (its bid, its acceptance, its result) is durable before it is said.
+ * It starts work only for the requester and the bid that it made, and never twice under one fencing token. Its bid,
+ * acceptance and result are each persisted before they are sent.
  * @see FIPA SC00029H, 2002
  */
 
@@ -35,7 +35,7 @@ import type {
   Result,
 } from './bodies.ts';
 
-/** A worker speaks so many times within one lease, so that one lost message does not cost it the award. */
+/** Heartbeats per lease period, so that one lost message does not cost the worker its award. */
 export const heartbeatsPerLease = 3;
 
 export type ParticipantInput =
@@ -45,7 +45,7 @@ export type ParticipantInput =
   /** The agent's answer to `consider-call`. A sealed call needs a nonce of 16 random characters or more. */
   | { readonly type: 'make-bid'; readonly atMs: number; readonly offer: BidOffer; readonly nonce?: string }
   | { readonly type: 'refuse-call'; readonly atMs: number; readonly reason: string }
-  /** The agent's answer to `start-work` when it cannot. */
+  /** The agent's response to `start-work` if it cannot do the work. */
   | { readonly type: 'decline-award'; readonly atMs: number; readonly reason: string }
   | { readonly type: 'note-progress'; readonly atMs: number; readonly share: number }
   | { readonly type: 'hand-partial'; readonly atMs: number; readonly content: Content }
@@ -79,9 +79,11 @@ export type ParticipantEffect =
       readonly grant: Amount;
       readonly resumed: boolean;
     }
-  /** Hand over what there is (`over-budget`), or drop the work (any other reason). */
+  /**
+   * Stops the work. For `over-budget` the agent delivers its partial result; for other reasons it discards the work.
+   */
   | { readonly type: 'stop-work'; readonly fencing: number; readonly reason: string }
-  /** The asker signed two awards with one fencing: transferable evidence against it. */
+  /** The requester signed two awards with the same fencing token, which is verifiable evidence of equivocation. */
   | { readonly type: 'report-double-award'; readonly about: Did; readonly awards: readonly [Award, Award] };
 
 export interface ParticipantComponents {
@@ -101,7 +103,7 @@ interface ParticipantState {
   offer: BidOffer | null;
   nonce: string | null;
   bidHash: Sha256 | null;
-  /** The newest award seen, ours or not: nothing with a lower fencing counts. */
+  /** The newest award seen, for any winner. Messages with a lower fencing token are ignored. */
   award: Award | null;
   share: number;
   report: { type: 'result'; body: Result } | { type: 'failure'; body: Failure } | null;
@@ -224,7 +226,7 @@ export function createParticipant(
     return [{ type: 'report-double-award', about: initiator, awards: [known, body] }];
   }
 
-  /** Another bidder has it now: whatever we did under a lower fencing will not be accepted. */
+  /** Stops work after the task was re-awarded, since a result with the lower fencing token would be rejected. */
   function yieldToWinner(body: Award): readonly ParticipantEffect[] {
     const ours = state.award;
     const wasWorking = state.phase === 'working';
@@ -255,7 +257,7 @@ export function createParticipant(
     return [armHeartbeat(atMs), { type: 'send-partial', to: initiator, body: { task, fencing, content } }];
   }
 
-  /** The agent answers `stop-work` by `finish-work` with what it has. */
+  /** Emits `stop-work` if the grant is exceeded. The agent then sends `finish-work` with its partial result. */
   function noteSpending(spent: Amount): readonly ParticipantEffect[] {
     const { fencing, grant } = state.award!;
     return fitsCeiling(spent, grant) ? ignore('within-budget') : [stopWork(fencing, 'over-budget')];
@@ -346,7 +348,7 @@ export function createParticipant(
     return { type: 'stop-work', fencing, reason };
   }
 
-  /** The first beat accepts the award; the later ones keep it. */
+  /** Sends a heartbeat. The first one accepts the award, and later ones renew the lease. */
   function beat(atMs: number): readonly ParticipantEffect[] {
     const body: Progress = { task, fencing: state.award!.fencing, share: state.share };
     return [armHeartbeat(atMs), { type: 'send-progress', to: initiator, body }];

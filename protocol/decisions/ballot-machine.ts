@@ -85,7 +85,7 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
     if (!checkBallot(this.#init.decision, this.#hash, ballot).ok) return 'bad-ballot';
     const own = this.#ballots.filter((other) => other.voter === ballot.voter);
     if (own.some((other) => other.sig === ballot.sig)) return 'duplicate';
-    // Two different ballots prove a lie; a third proves nothing more.
+    // Two different ballots already prove equivocation, so a third is not stored.
     if (own.length > 1) return 'equivocation';
     this.#ballots.push(ballot);
     const key = `${this.#hash}/${ballot.voter}/${own.length}`;
@@ -94,7 +94,9 @@ export class BallotMachine implements Machine<BallotInput, BallotEffect> {
     return undefined;
   }
 
-  /** Not before all have voted, even if the outcome seems clear: a second, different ballot would void the first. */
+  /**
+   * Closes early only once all have voted, even if the result seems clear, since a second ballot would void the first.
+   */
   #closeIfComplete(atMs: number): void {
     const voters = new Set(this.#ballots.map((ballot) => ballot.voter));
     if (voters.size === this.#init.decision.voters.length) this.#close(atMs);

@@ -31,7 +31,7 @@ function debate(weights: readonly number[] = [1, 1, 1], roundCount = 2) {
       atMs: 1,
       contribution: { phase, round, author, text, ...(of && { of }) } as Verified<DebateContribution>,
     });
-  /** All three speak; `of` names each one's target. */
+  /** All three participants contribute. `of` gives each one's target. */
   const all = (phase: DebateContribution['phase'], round: number, of?: readonly Did[]) =>
     [ann, bob, eve].map((author, i) => say(phase, round, author, of?.[i])).at(-1)!;
   const fire = (phase: string, round: number) =>

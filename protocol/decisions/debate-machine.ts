@@ -1,8 +1,8 @@
 /**
- * Debate in rounds: all propose, all criticise, all revise and say whose proposal they now stand behind; when
- * enough weight stands behind one, it has converged; after the last round a weighted ballot takes over.
- * @see Du, Li, Torralba, Tenenbaum, Mordatch 2023, "Improving Factuality and Reasoning in Language Models
- *   through Multiagent Debate"
+ * Multi-agent debate in rounds. All participants propose, then criticise, then revise and name the proposal they
+ * support. The debate converges when one proposal has enough weight. After the last round, a weighted vote decides.
+ * @see Du, Li, Torralba, Tenenbaum, Mordatch 2023, "Improving Factuality and Reasoning in Language Models through
+ * Multiagent Debate"
  */
 import type { Did } from '../brand.ts';
 import {
@@ -26,7 +26,7 @@ export interface DebateContribution {
   readonly round: number;
   readonly author: Did;
   readonly text: string;
-  /** With `critique`: whose proposal; with `revise`: whose proposal the author now stands behind. */
+  /** For `critique`, the author of the criticised proposal. For `revise`, the author of the proposal now supported. */
   readonly of?: Did;
 }
 
@@ -40,7 +40,7 @@ export interface DebateMachineInit {
   readonly convergence: { readonly numerator: number; readonly denominator: number };
 }
 
-/** Judgement: as for a tactical ballot. */
+/** Two thirds, the same threshold as a tactical-tier vote. */
 export const convergenceDefault = { numerator: 2, denominator: 3 } as const;
 
 export type DebateInput =
@@ -60,7 +60,9 @@ export type DebateEffect =
       readonly contributions: readonly DebateContribution[];
     }
   | { readonly type: 'report-converged'; readonly proposal: DebateContribution; readonly support: number }
-  /** The proposals still supported, by author, most supported first; with one left there is nothing to count. */
+  /**
+   * Requests a vote on the proposals that still have support, most supported first. A single proposal needs no vote.
+   */
   | {
       readonly type: 'open-ballot';
       readonly rule: DecisionRule;
@@ -150,7 +152,9 @@ export class DebateMachine implements Machine<DebateInput, DebateEffect> {
     }
   }
 
-  /** Proposals, as revised last, by the weight that stands behind them; each without a word stands by its own. */
+  /**
+   * Returns the latest version of each proposal, sorted by support. A participant that never revised supports its own.
+   */
   #supported(): { proposal: DebateContribution; support: number }[] {
     const support = new Map<Did, number>();
     for (const { did, weight } of this.#init.participants) {
@@ -163,7 +167,7 @@ export class DebateMachine implements Machine<DebateInput, DebateEffect> {
       .sort((a, b) => b.support - a.support || (a.proposal.author < b.proposal.author ? -1 : 1));
   }
 
-  /** An author that still stands by its own proposal may have rewritten it. */
+  /** Returns an author's latest proposal text, which it may have revised while still supporting it. */
   #newestText(author: Did): DebateContribution {
     const revised = this.#lastRevision(author);
     return revised?.of === author ? revised : this.#proposalOf(author)!;

@@ -1,6 +1,6 @@
 /**
- * The outcome of a simple decision with everything it rests on. Who checks it counts the signed ballots again;
- * a certificate cannot prove that no ballot was left out, but a voter that was can show its own.
+ * The certificate of a simple vote: the outcome with all its signed ballots, which a verifier recounts. It cannot prove
+ * that no ballot was omitted, but an omitted voter can show its own signed ballot.
  */
 import * as z from 'zod';
 import type { Did } from '../brand.ts';
@@ -46,7 +46,7 @@ export interface CountedBallots {
   readonly tieBreak?: TieBreak | undefined;
 }
 
-/** Name a decision: its ballots carry this hash. */
+/** Returns the hash that identifies a decision in its ballots. */
 export function hashDecision(keys: Pick<Keys, 'hash'>, decision: DecisionRecord): string {
   return hashObject(keys, decision);
 }
@@ -66,7 +66,7 @@ export function closeDecision(keys: Pick<Keys, 'hash'>, box: CountedBallots): Ba
   };
 }
 
-/** A voter that signed two different ballots has none. */
+/** Separates valid ballots from equivocations. A voter that signed two different ballots is not counted. */
 function sortBallots({ decision, ballots }: CountedBallots): {
   counted: Ballot[];
   equivocations: [Ballot, Ballot][];

@@ -2,7 +2,7 @@
 import type { Did } from '../brand.ts';
 import type { BallotCertificate } from './decision-certificate.ts';
 
-/** One option with what was said for it. */
+/** One option with its support and the voters' opinions. */
 export interface EscalatedOption {
   readonly option: string;
   readonly voterCount: number;

@@ -1,4 +1,6 @@
-/** Who breaks a tie: the voter most trusted by weight; among equals a hash nobody can steer decides. */
+/**
+ * Elects the tie-breaker: the voter with the most nomination weight. A hash that no voter controls breaks equal scores.
+ */
 import type { Did } from '../brand.ts';
 import { compareText, toHex, utf8 } from '../bytes.ts';
 import type { Keys } from '../ports.ts';

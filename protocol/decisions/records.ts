@@ -1,24 +1,24 @@
-/** What a simple decision is made of: the question, the ballots, the leader's word on a tie, a person's answer. */
+/** The signed records of a simple vote: the decision, its ballots, a tie-break and a person's approval. */
 import * as z from 'zod';
 import type { Did } from '../brand.ts';
 import { type SignatureDomain, signingBytes } from '../canonical.ts';
 import * as f from '../message-fields.ts';
 import type { SignatureClaim } from '../signing.ts';
 
-/** As many as one hash-named electorate can hold and a certificate can carry. Judgement. */
+/** The largest electorate, limited by what fits in one certificate. A heuristic value. */
 export const votersMax = 256;
 /** As the `ballot` envelope allows. */
 export const optionsMax = 32;
-/** Integer weights keep sums exact on every machine. Judgement: three digits tell enough apart. */
+/** Integer weights keep sums exact on every machine. Heuristic: three digits give enough resolution. */
 export const weightMax = 1_000;
 
 const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes');
 const option = z.string().min(1).max(256);
 
 /**
- * `majority`: more than half of the voters; `weighted`: more than half of the weight; `supermajority`: at least
- * `share` of the voters; `unanimity`: all of them. These count those who stay away as not agreeing. `approval` and `ranked` compare among the ballots cast, once more than
- * half of the weight has voted.
+ * Voting rules. `majority` needs more than half of the voters, `weighted` more than half of the weight, `supermajority`
+ * at least the given fraction of the voters, and `unanimity` all of them. For these rules, absent voters count as
+ * against. `approval` and `ranked` compare only the ballots cast, once more than half of the weight has voted.
  */
 export const ruleSchema = z.discriminatedUnion('method', [
   z.strictObject({ method: z.literal('majority') }),
@@ -37,13 +37,13 @@ export type DecisionRule = Readonly<z.infer<typeof ruleSchema>>;
 
 const voterSchema = z.strictObject({
   did: f.did,
-  /** Who signs its ballot: its own DID, or the session key of its attachment. */
+  /** The key that signs its ballot: its own DID, or the session key from its attachment record. */
   key: f.did,
   weight: z.int().min(1).max(weightMax),
 });
 export type Voter = Readonly<z.infer<typeof voterSchema>>;
 
-/** The question, who may answer it and how it is counted: fixed and signed by the asker before the first ballot. */
+/** The question, its electorate and its voting rule, signed by the requester before the first ballot. */
 export const decisionSchema = z.strictObject({
   record: z.literal('decision'),
   mesh: f.name,
@@ -69,15 +69,15 @@ export const ballotSchema = z.strictObject({
   voter: f.did,
   /** One option; for `approval` all approved ones; for `ranked` the best first. None: an abstention. */
   choice: z.array(option).max(optionsMax),
-  /** Whom the voter trusts to break a tie. */
+  /** The voter's nominee for breaking a tie. */
   leader: f.did.optional(),
-  /** What the voter had to say, for whoever must answer when no ballot does. */
+  /** The voter's comment, shown to the person who decides if the vote does not. */
   opinion: f.line.optional(),
   sig: signature,
 });
 export type Ballot = Readonly<z.infer<typeof ballotSchema>>;
 
-/** The elected leader's word on a tie. */
+/** The elected leader's signed choice in a tie. */
 export const tieBreakSchema = z.strictObject({
   record: z.literal('tie-break'),
   mesh: f.name,

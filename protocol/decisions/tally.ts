@@ -5,7 +5,7 @@ import { schulzeWinners } from './schulze.ts';
 
 export type Tally =
   | { readonly type: 'decided'; readonly option: string }
-  /** The leader may choose among these. */
+  /** A tie between these options, which the leader may break. */
   | { readonly type: 'tied'; readonly options: readonly string[] }
   /** `missed`: enough voted, no option reached the threshold. */
   | { readonly type: 'undecided'; readonly reason: 'missed' | 'too-few-ballots' };
@@ -30,7 +30,7 @@ interface Counted {
   readonly weight: number;
 }
 
-/** Rules with a threshold over all voters: at most one option can reach it. */
+/** Counts rules with a threshold over all voters, which at most one option can reach. */
 function reach(decision: DecisionRecord, ballots: readonly Counted[]): Tally {
   const byHead = decision.rule.method !== 'weighted';
   const total = sum(decision.voters.map((voter) => (byHead ? 1 : voter.weight)));
@@ -43,7 +43,7 @@ function reach(decision: DecisionRecord, ballots: readonly Counted[]): Tally {
   return 2 * cast > total ? tieOrMissed(decision, support) : { type: 'undecided', reason: 'too-few-ballots' };
 }
 
-/** Only for simple thresholds can a leader's word replace what is missing: half against half. */
+/** Reports a tie only for `majority` and `weighted`. A leader's tie-break cannot satisfy a higher threshold. */
 function tieOrMissed(decision: DecisionRecord, support: readonly number[]): Tally {
   const best = Math.max(...support);
   const leading = decision.options.filter((_, i) => support[i] === best);

@@ -1,6 +1,7 @@
 /**
- * How much care a decision deserves. Operational: one majority ballot, no debate. Tactical: two thirds, else three
- * rounds of debate, then the weight decides. Strategic: five rounds, then a person, with no deadline.
+ * Decision tiers, by importance. Operational: one majority vote without debate. Tactical: a two-thirds vote, then three
+ * debate rounds if it fails, then a weighted vote. Strategic: five debate rounds, then a person decides, with no
+ * deadline.
  */
 import type { Outcome } from './decision-certificate.ts';
 import type { DecisionRule } from './records.ts';
@@ -29,7 +30,7 @@ export const debateRounds = { operational: 0, tactical: 3, strategic: 5 } as con
   number
 >;
 
-/** Facts in, next step out. */
+/** Returns the next step for a decision of this tier, given the steps so far. */
 export function planTier(tier: Tier, past: readonly TierEvent[]): TierStep {
   switch (tier) {
     case 'operational':

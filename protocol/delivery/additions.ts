@@ -1,12 +1,13 @@
 /**
- * What messages can hold that nodes of the first release do not know. Such a node drops the whole message without a word,
- * so the sender's node gives it up by name instead. `test/cluster/upgrade.test.ts` fails when this list falls behind.
+ * Lists the message fields that nodes of the first release do not know. Such a node would silently drop the whole
+ * message, so the sender's node fails it with an error instead. `test/cluster/upgrade.test.ts` fails if this list is
+ * incomplete.
  */
 
-/** A node with this feature carries fields and types that it does not know. */
+/** The feature flag of nodes that forward unknown fields and types. */
 export const additionsFeature = 'additions';
 
-/** A type, then the way to a field. */
+/** Each entry is a message type followed by a field path. */
 export const additions = [
   'award.terms.grant.calls',
   'bid.terms.offer.cost.calls',
@@ -17,12 +18,12 @@ export const additions = [
   'result.terms.spent.calls',
 ];
 
-/** @param text an envelope as it travels */
+/** @param text a serialized envelope */
 export function hasAdditions(text: string): boolean {
   return findAddition(JSON.parse(text)) !== undefined;
 }
 
-/** The first of them that this envelope holds. */
+/** Returns the first listed addition that this envelope contains. */
 export function findAddition(envelope: { readonly type: string }): string | undefined {
   const holds = (path: string) =>
     path.split('.').reduce((part, key) => Object(part)[key], { [envelope.type]: envelope }) !== undefined;

@@ -1,4 +1,4 @@
-/** Messages that could not be delivered, with the reason: kept until somebody sends them again or they are too many. */
+/** The dead-letter queue: undeliverable messages with their reasons, retained until they are resent or evicted. */
 import { CompactMap } from '../compact-map.ts';
 import { type DeadLetter, eraseDead, saveDead } from './saved-mail.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
@@ -8,9 +8,9 @@ export interface RaisedMessage {
   readonly effects: readonly DeliveryEffect[];
 }
 
-/** A letter that had no time left lives this long when it is sent again. */
+/** The new TTL of a resent message that had already expired. */
 const resendMs = 3_600_000;
-/** Of all letters together, in UTF-16 code units: a thousand of the longest. */
+/** Maximum total size of all dead letters in UTF-16 code units: a thousand maximum-size messages. */
 const charsMax = 256 * 1024 * 1024;
 
 export class DeadLetters {
@@ -18,7 +18,7 @@ export class DeadLetters {
   readonly #messages = new CompactMap<string, DeadLetter>();
   #chars = 0;
 
-  /** @param lettersMax beyond it the oldest give way */
+  /** @param messagesMax the capacity; beyond it the oldest dead letters are evicted */
   constructor(messagesMax: number) {
     this.#messagesMax = messagesMax;
   }
@@ -32,7 +32,7 @@ export class DeadLetters {
     return [...this.#dropOldest(), saveDead(key, message)];
   }
 
-  /** Send it again: it lives as long as it had left when it died. */
+  /** Removes a dead letter for resending, with the TTL that it had left when it failed. */
   raise(key: string, atMs: number): RaisedMessage | undefined {
     const message = this.#messages.get(key);
     if (message === undefined) return undefined;
@@ -42,7 +42,7 @@ export class DeadLetters {
     return { mail, effects: [eraseDead(key)] };
   }
 
-  /** The sender's new node keeps it now. */
+  /** Deletes a dead letter that the sender's new node has taken over. */
   forget(key: string): readonly DeliveryEffect[] {
     return this.#delete(key) ? [eraseDead(key)] : [];
   }

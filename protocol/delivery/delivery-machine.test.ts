@@ -141,7 +141,7 @@ describe('sending', () => {
     expect(isAccepted({})).toBe(true);
     expect(isAccepted({ ...away, from: 'did:key:carol' as Did })).toBe(true);
     expect(isAccepted(away)).toBe(false);
-    // However many fill theirs, what is kept stays bounded.
+    // However many senders fill their shares, the total stays bounded.
     for (let at = 0; at < 200; at += 1) while (isAccepted({ from: `did:key:${at}` as Did }));
     expect(one.gauges.outboxBytes).toBeLessThan(120 * 7);
   });

@@ -22,13 +22,13 @@ export interface DeliveryMachineInit {
   readonly self: NodeId;
   /** Undelivered messages of local senders, all together; see {@link OutboxCapacity}. @default 64 MiB */
   readonly outboxBytesMax?: number;
-  /** Undelivered messages for one local agent. @default 16 MiB */
+  /** Maximum size of the undelivered messages for one local agent. @default 16 MiB */
   readonly mailboxBytesMax?: number;
-  /** Messages on their way to one local agent and not yet acknowledged. @default 1,024 */
+  /** Maximum number of unacknowledged messages in flight to one local agent. @default 1,024 */
   readonly inFlightMax?: number;
-  /** The same in UTF-16 code units; a longer message goes alone. @default 1 Mi */
+  /** Maximum size of those in-flight messages in UTF-16 code units. A larger message is sent alone. @default 1 Mi */
   readonly inFlightCharsMax?: number;
-  /** Dead letters kept; the oldest give way. @default 20,000 */
+  /** Maximum number of dead letters; the oldest are evicted first. @default 20,000 */
   readonly deadLettersMax?: number | undefined;
 }
 
@@ -36,11 +36,11 @@ export interface DeliveryMachineInit {
 interface Entry extends WaitingMail {
   readonly key: string;
   readonly isOutgoing: boolean;
-  /** Present while the receiver's mailbox is here. */
+  /** True while the message is in a mailbox on this node. */
   isIncoming: boolean;
-  /** Who is told how far it came: this node for a local sender, or the node that the message came from first. */
+  /** The node that gets the receipts: this node for a local sender, or the node that first sent the message here. */
   readonly senderNode: NodeId;
-  /** Other nodes that it came from since: the receiver moved, and both its last node and the sender's sent it on. */
+  /** Other nodes that sent it later. After the receiver moves, both its old node and the sender's node may send it. */
   alsoFrom: readonly NodeId[] | undefined;
   node: NodeId | undefined;
   isStored: boolean;
@@ -179,7 +179,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
       this.#cameFrom(known, senderNode);
       return [receiptTo(senderNode, mail, 'stored')];
     }
-    // Taken in before and gone since: delivered in an earlier life of this node.
+    // A duplicate that is no longer in the mailbox was delivered before a restart.
     if (isKnown) return [receiptTo(senderNode, mail, 'delivered')];
     if (mail.expiresAt <= atMs) return [receiptTo(senderNode, mail, 'dead', 'expired')];
     const mailbox = this.#mailboxOf(mail.receiver);
@@ -195,7 +195,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     entry.alsoFrom = [...others, node];
   }
 
-  /** Tell whoever waits: the local sender, or the nodes that it came from, each of which tells its own. */
+  /** Sends a receipt to the local sender, or to each node that the message came from. */
   #report(mail: Awaited, level: 'stored' | 'delivered' | 'processed'): readonly DeliveryEffect[] {
     return [mail.senderNode, ...(mail.alsoFrom ?? [])].map((node) =>
       node === this.#self ? tell(mail, level) : receiptTo(node, mail, level),
@@ -220,7 +220,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     return level === 'processed' ? this.#reportProcessed({ id: id as MessageId, receiver: agent }) : [];
   }
 
-  /** Delivered earlier, worked off now. */
+  /** Reports that an already delivered message has now been processed. */
   #reportProcessed(mail: MailKey): readonly DeliveryEffect[] {
     const awaited = this.#recent.unprocessed(mail);
     if (awaited === undefined) return ignore('unknown-message');
@@ -280,7 +280,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     return node === this.#self ? effects : effects.concat(this.#forward(agent, node, atMs));
   }
 
-  /** The agent re-attached elsewhere: what waits here follows it. */
+  /** Forwards an agent's queued messages to the node that it has moved to. */
   #forward(agent: Did, node: NodeId, atMs: number): readonly DeliveryEffect[] {
     const mailbox = this.#mailboxes.get(agent);
     if (mailbox === undefined) return [];
@@ -391,7 +391,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
         node: row.isOutgoing ? undefined : this.#self,
         senderNode: row.senderNode,
       });
-      // Whether the agent saw it before the stop is not known: say so rather than hide it.
+      // The agent may have seen it before the restart, so flag it as redelivered.
       entry.wasSent = true;
       if (!row.isOutgoing) this.#putBack(entry);
       else entry.retryAtMs = atMs;
@@ -442,11 +442,11 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
 
 const defaultWindow: DeliveryWindow = { inFlightMax: 1_024, inFlightCharsMax: 1024 * 1024 };
 
-/** How often waiting messages are looked at. Judgement: a tenth of what a person notices as delay. */
+/** Interval of the retry and expiry check. Heuristic: a tenth of a delay that a person would notice. */
 const tickMs = 250;
-/** A stored message is asked after this often: its receiver may stay away for hours. */
+/** Recheck interval for a message that the receiver's node has stored. The receiver may be offline for hours. */
 const storedRecheckMs = 30_000;
-/** Nodes that one message came from beside the first. More are told when they ask again. Judgement. */
+/** Maximum number of additional source nodes tracked per message. Others get their receipt when they retry. */
 const alsoFromMax = 4;
 
 function keyOf(mail: Pick<Mail, 'id' | 'receiver'>): string {

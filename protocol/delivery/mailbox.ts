@@ -1,4 +1,4 @@
-/** What waits at this node for one agent, and how much of it is on its way to the agent's connection. */
+/** One agent's queue of incoming messages on this node, and its window of in-flight deliveries. */
 
 import { CompactMap } from '../compact-map.ts';
 import { FairShare } from '../fair-share.ts';
@@ -6,23 +6,23 @@ import type { DeliveryEffect, Mail } from './types.ts';
 
 export interface WaitingMail {
   readonly mail: Mail;
-  /** Handed to the agent's present connection, not acknowledged. */
+  /** True if sent on the agent's current connection and not acknowledged yet. */
   isInFlight: boolean;
-  /** Handed over at least once, perhaps to an earlier connection. */
+  /** True if sent at least once, possibly on an earlier connection. */
   wasSent: boolean;
 }
 
-/** How much may be on its way at once: a reader that returns to a full mailbox is not drowned in it. */
+/** Limits on in-flight deliveries, so that an agent returning to a full mailbox is not overwhelmed. */
 export interface DeliveryWindow {
   readonly inFlightMax: number;
-  /** UTF-16 code units; a longer message goes alone. */
+  /** In UTF-16 code units. A larger message is sent alone. */
   readonly inFlightCharsMax: number;
 }
 
 export class Mailbox<Entry extends WaitingMail> {
-  /** By the message's id, in the order they came. */
+  /** Keyed by message id, in arrival order. */
   readonly entries = new CompactMap<string, Entry>();
-  /** UTF-16 code units, by sender. */
+  /** Mailbox usage by sender, in UTF-16 code units. */
   readonly capacity = new FairShare();
   #inFlight = 0;
   #inFlightChars = 0;
@@ -34,10 +34,10 @@ export class Mailbox<Entry extends WaitingMail> {
     this.capacity.add(entry.mail.from, entry.mail.text.length);
   }
 
-  /** Put it in, and hand it over where there is room. */
+  /** Adds a message and delivers it if the window allows. */
   enqueue(entry: Entry, window: DeliveryWindow): readonly DeliveryEffect[] {
     this.put(entry);
-    // With all others on their way, the new one is the only one to look at.
+    // If all other messages are in flight, only the new one needs checking.
     const isOnlyWaiting = this.#inFlight === this.entries.size - 1;
     return this.fill(window, isOnlyWaiting ? [entry] : this.#unsent());
   }
@@ -50,7 +50,7 @@ export class Mailbox<Entry extends WaitingMail> {
     this.#inFlightChars -= entry.mail.text.length;
   }
 
-  /** A new connection: what was on its way over the one before is handed over again. */
+  /** Handles a new connection. Messages in flight on the previous one are redelivered. */
   connect(window: DeliveryWindow): readonly DeliveryEffect[] {
     for (const entry of this.entries.values()) entry.isInFlight = false;
     this.#inFlight = 0;
@@ -69,7 +69,7 @@ export class Mailbox<Entry extends WaitingMail> {
     return this.fill(window);
   }
 
-  /** Hand over as much as the window has room for, in the order it came. */
+  /** Delivers as many messages as the window allows, in arrival order. */
   fill(window: DeliveryWindow, candidates: Iterable<Entry> = this.#unsent()): readonly DeliveryEffect[] {
     const isFull = this.#inFlight >= window.inFlightMax || this.#inFlight === this.entries.size;
     if (!this.#isOnline || this.#isPaused || isFull) return [];
@@ -96,7 +96,7 @@ export class Mailbox<Entry extends WaitingMail> {
   }
 
   *#unsent(): Generator<Entry> {
-    // In-flight entries come first in arrival order, so the walk is as long as the window.
+    // In-flight entries come first in arrival order, so the scan skips at most one window.
     for (const entry of this.entries.values()) if (!entry.isInFlight) yield entry;
   }
 }

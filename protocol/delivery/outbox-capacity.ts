@@ -1,7 +1,7 @@
 /**
- * How much undelivered mail a node keeps for its own agents. Until the room is full everybody may fill it. From then
- * on whoever holds less than an equal share still sends, and a sender over its share still reaches receivers that hold
- * less than theirs: mail that piles up for one agent is nobody else's matter.
+ * Fair sharing of the outbox between local agents. Any sender may fill it until it is full. After that, a sender below
+ * an equal share can still send, and a sender above its share can still reach receivers below theirs. A backlog for one
+ * agent therefore does not block other traffic.
  */
 import type { Did } from '../brand.ts';
 import { CompactMap } from '../compact-map.ts';

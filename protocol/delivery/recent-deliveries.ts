@@ -1,6 +1,6 @@
 /**
- * What was delivered lately: a message that comes again, because its receipt was lost, is answered from here, and
- * whoever says long after a delivery that it is worked off finds here who waits to hear it.
+ * Tracks recent deliveries. It answers duplicates that were resent after a lost receipt, and records where to send a
+ * `processed` receipt that comes long after the delivery.
  */
 import type { Did, MessageId, NodeId } from '../brand.ts';
 import { LongCompactMap } from '../compact-map.ts';
@@ -11,21 +11,21 @@ export type DeliveredLevel = 'delivered' | 'processed';
 /** A message for one receiver. */
 export type MailKey = Pick<Mail, 'id' | 'receiver'>;
 
-/** Who hears that a delivered message is worked off: all that is kept of it. */
+/** The routing data retained for a delivered message's `processed` receipt. */
 export interface Awaited extends MailKey {
   readonly from: Did;
   readonly isOutgoing: boolean;
-  /** The node to tell: this one for a local sender. */
+  /** The node that gets the receipt: this node for a local sender. */
   readonly senderNode: NodeId;
-  /** Other nodes that it came from since. */
+  /** Other nodes that also sent the message. */
   readonly alsoFrom: readonly NodeId[] | undefined;
 }
 
-/** One message for one receiver; most have no other, and those that do are linked. */
+/** The state of one message for one receiver. Entries for further receivers of the message form a linked list. */
 class Recent {
   readonly receiver: Did;
   level: DeliveredLevel | undefined = undefined;
-  /** Present while somebody may want to hear that it is worked off. */
+  /** Set while a `processed` receipt may still be needed. */
   senderNode: NodeId | undefined = undefined;
   alsoFrom: readonly NodeId[] | undefined = undefined;
   from: Did;
@@ -42,12 +42,12 @@ class Recent {
   }
 }
 
-/** Kept, and more between two clearings. */
+/** Number of entries retained. The count may exceed it between two evictions. */
 const levelsMax = 20_000;
 const awaitedMax = 4_096;
 
 export class RecentDeliveries {
-  /** By the message's id, in the order they came. */
+  /** Keyed by message id, in arrival order. */
   readonly #byId = new LongCompactMap<MessageId, Recent>();
   #levelCount = 0;
   #awaitedCount = 0;
@@ -63,7 +63,7 @@ export class RecentDeliveries {
     if (this.#levelCount > levelsMax * 1.01) this.#dropLevels();
   }
 
-  /** Delivered, perhaps not worked off yet. */
+  /** Records a delivered message whose `processed` receipt may follow. */
   awaitProcessed(mail: Awaited): void {
     const recent = this.#find(mail) ?? this.#add(mail);
     if (!recent.isAwaited) this.#awaitedCount += 1;
@@ -71,7 +71,7 @@ export class RecentDeliveries {
     recent.isOutgoing = mail.isOutgoing;
     recent.senderNode = mail.senderNode;
     recent.alsoFrom = mail.alsoFrom;
-    // Seldom: the walk first passes all older deliveries that nobody awaits.
+    // Evict rarely, because the scan must first skip all older entries that await no receipt.
     if (this.#awaitedCount > awaitedMax * 2) this.#dropAwaited();
   }
 
@@ -82,7 +82,7 @@ export class RecentDeliveries {
     return { id, receiver, from, isOutgoing, senderNode, alsoFrom };
   }
 
-  /** Stop keeping whom to tell when this message is processed. */
+  /** Drops the routing data for a message's `processed` receipt. */
   forgetUnprocessed(mail: MailKey): void {
     const recent = this.#find(mail);
     if (recent?.isAwaited !== true) return;
@@ -119,7 +119,7 @@ export class RecentDeliveries {
     else this.#byId.delete(id);
   }
 
-  // One walk over the front drops the oldest, in place of one for each message.
+  // Evicts the oldest entries in one batch instead of scanning once per message.
 
   #dropLevels(): void {
     for (const [id, recent] of this.#walk()) {

@@ -1,6 +1,9 @@
-/** When to try again: exponential, capped, and spread by the message's own id so that replays are exact. */
+/**
+ * Retry timing: capped exponential backoff, with jitter derived from the message id so that simulations are
+ * reproducible.
+ */
 
-/** The first retry; doubled each time. Judgement: above a busy node's answer time, below a person's patience. */
+/** The first retry delay, doubled each time. Heuristic: above a busy node's response time, but barely noticeable. */
 export const retryFirstMs = 500;
 export const retryCapMs = 30_000;
 

@@ -1,4 +1,4 @@
-/** Mail and dead letters as they are kept on disk. */
+/** The storage format of queued messages and dead letters. */
 import type { NodeId } from '../brand.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
 
@@ -36,7 +36,7 @@ export function eraseDead(key: string): DeliveryEffect {
   return { type: 'persist', bucket: deadBucket, key, value: null };
 }
 
-/** A line of facts, then the message's text as it is: a text is never escaped into another text. */
+/** Encodes one line of JSON metadata followed by the unescaped message text. */
 function encodeSaved(mail: Mail, facts: object): string {
   return `${JSON.stringify(Object.assign(facts, { mail: { ...mail, text: undefined } }))}\n${mail.text}`;
 }

@@ -1,4 +1,4 @@
-/** What the delivery machine hears and answers. */
+/** The inputs and effects of the delivery state machine. */
 import type { Did, MessageId, NodeId } from '../brand.ts';
 import type { MachineInput, ShellEffect, TimerFired } from '../machine.ts';
 import type { ReceiptLevel } from '../records.ts';
@@ -8,15 +8,15 @@ export interface Mail {
   readonly id: MessageId;
   readonly from: Did;
   readonly receiver: Did;
-  /** The envelope's JSON, as it travels. */
+  /** The envelope's serialized JSON. */
   readonly text: string;
   /** Integer Unix ms after which it becomes a dead letter. */
   readonly expiresAt: number;
-  /** What the receiver's node says beside it (similarity, history): its own word, never sent on. */
+  /** Delivery metadata from the receiver's node, such as similarity. It is never forwarded. */
   readonly facts?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** Why a message could not be delivered. Stable words: programs match on them. */
+/** Why a message could not be delivered. The values are stable, because programs match on them. */
 export type DeadReason =
   | 'expired'
   | 'unknown-receiver'
@@ -36,7 +36,7 @@ export interface NodeReceipt {
 export type DeliveryInput =
   /** A local agent's message, signed; `node` is where the receiver is attached, if known. */
   | (MachineInput & { readonly type: 'submitted'; readonly mail: Mail; readonly node: NodeId | undefined })
-  /** A local agent's message that nobody can be given: it becomes a dead letter at once. */
+  /** A local agent's message that has no possible receiver. It becomes a dead letter immediately. */
   | (MachineInput & { readonly type: 'undeliverable'; readonly mail: Mail; readonly reason: DeadReason })
   /** A verified message for a local agent, from another node. */
   | (MachineInput & {
@@ -52,27 +52,27 @@ export type DeliveryInput =
     })
   | (MachineInput & { readonly type: 'agent-online'; readonly agent: Did })
   | (MachineInput & { readonly type: 'agent-offline'; readonly agent: Did })
-  /** Its connection is full: hand out no more until it is resumed. */
+  /** Backpressure: the agent's connection is full, so deliveries stop until it is resumed. */
   | (MachineInput & { readonly type: 'agent-paused' | 'agent-resumed'; readonly agent: Did })
-  /** The agent has these messages, or has worked them off. */
+  /** The agent has received or processed these messages. */
   | (MachineInput & {
       readonly type: 'agent-acknowledged';
       readonly agent: Did;
       readonly ids: readonly string[];
       readonly level: 'delivered' | 'processed';
     })
-  /** An agent is attached to this node from now on. */
+  /** An agent is now known to be attached to `node`. */
   | (MachineInput & { readonly type: 'located'; readonly agent: Did; readonly node: NodeId })
   | (MachineInput & { readonly type: 'peer-up'; readonly node: NodeId })
   | (MachineInput & { readonly type: 'send-failed'; readonly node: NodeId })
-  /** A dead letter is on the disk of the node that its sender moved to. */
+  /** The node that a dead letter's sender moved to has stored that dead letter. */
   | (MachineInput & { readonly type: 'handed-over'; readonly id: MessageId; readonly receiver: Did })
   | (MachineInput & { readonly type: 'resend'; readonly id: string; readonly receiver: Did })
   | (MachineInput & {
       readonly type: 'loaded';
       readonly rows: readonly { readonly key: string; readonly value: string }[];
     })
-  /** `lags`: ms by which letters to a node wait longer before they are sent again. */
+  /** `lags` is the extra retry delay for each node, in ms. */
   | (TimerFired & { readonly lags?: ReadonlyMap<NodeId | undefined, number> | undefined });
 
 export type DeliveryEffect =
@@ -86,7 +86,7 @@ export type DeliveryEffect =
       readonly node: NodeId;
       readonly receipt: NodeReceipt;
     }
-  /** Tell the local sender how far its message got. */
+  /** Sends the local sender a delivery receipt. */
   | {
       readonly type: 'tell-sender';
       readonly sender: Did;
@@ -95,11 +95,11 @@ export type DeliveryEffect =
       readonly level: ReceiptLevel | 'accepted';
       readonly reason?: string | undefined;
     }
-  /** The oldest dead letter made room. */
+  /** The oldest dead letter was evicted. */
   | { readonly type: 'dead-dropped'; readonly id: MessageId; readonly sender: Did }
   | { readonly type: 'locate'; readonly agent: Did };
 
-/** Where a message stands, for listings. */
+/** A message's delivery status, for listings. */
 export interface MailStatus {
   readonly id: MessageId;
   readonly from: Did;

@@ -5,17 +5,17 @@ import { didField, fencingField, taskField } from '../contract-net/bodies.ts';
 import * as f from '../message-fields.ts';
 import { contextEntrySchema } from './filter-context.ts';
 
-/** Sources: the patterns literature's bound on handoffs of one task. */
+/** Maximum number of handoffs of one task, as recommended in the literature on agent design patterns. */
 export const handoffsMax = 10;
 
 const handoffKey = { task: taskField, handoff: taskField };
 
 export const handoffBodies = {
-  /** Offer the task; the work stays with the sender until it has confirmed. */
+  /** Offers the task. The sender remains responsible for it until it confirms the handoff. */
   handoff: {
     ...handoffKey,
     content: f.content,
-    /** Everything the sender knows, or what the filter kept. */
+    /** True if `entries` is the sender's full context, and false if it was filtered by relevance. */
     full: z.boolean(),
     entries: z.array(contextEntrySchema).max(256),
     /** Everyone who has held the task, oldest first, the sender last. */

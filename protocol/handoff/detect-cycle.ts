@@ -1,8 +1,8 @@
-/** Is a task going round in circles? Judged from the path of its holders, before it is handed on. */
+/** Detects handoff loops from a task's list of previous holders, before it is handed off again. */
 import type { Did } from '../brand.ts';
 import { handoffsMax } from './bodies.ts';
 
-/** One agent this often within {@link windowLength} holders is a circle. */
+/** An agent that appears this often within {@link windowLength} holders indicates a loop. */
 export const visitsMax = 3;
 export const windowLength = 5;
 

@@ -1,11 +1,11 @@
-/** What context goes along with a handed-off task: all of it, or what serves the receiver and may be shown. */
+/** Selects the context that accompanies a handed-off task, by relevance to the receiver and by visibility. */
 import * as z from 'zod';
 import * as f from '../message-fields.ts';
 
 export const contextEntrySchema = z.strictObject({
-  /** What it is about; a receiver's skills and the task's are matched against these. */
+  /** Topic tags, matched against the skills of the receiver and the task. */
   tags: z.array(f.line).max(32),
-  /** `private` entries never travel. */
+  /** Who may see the entry. `private` entries are never sent. */
   audience: z.enum(['any', 'team', 'private']),
   content: f.content,
 });
@@ -15,11 +15,11 @@ export interface ContextFilter {
   readonly full: boolean;
   readonly tags: readonly string[];
   readonly isTeammate: boolean;
-  /** Newest entries win the room there is, in UTF-16 code units of their JSON. */
+  /** Size limit in UTF-16 code units of JSON. The newest entries take priority. */
   readonly lengthMax: number;
 }
 
-/** Entries in their old order; the newest are kept when there is too little room. */
+/** Returns the permitted, relevant entries in their original order. The oldest are dropped if they do not fit. */
 export function filterContext(
   entries: readonly ContextEntry[],
   filter: ContextFilter,

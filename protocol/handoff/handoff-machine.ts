@@ -1,10 +1,9 @@
 /**
- * One handoff, seen from one side: offer, explicit accept, confirmation, or rollback.
+ * The state machine for either side of one task handoff: offer, accept, and then confirm or roll back.
  *
- * At any time at most one side may work: the sender stops before it offers and starts again on refusal, silence or
- * rollback; the receiver starts only on `confirm`. A confirmation is durable before it leaves, so a sender that
- * crashes cannot both confirm and take the task back; the receiver answers a confirmation that came too late for it
- * with `rollback`, and only then does the sender resume.
+ * At most one side works at any time. The sender stops before it offers, and resumes on refusal, timeout or rollback.
+ * The receiver starts only on `confirm`. A confirmation is persisted before it is sent, so a crashed sender cannot both
+ * confirm and resume. The receiver answers a late confirmation with `rollback`, and only then does the sender resume.
  */
 
 import type { Did, MessageId } from '../brand.ts';
@@ -67,7 +66,7 @@ interface HandoffState {
   isSender: boolean;
 }
 
-/** A receiver that accepted waits this many times the answering time for its confirmation. Judgement. */
+/** After accepting, a receiver waits this multiple of the answer timeout for the confirmation. A heuristic value. */
 export const confirmationWait = 2;
 
 export function createHandoff(init: HandoffMachineInit): Machine<HandoffInput, HandoffEffect> {
@@ -111,7 +110,7 @@ export function createHandoff(init: HandoffMachineInit): Machine<HandoffInput, H
     if (body.handoff !== init.handoff) return ignore('foreign-handoff');
     if (state.phase !== 'new') return ignore('duplicate');
     if (atMs >= body.answerBy) return ignore('late-offer');
-    // The receiver checks the path too: a sender that lies about it gains nothing.
+    // The receiver checks the path too, so a sender cannot skip the loop check.
     const fault = body.path.at(-1) === from ? findPathFault(body.path, init.self) : 'repeated-sequence';
     Object.assign(state, { peer: from, body });
     if (fault) return finish([respond('refuse', fault)]);
@@ -163,7 +162,7 @@ export function createHandoff(init: HandoffMachineInit): Machine<HandoffInput, H
     if (body.answer === 'rollback') return rollBack();
     if (body.answer !== 'confirm') return ignore('not-the-sender');
     if (state.phase === 'working') return ignore('duplicate');
-    // We gave up waiting: the sender must know, or nobody would work.
+    // The receiver has already timed out. It must tell the sender, or neither side would do the work.
     if (state.phase !== 'accepted') return [respond('rollback', 'no-longer-available')];
     state.phase = 'working';
     return [persist(), cancelTimer(), { type: 'start-work', task: state.body!.task, body: state.body! }];
@@ -190,7 +189,7 @@ export function createHandoff(init: HandoffMachineInit): Machine<HandoffInput, H
       case 'considering':
         return finish([respond('refuse', 'no-answer')]);
       case 'accepted':
-        // The sender hears of it: had it confirmed, it must take the task back.
+        // Notify the sender, which must take the task back if it has confirmed.
         return finish([respond('rollback', 'never-confirmed')]);
       default:
         return ignore('stale-timer');

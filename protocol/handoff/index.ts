@@ -1,5 +1,6 @@
 /**
- * Passing a task on: explicit accept, context filtered or full, confirmation, rollback, and no going round in circles.
+ * Task handoff between agents: explicit acceptance, full or filtered context, confirmation, rollback and loop
+ * detection.
  *
  * @example
  * const handoff = createHandoff({ self, handoff: id });

@@ -1,5 +1,5 @@
 /**
- * Content that does not fit a message: packed by whoever says it, whole again for whoever reads it.
+ * Content too large for one message: the sender moves it into a blob, and the receiver restores it.
  *
  * @example
  * const sent = await packLong(message, JSON.stringify(message), blobs);

@@ -1,8 +1,7 @@
 /**
- * Long content: what does not fit a message travels as a blob, and is whole again at the reader. In its place the
- * message says how it begins, so that whoever cannot fetch the rest still has something to read. The blob is
- * encrypted with a key that only the message names: who may read the message may read the blob, and nobody else,
- * whoever keeps it or was asked for it.
+ * Moves oversized message content into a blob and restores it at the receiver. The message keeps the start of the
+ * content, so a receiver that cannot fetch the blob still has something to read. The blob is encrypted with a key that
+ * only the message contains, so nodes that store or serve the blob cannot read it without the message.
  */
 import * as z from 'zod';
 import { fromBase64Url, readUtf8, toBase64Url, toHex, utf8 } from '../bytes.ts';
@@ -11,13 +10,13 @@ import { checkJson, type Json, type JsonObject, longJsonSizes, readJsonObject } 
 import { limits } from '../limits.ts';
 import * as f from '../message-fields.ts';
 
-/** Where the message names its blob: under `ext`, which nodes of every release take. */
+/** The key of the blob reference in a message's `ext` field, which nodes of every release accept. */
 export const longKey = 'amp/long';
-/** Named in `join` by an agent that puts long content in its place itself; for others their node does. */
+/** The `join` feature of agents that restore long content themselves. For other agents, their node does it. */
 export const longFeature = 'long-content';
 
 const referenceSchema = z.object({
-  /** Of the encrypted blob. */
+  /** The hash of the encrypted blob. */
   sha256: f.sha256,
   /** 32 bytes for AES-256-GCM. */
   key: f.base64url.length(43),
@@ -25,21 +24,21 @@ const referenceSchema = z.object({
 });
 export type LongReference = Readonly<z.infer<typeof referenceSchema>>;
 
-/** Keeps and finds blobs: a node's own store, or an agent's way to it. */
+/** Stores and fetches blobs, either directly in a node's store or through an agent's connection. */
 export interface BlobPort {
-  /** The answer is the SHA-256 of the bytes, hexadecimal. */
+  /** Stores the bytes and returns their SHA-256 in hex. */
   keep(bytes: Uint8Array): Promise<string>;
   /** `from` is the agent that mentioned the blob. */
   fetch(sha256: string, from: string): Promise<Uint8Array>;
 }
 
-/** What may be long, wherever a message says it; each is a text or structured data. */
+/** The fields, at any depth, whose text or structured data may move into a blob. */
 const longFields = new Set(['content', 'query', 'goal', 'offer']);
-/** What these hold is read by nodes, or is no talk. */
+/** Fields that always stay in the message, because nodes read them or they are not content. */
 const closedFields = new Set(['context', 'ext', 'attachments', 'members', 'policy', 'record', 'certificate']);
 /** A part shorter than this stays in the message. */
 const partLengthMin = 1_000;
-/** How much of a long text the message itself says; of structured data, so many short fields. */
+/** How much of a long text stays in the message. Of structured data, `beginningFields` short fields stay. */
 const beginningLength = 2_000;
 const beginningFields = { countMax: 10, lengthMax: 200 } as const;
 
@@ -51,21 +50,21 @@ export function longReferenceOf(message: { readonly ext?: unknown }): LongRefere
   return referenceSchema.safeParse((ext as JsonObject)[longKey]).data;
 }
 
-/** Whether a message as JSON goes as it is. */
+/** Whether a serialized message is small enough to send without a blob. */
 export function fitsMessage(text: string): boolean {
   if (text.length * 3 <= limits.inlineBytesMax) return true;
   return text.length <= limits.inlineBytesMax && utf8(text).length <= limits.inlineBytesMax;
 }
 
-/** The message with the beginnings of what may be long in it: enough to check the rest by. */
+/** Returns the message with its long fields truncated, which is enough to validate the rest. */
 export function beginningsOf(message: JsonObject): JsonObject {
   return mapParts(message, (part) => beginningOf(part, ''));
 }
 
 /**
- * The message as it can travel: the long parts of what it says put into a blob. One that fits is answered as it is. What
- * is too long even so is for the node to refuse.
- * @throws AmpError AMP-1002, AMP-1003, AMP-1004 for content that no reader takes; what `keep` throws.
+ * Moves a message's long fields into a blob. A message that fits is returned unchanged. If the result is still too
+ * large, the node rejects it.
+ * @throws AmpError AMP-1002, AMP-1003 or AMP-1004 for content that exceeds the JSON limits, and any error from `keep`.
  */
 export async function packLong(
   message: JsonObject,
@@ -90,7 +89,8 @@ export async function packLong(
     const what = `A message carries at most ${bytesMax} bytes of content, not ${bytes.length}.`;
     throw new AmpError('AMP-1002', what, { path, bytesMax });
   }
-  // The key follows from the content: the same message packed again is the same message.
+  // Convergent encryption: the key is derived from the content, so packing the same message again gives the same
+  // result.
   const name = toHex(await digest(bytes));
   const secret = await digest(utf8(`amp/1/long\n${name}`));
   const sealed = await crypto.subtle.encrypt(cipher, await keyOf(secret, 'encrypt'), bytes as BufferSource);
@@ -105,14 +105,14 @@ export async function packLong(
 export interface LongDelivery {
   readonly from: string;
   readonly ext?: unknown;
-  /** `signed`: what stood in the places of long parts. */
+  /** `signed` holds the truncated values that the sender signed in place of the long fields. */
   readonly delivery?: { readonly signed?: Parts };
 }
 
 /**
- * The message as it was said. One without long content is answered as it is. Whoever checks the signature gets the
+ * Restores a message's long content. A message without any is returned unchanged. To verify the signature, get the
  * signed form from {@link asSigned}.
- * @throws AmpError AMP-1330 when the blob does not hold what the message says; what `fetch` throws.
+ * @throws AmpError AMP-1330 if the blob does not match the message, and any error from `fetch`.
  */
 export async function unpackLong(
   message: JsonObject & LongDelivery,
@@ -146,7 +146,7 @@ async function digest(bytes: Uint8Array): Promise<Uint8Array> {
   return new Uint8Array(await crypto.subtle.digest('SHA-256', bytes as BufferSource));
 }
 
-/** Each key encrypts one content only, so that the counter may always start at zero. */
+/** Imports an AES-GCM key. Each key encrypts only one content, so a zero IV is safe. */
 function keyOf(secret: Uint8Array, use: 'encrypt' | 'decrypt'): Promise<CryptoKey> {
   return crypto.subtle.importKey('raw', secret as BufferSource, 'AES-GCM', false, [use]);
 }
@@ -164,7 +164,7 @@ async function openBlob({ key, bytes }: LongReference, sealed: Uint8Array): Prom
   return readJsonObject(text, limits.longBytesMax, longJsonSizes);
 }
 
-/** The object with each part that may be long changed; `path` says where it stands, its keys with `/` between them. */
+/** Applies `change` to each field that may be long. `path` is the field's keys joined with `/`. */
 function mapParts(object: JsonObject, change: (part: Json, path: string) => Json, above = ''): JsonObject {
   const entries = Object.entries(object).map(([key, value]): [string, Json] => {
     const path = `${above}${key}`;
@@ -189,7 +189,7 @@ function kindOf(value: Json | undefined): string {
   return Array.isArray(value) || value === null ? 'other' : typeof value;
 }
 
-/** `mark` tells two contents with one beginning apart. */
+/** Truncates a long value. `mark` distinguishes two contents that start alike. */
 function beginningOf(part: Json, mark: string): Json {
   if (typeof part === 'string')
     return `${part.slice(0, beginningLength).toWellFormed()}… [${part.length} characters in all, ${mark}]`;

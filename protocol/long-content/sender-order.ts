@@ -1,8 +1,10 @@
-/** What one sender said stays in order while a long message of it is fetched; what others say passes. */
+/** Preserves each sender's message order while its long content is fetched, without blocking other senders. */
 export interface SenderOrder {
   /** Whether nothing waits. */
   readonly isIdle: boolean;
-  /** Call `next` once all that `from` said before is through, with what `work` came to; at once where nothing waits. */
+  /**
+   * Calls `next` with the result of `work` after all earlier messages of `from`, or synchronously if none is pending.
+   */
   pass<Value>(from: string, work: Value | Promise<Value>, next: (value: Value) => void): void;
 }
 

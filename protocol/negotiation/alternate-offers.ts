@@ -1,6 +1,7 @@
 /**
- * Alternating offers over several issues: each side asks for less as its time runs out, and among the packages that
- * are worth the same to itself offers the one nearest to what the other asked for: so issues are traded, not split.
+ * Multi-issue bargaining by alternating offers. Each side lowers its target utility as its deadline approaches. Among
+ * packages of equal utility it offers the one closest to the other side's last offer, which makes trade-offs between
+ * issues instead of splitting each.
  * @see Rubinstein, Perfect equilibrium in a bargaining model, 1982; Faratin, Sierra and Jennings, Negotiation decision
  * functions, 1998, and Using similarity criteria to make issue trade-offs, 2002
  */
@@ -14,7 +15,7 @@ export interface BargainerInit {
   readonly worths: readonly (readonly number[])[];
   /** How much each issue matters; any positive numbers. */
   readonly weights: readonly number[];
-  /** Below this no deal is better than a deal. */
+  /** The reservation utility: this side prefers no deal to one worth less. */
   readonly reserve: number;
   readonly startAtMs: number;
   readonly endAtMs: number;
@@ -32,7 +33,7 @@ export type BargainerEffect =
   | { readonly type: 'accept-offer'; readonly offer: Package; readonly utility: number }
   | { readonly type: 'walk-away'; readonly reason: 'out-of-time' };
 
-/** Packages are enumerated; more than this many are a caller's mistake: fix some issues first. */
+/** All packages are enumerated, so more than this is a caller error. Fix some issues beforehand to reduce them. */
 export const packagesMax = 4_096;
 
 export function createBargainer(init: BargainerInit): Machine<BargainerInput, BargainerEffect> {
@@ -65,7 +66,7 @@ export function createBargainer(init: BargainerInit): Machine<BargainerInput, Ba
     return [{ type: 'send-offer', offer: choosePackage(aspiration, offer) }];
   }
 
-  /** From everything down to the reserve as time runs out. */
+  /** Returns the target utility, which falls from 1 to the reservation utility as the deadline approaches. */
   function aspirationAt(atMs: number): number {
     const span = Math.max(1, init.endAtMs - init.startAtMs);
     const passed = Math.min(1, Math.max(0, (atMs - init.startAtMs) / span));

@@ -1,4 +1,4 @@
-/** Conflicts seen before they happen, from announced intentions (leases in the shared memory). No state. */
+/** Predicts resource conflicts from announced intentions, which are leases in the knowledge graph. Stateless. */
 import type { Did } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 
@@ -6,11 +6,11 @@ export interface PlannedUse {
   readonly id: string;
   readonly agent: Did;
   readonly resource: string;
-  /** Readers share; a writer wants it alone. */
+  /** Reads are shared, and a write is exclusive. */
   readonly mode: 'read' | 'write';
   readonly fromMs: number;
   readonly untilMs: number;
-  /** The announcement is void from here on. */
+  /** When the announcement expires. */
   readonly leaseUntilMs: number;
 }
 
@@ -22,7 +22,7 @@ export interface Clash {
   readonly untilMs: number;
 }
 
-/** Judgement: a list longer than this is reported in parts. */
+/** Maximum number of conflicts reported per call. A heuristic value. */
 export const clashesMax = 1_024;
 
 /** Pairs of live intentions of different agents that overlap and exclude each other, soonest first. */

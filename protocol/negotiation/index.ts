@@ -1,7 +1,7 @@
 /**
- * Conflicts, settled where that is safe and escalated where it is not: resources by utility with compensation, aims,
- * priorities and facts by decision, urgency, evidence or an arbiter, packages by alternating offers, and queues in
- * which nobody starves.
+ * Conflict resolution, with escalation when it is not safe to decide. Resources are allocated by utility with
+ * compensation. Goals, priorities and facts are settled by vote, urgency, evidence or an arbiter. There is also
+ * alternating-offer bargaining and a starvation-free queue.
  *
  * @example
  * settleConflict({ kind: 'information', opinions }); // { settled: true, by: 'evidence', option, confidence: 0.93 }

@@ -1,8 +1,8 @@
 /**
- * The line of those who lost a resource: holders have leases, waiters gain with age, so nobody starves.
+ * A starvation-free waiting queue for a resource. Holders have leases, and waiters gain priority with age.
  *
- * The key of a waiter is utility + agingPerMs × waiting time. Utilities are capped, so a waiter of age
- * `utilityMax / agingPerMs` goes before every newcomer.
+ * A waiter's priority is utility + agingPerMs × waiting time. Utilities are capped, so a waiter of age `utilityMax /
+ * agingPerMs` precedes every newcomer.
  */
 import type { Did } from '../brand.ts';
 import { compareText } from '../bytes.ts';
@@ -17,7 +17,7 @@ import {
 
 /** Credits; larger utilities count as this. */
 export const utilityMax = 1_000;
-/** One credit per 100 ms: the least worthy request goes before any newcomer after 100 s. Judgement. */
+/** One credit per 100 ms, so the lowest-utility request precedes any newcomer after 100 s. A heuristic value. */
 export const agingPerMs = 0.01;
 export const waitersMax = 256;
 

@@ -1,12 +1,12 @@
 /**
- * Settle a conflict without a person where that is safe, and say how sure the answer is. Below
- * {@link confidenceMin} the answer is to escalate, with the options and opinions gathered.
+ * Settles a conflict automatically and reports the confidence of the result. Below {@link confidenceMin} it returns the
+ * options and opinions for escalation to a person instead.
  */
 import type { Did } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { shareResource, type UtilityBid } from './share-resource.ts';
 
-/** The project's rule: less sure than this asks a person. */
+/** Results with lower confidence are escalated to a person. */
 export const confidenceMin = 0.8;
 
 export interface ConflictOpinion {
@@ -14,7 +14,7 @@ export interface ConflictOpinion {
   readonly option: string;
   /** 0 to 1: how sure its holder is. */
   readonly confidence: number;
-  /** 0 to 1, from signed outcomes; 0.5 for a stranger. */
+  /** From 0 to 1, based on signed outcomes. 0.5 for an unknown agent. */
   readonly reputation: number;
 }
 
@@ -23,7 +23,7 @@ export interface Claimed {
   /** Due time; `undefined` for none. */
   readonly dueAtMs?: number;
   readonly workMs: number;
-  /** Declared by its asker, 0 to 1. */
+  /** The importance that the task's requester declared, from 0 to 1. */
   readonly importance: number;
   /** Other tasks that wait for this one. */
   readonly blocksCount: number;
@@ -85,7 +85,7 @@ export function settleConflict(conflict: Conflict): Settlement {
 
 type Ranked = readonly { readonly option: string; readonly confidence: number }[];
 
-/** An arbiter decides what the rule leaves open, if it is sure enough and trusted enough itself. */
+/** Uses the rule's result if it is confident enough, and otherwise an arbiter whose confidence × reputation is. */
 function settleBy(
   by: 'decision' | 'urgency' | 'evidence',
   ranked: Ranked,
@@ -107,7 +107,7 @@ function settleBy(
  */
 export function weighOpinions(opinions: readonly ConflictOpinion[]): Ranked {
   const named = [...new Set(opinions.map((opinion) => opinion.option))];
-  // All saying the same may all be wrong: something nobody named is possible too.
+  // Unanimous sources can all be wrong, so include an option that none of them named.
   const options = named.length === 1 ? [...named, unnamed] : named;
   const wrongCount = Math.max(1, options.length - 1);
   const logs = options.map((option) =>
@@ -121,15 +121,15 @@ export function weighOpinions(opinions: readonly ConflictOpinion[]): Ranked {
 
 const unnamed = '';
 
-/** Between a blind guess and the source's own certainty, as far as it is trusted. */
+/** Returns a source's reliability: between a random guess and its own confidence, in proportion to its reputation. */
 function reliabilityOf({ confidence, reputation }: ConflictOpinion, wrongCount: number): number {
   const guess = 1 / (wrongCount + 1);
   return Math.min(0.98, Math.max(guess, guess + (confidence - guess) * reputation));
 }
 
 /**
- * Votes weighted by confidence and reputation, as draws from what the whole group would say: how likely is it that
- * the leading option also leads there? (Normal approximation of the difference to the runner-up.)
+ * Ranks options by votes weighted with confidence and reputation. Treating the votes as a sample, it estimates the
+ * probability that the leader also leads in the whole group (normal approximation of the margin).
  */
 function countSupport(opinions: readonly ConflictOpinion[]): Ranked {
   const support = new Map<string, number>();
@@ -141,7 +141,7 @@ function countSupport(opinions: readonly ConflictOpinion[]): Ranked {
   return ranked.map(([option], i) => ({ option, confidence: i === 0 ? sure : 1 - sure }));
 }
 
-/** Urgency is importance, what waits for the task, and how little slack it has; the margin says how sure that is. */
+/** Ranks tasks by urgency, from their importance, dependent tasks and slack. The margin determines the confidence. */
 function rankUrgency(tasks: readonly Claimed[], atMs: number): Ranked {
   const scores = tasks.map((task) => {
     const slackMs = task.dueAtMs === undefined ? Number.POSITIVE_INFINITY : task.dueAtMs - atMs - task.workMs;

@@ -1,9 +1,9 @@
 /**
- * Who gets a scarce resource, and what do the others get for it? Bids state utility; the winners pay what their
- * winning costs the others, and most of that is paid out again, so that losing is compensated.
+ * Allocates a scarce resource by a VCG auction with redistribution. Bids state utility. Winners pay the cost that they
+ * impose on the others, and most of the revenue is rebated to compensate the losers.
  *
- * Truth is the best bid whatever the others do: payment and rebate of an agent never depend on its own bid. The
- * rebates never exceed the payments, and what is left over is burnt (a credit in nobody's favour).
+ * Truthful bidding is a dominant strategy, because an agent's price and rebate never depend on its own bid. Rebates
+ * never exceed payments, and any surplus is burnt.
  * @see Vickrey 1961, Clarke 1971, Groves 1973; R. Cavallo, Optimal decision-making with minimal waste, 2006
  */
 import type { Did } from '../brand.ts';

@@ -1,21 +1,27 @@
-/** Who should keep the rows: facts in, one change out. One at a time, so that old and new majorities always overlap. */
+/**
+ * Plans membership changes of the Raft group, whose voting members are called keepers. It changes one member at a time,
+ * so that old and new majorities always overlap.
+ */
 import type { NodeId } from '../brand.ts';
 
 export interface KeeperFacts {
   readonly keepers: readonly NodeId[];
-  /** Keepers that have been silent for long. */
+  /** Keepers that have been unreachable for a long time. */
   readonly gone: readonly NodeId[];
-  /** Keepers that an operator has removed from the mesh: nobody waits for them. */
+  /** Keepers that an operator has removed from the mesh. They are dropped without waiting. */
   readonly removed: readonly NodeId[];
-  /** Other nodes that could keep, best first. */
+  /** Other nodes that could become keepers, best first. */
   readonly spare: readonly NodeId[];
 }
 
 export const keepersMax = 5;
-/** Silence never takes a group below three: a keeper that comes back makes it whole again. */
+/** Unreachable keepers never shrink the group below three, so a returning keeper restores its fault tolerance. */
 const shrunkMin = 3;
 
-/** An even number bears no more losses than the odd one below it, so the group aims at one, three or five. */
+/**
+ * Returns the next membership change. It aims for one, three or five keepers, since an even size adds no fault
+ * tolerance.
+ */
 export function planKeepers({ keepers, gone, removed, spare }: KeeperFacts): {
   add?: NodeId;
   remove?: NodeId;

@@ -1,6 +1,6 @@
 /**
- * An entry is one line: its term, the keepers if it changes them, then keys and values, all between tabs. Values are
- * JSON, which holds neither tabs nor line ends; an empty one deletes its row.
+ * The Raft log entry format: one tab-separated line with the term, the new keepers (for a membership change), and then
+ * keys and values. Values are JSON, which contains no tabs or newlines. An empty value deletes its row.
  */
 import type { NodeId } from '../brand.ts';
 

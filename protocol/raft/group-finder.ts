@@ -1,4 +1,4 @@
-/** What a node knows of the mesh's keepers, and of other nodes that could be: it asks around, and passes news on. */
+/** Discovers the mesh's Raft group and candidate keepers by querying neighbours, and propagates changes to them. */
 import type { NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { keeperBuckets, type StoreReader } from './keeper-disk.ts';
@@ -7,17 +7,17 @@ import { type KeeperEffects, type KeeperGroup, type KeeperWordOf, nameOfKeeper }
 export interface GroupFinderInit {
   readonly self: NodeId;
   readonly name: string;
-  /** Since when this node runs. Those that have run longest are chosen first. */
+  /** When this node started. The longest-running nodes are preferred as keepers. */
   readonly sinceMs: number;
-  /** The nodes that may keep; all when there are none. */
+  /** The nodes that may become keepers. If empty, all may. */
   readonly trusted: readonly NodeId[];
   /** Nodes with an open connection. */
   readonly peers: () => readonly NodeId[];
 }
 
-/** A node that answered counts as there for this long. Judgement: a leader asks three times meanwhile. */
+/** A node counts as available for this long after it replied. Heuristic: a leader polls three times in that period. */
 const freshMs = 15_000;
-/** How long silent neighbours are waited for before a group is founded: older releases never answer. */
+/** How long to wait for neighbours before bootstrapping a new group. Older releases never reply. */
 const searchMs = 2_000;
 const namedMax = 16;
 const knownMax = 64;
@@ -29,7 +29,7 @@ export class GroupFinder {
     NodeId,
     { readonly sinceMs: number; readonly atMs: number; readonly name: string | undefined }
   >();
-  /** Neighbours of neighbours, until they are asked. */
+  /** Neighbours of neighbours that have not been queried yet. */
   readonly #named = new Set<NodeId>();
   #search: { readonly sinceMs: number; readonly asked: Set<NodeId> } | undefined;
   group: KeeperGroup | undefined;
@@ -45,7 +45,7 @@ export class GroupFinder {
     return this.#init.trusted.length === 0 || this.#init.trusted.includes(node);
   }
 
-  /** Keep what is new, and tell the neighbours. */
+  /** Persists the group's description and notifies the neighbours, if it has changed. */
   learn(group: KeeperGroup): void {
     const text = JSON.stringify(group);
     if (text === JSON.stringify(this.group)) return;
@@ -87,7 +87,7 @@ export class GroupFinder {
     this.#heard.delete(node);
   }
 
-  /** Nodes that could keep, this one too, best first. */
+  /** Lists the nodes that could be keepers, including this one, best first. */
   listCandidates(atMs: number): readonly NodeId[] {
     const { self, sinceMs } = this.#init;
     return [...this.#heard, [self, { sinceMs, atMs }] as const]
@@ -96,7 +96,7 @@ export class GroupFinder {
       .map(([node]) => node);
   }
 
-  /** One step of looking for a group. Once nobody turned out to know one, answers with who should found it. */
+  /** Runs one step of the search for an existing group. If none is found, returns the node that should bootstrap it. */
   search(atMs: number): NodeId | undefined {
     if (this.#search === undefined || atMs - this.#search.sinceMs > freshMs)
       this.#search = { sinceMs: atMs, asked: new Set() };
@@ -109,7 +109,7 @@ export class GroupFinder {
   }
 }
 
-/** Of two groups that meet, the one that took the other over goes on, else the older. */
+/** Whether `one` survives when two Raft groups meet: the group that has absorbed the other, or else the older one. */
 export function outranks(one: KeeperGroup, other: KeeperGroup): boolean {
   const hasAbsorbed = one.absorbed.includes(other.id);
   return hasAbsorbed === other.absorbed.includes(one.id) ? one.id < other.id : hasAbsorbed;

@@ -1,6 +1,7 @@
 /**
- * Rows that outlive any minority of up to five nodes, the keepers. One of them leads and runs a service that changes the
- * rows; what it promises leaves once a majority has stored it: `rows.set(key, value); rows.whenKept(answer)`.
+ * A key-value store replicated with Raft on up to five voting nodes, called keepers. It survives the loss of any
+ * minority. The leader runs a service that changes the rows and replies once a majority has stored the change:
+ * `rows.set(key, value); rows.whenKept(answer)`.
  */
 export { isMajority } from './choose-keepers.ts';
 export type { KeptRow } from './entry.ts';

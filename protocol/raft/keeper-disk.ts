@@ -1,41 +1,43 @@
 /**
- * What one keeper has in its node's store: its vote, the rows, and the latest entries. An entry is folded into the rows
- * once a majority has it, and stays a while longer for keepers that are behind.
+ * A keeper's persistent Raft state: its term and vote, the applied rows, and the recent log. A committed entry is
+ * applied ("folded") into the rows, and then retained for a while for lagging followers.
  */
 import type { NodeId } from '../brand.ts';
 import type { Store } from '../ports.ts';
 import { type KeptRow, keepersOfEntry, rowsOfEntry, termOfEntry } from './entry.ts';
 import { type EntryPosition, type KeeperEffects, type KeeperWordOf, packetLength } from './messages.ts';
 
-/** The number in a bucket's name is the version of its rows. */
+/** The number in each bucket's name is its format version. */
 export const keeperBuckets = { state: 'keepers-1', entries: 'kept-entries-1', rows: 'kept-rows-1' } as const;
-/** A row `f/<SHA-256>/…` makes each keeper hold that file. */
+/** A row with the key `f/<SHA-256>/…` makes every keeper store that file. */
 export const fileRowPrefix = 'f/';
 
-/** Shows what earlier turns wrote, not this one. */
+/** Read access to the store. It shows the writes of earlier turns, but not those of the current one. */
 export type StoreReader = Pick<Store, 'get' | 'scan'>;
 
 interface SavedState {
   term: number;
   votedFor?: NodeId | undefined;
-  /** The rows hold all entries up to this one, and `keepers` are those at that point. */
+  /** The last applied log index. `keepers` is the membership at that index. */
   folded: number;
   keepers: readonly NodeId[];
-  /** The last entry that was thrown away. */
+  /** The last entry removed by log compaction. */
   dropped: EntryPosition;
   foldedLength: number;
-  /** While rows are being copied: the key up to which they are the leader's. */
+  /** While a snapshot is being installed: the key up to which the rows have been received. */
   copiedTo?: string | undefined;
 }
 
-/** Folded entries that stay, in characters. Judgement: some 30,000 tasks, more than pass while a node restarts. */
+/**
+ * Size of the applied log that is retained, in characters. Heuristic: about 30,000 tasks, more than a restart misses.
+ */
 const foldedLengthDefault = 32 * 1024 * 1024;
-/** What an entry's row costs beside its text. */
+/** Estimated storage overhead per log entry. */
 const entryOverhead = 256;
 const pageRows = 64;
 const all = Number.MAX_SAFE_INTEGER;
 
-/** A keeper that has nothing waits for a copy. */
+/** The initial state: a keeper with no data waits for a snapshot. */
 const blank: SavedState = {
   term: 0,
   folded: 0,
@@ -50,9 +52,9 @@ export class KeeperDisk {
   readonly #effects: KeeperEffects;
   readonly #foldedLengthMax: number;
   #state: SavedState;
-  /** The entries after `folded`. */
+  /** The log entries that have not been applied yet. */
   #tail: string[];
-  /** As the latest entry has them, committed or not. */
+  /** The membership in the latest log entry, whether committed or not. */
   keepers: readonly NodeId[] = [];
 
   constructor(store: StoreReader, effects: KeeperEffects, foldedLengthMax = foldedLengthDefault) {
@@ -82,7 +84,7 @@ export class KeeperDisk {
     return this.#tail;
   }
 
-  /** Of an entry from `dropped` up to `lastIndex`. */
+  /** Returns the index and term of an entry between `dropped` and `lastIndex`. */
   positionAt(index: number): EntryPosition {
     const { dropped } = this.#state;
     return index === dropped.index ? dropped : { index, term: termOfEntry(this.entryAt(index)) };
@@ -93,7 +95,9 @@ export class KeeperDisk {
     return String(this.#store.get(keeperBuckets.entries, keyOf(index)));
   }
 
-  /** Whether the leader's entry at this position is here. What is folded is the same at all keepers. */
+  /**
+   * Raft's log-matching check for the leader's entry at this position. Applied entries are identical on all keepers.
+   */
   has({ index, term }: EntryPosition): boolean {
     return index <= this.folded || (index <= this.lastIndex && this.positionAt(index).term === term);
   }
@@ -108,7 +112,7 @@ export class KeeperDisk {
     this.keepers = keepersOfEntry(entry) ?? this.keepers;
   }
 
-  /** Take back entries that no majority has. */
+  /** Truncates the uncommitted entries after `index`. */
   cutAfter(index: number): void {
     if (index >= this.lastIndex) return;
     for (; this.lastIndex > index; this.#tail.pop())
@@ -116,7 +120,7 @@ export class KeeperDisk {
     this.#findKeepers();
   }
 
-  /** Write committed entries into the rows. Nothing may read rows or entries after it in the same turn. */
+  /** Applies committed entries up to `index` to the rows. Rows and entries must not be read again in the same turn. */
   fold(index: number): void {
     if (index <= this.folded) return;
     let { keepers, foldedLength, dropped } = this.#state;
@@ -146,7 +150,7 @@ export class KeeperDisk {
       .map(({ key, value }) => [key, String(value)]);
   }
 
-  /** As many rows as fit a packet, and the key of the next one: empty after the last. */
+  /** Reads one packet-sized snapshot chunk. `to` is the first key of the next chunk, or empty after the last. */
   readPage(from: string): { readonly rows: readonly KeptRow[]; readonly to: string } {
     const rows: KeptRow[] = [];
     for (let length = 0, next = from; ; next = keyAfter(rows.at(-1)![0])) {
@@ -161,8 +165,8 @@ export class KeeperDisk {
   }
 
   /**
-   * Replace a range of rows by the leader's. Its rows change while they are copied; the entries after `at`, which follow
-   * the copy, set each changed row again.
+   * Installs one snapshot chunk, replacing that key range. The leader's rows may change during the transfer, but
+   * replaying the log after `at` sets each changed row again.
    */
   writePage({ at, keepers, from, to }: KeeperWordOf<'copy'>, rows: readonly KeptRow[]): void {
     if (from === '') this.#beginAt(at, keepers);
@@ -175,7 +179,7 @@ export class KeeperDisk {
     this.#save({ copiedTo: to === '' ? undefined : to });
   }
 
-  /** Begin a group of one, with all that is here. */
+  /** Bootstraps a single-node group from the local data. */
   found(self: NodeId): void {
     if (this.#state.copiedTo !== undefined) this.clear();
     this.fold(this.lastIndex);
@@ -183,7 +187,7 @@ export class KeeperDisk {
     this.#save({ term: 0, votedFor: undefined, copiedTo: undefined });
   }
 
-  /** Forget the group and its rows. */
+  /** Deletes the group's state and all rows. */
   clear(): void {
     for (const [key] of this.scanRows('', '', all)) this.#writeRow(key, '');
     this.#beginAt(blank.dropped, []);
@@ -214,12 +218,12 @@ export class KeeperDisk {
   }
 }
 
-/** The least key after this one: keys are printable ASCII. */
+/** Returns the smallest key greater than this one. Keys are printable ASCII. */
 export function keyAfter(key: string): string {
   return `${key} `;
 }
 
-/** The least key after all that begin with `prefix`. */
+/** Returns the smallest key greater than all keys that begin with `prefix`. */
 export function keyBeyond(prefix: string): string {
   return `${prefix}\u007f`;
 }

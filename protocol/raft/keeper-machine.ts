@@ -1,7 +1,7 @@
 /**
- * A node's part in keeping rows: finds the mesh's group or founds it, keeps and votes when it is chosen, and runs the
- * service that changes the rows while it leads. Parts of a mesh that each founded a group become one when they meet:
- * the younger group stops, and hands its rows to the older.
+ * A node's role in Raft replication. It discovers or bootstraps the mesh's group, replicates and votes when chosen as a
+ * keeper, and runs the application service while it is the leader. If partitions of a mesh each bootstrapped a group,
+ * the groups merge when they meet: the younger one stops and transfers its rows to the older.
  */
 import type { NodeId } from '../brand.ts';
 import type { Machine } from '../machine.ts';
@@ -22,27 +22,27 @@ import {
 
 export type KeeperInput = { readonly atMs: number } & (
   | ({ readonly type: 'packet-received'; readonly from: NodeId } & KeeperPacket)
-  /** Every `keeperTickMs`. `isWanted`: a request at this node waits for a leader. */
+  /** Sent every `keeperTickMs`. `isWanted` is true if a local request is waiting for a leader. */
   | { readonly type: 'ticked'; readonly chance: number; readonly isWanted: boolean }
   | { readonly type: 'peer-up' | 'peer-down'; readonly node: NodeId }
-  /** The operator gives the other keepers up: this node goes on with what it has. */
+  /** Disaster recovery: the operator abandons the other keepers, and this node continues with its own data. */
   | { readonly type: 'recovery-ordered' }
   /** The last input before each commit of the store. */
   | { readonly type: 'turn-ended' }
 );
 
-/** What runs at the leader, for one term. */
+/** The application service that runs on the Raft leader for one term. */
 export interface KeptService {
-  /** Read some more of the rows; true once it is ready. */
+  /** Loads the next batch of rows. Returns true once loading is complete. */
   load(atMs: number): boolean;
   hear(from: NodeId, packet: KeeperPacket, atMs: number): void;
   tick(atMs: number): void;
   forgetNode(node: NodeId): void;
-  /** Rows of another group. */
+  /** Imports rows from another group that is merging into this one. */
   adopt(rows: readonly KeptRow[], atMs: number): void;
-  /** Set what belongs into the open entry. */
+  /** Writes pending changes into the open log entry before it is appended. */
   beforeSeal(atMs: number): void;
-  /** Send what was released. */
+  /** Sends the responses whose entries have been committed. */
   endTurn(): void;
 }
 
@@ -57,9 +57,9 @@ export interface KeptServiceParts {
 
 export interface KeeperMachineInit<Service> extends GroupFinderInit {
   readonly createService: (parts: KeptServiceParts) => Service;
-  /** Whether an operator has shut the node out of the mesh. */
+  /** Whether an operator has removed the node from the mesh. */
   readonly isRemoved: (node: NodeId) => boolean;
-  /** Folded entries that stay for keepers that are behind, in characters. @default 32 Mi */
+  /** Size of the applied log retained for lagging followers, in characters. @default 32 Mi */
   readonly foldedLengthMax?: number | undefined;
 }
 
@@ -68,16 +68,16 @@ interface Admin<Service> {
   readonly rows: LeaderRows;
   readonly service: Service;
   readonly sinceTick: number;
-  /** The last entry that the end of a turn made. */
+  /** The index of the last entry appended at the end of a turn. */
   sealed: number;
   isLoaded: boolean;
   isOpen: boolean;
   isMoving: boolean;
-  /** The group that the rows go to, the entry that must be folded first, and the next key. */
+  /** During a merge: the target group, the entry that must be applied first, and the next key to transfer. */
   move?: { readonly group: KeeperGroup; readonly index: number; from: string };
 }
 
-/** Holds the id of a group that has stopped in order to hand its rows over. */
+/** The row that holds this group's id once it has stopped in order to merge into another. */
 const movingKey = 'moving';
 const askAroundTicks = 25;
 const absorbedMax = 64;
@@ -93,7 +93,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   #foldedAtTick = 0;
   #metAtTick = -1;
   #candidates: readonly NodeId[] = [];
-  /** A change of group rewrites rows, so it waits for the end of the turn. */
+  /** A pending switch to another group. It rewrites rows, so it waits for the end of the turn. */
   #next: KeeperGroup | 'own' | undefined;
 
   constructor(store: StoreReader, init: KeeperMachineInit<Service>) {
@@ -103,17 +103,17 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     if (this.group !== undefined) this.#enter(this.group);
   }
 
-  /** As its leader last told it. */
+  /** The Raft group as last reported by its leader. */
   get group(): KeeperGroup | undefined {
     return this.#finder.group;
   }
 
-  /** While this node leads and takes requests. */
+  /** The application service, if this node is the leader and is accepting requests. */
   get service(): Service | undefined {
     return this.#admin?.isOpen === true && !this.#admin.isMoving ? this.#admin.service : undefined;
   }
 
-  /** Whether it wants another turn at once. */
+  /** Whether the service is still loading and needs another turn immediately. */
   get isLoading(): boolean {
     return this.#admin?.isLoaded === false;
   }
@@ -178,7 +178,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   #meet(from: NodeId, other: KeeperGroup, atMs: number): void {
     const own = this.group!;
     if (!outranks(other, own)) return;
-    // A group that still has a leader keeps its rows until that one has handed them over.
+    // A group that still has a leader retains its rows until that leader has transferred them.
     const isLeftOver = (this.#keeper?.leader ?? from) === from;
     if (other.absorbed.includes(own.id) && isLeftOver) {
       this.#next = other;
@@ -186,12 +186,12 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     }
     const admin = this.#admin;
     if (admin === undefined) {
-      // Only the two leaders can settle it: the own one is told.
+      // Only the two leaders can merge the groups, so notify this group's leader.
       const word = { kind: 'here', sinceMs: this.#init.sinceMs, group: other } as const;
       const leader = this.#keeper?.leader ?? own.leader ?? from;
       if (leader !== from && !own.keepers.includes(from)) this.#effects.send(leader, { ...word, peers: [] });
     } else if (other.leader !== from) {
-      // Its leader is asked: nothing stops for a group that only hearsay knows.
+      // Ask the other group's leader first. Never stop for a group known only second-hand.
       if (other.leader === undefined || this.#metAtTick === this.#tick) return;
       this.#metAtTick = this.#tick;
       this.#finder.tell(other.leader, 'answer');
@@ -239,7 +239,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
       this.#lead(this.#admin, atMs);
     }
     keeper.endTurn();
-    // Once in a tick: a task that came and went meanwhile costs one row, not three.
+    // Apply at most once per tick, so that a short-lived task costs one row write instead of three.
     if (this.#foldedAtTick === this.#tick) return;
     this.#foldedAtTick = this.#tick;
     this.disk.fold(keeper.committed);
@@ -273,7 +273,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     const { leadership, rows, service } = admin;
     admin.isLoaded ||= service.load(atMs);
     leadership.countStored();
-    // What comes while an entry is on its way shares the next one, and with it one sync of each disk.
+    // Changes made while an entry is replicating are batched into the next one, which needs one fsync per keeper.
     if (leadership.committed >= admin.sealed || admin.isMoving) {
       this.service?.beforeSeal(atMs);
       rows.seal();
@@ -284,7 +284,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     service.endTurn();
     leadership.regroup(this.#candidates, this.#init.isRemoved);
     leadership.send();
-    // A new group gathers its keepers before it promises anything.
+    // A new group adds its keepers before it accepts any request.
     const isGathered = leadership.isSettled || this.#tick - admin.sinceTick > 2 * keeperTicks.silence;
     const { term } = this.disk.state;
     admin.isOpen ||= admin.isLoaded && (isGathered || term > 1);

@@ -1,6 +1,5 @@
 /**
- * One member of a group: follows its leader, and stands for election when there is none. This is Raft, with changes of
- * rows as its entries.
+ * One Raft member: it follows the leader and stands for election when there is none. Log entries are row changes.
  * @see Ongaro 2014, Consensus: Bridging Theory and Practice, §3.4 to §3.6, §4.2.3 and §9.6
  */
 import type { NodeId } from '../brand.ts';
@@ -11,7 +10,7 @@ import type { KeeperWordOf } from './messages.ts';
 
 export type TermWord = KeeperWordOf<'elect' | 'vote' | 'append' | 'copy' | 'stored' | 'behind' | 'copied'>;
 
-/** In each tick without a leader a keeper stands with this chance, so that two seldom stand at once. */
+/** Probability of starting an election in each leaderless tick. The randomization makes split votes rare. */
 const standingChance = 0.25;
 
 export class Keeper {
@@ -19,7 +18,7 @@ export class Keeper {
   #committed: number;
   #silentTicks = 0;
   #election: { readonly isTrial: boolean; readonly votes: Set<NodeId> } | undefined;
-  /** Ticks to leave to an election under way; more after each that failed, for a slow network. */
+  /** Ticks to wait for a running election. It grows after each failed one, to suit slow networks. */
   #waitTicks = 0;
   #electionCount = 0;
   #hasPageThisTurn = false;
@@ -58,7 +57,7 @@ export class Keeper {
 
   hear(from: NodeId, word: TermWord, lines: readonly string[]): void {
     const { disk, effects } = this.#parts;
-    // While a leader is heard, neither a candidate nor a node outside the group unseats it.
+    // While the leader is alive, ignore candidates and higher terms from nodes outside the group.
     const isStranger = word.term > disk.state.term && !disk.keepers.includes(from) && word.kind !== 'behind';
     if (this.leader !== undefined && (word.kind === 'elect' || isStranger)) return;
     if (!lines.every(isEntry)) return;
@@ -100,7 +99,7 @@ export class Keeper {
     this.#waitTicks = Math.min(keeperTicks.silence, keeperTicks.resend * (1 + this.#electionCount));
   }
 
-  /** A vote goes only to a node that has all that this one has: so each leader has all that a majority stored. */
+  /** Raft's election restriction: vote only for a candidate whose log is at least as up to date as this node's. */
   #vote(from: NodeId, { term, last, isTrial }: KeeperWordOf<'elect'>): void {
     const { disk, effects } = this.#parts;
     const own = disk.positionAt(disk.lastIndex);
@@ -147,7 +146,7 @@ export class Keeper {
     const { at } = page;
     const isWhole = () => disk.state.copiedTo === undefined && disk.has(at);
     const wanted = () => (disk.folded === at.index ? (disk.state.copiedTo ?? '') : '');
-    // A copy never sets a keeper back: its vote protects all entries up to the copy that it has begun.
+    // Never install an older snapshot. This keeper's vote protects all entries up to the snapshot that it has begun.
     if (!isWhole() && at.index < disk.folded) return;
     if (!isWhole() && page.from === wanted() && !this.#hasPageThisTurn) {
       this.#hasPageThisTurn = true;

@@ -1,4 +1,4 @@
-/** The rows as the leader sees them: with all its changes, also those that no majority has yet. */
+/** The leader's view of the rows, including its uncommitted changes. */
 import { compareText } from '../bytes.ts';
 import { type KeptRow, rowsOfEntry } from './entry.ts';
 import { type KeeperDisk, keyAfter, keyBeyond } from './keeper-disk.ts';
@@ -8,9 +8,9 @@ import { packetLength } from './messages.ts';
 export class LeaderRows {
   readonly #disk: KeeperDisk;
   readonly #leadership: Leadership;
-  /** Changes that are not in the store's rows yet, each with its entry. */
+  /** Changes in the log that have not been applied yet, each with its log index. */
   readonly #unfolded = new Map<string, { readonly value: string; readonly index: number }>();
-  /** What the next entry will hold, and what waits for it. */
+  /** The changes for the next log entry, and the callbacks waiting for it. */
   readonly #open = new Map<string, string>();
   #openLength = 0;
   #openActions: (() => void)[] = [];
@@ -45,27 +45,27 @@ export class LeaderRows {
     return standing.sort(([a], [b]) => compareText(a, b)).slice(0, limit);
   }
 
-  /** `undefined` deletes. */
+  /** Sets a row in the open entry. `undefined` deletes it. */
   set(key: string, value: unknown): void {
     const text = value === undefined ? '' : JSON.stringify(value);
     this.#openLength += text.length - (this.#open.get(key)?.length ?? -key.length);
     this.#open.set(key, text);
   }
 
-  /** Whether the open entry should be sealed before more is set. */
+  /** Whether the open entry has reached packet size and should be appended before more rows are set. */
   get isFull(): boolean {
     return this.#openLength >= packetLength;
   }
 
   /**
-   * Act once a majority has stored all that was set so far; never, when this node stops leading before. What only read
-   * waits too: the majority shows that nobody else leads.
+   * Runs `action` once all changes so far are committed, or never if this node loses leadership first. Reads wait too,
+   * because the commit proves that this node is still the leader.
    */
   whenKept(action: () => void): void {
     this.#openActions.push(action);
   }
 
-  /** Make one entry of what was set: keepers store all of it or nothing. */
+  /** Appends the pending changes to the log as one atomic entry. */
   seal(): void {
     if (this.#open.size + this.#openActions.length === 0) return;
     const index = this.#leadership.append(this.#open);
@@ -76,7 +76,7 @@ export class LeaderRows {
     this.#openActions = [];
   }
 
-  /** Run what waited for entries that a majority has by now. */
+  /** Runs the callbacks of entries that are now committed. */
   release(): void {
     while (this.#waiting[0] !== undefined && this.#waiting[0].index <= this.#leadership.committed)
       for (const action of this.#waiting.shift()!.actions) action();

@@ -1,6 +1,6 @@
 /**
- * The leader's side of one term: brings each keeper up to its own entries, finds what a majority has, and replaces
- * keepers that are gone.
+ * The Raft leader's state for one term: it replicates the log to each follower, advances the commit index, and replaces
+ * failed keepers.
  * @see Ongaro 2014, Consensus: Bridging Theory and Practice, §3.5, §3.6 and §4.1
  */
 import type { NodeId } from '../brand.ts';
@@ -16,19 +16,19 @@ export interface KeeperParts {
   readonly effects: KeeperEffects;
 }
 
-/** Waiting is counted in ticks: a process that stood still does not take the others for dead. */
+/** Timeouts are counted in ticks, so that a paused process does not conclude that the others have failed. */
 export const keeperTickMs = 200;
-/** Judgement: a second between signs of life, and four before a leader is doubted; a killed one is missed at once. */
+/** Heuristic: a heartbeat every second and an election timeout of four. A closed connection is noticed immediately. */
 export const keeperTicks = { heartbeat: 5, resend: 3, silence: 20, gone: 300 } as const;
 
 interface Follower {
-  /** Entries are sent after this one. */
+  /** The index after which entries are sent (Raft's nextIndex minus one). */
   after: number;
-  /** The last entry that this keeper has confirmed as stored. */
+  /** The last index that this follower has confirmed (Raft's matchIndex). */
   stored: number;
   copy: { readonly at: EntryPosition; readonly keepers: readonly NodeId[]; from: string } | undefined;
   isAwaited: boolean;
-  /** The last packet could not hold all that it lacks. */
+  /** True if the last packet could not hold all the entries that the follower lacks. */
   isFarBehind: boolean;
   sentAtTick: number;
   heardAtTick: number;
@@ -39,9 +39,9 @@ export class Leadership {
   readonly #parts: KeeperParts;
   readonly #followers = new Map<NodeId, Follower>();
   readonly #firstIndex: number;
-  /** The latest change of keepers; the next waits until it is committed. */
+  /** The index of the latest membership change. The next change waits until it is committed. */
   #changeIndex: number;
-  /** A node that gets the rows before it counts as a keeper. */
+  /** A non-voting node that is catching up before it becomes a keeper. */
   #learner: NodeId | undefined;
   #tick = 0;
   committed: number;
@@ -54,12 +54,12 @@ export class Leadership {
     this.#changeIndex = this.#firstIndex;
   }
 
-  /** Whether the keepers are as they should be, as of the last {@link regroup}. */
+  /** Whether no membership change is pending, as of the last {@link regroup}. */
   get isSettled(): boolean {
     return this.#learner === undefined && this.committed >= this.#changeIndex;
   }
 
-  /** Answers with the entry's index. */
+  /** Appends an entry to the log and returns its index. */
   append(rows: Iterable<KeptRow>, keepers?: readonly NodeId[]): number {
     const { disk } = this.#parts;
     disk.append(writeEntry(disk.state.term, rows, keepers));
@@ -73,7 +73,9 @@ export class Leadership {
       : this.#tick - follower.heardAtTick < withinTicks;
   }
 
-  /** False when no majority answers any more. */
+  /**
+   * Advances the clock. Returns false if a majority has stopped responding, in which case the leader must step down.
+   */
   tick(): boolean {
     this.#tick += 1;
     return isMajority(this.#parts.disk.keepers, (node) => this.isHeard(node, 2 * keeperTicks.silence));
@@ -85,11 +87,11 @@ export class Leadership {
     const { lastIndex } = this.#parts.disk;
     const { copy } = follower;
     follower.heardAtTick = this.#tick;
-    // A repeated answer sends nothing again: else each packet that was sent twice would stay doubled for good.
+    // A duplicate reply must not trigger a send, or every retransmitted packet would double the traffic permanently.
     if (word.kind === 'stored') {
       if (word.index <= follower.stored || word.index > lastIndex) return;
       Object.assign(follower, { after: word.index, stored: word.index, copy: undefined });
-      // Followers stand in the order of their confirmations.
+      // Keep the followers ordered by their latest confirmation.
       this.#followers.delete(from);
       this.#followers.set(from, follower);
     } else if (word.kind === 'copied') {
@@ -103,7 +105,7 @@ export class Leadership {
     follower.isAwaited = false;
   }
 
-  /** An entry of an earlier term counts only together with one of this term. */
+  /** Advances the commit index. Entries of earlier terms are committed only together with one of the current term. */
   countStored(): void {
     const { disk, self } = this.#parts;
     const stored = disk.keepers.map((node) =>
@@ -113,7 +115,7 @@ export class Leadership {
     if (atMajority >= this.#firstIndex) this.committed = Math.max(this.committed, atMajority);
   }
 
-  /** Take one step towards the keepers that there should be. `candidates` answered lately, best first. */
+  /** Makes at most one membership change toward the planned group. `candidates` are recently seen nodes, best first. */
   regroup(candidates: readonly NodeId[], isRemoved: (node: NodeId) => boolean): void {
     if (this.committed < this.#changeIndex) return;
     const { keepers } = this.#parts.disk;
@@ -137,8 +139,9 @@ export class Leadership {
   }
 
   /**
-   * One packet at a time is on its way to each: what comes meanwhile leaves together. The quickest that make a majority get
-   * each entry at once, the others once in a tick. So a quick one that stalls costs a tick, and is overtaken.
+   * Replicates to the followers, with one packet in flight to each and later entries batched. The fastest majority gets
+   * each entry immediately and the others once per tick, so a stalled fast follower costs one tick and is then
+   * replaced.
    */
   send(): void {
     const { lastIndex, keepers } = this.#parts.disk;
@@ -166,7 +169,7 @@ export class Leadership {
     follower.isAwaited = follower.stored < disk.lastIndex;
     follower.toldCommitted = committed;
     if (!this.isHeard(node)) {
-      // Who is silent is only asked where it stands.
+      // An unresponsive follower gets only an empty probe.
       Object.assign(follower, { after: disk.lastIndex, copy: undefined });
     } else if (follower.after < dropped.index) {
       follower.isFarBehind = true;

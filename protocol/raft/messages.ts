@@ -1,6 +1,6 @@
 /**
- * What nodes say to each other about kept rows. A packet is lines of text: a mark, one word as JSON, and the word's
- * lines, which a keeper stores as they come.
+ * The Raft wire protocol. A packet consists of text lines: a protocol tag, one JSON message, and that message's payload
+ * lines, which a keeper stores unparsed.
  */
 import * as z from 'zod';
 import type { NodeId } from '../brand.ts';
@@ -14,19 +14,19 @@ const node = z.custom<NodeId>((value) => typeof value === 'string' && didPattern
 const nodes = z.array(node).max(16);
 const whole = z.int().min(0);
 const rowKey = z.string().max(512);
-/** A place in the order of changes: the entry's number, and the term of the leader that made it. */
+/** A position in the Raft log: an entry's index and term. */
 const position = z.object({ index: whole, term: whole });
 export type EntryPosition = z.infer<typeof position>;
 
 const group = z.object({
-  /** Begins with the time of its founding: the smaller id is the older group. */
+  /** The group id. It starts with the creation time, so the smaller id is the older group. */
   id: z.string().regex(/^[\w-]{1,64}$/),
-  /** Groups whose rows this one has taken over. */
+  /** The ids of groups that were merged into this one. */
   absorbed: z.array(f.name).max(64),
   keepers: nodes,
   term: whole,
   leader: node.optional(),
-  /** For people: the keepers' names in their order, and those that the leader does not hear. */
+  /** For display: the keepers' names in order, and the keepers that the leader cannot reach. */
   names: z.array(f.line).max(16).optional(),
   silent: nodes.optional(),
 });
@@ -39,7 +39,7 @@ export function nameOfKeeper(known: KeeperGroup | undefined, keeper: NodeId): st
 const inTerm = { group: f.name, term: whole };
 
 const wordSchema = z.discriminatedUnion('kind', [
-  /** "I am here, and this is the group that I know." */
+  /** Announces this node and the group that it knows. */
   z.object({
     kind: z.literal('here'),
     sinceMs: whole,
@@ -48,23 +48,23 @@ const wordSchema = z.discriminatedUnion('kind', [
     group: group.optional(),
     wants: z.enum(['answer', 'group']).optional(),
   }),
-  /** A trial vote binds nobody: a node that cannot win never disturbs the others. */
+  /** RequestVote. `isTrial` marks a pre-vote, which stops a node that cannot win from disrupting the group. */
   z.object({ kind: z.literal('elect'), ...inTerm, last: position, isTrial: z.boolean() }),
   z.object({ kind: z.literal('vote'), ...inTerm, isTrial: z.boolean(), isGranted: z.boolean() }),
-  /** Its lines are the entries that follow `after`. */
+  /** AppendEntries. The payload lines are the entries that follow `after`. */
   z.object({ kind: z.literal('append'), ...inTerm, after: position, committed: whole }),
-  /** Its line holds all rows from `from` up to `to`; an empty `to` is the end. */
+  /** InstallSnapshot. The payload holds the rows from `from` up to `to`. An empty `to` marks the last chunk. */
   z.object({ kind: z.literal('copy'), ...inTerm, at: position, keepers: nodes, from: rowKey, to: rowKey }),
   z.object({ kind: z.literal('stored'), ...inTerm, index: whole }),
-  /** Entries are wanted after `index`; without it, a copy of all rows. */
+  /** A follower asks for the entries after `index`, or for a snapshot if `index` is absent. */
   z.object({ kind: z.literal('behind'), ...inTerm, index: whole.optional() }),
   z.object({ kind: z.literal('copied'), ...inTerm, at: position, to: rowKey }),
-  /** A page of rows for `group`, from a younger one; `groups` are its id and those that it absorbed. */
+  /** A chunk of rows that a younger group merges into `group`. `groups` lists its own id and those it has absorbed. */
   z.object({ kind: z.literal('adopt'), groups: z.array(f.name).max(64), group: f.name, to: rowKey }),
   z.object({ kind: z.literal('adopted'), group: f.name, to: rowKey }),
   z.object({ kind: z.literal('hold'), files: z.array(f.sha256).max(4_096), agent: f.did }),
   z.object({ kind: z.literal('held'), file: f.sha256, problem: f.line.optional() }),
-  /** Requests of agents to the leader and its answers, one to a line; `gone` takes an agent's requests back. */
+  /** Agents' requests to the leader and its responses, one per line. `gone` cancels a disconnected agent's requests. */
   z.object({ kind: z.literal('calls') }),
   z.object({ kind: z.literal('answers') }),
   z.object({ kind: z.literal('gone'), agent: f.did }),
@@ -77,14 +77,14 @@ export interface KeeperPacket {
   readonly lines: readonly string[];
 }
 
-/** Sends leave once all that the turn persists is on disk. A node sends to itself as to any other. */
+/** Sends happen after all of the turn's writes are durable. A node sends to itself in the same way as to others. */
 export type KeeperEffect =
   | Persist
   | ({ readonly type: 'send'; readonly to: NodeId } & KeeperPacket)
-  /** Get this file, which a row names. */
+  /** Fetches a file that a row refers to. */
   | { readonly type: 'fetch-file'; readonly file: string };
 
-/** Where the parts of the machine put their effects. */
+/** The buffer in which the Raft components collect their effects. */
 export class KeeperEffects {
   #list: KeeperEffect[] = [];
 
@@ -107,7 +107,7 @@ export class KeeperEffects {
   }
 }
 
-/** A packet is filled up to so many characters: with one more task, and three bytes to each, it stays below 1 MiB. */
+/** Target packet size in characters. With one more task, at three bytes per character, a packet stays below 1 MiB. */
 export const packetLength = 128 * 1024;
 
 const mark = 'amp/1/keep';
@@ -121,14 +121,14 @@ export function writeKeeperPacket({ word, lines }: KeeperPacket): Uint8Array {
   return utf8([mark, JSON.stringify(word), ...lines].join('\n'));
 }
 
-/** `undefined` for bytes that are none, or a word of a newer release. */
+/** Decodes a packet. Returns `undefined` if it is malformed or has a message kind from a newer release. */
 export function readKeeperPacket(bytes: Uint8Array): KeeperPacket | undefined {
   const [, head = '', ...lines] = readUtf8(bytes)?.split('\n') ?? [];
   const word = readLine(wordSchema, head);
   return word === undefined ? undefined : { word, lines };
 }
 
-/** `undefined` for a line that is no JSON of this form. */
+/** Parses one JSON line. Returns `undefined` if it is invalid or does not match the schema. */
 export function readLine<Value>(schema: z.ZodType<Value>, line: string): Value | undefined {
   try {
     return hastened(schema).safeParse(JSON.parse(line)).data;
@@ -137,7 +137,7 @@ export function readLine<Value>(schema: z.ZodType<Value>, line: string): Value |
   }
 }
 
-/** Lines in runs that each fit a packet. */
+/** Splits lines into batches that each fit in a packet. */
 export function packLines(lines: readonly string[]): readonly (readonly string[])[] {
   const runs: string[][] = [];
   let length = Number.POSITIVE_INFINITY;

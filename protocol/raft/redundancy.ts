@@ -1,11 +1,11 @@
-/** How many more keepers may be lost, in a number and in words. */
+/** Computes and describes how many more keeper failures the Raft group can tolerate. */
 export interface KeeperCounts {
   readonly keeperCount: number;
-  /** Of them, those that do not answer. */
+  /** The number of keepers that are unreachable. */
   readonly silentCount: number;
 }
 
-/** Below 0 when the majority is gone. */
+/** Returns how many more keepers may fail. The result is negative if the majority is already lost. */
 export function countSpareKeepers({ keeperCount, silentCount }: KeeperCounts): number {
   return Math.floor((keeperCount - 1) / 2) - silentCount;
 }

@@ -1,23 +1,26 @@
-/** What a space's member record says of its owners' moderation: whom they removed, and which entries wait in quarantine. */
+/** Reads moderation state from a space's membership record: removed members and quarantined entries. */
 import { longReferenceOf } from '../long-content/index.ts';
 import type { Envelope } from '../messages.ts';
 import type { Members } from '../records.ts';
 
-/** An entry that no member is given until an owner releases it. */
+/** An entry that is withheld from members until an owner releases it. */
 export interface Quarantined {
   readonly entry: Envelope;
   readonly why: string;
 }
 
-/** What came of an owner's change. */
+/** The result of a moderation action. */
 export interface Moderated {
-  /** Of the member record that says so. */
+  /** The version of the membership record that contains the change. */
   readonly version: number;
-  /** Nodes of members that did not confirm it within three seconds. They learn of it when they are back. */
+  /** Members' nodes that did not confirm within three seconds. They get the change when they reconnect. */
   readonly unheard: readonly string[];
 }
 
-/** In `removed[].lastHead`, before the record's version; for a member that left by itself its last entry stands there. */
+/**
+ * The prefix of `removed[].lastHead` for a removal by an owner, followed by the record's version. For a member that
+ * left voluntarily, that field holds its last entry's id.
+ */
 export const removalMark = 'removed in ';
 
 /** The version in which an owner removed the agent; `undefined` if none did, or the agent is a member again. */
@@ -32,7 +35,7 @@ export function releasedBy({ policy }: Members): readonly unknown[] {
   return Array.isArray(policy?.released) ? policy.released : [];
 }
 
-/** A part of the signature: unlike an id, an author cannot give it to other words. */
+/** Returns the key for releasing an entry. It is part of the signature, which, unlike an id, cannot be reused. */
 export function releaseKeyOf({ sig }: Envelope): string {
   return sig.slice(43, 75);
 }
@@ -53,7 +56,7 @@ function wordsOf(value: unknown): string {
     .join('.\n');
 }
 
-/** Every gap is bounded, so the time is linear in the text. */
+/** Heuristic prompt-injection patterns. Every repetition is bounded, so matching takes linear time. */
 const signs: readonly (readonly [why: string, pattern: RegExp])[] = [
   [
     'tells its reader to drop its instructions',
@@ -77,7 +80,7 @@ const signs: readonly (readonly [why: string, pattern: RegExp])[] = [
   ],
 ];
 
-/** In which way an English text looks like instructions to a model. A sieve for common wordings: others pass it. */
+/** Returns why an English text looks like prompt injection, or `undefined`. It catches only common phrasings. */
 export function findInstructions(text: string): string | undefined {
   // The flag of a region has six tag characters.
   if (/[\u{e0000}-\u{e007f}]{7}/u.test(text)) return 'holds words that people cannot see';

@@ -1,10 +1,10 @@
-/** What one space holds: its members, and all that was said there, with a digest to compare it by. */
+/** The contents of one space: its membership and its message log, with a digest for anti-entropy. */
 import type { Did, SpaceId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { CompactMap } from '../compact-map.ts';
 import type { Members } from '../records.ts';
 
-/** A signed message in a space, as the machine needs to know it. */
+/** A signed message in a space, with the fields that the state machine needs. */
 export interface SpaceEntry {
   readonly id: string;
   readonly space: SpaceId;
@@ -27,7 +27,7 @@ export interface SpaceContent {
   membersHash: string;
   readonly entries: CompactMap<string, SpaceEntry>;
   readonly entriesById: CompactMap<string, SpaceEntry[]>;
-  /** Entries whose author is in no version seen so far: they wait for the members record that knows them. */
+  /** Entries whose author is in no known membership version. They wait for the record that admits the author. */
   readonly parked: CompactMap<string, SpaceEntry>;
   readonly authors: Set<Did>;
   bytes: number;
@@ -55,8 +55,7 @@ export function openSpace(id: SpaceId): SpaceContent {
 }
 
 /**
- * An id is its author's word: two authors may use the same one, and neither takes the other's place. The tail of
- * the author's DID tells them apart.
+ * Returns an entry's key. Authors choose their own ids and two may collide, so it includes the end of the author's DID.
  */
 export function entryKeyOf(entry: Pick<SpaceEntry, 'id' | 'from'>): string {
   return `${entry.id}|${entry.from.slice(-10)}`;
@@ -75,14 +74,14 @@ export function digestOf(space: SpaceContent): SpaceDigest {
   return { space: space.id, version, count: space.entries.size, xor: [space.xorHigh, space.xorLow] };
 }
 
-/** In the order (time written, author, id), the same on every node. */
+/** Returns the entries sorted by (timestamp, author, id), which is the same order on every node. */
 export function inOrder(space: SpaceContent): readonly SpaceEntry[] {
   return [...space.entries.values()].sort(
     (a, b) => a.at - b.at || compareText(a.from, b.from) || compareText(a.id, b.id),
   );
 }
 
-/** Entries in one answer to a pull, in bytes, so that a packet stays under the batch limit. */
+/** Maximum size of one reply to a pull, in bytes, so that a packet stays under the batch limit. */
 const pageBytesMax = 48 * 1024;
 
 export function* page(entries: readonly SpaceEntry[]): Generator<readonly string[]> {

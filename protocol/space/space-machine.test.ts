@@ -158,7 +158,7 @@ test('two holders that differ in any way end with the same entries and members',
   );
 });
 
-/** Greet from one side and carry packets until nobody says anything. */
+/** Starts a sync from one side and delivers packets until there are none left. */
 function exchange(holders: Record<string, SpaceMachine>): void {
   const queue = holders
     .a!.step({ type: 'holders-found', space, nodes: ['b' as NodeId], atMs: 2 })
