@@ -9,7 +9,7 @@
  * algorithm, 2014 (here without a vote: safety does not rest on there being one coordinator)
  */
 import type { Did, MessageId } from '../brand.ts';
-import type { Content, Progress, Result } from '../contract-net/bodies.ts';
+import type { Content, Result } from '../contract-net/bodies.ts';
 import {
   type CancelTimer,
   type Ignored,
@@ -19,12 +19,14 @@ import {
   type SetTimer,
   type TimerFired,
 } from '../machine.ts';
+import { askerBucket, type Item, invitationFor, loadAskerState } from './asker-state.ts';
 import type { AskerCandidate, AskerEffect, AskerInit, AskerInput } from './asker-types.ts';
-import type { Invite, Review, UnsignedOutcome } from './bodies.ts';
+import type { Review, UnsignedOutcome } from './bodies.ts';
 import { rankCoordinators } from './choose-coordinator.ts';
 import { chooseTeam, type TeamCandidate } from './choose-team.ts';
-import { concludeTeam, type TeamItem } from './conclude-team.ts';
+import { concludeTeam } from './conclude-team.ts';
 import { readTerm, termMax } from './fencing.ts';
+import { readHeartbeat } from './read-heartbeat.ts';
 import { createTeamSeats, lessGranted, type RosterSeat } from './team-seats.ts';
 
 /** Judgement: who has not gathered a team after this many rounds should call again with other terms. */
@@ -32,33 +34,9 @@ export const formingRoundsMax = 4;
 /** The asker appoints a coordinator itself when nobody has led for so many leases. */
 export const leaderlessLeases = 3;
 
-interface Item extends TeamItem {
-  fencing: number;
-  holder: Did | null;
-  /** A result whose award has not arrived yet. */
-  parked: { from: Did; body: Result } | null;
-  judging: number;
-  shortfall: string | null;
-  accepted: TeamItem['accepted'];
-}
-
-interface AskerState {
-  phase: 'new' | 'forming' | 'working' | 'ended';
-  round: number;
-  version: number;
-  term: number;
-  coordinators: Did[];
-  startedAt: number;
-  candidates: AskerCandidate[];
-  refused: Did[];
-  seats: RosterSeat[];
-  items: Item[];
-  outcome: UnsignedOutcome | null;
-}
-
 export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   const { self, coalition } = init;
-  const state: AskerState = init.saved ? (JSON.parse(init.saved) as AskerState) : emptyState(init);
+  const state = loadAskerState(init);
   const seats = createTeamSeats(state.seats);
   let ledAtMs = 0;
   /** Coordinators in a row that said nothing while they led. */
@@ -239,7 +217,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   function recordHeartbeat(input: AskerInput & { type: 'progress-received' }): readonly AskerEffect[] {
     if (input.body.task !== coalition || state.term === 0) return ignore('foreign-coalition');
     // A coordinator that was replaced behind a partition hears who leads now.
-    const isNewer = input.body.fencing > state.term && isLeadReport(input.body);
+    const isNewer = input.body.fencing > state.term && readHeartbeat(input.body.content).lead;
     if (isNewer) return followClaim(input.from, input.body.fencing, input.atMs);
     if (input.body.fencing !== state.term || input.from !== leader())
       return [sendInvite(seats.of(input.from))];
@@ -486,24 +464,11 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   }
 
   function sendInvite(one: RosterSeat | undefined): AskerEffect {
-    const { member, grant } = one!;
-    const body: Invite = {
-      coalition,
-      goal: init.goal,
-      items: [...init.items],
-      version: state.version,
-      asker: self,
-      term: state.term,
-      members: seats.members().map((seat) => seat.member),
-      ...(state.term > 0 ? { coordinator: leader()! } : {}),
-      accepted: state.items.filter((item) => item.accepted).map((item) => item.task),
-      grant,
-      depth: init.depth ?? 0,
-      leaseMs: init.leaseMs,
-      itemMs: init.itemMs,
-      endsAt: init.endsAt,
+    return {
+      type: 'send-invite',
+      to: one!.member.agent,
+      body: invitationFor(init, state, seats.members(), one!),
     };
-    return { type: 'send-invite', to: member.agent, body };
   }
 
   function ignoreOutsider(from: Did): readonly Ignored[] | undefined {
@@ -530,36 +495,4 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   function persist(): Persist {
     return { type: 'persist', bucket: askerBucket, key: coalition, value: JSON.stringify(state) };
   }
-}
-
-export const askerBucket = 'coalition-asker';
-
-function emptyState(init: AskerInit): AskerState {
-  return {
-    phase: 'new',
-    round: 0,
-    version: 1,
-    term: 0,
-    coordinators: [],
-    startedAt: 0,
-    candidates: [],
-    refused: [],
-    seats: [],
-    outcome: null,
-    items: init.items.map(({ task, skill }) => ({
-      task,
-      skill,
-      fencing: 0,
-      holder: null,
-      parked: null,
-      judging: 0,
-      shortfall: null,
-      accepted: null,
-    })),
-  };
-}
-
-/** Coordinators mark their heartbeats. */
-function isLeadReport(body: Progress): boolean {
-  return typeof body.content === 'object' && body.content.lead === true;
 }

@@ -6,7 +6,8 @@
  * const asker = createAsker({ self, mesh, coalition, goal, items, budget, sizeMax: 5, leaseMs, itemMs, formingMs, endsAt });
  * asker.step({ type: 'form-team', atMs, candidates }); // persist, set-timer, open-grant …, send-invite …
  */
-export { askerBucket, createAsker } from './asker.ts';
+export { createAsker } from './asker.ts';
+export { askerBucket } from './asker-state.ts';
 export type { AskerCandidate, AskerEffect, AskerInit, AskerInput } from './asker-types.ts';
 export {
   type Invite,
@@ -18,6 +19,7 @@ export {
   type WorkItem,
 } from './bodies.ts';
 export { chooseTeam, type TeamCandidate } from './choose-team.ts';
-export { createMember, memberBucket } from './member.ts';
+export { createMember } from './member.ts';
+export { memberBucket } from './member-state.ts';
 export type { MemberEffect, MemberInput } from './member-types.ts';
 export { type NestingPlan, nestingDepthMax, planNesting } from './nest-coalition.ts';

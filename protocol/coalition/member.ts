@@ -8,14 +8,7 @@
  */
 import type { Did, MessageId } from '../brand.ts';
 import { nothing } from '../budget/amount.ts';
-import {
-  type Award,
-  type Content,
-  type Failure,
-  noBid,
-  type Progress,
-  type Result,
-} from '../contract-net/bodies.ts';
+import { type Award, type Failure, noBid, type Progress, type Result } from '../contract-net/bodies.ts';
 import {
   type CancelTimer,
   type Ignored,
@@ -28,43 +21,18 @@ import {
 import type { Dissolve, Invite } from './bodies.ts';
 import { rankCoordinators } from './choose-coordinator.ts';
 import { readTerm, termMax } from './fencing.ts';
-import { createItemAwards, type ItemAwardsState, type KnownItem, type OpenItem } from './item-awards.ts';
+import { createItemAwards, type KnownItem, type OpenItem } from './item-awards.ts';
+import { loadMemberState, memberBucket } from './member-state.ts';
 import type { MemberEffect, MemberInit, MemberInput } from './member-types.ts';
+import { readHeartbeat } from './read-heartbeat.ts';
 import { createRepeats } from './repeats.ts';
 
 /** Heartbeats within one lease, so that two lost ones do no harm. */
 export const beatsPerLease = 3;
-interface OwnWork {
-  fencing: number;
-  result: Result | null;
-}
-
-interface MemberState {
-  phase: 'new' | 'considering' | 'member' | 'ended';
-  roster: Invite | null;
-  term: number;
-  coordinator: Did | null;
-  items: ItemAwardsState['items'];
-  mine: Record<string, OwnWork>;
-  awardCount: number;
-  /** Why it refused or left; said again to an asker that did not hear it. */
-  farewell: string | null;
-}
 
 export function createMember(init: MemberInit): Machine<MemberInput, MemberEffect> {
   const { self, coalition, asker } = init;
-  const state: MemberState = init.saved
-    ? (JSON.parse(init.saved) as MemberState)
-    : {
-        phase: 'new',
-        roster: null,
-        term: 0,
-        coordinator: null,
-        items: {},
-        mine: {},
-        awardCount: 0,
-        farewell: null,
-      };
+  const state = loadMemberState(init.saved);
   /** When each member was last heard; not durable, a restart grants everyone a fresh lease. */
   const heardAtMs = new Map<Did, number>();
   const repeats = createRepeats();
@@ -255,7 +223,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     const { from, body, atMs } = input;
     if (body.task !== coalition) return ignore('foreign-coalition');
     heardAtMs.set(from, atMs);
-    const report = readReport(body.content);
+    const report = readHeartbeat(body.content);
     const isOtherLead = report.lead && from !== state.coordinator && body.fencing >= state.term;
     if (body.fencing > state.term || isOtherLead) return [askForRoster()];
     if (!isLeading()) return ignore('heard');
@@ -511,13 +479,4 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
   function persist(): Persist {
     return { type: 'persist', bucket: memberBucket, key: coalition, value: JSON.stringify(state) };
   }
-}
-
-export const memberBucket = 'coalition-member';
-
-/** What a heartbeat says beyond being there: the numbers its sender works under, and whether it leads. */
-function readReport(content: Content | undefined): { work: readonly number[]; lead: boolean } {
-  const fields = typeof content === 'object' ? content : {};
-  const work = Array.isArray(fields.work) ? fields.work : [];
-  return { work: work.filter((entry) => typeof entry === 'number'), lead: fields.lead === true };
 }
