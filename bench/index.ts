@@ -15,6 +15,8 @@ export interface BenchFlags {
   readonly size?: BenchSize | undefined;
   /** A folder with labelled data, for `discovery`. */
   readonly data?: string | undefined;
+  /** Example requests for `discovery`: a file, or `examples.jsonl` in the data folder. */
+  readonly examples?: string | true | undefined;
   /** One line of progress for people. */
   readonly progress?: ((line: string) => void) | undefined;
 }
@@ -57,8 +59,8 @@ export const benches: Readonly<Record<string, Bench>> = {
   },
   discovery: {
     about: 'how well agents are found by meaning, against BM25',
-    run: async ({ data, progress }) =>
-      (await import('./discovery/discovery-layers.ts')).runLayersBench(data, progress),
+    run: async ({ data, progress, examples }) =>
+      (await import('./discovery/discovery-layers.ts')).runLayersBench(data, progress, examples),
   },
   'discovery-index': {
     about: 'a query over 10,000 agents, against a plain scan',

@@ -7,6 +7,7 @@ import type { Did } from '../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import { limits } from '../protocol/limits.ts';
 import * as f from '../protocol/message-fields.ts';
+import { documentsCapability, documentsTag } from '../protocol/own-marks.ts';
 import type { Keys } from '../protocol/ports.ts';
 import { attachmentSchema } from '../protocol/records.ts';
 import type { Verified } from '../protocol/signing.ts';
@@ -169,6 +170,25 @@ export function withdrawalOf(record: CapabilityRecord, nowMs: number): Capabilit
 /** Names a line of records. */
 export function capabilityKey(record: Pick<CapabilityRecord, 'agent' | 'capability'>): string {
   return `${record.agent} ${record.capability}`;
+}
+
+/**
+ * Example requests. They travel as the JSON Schema keyword `input.examples`, because nodes of earlier releases refuse a
+ * record with an unknown field.
+ */
+export function examplesOf({ input }: Pick<CapabilityRecord, 'input'>): readonly string[] {
+  const given: unknown[] = Array.isArray(input?.examples) ? input.examples : [];
+  return given.filter((one) => typeof one === 'string').slice(0, discoveryLimits.examplesMax);
+}
+
+/** Whether the record describes an agent's documents instead of a skill. */
+export function isAboutDocuments({ tags }: { readonly tags?: readonly string[] | undefined }): boolean {
+  return tags?.includes(documentsTag) === true;
+}
+
+/** Whether the record is one topic of an owner's summary. Lists of capabilities leave these out. */
+export function isDocumentSummary(record: Pick<CapabilityRecord, 'tags' | 'capability'>): boolean {
+  return isAboutDocuments(record) && record.capability !== documentsCapability.capability;
 }
 
 /** What the vector is computed from. */

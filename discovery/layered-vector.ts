@@ -1,13 +1,28 @@
 /** The vector of a capability with all the layers that this reader can have of it (`embed/layers.ts`). */
-import { type CapabilityRecord, capabilityText } from './capability-record.ts';
-import { addSentence, sentenceDimensions, sentenceSpace, wordsSpace } from './embed/index.ts';
+import { type CapabilityRecord, capabilityText, examplesOf } from './capability-record.ts';
+import { addSentence, mixExamples, sentenceDimensions, sentenceSpace, wordsSpace } from './embed/index.ts';
 import { type AnnexRecord, readVector } from './vector-annex.ts';
 import type { VectorSource } from './vector-source.ts';
 
-export function embedLayers(vectors: VectorSource, text: string, sentence: Int8Array | undefined): Int8Array {
-  const words = vectors.embed(text);
+type Described = Pick<CapabilityRecord, 'text' | 'tags' | 'input'>;
+
+/** For a query, or for a capability with the `sentence` vector of its annex. */
+export function embedLayers(
+  vectors: VectorSource,
+  subject: string | Described,
+  sentence: Int8Array | undefined,
+): Int8Array {
+  const described = typeof subject === 'string' ? { text: subject } : subject;
+  const words = embedWords(vectors, described);
   const isLayered = vectors.space === wordsSpace && sentence?.length === sentenceDimensions;
-  return isLayered ? addSentence(words, sentence) : vectors.quantize(words);
+  return isLayered ? addSentence(words, sentence, examplesOf(described).length > 0) : vectors.quantize(words);
+}
+
+/** The layers that need no model. */
+export function embedWords(vectors: VectorSource, record: Described): Float32Array {
+  const description = vectors.embed(capabilityText(record));
+  const examples = examplesOf(record).map((example) => vectors.embed(example));
+  return examples.length === 0 ? description : mixExamples(description, examples);
 }
 
 export function embedRecord(
@@ -15,9 +30,5 @@ export function embedRecord(
   record: CapabilityRecord,
   annex: AnnexRecord | undefined,
 ): Int8Array {
-  return embedLayers(
-    vectors,
-    capabilityText(record),
-    annex?.space === sentenceSpace ? readVector(annex.vector) : undefined,
-  );
+  return embedLayers(vectors, record, annex?.space === sentenceSpace ? readVector(annex.vector) : undefined);
 }

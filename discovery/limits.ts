@@ -2,6 +2,8 @@
 export const discoveryLimits = {
   /** One capability record as canonical JSON (kad-dht's own records are held to the same size). */
   capabilityBytesMax: 4 * 1024,
+  /** Example requests of one capability. */
+  examplesMax: 16,
   /** Longest life of a record. No older record of the same capability can be valid for longer than this. */
   recordLifetimeMs: 24 * 3_600_000,
   /** One beacon as canonical JSON: in base64url it still fits into one index message. */

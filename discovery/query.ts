@@ -3,7 +3,8 @@ import * as z from 'zod';
 import type { Did, NodeId } from '../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import * as f from '../protocol/message-fields.ts';
-import type { CapabilityRecord } from './capability-record.ts';
+import { type CapabilityRecord, examplesOf, isAboutDocuments } from './capability-record.ts';
+import { multilingualSpace, sentenceSpace } from './embed/index.ts';
 import { discoveryLimits } from './limits.ts';
 import type { RankFactors } from './rank.ts';
 
@@ -48,6 +49,21 @@ export const queryDefaults = {
   similarityMin: 0.1,
 } as const;
 
+/**
+ * The similarity from which a capability fits a request. Examples and an embedding model together raise the similarity
+ * of unrelated requests too. Calibrated with `bench discovery --examples`.
+ */
+export function fitThresholdOf(record: Pick<CapabilityRecord, 'input'>, space: string): number {
+  const hasModel = space === sentenceSpace || space === multilingualSpace;
+  return hasModel && examplesOf(record).length > 0 ? 0.35 : 0.2;
+}
+
+/** The first of each agent. A search for documents wants owners, and each owner announces many records. */
+export function firstPerAgent<Found>(ranked: readonly Found[], agentOf: (found: Found) => string): Found[] {
+  const seen = new Set<string>();
+  return ranked.filter((found) => !seen.has(agentOf(found)) && seen.add(agentOf(found)));
+}
+
 /** One agent's capability in an answer, with every reason for its place. */
 export interface Hit {
   readonly agent: Did;
@@ -56,6 +72,8 @@ export interface Hit {
   /** The product of the factors. */
   readonly score: number;
   readonly factors: RankFactors;
+  /** False when the similarity is so low that it may be chance. */
+  readonly isFit: boolean;
   readonly record: CapabilityRecord;
   readonly recordId: string;
 }
@@ -149,6 +167,7 @@ export function passesFilter(
   filter: QueryFilter | undefined,
 ): boolean {
   if (record.withdrawn === true || load === undefined) return false;
+  if (isAboutDocuments(record) && !isAboutDocuments(filter ?? {})) return false;
   if (filter === undefined) return true;
   return (
     load <= (filter.loadMax ?? 1) &&

@@ -1,9 +1,11 @@
 /** Exact search over held records: vectors, audience, filters, rank, and the form of the answer. */
 import type { Did, NodeId } from '../protocol/brand.ts';
-import type { CapabilityRecord } from './capability-record.ts';
+import { type CapabilityRecord, isAboutDocuments } from './capability-record.ts';
 import type { HeldRecord } from './gossip/known-nodes.ts';
 import {
   composeSearchAnswer,
+  firstPerAgent,
+  fitThresholdOf,
   type Hit,
   isInAudience,
   type Provenance,
@@ -117,13 +119,16 @@ function searchSkill(
     if (!passesFilter(body, load, query.filter)) return 0;
     return weighCandidate(factsOf(body, load, standing));
   };
-  let hits = index.search(vector, { limit, similarityMin, weigh });
+  const isForOwners = isAboutDocuments(query.filter ?? {});
+  let hits = index.search(vector, { limit: isForOwners ? index.size : limit, similarityMin, weigh });
+  if (isForOwners) hits = firstPerAgent(hits, (hit) => bodyOf(hit).agent).slice(0, limit);
   if (trafficDraw !== undefined && hits.some((hit) => isShared(bodyOf(hit)))) {
     // The other versions may stand further down.
     const more = index.search(vector, { limit: limit + versionsMax, similarityMin, weigh });
     hits = chooseVersions(more, bodyOf, trafficDraw).slice(0, limit);
   }
-  return hits.map((hit) => toHit(hit, searchable.loadOf(hit.payload), standing));
+  const space = request.dense?.space ?? searchable.vectors.space;
+  return hits.map((hit) => toHit(hit, searchable.loadOf(hit.payload), standing, space));
 }
 
 /** Agents with a version that are looked at beside those asked for. Judgement. */
@@ -144,7 +149,12 @@ export function factsOf(
   };
 }
 
-function toHit(hit: VectorHit<HeldRecord>, load: number | undefined, standing: AgentStanding): Hit {
+function toHit(
+  hit: VectorHit<HeldRecord>,
+  load: number | undefined,
+  standing: AgentStanding,
+  space: string,
+): Hit {
   const { body, id } = hit.payload.sealed;
   return {
     agent: body.agent as Did,
@@ -152,6 +162,7 @@ function toHit(hit: VectorHit<HeldRecord>, load: number | undefined, standing: A
     capability: body.capability,
     score: hit.score,
     factors: explainRank(hit.similarity, factsOf(body, load, standing)),
+    isFit: hit.similarity >= fitThresholdOf(body, space),
     record: body,
     recordId: id,
   };

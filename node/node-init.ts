@@ -71,14 +71,18 @@ export interface NodeInit extends ModelSettings, MaintenanceSettings, Observabil
   readonly time?: TimeSource | undefined;
 }
 
-export function embedderChoice(init: NodeInit): EmbedderChoice {
+export function embedderChoice(
+  init: Pick<NodeInit, Extract<keyof NodeInit, `embedder${string}`>>,
+): EmbedderChoice {
   const { embedder: kind = 'builtin', embedderUrl: url = '', embedderModel: model = '' } = init;
   const { embedderKey: key = '', embedderModelsFolder: modelsFolder = '' } = init;
-  if (kind === 'builtin' || kind === 'auto') return { kind };
+  const folder = modelsFolder === '' ? {} : { modelsFolder };
+  if (kind === 'builtin') return { kind };
+  if (kind === 'auto' || kind === 'multilingual') return { kind, ...folder };
   if (model === '')
     throw new AmpError('AMP-1501', `The embedder ${kind} needs a model.`, { name: 'embedderModel' });
   if (kind === 'remote') return { kind, url, model, ...(key === '' ? {} : { key }) };
-  return { kind, model, ...(modelsFolder === '' ? {} : { modelsFolder }) };
+  return { kind, model, ...folder };
 }
 
 export function readSwarmKey(text: string): Uint8Array | undefined {

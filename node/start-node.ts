@@ -162,7 +162,7 @@ async function startOn(
       isMdnsOn: init.mdns,
       isRelay: init.relay,
       stun: init.stun,
-      card: cardOf(init.name),
+      card: cardOf(init.name, init.embedder),
       mayConnect: (node): boolean => mesh.mayConnect(node),
       metrics: metrics.registry,
     },
@@ -171,7 +171,13 @@ async function startOn(
   const directory = createLibp2pDirectory({ transport, clock, validateRecord }, { meshId });
   const builtin = createBuiltinEmbedder();
   const embedder = await openEmbedder(
-    { builtin, clock, log: { warn: () => undefined } },
+    {
+      builtin,
+      clock,
+      log: { warn: () => undefined },
+      onProgress: (progress) => peer.events.note({ kind: 'model-download', ...progress }),
+      onFailure: (reason) => peer.events.note({ kind: 'embedder-failed', chosen: init.embedder, reason }),
+    },
     embedderChoice(init),
   );
   const vectors = openWordVectors(builtin, embeddedTextsMax);
@@ -326,6 +332,7 @@ async function startOn(
     {
       mesh: meshId,
       meshName: init.mesh,
+      embedder: init.embedder ?? 'builtin',
       get messagesPerSecondMax() {
         return init.messagesPerSecondMax;
       },

@@ -474,3 +474,7 @@ export function refuse(
 export function accept<T>(value: T): { readonly ok: true; readonly value: T } {
   return { ok: true, value };
 }
+
+/** Appended where a search by meaning finds nothing. */
+export const multilingualAdvice =
+  'For requests in another language than the agents’, set `embedder: multilingual` on every node.';

@@ -56,3 +56,6 @@ export const documentsCapability = {
   text: 'Searches its own documents',
   tags: [documentsTag, 'owner'],
 } as const;
+
+/** Among a node's features, followed by its setting `embedder`: agents that index documents use the same model. */
+export const embedderFeature = 'embedder/';

@@ -198,9 +198,9 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   embedder: {
     kind: 'choice',
     fallback: 'auto',
-    choices: ['auto', 'builtin', 'remote', 'transformers'],
+    choices: ['auto', 'multilingual', 'builtin', 'remote', 'transformers'],
     about:
-      'what turns texts into vectors (auto: the sentence model, where it is installed); when it fails the built-in one answers, and says so',
+      'embedding model: auto (English, 23 MB) and multilingual (50 languages, 470 MB) are downloaded once; the built-in embedder is the fallback',
   },
   embedderUrl: {
     kind: 'text',
@@ -212,7 +212,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   embedderModelsFolder: {
     kind: 'text',
     fallback: '',
-    about: 'folder of local models; empty: the hub',
+    about: 'folder with the files of the embedding model; empty: download them from the Hugging Face hub',
     isPath: true,
   },
   keepEvents: {

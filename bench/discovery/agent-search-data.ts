@@ -44,6 +44,12 @@ export function readAgentSearchData(folder: string, queriesFile = 'queries.jsonl
   return { agents: agents.map(({ row }) => row), queries: queries.map(({ row }) => row) };
 }
 
+/** Example requests by agent, from `examples.jsonl`. @throws AmpError AMP-1590 */
+export function readExamples(file: string): ReadonlyMap<string, readonly string[]> {
+  const rows = readRows(file, z.looseObject({ id: z.string().min(1), examples: z.array(z.string().min(1)) }));
+  return new Map(rows.map(({ row }) => [row.id, row.examples]));
+}
+
 interface Row<T> {
   readonly row: T;
   readonly line: number;

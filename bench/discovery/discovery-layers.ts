@@ -1,13 +1,29 @@
 /** `bench discovery`: a node's search with the sentence model and without, and each layer of its vectors alone. */
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { builtinDimensions, compareQuantized } from '../../discovery/embed/index.ts';
+import { examplesOf } from '../../discovery/capability-record.ts';
+import {
+  builtinDimensions,
+  compareQuantized,
+  mixExamples,
+  multilingualSpace,
+  quantizeDense,
+  wordsSpace,
+} from '../../discovery/embed/index.ts';
 import { embedLayers } from '../../discovery/layered-vector.ts';
+import { fitThresholdOf } from '../../discovery/query.ts';
 import { openWordVectors } from '../../node/adapters/embedders/index.ts';
 import { wakeThresholdDefault } from '../../node/runtime/messaging/index.ts';
 import { atLeast, type BenchReport } from '../report.ts';
-import { type AgentSearchData, readAgentSearchData, searchableText } from './agent-search-data.ts';
+import {
+  type AgentSearchData,
+  type LabelledQuery,
+  readAgentSearchData,
+  readExamples,
+  searchableText,
+} from './agent-search-data.ts';
 import { goalsFor, judgeVectors, runDiscoveryBench } from './discovery.ts';
-import { embedByModel } from './model-vectors.ts';
+import { chosenModel, embedByModel } from './model-vectors.ts';
 
 const sets = fileURLToPath(new URL('../../test/data/agent-search/', import.meta.url));
 
@@ -15,21 +31,50 @@ const sets = fileURLToPath(new URL('../../test/data/agent-search/', import.meta.
 export async function runLayersBench(
   folder?: string,
   progress?: (line: string) => void,
+  examplesFile?: string | true,
 ): Promise<BenchReport> {
   const data = folder === undefined ? readUnseen() : readAgentSearchData(folder);
   const foreign = folder === undefined ? readAgentSearchData(`${sets}tuning`, 'languages.jsonl').queries : [];
+  const examples =
+    examplesFile === undefined
+      ? new Map<string, readonly string[]>()
+      : readExamples(examplesFile === true ? join(folder ?? sets, 'examples.jsonl') : examplesFile);
+  const records = data.agents.map((agent) => ({
+    text: searchableText(agent),
+    input: { examples: examples.get(agent.id) },
+  }));
   const texts = [
+    ...records.flatMap(examplesOf),
     ...data.agents.map(searchableText),
     ...[...data.queries, ...foreign].map(({ query }) => query),
   ];
   const sentences = await embedByModel(texts, progress);
+  const space = sentences === undefined ? wordsSpace : chosenModel().space;
   const words = openWordVectors();
   const withoutModel = (text: string) => embedLayers(words, text, undefined);
-  const best = (text: string) => embedLayers(words, text, sentences?.get(text));
+  const layer = (subject: Parameters<typeof embedLayers>[1], sentence: Int8Array | undefined) =>
+    space === multilingualSpace ? sentence! : embedLayers(words, subject, sentence);
+  const best = (text: string) => layer(text, sentences?.get(text));
+  const agents = records.map((record) => {
+    const [own, ...more] = [record.text, ...examplesOf(record)].flatMap((text) => sentences?.get(text) ?? []);
+    return layer(record, own && quantizeDense(mixExamples(own, more)));
+  });
+  const findsAgent = ({ query }: LabelledQuery) =>
+    agents.some((agent, at) => compareQuantized(best(query), agent) >= fitThresholdOf(records[at]!, space));
+  const byFit = Object.groupBy(data.queries, ({ relevant }) =>
+    Object.values(relevant).some((grade) => grade > 0) ? 'fit' : 'unfit',
+  );
   const lexicon = await runDiscoveryBench({ data });
   const figures: Record<string, number> = {
     ...lexicon.figures,
-    ...judgeVectors(data, best),
+    ...judgeVectors(data, best, agents),
+    // The shares of requests that find any agent above the threshold.
+    ...Object.fromEntries(
+      Object.entries(byFit).map(([kind, all]) => [
+        `found.${kind}`,
+        all.filter(findsAgent).length / all.length,
+      ]),
+    ),
     hasModel: sentences === undefined ? 0 : 1,
   };
   const others = {

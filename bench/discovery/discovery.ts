@@ -80,6 +80,7 @@ async function rankSemantically(
 export function judgeVectors(
   data: AgentSearchData,
   embed: (text: string) => Int8Array,
+  agents = data.agents.map(searchableText).map((text) => embed(text)),
 ): Record<string, number> {
   const figures = {};
   addFigures(
@@ -87,7 +88,7 @@ export function judgeVectors(
     '',
     data,
     rankByVectors(
-      data.agents.map(searchableText).map(embed),
+      agents,
       data.queries.map(({ query }) => embed(query)),
     ),
   );

@@ -12,6 +12,7 @@ interface Flags {
   readonly json?: boolean;
   readonly size: BenchSize;
   readonly data?: string;
+  readonly examples?: string | true;
 }
 
 export function addBenchCommand(program: Command): void {
@@ -40,6 +41,10 @@ export function addBenchCommand(program: Command): void {
         .choices(benchSizes)
         .default('normal'),
     )
+    .option(
+      '--examples [file]',
+      'give agents the requests in examples.jsonl of that folder, or in this file (discovery)',
+    )
     .option('--json', 'one line of JSON, last')
     .action(runBench);
 }
@@ -53,6 +58,7 @@ async function runBench(name: string, flags: Flags): Promise<void> {
   const given: BenchFlags = {
     size: flags.size,
     data: flags.data,
+    examples: flags.examples,
     progress: (line) => note(line),
   };
   const report = await bench.run(given);

@@ -4,7 +4,8 @@ import type { Command } from 'commander';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import type { Checkup } from '../../node/maintenance/index.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, multilingualAdvice } from '../../protocol/errors.ts';
+import { embedderFeature } from '../../protocol/own-marks.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
 import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
@@ -84,7 +85,7 @@ async function checkUp(node: NodeAccess, peerCount: number): Promise<Checkup> {
 /** What is worth a word when somebody asks, and no line in the log. */
 function findMore(
   { addresses, release, mail }: Status,
-  { neighbours, problems, awaited }: Checkup,
+  { neighbours, problems, awaited, embedder }: Checkup,
 ): readonly Finding[] {
   const found: Finding[] = [];
   const note = (kind: string, what: string, todo: string) => found.push({ kind, level: 'note', what, todo });
@@ -102,7 +103,23 @@ function findMore(
     );
   if (awaited.length > 0)
     note('awaited', `Still dialling: ${awaited.join(', ')}.`, 'Ask again in ten seconds.');
+  // Nodes of earlier releases do not report their embedder.
+  if (embedder?.failure !== undefined)
+    note(
+      'embedder',
+      `Search works by words only: ${embedder.failure}`,
+      'Without access to the Hugging Face hub, set embedderModelsFolder: see docs/semantic-search.md.',
+    );
   for (const one of neighbours) {
+    const theirs = one.features
+      ?.find((name) => name.startsWith(embedderFeature))
+      ?.slice(embedderFeature.length);
+    if (theirs !== undefined && (theirs === 'multilingual') !== (embedder?.chosen === 'multilingual'))
+      note(
+        'embedder',
+        `${nameOf(one)} uses the embedder ${theirs}, this node ${embedder?.chosen}.`,
+        'Set `embedder: multilingual` on every node or on none: between the two, search works by words only.',
+      );
     if (one.unansweredCount === 1)
       found.push({
         kind: 'link',
@@ -128,7 +145,7 @@ function findMore(
 
 function printCheckup(
   status: Status,
-  { nowMs, neighbours, disk, residentBytes }: Checkup,
+  { nowMs, neighbours, disk, residentBytes, embedder }: Checkup,
   agentUrl: string,
 ): void {
   const rows = neighbours.map((one) => [
@@ -154,6 +171,11 @@ function printCheckup(
     `agents   ${status.onlineAgentCount} connected at ${agentUrl}; ${status.mail.outboxCount} messages on their way`,
     `disk     ${showSize(disk.storeBytes)} of records, ${showSize(disk.blobBytes)} of files, ${showSize(disk.freeBytes)} free`,
     `memory   ${showSize(residentBytes)}`,
+    ...(embedder === undefined
+      ? []
+      : [
+          `search   embedder ${embedder.chosen}.${['auto', 'builtin'].includes(embedder.chosen) ? ` English only. ${multilingualAdvice}` : ''}`,
+        ]),
     rows.length === 0
       ? 'peers    none'
       : table(['peer', 'release', 'at', 'there and back', 'its clock', 'can dial us'], rows),

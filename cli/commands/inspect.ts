@@ -7,6 +7,7 @@ import type { CommandSpeaker, NodeAccess } from '../../node/local/local-nodes.ts
 import { readView } from '../../node/local/node-client.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { OutcomeEvidence } from '../../node/runtime/reputation/index.ts';
+import { multilingualAdvice } from '../../protocol/errors.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';
@@ -292,8 +293,11 @@ async function discover(
           printableLine(hit.record.text, 60),
         ]),
       );
-      if (part.hits.length > 0 && part.hits.every((hit) => (hit.factors.similarity as number) < 0.2))
-        note('Nobody fits well: a similarity below 0.2 is often chance. Try other words.');
+      if (
+        part.hits.length > 0 &&
+        part.hits.every((hit) => !(hit.isFit ?? (hit.factors.similarity as number) >= 0.2))
+      )
+        note(`Nobody fits well: so low a similarity is often chance. Try other words. ${multilingualAdvice}`);
     }
     const { via, nodesAskedCount, isMaybeIncomplete, reasons } = found.explain as {
       via: string;
@@ -310,6 +314,7 @@ async function discover(
 }
 
 interface DiscoverHit {
+  readonly isFit?: boolean;
   readonly agent: string;
   readonly capability: string;
   readonly score: number;

@@ -39,6 +39,8 @@ export interface CapabilityAnnouncement {
   readonly text: string;
   readonly capability?: string;
   readonly tags?: readonly string[];
+  /** Up to 16 typical requests. They make discovery more accurate. */
+  readonly examples?: readonly string[];
   readonly [field: string]: unknown;
 }
 

@@ -31,6 +31,8 @@ export interface FoundAgent {
   readonly capability: string;
   /** The product of the factors. */
   readonly score: number;
+  /** False when the similarity is so low that it may be chance. Nodes of earlier releases do not say. */
+  readonly isFit?: boolean;
   /** Each from 0 to 1. */
   readonly factors: {
     readonly similarity: number;

@@ -2,6 +2,7 @@
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import {
   composeSearchAnswer,
+  fitThresholdOf,
   type Hit,
   isInAudience,
   queryDefaults,
@@ -27,7 +28,7 @@ export function composeFound(found: DhtFound, context: ComposeContext): SearchAn
   const parts = found.skills.map(({ skill, candidates }) => {
     const visible = candidates.filter(({ capability: { body } }) => isInAudience(body, viewer));
     const hits = chooseVersions(visible, ({ capability: { body } }) => body, trafficDraw)
-      .map((candidate) => toHit(candidate, standing))
+      .map((candidate) => toHit(candidate, standing, context.space))
       .sort((a, b) => b.score - a.score || (a.recordId < b.recordId ? -1 : 1))
       .slice(0, limit);
     return { skill, isCovered: hits.length > 0, hits };
@@ -46,7 +47,7 @@ export function composeFound(found: DhtFound, context: ComposeContext): SearchAn
   });
 }
 
-function toHit({ capability, similarity, load }: DhtCandidate, standing: AgentStanding): Hit {
+function toHit({ capability, similarity, load }: DhtCandidate, standing: AgentStanding, space: string): Hit {
   const { body, id } = capability;
   const factors = explainRank(similarity, factsOf(body, load, standing));
   return {
@@ -55,6 +56,7 @@ function toHit({ capability, similarity, load }: DhtCandidate, standing: AgentSt
     capability: body.capability,
     score: scoreOf(factors),
     factors,
+    isFit: similarity >= fitThresholdOf(body, space),
     record: body,
     recordId: id,
   };

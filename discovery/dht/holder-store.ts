@@ -1,10 +1,10 @@
 /** What a node keeps for others: signed records by bucket; bounded, expiring, never going back in a line. */
 import { CompactMap } from '../../protocol/compact-map.ts';
-import { type CapabilityRecord, capabilityKey } from '../capability-record.ts';
+import { type CapabilityRecord, capabilityKey, isAboutDocuments } from '../capability-record.ts';
 import { compareQuantized } from '../embed/index.ts';
 import type { OpenedEntry } from '../index-messages.ts';
 import { shortIdLength } from '../index-messages.ts';
-import { passesFilter, type QueryFilter } from '../query.ts';
+import { firstPerAgent, passesFilter, type QueryFilter } from '../query.ts';
 import { domainMark } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 
@@ -96,7 +96,12 @@ export class HolderStore {
     }
     const byRank = (a: RankedEntry, b: RankedEntry) =>
       b.similarity - a.similarity || (a.entry.capability.id < b.entry.capability.id ? -1 : 1);
-    return ranked.sort(byRank).slice(0, query.limit);
+    ranked.sort(byRank);
+    const isForOwners = isAboutDocuments(query.filter ?? {});
+    return (isForOwners ? firstPerAgent(ranked, ({ entry }) => entry.capability.body.agent) : ranked).slice(
+      0,
+      query.limit,
+    );
   }
 
   #list(bucket: string | undefined): Iterable<Held> {

@@ -10,7 +10,14 @@
  *     );
  */
 export { type BuiltinEmbedder, builtinDimensions, createBuiltinEmbedder } from './builtin.ts';
-export { addSentence, sentenceDimensions, sentenceSpace, wordsSpace } from './layers.ts';
+export {
+  addSentence,
+  mixExamples,
+  multilingualSpace,
+  sentenceDimensions,
+  sentenceSpace,
+  wordsSpace,
+} from './layers.ts';
 export { compareQuantized, quantize, quantizeDense } from './quantize.ts';
 export { createSimilarity } from './similarity.ts';
 export { readWordTable, type WordTable } from './word-table.ts';

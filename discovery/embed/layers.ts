@@ -13,10 +13,16 @@ import { quantizeDense } from './quantize.ts';
 export const wordsSpace = 'words-2';
 /** all-MiniLM-L6-v2, mean of its tokens. An annex of this space carries the third layer alone. */
 export const sentenceSpace = 'minilm-1';
+/** paraphrase-multilingual-MiniLM-L12-v2, mean of its tokens. It is not blended with the English layers. */
+export const multilingualSpace = 'multilingual-1';
 export const sentenceDimensions = 384;
 
 /** What the model weighs against the layers before it. Chosen on the sets for tuning; see docs/semantic-search.md. */
 const sentenceShare = 0.6;
+/** The same for a capability with examples, which the model generalises from and the word layers do not. */
+const exampleSentenceShare = 0.9;
+/** What the mean of the examples weighs against the description. */
+const examplesShare = 0.55;
 
 /** A unit vector in which `added` has `share` of the energy; a part without a direction leaves all to the other. */
 export function addLayer(before: ArrayLike<number>, added: ArrayLike<number>, share: number): Float32Array {
@@ -30,8 +36,30 @@ export function addLayer(before: ArrayLike<number>, added: ArrayLike<number>, sh
 }
 
 /** All three layers, a byte a dimension. */
-export function addSentence(words: Float32Array, sentence: ArrayLike<number>): Int8Array {
-  return quantizeDense(addLayer(words, sentence, sentenceShare));
+export function addSentence(
+  words: Float32Array,
+  sentence: ArrayLike<number>,
+  hasExamples = false,
+): Int8Array {
+  return quantizeDense(addLayer(words, sentence, hasExamples ? exampleSentenceShare : sentenceShare));
+}
+
+/** A unit vector between a description and the mean of its examples. Appending them to the text ranks worse. */
+export function mixExamples(
+  description: ArrayLike<number>,
+  examples: readonly ArrayLike<number>[],
+): Float32Array {
+  const mean = new Float32Array(description.length);
+  for (const example of examples) addScaled(mean, example, 1);
+  const mixed = addScaled(new Float32Array(mean.length), description, 1 - examplesShare);
+  return addScaled(new Float32Array(mean.length), addScaled(mixed, mean, examplesShare), 1);
+}
+
+/** Adds the direction of `vector`, at the given length. */
+function addScaled(sum: Float32Array, vector: ArrayLike<number>, length: number): Float32Array {
+  const scale = length / (Math.sqrt(squaresOf(vector)) || 1);
+  for (let at = 0; at < sum.length; at++) sum[at]! += vector[at]! * scale;
+  return sum;
 }
 
 function squaresOf(vector: ArrayLike<number>): number {

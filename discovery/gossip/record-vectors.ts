@@ -4,7 +4,6 @@
  * thousand records embeds them once, in 0.2 s, at its first search.
  */
 import { CompactMap } from '../../protocol/compact-map.ts';
-import { capabilityText } from '../capability-record.ts';
 import { sentenceDimensions, sentenceSpace } from '../embed/index.ts';
 import { embedRecord } from '../layered-vector.ts';
 import { readVector } from '../vector-annex.ts';
@@ -54,11 +53,11 @@ export class RecordVectors {
   }
 
   #index(held: HeldRecord): void {
-    const { space, quantize, embed } = this.#vectors;
+    const { space } = this.#vectors;
     for (const index of this.#indexes.values()) index.delete(held.key);
     this.#indexOf(space, this.#vectors.dimensions)!.set(
       held.key,
-      quantize(embed(capabilityText(held.sealed.body))),
+      embedRecord(this.#vectors, held.sealed.body, undefined),
       held,
     );
     const dense = held.annex === undefined ? undefined : readVector(held.annex.body.vector);

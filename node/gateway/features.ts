@@ -1,6 +1,7 @@
 import { longFeature } from '../../protocol/long-content/index.ts';
+import { embedderFeature } from '../../protocol/own-marks.ts';
 
-export const features = [
+const features = [
   'amp/1',
   'receipts',
   'spaces',
@@ -17,3 +18,5 @@ export const features = [
   'moderation',
   longFeature,
 ] as const;
+
+export const listFeatures = (embedder = 'builtin') => [...features, `${embedderFeature}${embedder}`];

@@ -40,6 +40,8 @@ export interface GatewayComponents {
 export interface GatewayInit {
   readonly mesh: string;
   readonly meshName: string;
+  /** The setting of that name. */
+  readonly embedder?: string | undefined;
   /** @default 5,000 */
   readonly joinTimeoutMs?: number;
   /** Maximum number of connections that have not joined yet. Beyond it the oldest is closed. @default 64 */
@@ -122,6 +124,7 @@ export function createGateway(
       {
         mesh: init.mesh,
         meshName: init.meshName,
+        embedder: init.embedder,
         joinTimeoutMs,
         messagesPerSecondMax: init.messagesPerSecondMax ?? 20_000,
         bytesPerSecondMax: init.bytesPerSecondMax ?? 32 * 1024 * 1024,

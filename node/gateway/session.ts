@@ -20,7 +20,7 @@ import { type Quota, type QuotaWatch, quotaOf } from '../quotas/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { AgentLink, Attached, LocalAgent } from '../runtime/presence/index.ts';
 import { aboutOf, attachmentBytes, renderError } from '../runtime/presence/index.ts';
-import { features } from './features.ts';
+import { listFeatures } from './features.ts';
 import type { Guard } from './guards.ts';
 import { joinWrites } from './join-writes.ts';
 import { createLongContentRelay } from './long-content.ts';
@@ -44,6 +44,7 @@ export interface SessionComponents {
 export interface SessionInit {
   readonly mesh: string;
   readonly meshName: string;
+  readonly embedder?: string | undefined;
   readonly joinTimeoutMs: number;
   readonly messagesPerSecondMax: number;
   readonly bytesPerSecondMax: number;
@@ -362,7 +363,7 @@ export function runSession(
         resume: attached.resume,
         seq: agent.attachment.seq,
         alternatives: init.alternatives(),
-        features,
+        features: listFeatures(init.embedder),
         limits: {
           messagesPerSecondMax: init.messagesPerSecondMax,
           mailboxMs: limits.mailboxMs,

@@ -8,6 +8,7 @@ import type { Registry } from 'prom-client';
 import * as z from 'zod';
 import { AmpError, accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { Clock } from '../../protocol/ports.ts';
+import type { FallbackEmbedder } from '../adapters/embedders/index.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import type { SqliteStore } from '../adapters/sqlite-store.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
@@ -64,10 +65,12 @@ export interface MaintenanceComponents {
   readonly peer: MeshPeer;
   readonly blobs: BlobStore;
   readonly registry: Registry;
+  readonly embedder: FallbackEmbedder;
 }
 
 interface MaintenanceInit extends MaintenanceSettings {
   readonly data: string;
+  readonly embedder?: string;
   readonly bootstrap: readonly string[];
 }
 
@@ -76,7 +79,7 @@ export type Checkup = Awaited<ReturnType<Maintenance['checkup']>>;
 
 /** @param init the node's own settings object, which a reload mutates. */
 export function createMaintenance(
-  { clock, store, transport, peer, blobs, registry }: MaintenanceComponents,
+  { clock, store, transport, peer, blobs, registry, embedder }: MaintenanceComponents,
   init: MaintenanceInit,
 ) {
   const { links } = transport;
@@ -190,6 +193,11 @@ export function createMaintenance(
           .neighbours()
           .map((facts) => ({ ...connections.find(({ node }) => node === facts.node), ...facts })),
         disk: { storeBytes: store.bytes(), blobBytes: blobs.usedBytes, freeBytes: freeDiskBytes(init.data) },
+        embedder: {
+          chosen: init.embedder ?? 'builtin',
+          space: embedder.space,
+          failure: embedder.openFailure,
+        },
         awaited: links.awaited(),
         residentBytes: process.memoryUsage.rss(),
         problems: problems(),

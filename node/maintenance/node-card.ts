@@ -1,11 +1,11 @@
 /** The name, release and features that a node reports to its neighbours. */
 import { additionsFeature } from '../../protocol/delivery/additions.ts';
 import type { NodeCard } from '../adapters/peers/index.ts';
-import { features } from '../gateway/features.ts';
+import { listFeatures } from '../gateway/features.ts';
 
 /** The version in package.json; `test/cluster/upgrade.test.ts` keeps the two equal. */
 export const release = '0.1.0';
 
-export function cardOf(name: string): NodeCard {
-  return { name, release, features: [...features, additionsFeature] };
+export function cardOf(name: string, embedder?: string): NodeCard {
+  return { name, release, features: [...listFeatures(embedder), additionsFeature] };
 }

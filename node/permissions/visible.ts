@@ -64,6 +64,7 @@ const audiences = {
   'blob-problem': 'operator',
   'blob-fetched': 'operator',
   'embedder-failed': 'operator',
+  'model-download': 'operator',
   'door-problem': 'operator',
   'export-failed': 'operator',
   problem: 'operator',

@@ -1,6 +1,5 @@
 /**
- * Embedders that do I/O: a remote service and a local sentence model, with the built-in one as the loud
- * fallback of both.
+ * Embedders that do I/O: local embedding models and remote services, with the built-in embedder as their fallback.
  *
  * @example
  * const embedder = await openEmbedder({ builtin: createBuiltinEmbedder(), clock, log }, {
@@ -14,9 +13,10 @@ export {
   type FallbackEmbedder,
   type FellBack,
   openEmbedder,
+  openModelEmbedder,
 } from './open-embedder.ts';
 export { openWordVectors } from './open-words.ts';
 export { openRemoteEmbedder } from './remote-embedder.ts';
 export { openSentenceEmbedder } from './sentence-embedder.ts';
-export { isSentenceModelInstalled, loadSentenceModel } from './sentence-model.ts';
+export { isSentenceModelInstalled, sentenceModels } from './sentence-model.ts';
 export { openTransformersEmbedder } from './transformers-embedder.ts';

@@ -1,22 +1,24 @@
 /**
- * Opens the embedder that the configuration chose. When it fails, at the start or later, the built-in one
- * answers instead, and that is said aloud: an event of its own kind, and a line in the log.
+ * Opens the configured embedder. While it is loading, and whenever it fails, the built-in embedder answers instead;
+ * each such answer is marked as `fell-back`.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BuiltinEmbedder } from '../../../discovery/embed/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 import type { Clock, EmbedderEvent } from '../../../protocol/ports.ts';
 import type { EmbeddingsClientInit } from './embeddings-client.ts';
+import { type DownloadProgress, findModelFiles } from './model-files.ts';
 import type { StoppableEmbedder } from './promised-embedder.ts';
 import { openRemoteEmbedder } from './remote-embedder.ts';
-import { openSentenceEmbedder } from './sentence-embedder.ts';
-import { isSentenceModelInstalled } from './sentence-model.ts';
+import { defaultModelHome, openSentenceEmbedder, type SentenceEmbedderInit } from './sentence-embedder.ts';
+import { isSentenceModelInstalled, type SentenceModelKind, sentenceModels } from './sentence-model.ts';
 import { openTransformersEmbedder, type TransformersEmbedderInit } from './transformers-embedder.ts';
 
 export type EmbedderChoice =
   | { readonly kind: 'builtin' }
-  /** The sentence model where it is installed. */
-  | { readonly kind: 'auto' }
+  /** `auto` is the English model, if ONNX Runtime is installed. */
+  | { readonly kind: SentenceModelKind; readonly modelsFolder?: string }
   | ({ readonly kind: 'remote' } & EmbeddingsClientInit)
   | ({ readonly kind: 'transformers' } & TransformersEmbedderInit);
 
@@ -25,6 +27,9 @@ export interface OpenEmbedderComponents {
   readonly builtin: BuiltinEmbedder;
   readonly clock: Pick<Clock, 'defer'>;
   readonly log: Pick<EmbedderLog, 'warn'>;
+  readonly onProgress?: (progress: DownloadProgress) => void;
+  /** An attempt to open the embedder failed after `openEmbedder` had returned. */
+  readonly onFailure?: (reason: string) => void;
 }
 
 /** Structured: facts first, then a sentence, as pino takes them. */
@@ -49,9 +54,10 @@ export interface FallbackEmbedder {
   readonly dimensions: number;
   /** Whether a model was chosen, though it may not answer yet. */
   readonly hasModel: boolean;
-  /** Why the chosen embedder could not be opened, if so. */
+  /** Why the chosen embedder is not available now, if so. */
   readonly openFailure: string | undefined;
-  start(listener: (event: EmbedderEvent | FellBack) => void): void;
+  /** `onReady` is called when the chosen embedder becomes available after the start. */
+  start(listener: (event: EmbedderEvent | FellBack) => void, onReady?: () => void): void;
   embed(request: string, texts: readonly string[]): void;
   stop(): Promise<void>;
 }
@@ -60,16 +66,20 @@ export interface FallbackEmbedder {
 const openMs = 1_500;
 /** A service that could not be opened is tried again by the first request after so long. */
 const reopenMs = 5_000;
+/** A failed download is tried again less often. */
+const redownloadMs = 300_000;
 
 /** Open the chosen embedder; never throws because of it. */
 export async function openEmbedder(
-  { builtin, clock, log }: OpenEmbedderComponents,
+  { builtin, clock, log, onProgress, onFailure }: OpenEmbedderComponents,
   choice: EmbedderChoice,
 ): Promise<FallbackEmbedder> {
   const hasModel = choice.kind === 'auto' ? isSentenceModelInstalled() : choice.kind !== 'builtin';
   const stopping = new AbortController();
   const waiting = new Map<string, readonly string[]>();
   let listener: ((event: EmbedderEvent | FellBack) => void) | undefined;
+  let onReady: (() => void) | undefined;
+  let hasReturned = false;
   let chosen: StoppableEmbedder | undefined;
   let failure = hasModel ? 'it has not answered yet' : 'no model is chosen';
   let reopenAtMs = Number.POSITIVE_INFINITY;
@@ -77,11 +87,14 @@ export async function openEmbedder(
   async function open(): Promise<void> {
     reopenAtMs = Number.POSITIVE_INFINITY;
     try {
-      chosen = await openChosen(choice, stopping.signal);
+      chosen = await openModelEmbedder(choice, { signal: stopping.signal, onProgress });
       chosen.start(answer);
+      if (stopping.signal.aborted) await chosen.stop();
+      else onReady?.();
     } catch (error) {
       failure = error instanceof Error ? error.message : String(error);
-      reopenAtMs = Date.now() + reopenMs;
+      reopenAtMs = Date.now() + (choice.kind === 'remote' ? reopenMs : redownloadMs);
+      if (hasReturned && !stopping.signal.aborted) onFailure?.(failure);
     }
   }
 
@@ -95,12 +108,14 @@ export async function openEmbedder(
     listener?.({ type: 'fell-back', ...facts, vectors: texts.map((text) => builtin.embed(text)) });
   }
 
-  if (choice.kind === 'remote') await Promise.race([open(), sleep(openMs, undefined, { ref: false })]);
-  else if (hasModel) await open();
-  const openFailure = hasModel && chosen === undefined ? failure : undefined;
-  if (openFailure !== undefined)
+  if (hasModel && needsDownload(choice)) {
+    failure = 'the model is being downloaded';
+    void open();
+  } else if (hasModel) await Promise.race([open(), sleep(openMs, undefined, { ref: false })]);
+  hasReturned = true;
+  if (hasModel && chosen === undefined)
     log.warn(
-      { embedder: choice.kind, space: builtin.space, reason: openFailure },
+      { embedder: choice.kind, space: builtin.space, reason: failure },
       'embedder unavailable, using built-in',
     );
   return {
@@ -111,9 +126,11 @@ export async function openEmbedder(
       return (chosen ?? builtin).dimensions;
     },
     hasModel,
-    openFailure,
-    start(next) {
-      listener = next;
+    get openFailure() {
+      return hasModel && chosen === undefined ? failure : undefined;
+    },
+    start(next, ready) {
+      [listener, onReady] = [next, ready];
     },
     embed(request, texts) {
       waiting.set(request, [...texts]);
@@ -128,7 +145,24 @@ export async function openEmbedder(
   };
 }
 
-async function openChosen(choice: EmbedderChoice, signal: AbortSignal): Promise<StoppableEmbedder> {
-  if (choice.kind === 'remote') return openRemoteEmbedder(choice, signal);
-  return choice.kind === 'transformers' ? openTransformersEmbedder(choice) : openSentenceEmbedder();
+/**
+ * Opens the chosen model without a fallback.
+ * @throws AmpError AMP-1690
+ */
+export async function openModelEmbedder(
+  choice: EmbedderChoice,
+  init: Pick<SentenceEmbedderInit, 'signal' | 'onProgress'> = {},
+): Promise<StoppableEmbedder> {
+  if (choice.kind === 'builtin') throw new AmpError('AMP-1690', 'No embedding model is chosen.');
+  if (choice.kind === 'remote') return openRemoteEmbedder(choice, init.signal);
+  if (choice.kind === 'transformers') return openTransformersEmbedder(choice);
+  if (!isSentenceModelInstalled())
+    throw new AmpError('AMP-1690', 'The optional package onnxruntime-node is not installed.');
+  return openSentenceEmbedder({ ...choice, ...init });
+}
+
+function needsDownload(choice: EmbedderChoice): boolean {
+  if ((choice.kind !== 'auto' && choice.kind !== 'multilingual') || choice.modelsFolder !== undefined)
+    return false;
+  return findModelFiles(sentenceModels[choice.kind], { home: defaultModelHome() }) === undefined;
 }

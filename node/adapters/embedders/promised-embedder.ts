@@ -11,6 +11,8 @@ export interface PromisedEmbedderInit {
 
 /** A port that holds what it must let go of. */
 export interface StoppableEmbedder extends Embedder {
+  /** The same as `embed`, for callers that can await. */
+  embedAll(texts: readonly string[]): Promise<readonly Float32Array[]>;
   /** Cancel what is under way (its requests get `embed-failed`) and free the model. May be called twice. */
   stop(): Promise<void>;
 }
@@ -36,6 +38,7 @@ export function createPromisedEmbedder(init: PromisedEmbedderInit): StoppableEmb
   return {
     space: init.space,
     dimensions: init.dimensions,
+    embedAll: answer,
     start(next) {
       listener = next;
     },

@@ -1,4 +1,4 @@
-/** The sentence model behind the `Embedder` port. Its process is started by the first text that finds none. */
+/** A local embedding model behind the `Embedder` port. The first text starts the model's process if none runs. */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,13 +9,16 @@ import { extname, join, resolve } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { sentenceDimensions, sentenceSpace } from '../../../discovery/embed/index.ts';
+import { sentenceDimensions } from '../../../discovery/embed/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { fetchModelFiles, type ModelFilesInit } from './model-files.ts';
 import { createPromisedEmbedder, type StoppableEmbedder } from './promised-embedder.ts';
-import { sentenceCharsMax } from './sentence-model.ts';
+import { type SentenceModelKind, sentenceCharsMax, sentenceModels } from './sentence-model.ts';
 
-export interface SentenceEmbedderInit {
-  /** Nodes that name the same folder share one process. @default $AMPMESH_HOME */
+export interface SentenceEmbedderInit extends Omit<ModelFilesInit, 'home'> {
+  /** @default 'auto' */
+  readonly kind?: SentenceModelKind;
+  /** Nodes and agents that name the same folder share one process. @default $AMPMESH_HOME */
   readonly home?: string;
   /** The process ends when nobody asked it for so long. @default 120,000 */
   readonly idleMs?: number;
@@ -28,18 +31,27 @@ const startMs = 10_000;
 /** Of a socket's path: macOS takes 104 bytes. */
 const pathBytesMax = 100;
 
-export function openSentenceEmbedder(init: SentenceEmbedderInit = {}): StoppableEmbedder {
-  const { home = process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), idleMs = 120_000 } = init;
+export const defaultModelHome = () => process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh');
+
+/**
+ * Resolves once the model's files are on disk.
+ * @throws AmpError AMP-1690 when they cannot be found or downloaded
+ */
+export async function openSentenceEmbedder(init: SentenceEmbedderInit = {}): Promise<StoppableEmbedder> {
+  const { kind = 'auto', home = defaultModelHome(), idleMs = 120_000 } = init;
+  const model = sentenceModels[kind];
+  const folder = await fetchModelFiles(model, { ...init, home });
   let startedAtMs = 0;
 
   async function embed(text: string, stopped: AbortSignal): Promise<Float32Array> {
-    const path = prepareSocket(resolve(home));
+    const path = prepareSocket(resolve(home), `${kind}-2`);
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(textMs)]);
     while (!signal.aborted) {
       const socket = connect({ path, signal: AbortSignal.any([signal]) });
       socket.write(`${JSON.stringify(text.slice(0, sentenceCharsMax))}\n`);
       const answer = await json(socket).catch(() => undefined);
-      if (typeof answer === 'string') throw new AmpError('AMP-1690', `The sentence model failed: ${answer}.`);
+      if (typeof answer === 'string')
+        throw new AmpError('AMP-1690', `The embedding model failed: ${answer}.`);
       if (Array.isArray(answer)) {
         startedAtMs = 0;
         return Float32Array.from(answer);
@@ -47,14 +59,14 @@ export function openSentenceEmbedder(init: SentenceEmbedderInit = {}): Stoppable
       if (!signal.aborted && Date.now() - startedAtMs > startMs) await start(path);
       await sleep(50);
     }
-    throw new AmpError('AMP-1690', `The sentence model did not answer at ${path}.`);
+    throw new AmpError('AMP-1690', `The embedding model did not answer at ${path}.`);
   }
 
   async function start(path: string): Promise<void> {
     startedAtMs = Date.now();
     const program = fileURLToPath(new URL(`sentence-server${extname(import.meta.url)}`, import.meta.url));
     // It outlives this node for the others' sake, and gets none of the node's variables: they may hold keys.
-    const child = spawn(process.execPath, [program, path, String(idleMs)], {
+    const child = spawn(process.execPath, [program, path, String(idleMs), kind, folder], {
       detached: true,
       stdio: 'ignore',
       env: {},
@@ -65,7 +77,7 @@ export function openSentenceEmbedder(init: SentenceEmbedderInit = {}): Stoppable
   }
 
   return createPromisedEmbedder({
-    space: sentenceSpace,
+    space: model.space,
     dimensions: sentenceDimensions,
     async embedAll(texts, signal) {
       const vectors: Float32Array[] = [];
@@ -76,10 +88,10 @@ export function openSentenceEmbedder(init: SentenceEmbedderInit = {}): Stoppable
 }
 
 /** The socket lies in a folder that only this user enters. */
-function prepareSocket(home: string): string {
+function prepareSocket(home: string, model: string): string {
   const name = `ampmesh-model-${createHash('sha256').update(home).digest('hex').slice(0, 16)}`;
-  if (process.platform === 'win32') return `\\\\.\\pipe\\${name}-${sentenceSpace}`;
-  const file = `${sentenceSpace}.sock`;
+  if (process.platform === 'win32') return `\\\\.\\pipe\\${name}-${model}`;
+  const file = `${model}.sock`;
   const isShort = Buffer.byteLength(join(home, 'model', file)) <= pathBytesMax;
   const folder = isShort ? join(home, 'model') : join(tmpdir(), name);
   mkdirSync(folder, { recursive: true, mode: 0o700 });

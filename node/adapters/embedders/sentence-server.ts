@@ -1,14 +1,14 @@
 /**
- * The sentence model as a process of its own, for all nodes of one user: `sentence-server SOCKET IDLE_MS`. A connection
- * brings one text as a line of JSON and gets its vector as JSON. When none has come for a while, the process ends.
+ * An embedding model as one process for all nodes and agents of a user: `sentence-server SOCKET IDLE_MS KIND FOLDER`.
+ * A connection sends one text as a line of JSON and receives its vector as JSON. The process ends when it is idle.
  */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { createInterface } from 'node:readline';
-import { loadSentenceModel } from './sentence-model.ts';
+import { loadSentenceModel, type SentenceModelKind, sentenceModels } from './sentence-model.ts';
 
-const [path = '', idleMs] = process.argv.slice(2);
+const [path = '', idleMs, kind, folder = ''] = process.argv.slice(2);
 process.title = 'ampmesh model';
 let model: ReturnType<typeof loadSentenceModel> | undefined;
 
@@ -29,7 +29,7 @@ const server = createServer((socket) => {
 
 async function embed(line: string): Promise<number[]> {
   idle.refresh();
-  model ??= loadSentenceModel();
+  model ??= loadSentenceModel(sentenceModels[kind as SentenceModelKind], folder);
   return [...(await (await model)(String(JSON.parse(line))))];
 }
 

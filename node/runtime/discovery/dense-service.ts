@@ -4,8 +4,8 @@
  * built-in space; vectors of two spaces are never compared.
  */
 import type { SealedCapability } from '../../../discovery/capability-record.ts';
-import { capabilityKey, capabilityText } from '../../../discovery/capability-record.ts';
-import { quantizeDense } from '../../../discovery/embed/index.ts';
+import { capabilityKey, capabilityText, examplesOf } from '../../../discovery/capability-record.ts';
+import { mixExamples, quantizeDense } from '../../../discovery/embed/index.ts';
 import { draftAnnex, type SealedAnnex, sealAnnex } from '../../../discovery/vector-annex.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { EmbedderEvent } from '../../../protocol/ports.ts';
@@ -16,7 +16,8 @@ import type { PeerCore } from '../core/index.ts';
 export interface DenseEmbedder {
   readonly space: string;
   readonly dimensions: number;
-  start(listener: (event: EmbedderEvent | FellBack) => void): void;
+  /** `onReady` is called when the model becomes available after the start. */
+  start(listener: (event: EmbedderEvent | FellBack) => void, onReady?: () => void): void;
   embed(request: string, texts: readonly string[]): void;
 }
 
@@ -32,6 +33,8 @@ export interface DenseService {
   readonly space: string;
   /** `done` is called when there is an annex; without one the record goes without. */
   annexFor(capability: SealedCapability, done: (annex: Verified<SealedAnnex>) => void): void;
+  /** The record's agent supplied the vector itself: an older record of its line needs none any more. */
+  cancelAnnex(capability: SealedCapability): void;
   /** `done` is called exactly once, after `queryMs` at the latest. */
   queryVectors(
     texts: readonly string[],
@@ -61,17 +64,22 @@ export function createDenseService(core: PeerCore, embedder: DenseEmbedder): Den
   /** Rows that the store does not show before this turn's commit. */
   const uncommitted = new Map<string, Int8Array>();
   let isSigning = false;
+  let isWaitingToRetry = false;
   let requestCount = 0;
   let isStopped = false;
 
-  embedder.start((event) => {
+  embedder.start(onEvent, () => {
+    if (isWaitingToRetry) after(0, 'annex', signNext);
+  });
+
+  function onEvent(event: EmbedderEvent | FellBack): void {
     if (isStopped) return;
     const done = waiting.get(event.request);
     waiting.delete(event.request);
     if (event.type === 'embedded') return done?.(event.vectors.map(quantizeDense));
     core.note({ kind: 'embedder-failed', space: embedder.space, reason: event.reason.slice(0, 200) });
     done?.(undefined);
-  });
+  }
 
   function placeOf(text: string): { readonly key: string; readonly digest: Uint8Array } {
     const digest = core.keys.hash(utf8(`${embedder.space}\n${text}`)).subarray(0, digestBytes);
@@ -108,11 +116,14 @@ export function createDenseService(core: PeerCore, embedder: DenseEmbedder): Den
   function signNext(): void {
     const [next] = unsigned;
     isSigning = next !== undefined;
+    isWaitingToRetry = false;
     if (next === undefined || isStopped) return;
     const [key, wanted] = next;
     const [capability, done] = wanted;
     const { body } = capability;
-    embed([capabilityText(body)], ([vector] = []) => {
+    embed([capabilityText(body), ...examplesOf(body)], ([own, ...examples] = []) => {
+      const vector = own && examples.length > 0 ? quantizeDense(mixExamples(own, examples)) : own;
+      isWaitingToRetry = vector === undefined;
       const isLatest = unsigned.get(key) === wanted;
       if (isLatest) unsigned.delete(key);
       if (isLatest && body.expiresAt > core.clock.nowMs()) {
@@ -139,6 +150,7 @@ export function createDenseService(core: PeerCore, embedder: DenseEmbedder): Den
       else unsigned.set(key, [capability, done]);
       if (!isSigning) signNext();
     },
+    cancelAnnex: ({ body }) => void unsigned.delete(capabilityKey(body)),
     queryVectors(texts, done) {
       const timer = `query/${++requestCount}`;
       let isLate = false;

@@ -1,7 +1,8 @@
 /** What this node's agents offer: whom a broadcast wakes, and how many tasks each takes on at once. */
 
-import { type CapabilityRecord, capabilityText } from '../../../discovery/capability-record.ts';
+import { type CapabilityRecord, isAboutDocuments } from '../../../discovery/capability-record.ts';
 import { dot } from '../../../discovery/dht/bucket-keys.ts';
+import { embedWords } from '../../../discovery/layered-vector.ts';
 import { isInAudience, type Seeker } from '../../../discovery/query.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -33,8 +34,8 @@ export class LocalOffers {
     const agent = record.agent as Did;
     const own = this.#offers.get(agent) ?? new CompactMap<string, Offer>();
     this.#offers.set(agent, own);
-    if (isOffered)
-      own.set(record.capability, { vector: this.#vectors.embed(capabilityText(record)), record });
+    if (isOffered && !isAboutDocuments(record))
+      own.set(record.capability, { vector: embedWords(this.#vectors, record), record });
     else own.delete(record.capability);
   }
 

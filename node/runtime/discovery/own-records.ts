@@ -1,17 +1,21 @@
 /** The records of a node's own agents: signed when they announce, again before they expire, and withdrawn. */
 
+import * as z from 'zod';
 import {
   type CapabilityContext,
   type CapabilityDraft,
   type CapabilityRecord,
   capabilitySchema,
   decodeCapability,
+  isDocumentSummary,
   sealCapability,
   withdrawalOf,
 } from '../../../discovery/capability-record.ts';
+import { multilingualSpace, sentenceSpace } from '../../../discovery/embed/index.ts';
 import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
 import type { GossipIndexEffect, GossipIndexInput } from '../../../discovery/gossip/gossip-index-io.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
+import { annexSchema, draftAnnex, readVector, sealAnnex } from '../../../discovery/vector-annex.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
@@ -47,6 +51,16 @@ const renewalGainMs = 3_600_000;
 /** Of all agents of one further token, since new agents cost it nothing. */
 const recordsPerTokenMax = discoveryLimits.recordsPerNodeMax / 10;
 
+/** Fields of an announcement that the signed record carries in another form. */
+const extrasSchema = z.object({
+  examples: z.array(z.string().trim().min(1).max(1_000)).max(discoveryLimits.examplesMax).optional(),
+  input: capabilitySchema.shape.input,
+  embedding: z
+    .object(annexSchema.pick({ space: true, vector: true }).shape)
+    .refine(({ vector }) => readVector(vector) !== undefined, 'is no vector of signed bytes')
+    .optional(),
+});
+
 export class OwnRecords {
   readonly #core: PeerCore;
   readonly #local: LocalAgents;
@@ -80,6 +94,7 @@ export class OwnRecords {
     const agent = body.agent as Did;
     if (this.#local.get(agent) === undefined) return;
     this.offers.set(body, effect.change === 'added' || effect.change === 'updated');
+    if (isDocumentSummary(body)) return;
     this.#core.note({
       kind: 'capability',
       change: effect.change,
@@ -96,10 +111,15 @@ export class OwnRecords {
     const authority = agent.isHosted
       ? {}
       : { key: agent.attachment.sessionKey, attachment: agent.attachment };
-    const { similarity: _, ...own } = claim;
+    const extras = matchSchema(extrasSchema, claim);
+    if (!extras.ok)
+      return refuse(extras.refusal.code, extras.refusal.message, `capability.${extras.refusal.path}`);
+    const { examples = [], embedding } = extras.value;
+    const { similarity: _, examples: _examples, embedding: _embedding, ...own } = claim;
     const draft = {
       audience: 'mesh',
       ...own,
+      ...(examples.length > 0 && { input: { ...extras.value.input, examples } }),
       record: 'capability',
       mesh: this.#core.mesh,
       agent: agent.did,
@@ -130,6 +150,15 @@ export class OwnRecords {
         `A token announces at most ${recordsPerTokenMax} capabilities at a node.`,
         'capability',
       );
+    if (embedding !== undefined && this.#acceptsEmbedding(opened.value.body, embedding.space)) {
+      const annex = sealAnnex(
+        draftAnnex(opened.value, embedding.space, readVector(embedding.vector)!),
+        this.#core.keys,
+      );
+      this.#host.dense?.cancelAnnex(opened.value);
+      this.#host.step({ type: 'announce', entry: { capability: opened.value, annex }, atMs });
+      return accept(capability);
+    }
     this.#host.step({ type: 'announce', entry: { capability: opened.value }, atMs });
     // The record goes out at once; its dense vector follows when the model has answered.
     this.#host.dense?.annexFor(opened.value, (annex) =>
@@ -140,6 +169,13 @@ export class OwnRecords {
       }),
     );
     return accept(capability);
+  }
+
+  /** Only a summary of documents brings its own vector, since the node never sees the text that it stands for. */
+  #acceptsEmbedding(record: CapabilityRecord, space: string): boolean {
+    return (
+      isDocumentSummary(record) && [sentenceSpace, multilingualSpace, this.#host.dense?.space].includes(space)
+    );
   }
 
   /** False when the record is new and the agent's token has all that it may have. */
@@ -176,7 +212,8 @@ export class OwnRecords {
       if (agent?.link === undefined || body.withdrawn === true) continue;
       if (body.expiresAt - atMs > discoveryLimits.recordLifetimeMs / 2) continue;
       if (this.#endOfRecord(agent, atMs) - body.expiresAt < renewalGainMs) continue;
-      const done = this.announce(agent, claimOf(body));
+      const embedding = annex && { embedding: { space: annex.body.space, vector: annex.body.vector } };
+      const done = this.announce(agent, { ...claimOf(body), ...embedding });
       if (!done.ok) this.#core.countIgnored('index', `renewal ${done.refusal.code}`);
     }
     const next = { type: 'set-timer', timer: 'renewal', dueAtMs: atMs + renewalMs } as const;

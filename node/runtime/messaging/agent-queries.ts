@@ -1,7 +1,7 @@
 /** Answers agents' `query` messages with `found` messages. */
 
 import * as z from 'zod';
-import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
+import { type CapabilityRecord, isDocumentSummary } from '../../../discovery/capability-record.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import { querySchema } from '../../../discovery/query.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
@@ -92,7 +92,7 @@ export function listAgents({
 }: MessagingComponents): readonly Record<string, unknown>[] {
   const records = new Map<string, CapabilityRecord[]>();
   for (const { body } of capabilities.index.records()) {
-    if (body.audience !== 'mesh') continue;
+    if (body.audience !== 'mesh' || isDocumentSummary(body)) continue;
     const known = records.get(body.agent) ?? [];
     known.push(body);
     records.set(body.agent, known);

@@ -126,7 +126,13 @@ export class MessageRouter {
     };
     const min = to.min ?? this.#init.wakeThreshold ?? wakeThresholdDefault;
     this.#parts.capabilities.find({ ...query, similarityMin: min }, agent.did, undefined, (answer) => {
-      const receivers = answer.agents.slice(0, limit).map((found) => found.agent);
+      // A threshold that somebody chose holds as it is; the default one is calibrated for each capability.
+      const isDefault = to.min === undefined && min === wakeThresholdDefault;
+      const hits = answer.skills.flatMap((skill) => skill.hits).filter((hit) => hit.isFit || !isDefault);
+      const receivers = answer.agents
+        .map((found) => found.agent)
+        .filter((found) => hits.some((hit) => hit.agent === found))
+        .slice(0, limit);
       if (receivers.length > 0) this.#sendTo(agent, message, receivers);
       else this.#reportNoMatch(agent, message, { ...to, min, query });
     });

@@ -1,9 +1,14 @@
-/** The real sentence model in its own process, in a mesh with a node that has none. */
+/** The real embedding model from the hub, in its own process, in a mesh with a node that has none. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { type Agent, openMemory } from '../../client/index.ts';
-import { isSentenceModelInstalled, openSentenceEmbedder } from '../../node/adapters/embedders/index.ts';
+import {
+  isSentenceModelInstalled,
+  openSentenceEmbedder,
+  sentenceModels,
+} from '../../node/adapters/embedders/index.ts';
+import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 const mesh = nodesInProcess({ index: 'both' });
@@ -12,9 +17,10 @@ afterAll(() => mesh.stop());
 test.skipIf(!isSentenceModelInstalled())(
   'nodes share one process that ends when idle, and keep what it computed',
   async () => {
+    const modelsFolder = await fetchModelFiles(sentenceModels.auto, { home: process.env.AMPMESH_HOME! });
     vi.stubEnv('AMPMESH_HOME', mesh.folder);
-    const socket = join(mesh.folder, 'model/minilm-1.sock');
-    await mesh.start({ embedder: 'auto' });
+    const socket = join(mesh.folder, 'model/auto-2.sock');
+    await mesh.start({ embedder: 'auto', embedderModelsFolder: modelsFolder });
     await mesh.start();
     const asker = await mesh.attach(0, 'asker');
     const tailor = await mesh.attach(1, 'tailor', [{ text: 'Hems trousers and takes in suits' }]);
@@ -23,7 +29,7 @@ test.skipIf(!isSentenceModelInstalled())(
     // Started here, to end sooner than a node's would; over what a killed one left behind.
     mkdirSync(dirname(socket));
     writeFileSync(socket, '');
-    const own = openSentenceEmbedder({ idleMs: 2_000 });
+    const own = await openSentenceEmbedder({ idleMs: 2_000, modelsFolder });
     const answered = new Promise((resolve) => own.start(resolve));
     own.embed('first', ['x']);
     expect(await answered).toMatchObject({ type: 'embedded' });
@@ -47,6 +53,17 @@ test.skipIf(!isSentenceModelInstalled())(
       await expect.poll(() => find(asker, via), patient).toEqual(['minilm-1', ratter.did, tailor.did]);
       await expect.poll(() => find(tailor, via), patient).toEqual(['words-2', ratter.did, tailor.did]);
     }
+
+    await mesh.attach(0, 'bank', [
+      {
+        text: 'routing',
+        examples: ['what is the routing number of my checking account', 'I need my bank’s ABA code'],
+      },
+    ]);
+    const isFit = async (text: string) =>
+      (await asker.discover(text))[0]!.hits.find(({ record }) => record.text === 'routing')?.isFit;
+    await expect.poll(() => isFit('which number identifies my bank for a wire transfer'), patient).toBe(true);
+    await expect.poll(() => isFit('what is the number of my hotel room'), patient).toBe(false);
 
     // The same words in another order: only the model tells them apart.
     const memory = openMemory(asker, 'commons');

@@ -1,0 +1,134 @@
+/** Finds the files of an embedding model: in a folder that the user names, in the cache, or on the Hugging Face hub. */
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { SentenceModel } from './sentence-model.ts';
+
+export interface ModelFilesInit {
+  /** The cache is `model/` in this folder. */
+  readonly home: string;
+  /** Holds the model's files, directly or under its name. With it the hub is never contacted. */
+  readonly modelsFolder?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Called at each tenth of the download of the weights. */
+  readonly onProgress?: ((progress: DownloadProgress) => void) | undefined;
+}
+
+export interface DownloadProgress {
+  readonly model: string;
+  readonly bytes: number;
+  readonly totalBytes: number;
+}
+
+/** A download that receives nothing for so long has failed. */
+const idleMs = 60_000;
+
+/** The folder with all files of the model, if there is one already. */
+export function findModelFiles(model: SentenceModel, init: ModelFilesInit): string | undefined {
+  const { modelsFolder } = init;
+  const folders =
+    modelsFolder === undefined
+      ? [cacheOf(model, init)]
+      : [resolve(modelsFolder, model.name), resolve(modelsFolder)];
+  return folders.find((folder) => filesOf(model).every((file) => existsSync(join(folder, file))));
+}
+
+/**
+ * The folder with all files of the model; downloads what is missing.
+ * @throws AmpError AMP-1690
+ */
+export async function fetchModelFiles(model: SentenceModel, init: ModelFilesInit): Promise<string> {
+  const found = findModelFiles(model, init);
+  if (found !== undefined) return found;
+  if (init.modelsFolder !== undefined)
+    throw new AmpError(
+      'AMP-1690',
+      `${init.modelsFolder} must hold ${filesOf(model).join(', ')} of ${model.name}.`,
+    );
+  try {
+    if (/^(1|true|on|yes)$/i.test(process.env.HF_HUB_OFFLINE ?? '')) throw new Error('HF_HUB_OFFLINE is set');
+    for (const file of filesOf(model)) await fetchOnce(model, file, init);
+    return cacheOf(model, init);
+  } catch (error) {
+    const { message, cause } = error as Error;
+    const reason = cause instanceof Error ? cause.message : message;
+    throw new AmpError(
+      'AMP-1690',
+      `Cannot download the embedding model ${model.name}: ${reason}.`,
+      {},
+      error,
+    );
+  }
+}
+
+const filesOf = ({ weights }: SentenceModel) => [
+  'config.json',
+  'tokenizer_config.json',
+  'tokenizer.json',
+  weights,
+];
+const cacheOf = ({ name, revision }: SentenceModel, { home }: ModelFilesInit) =>
+  resolve(home, 'model', name, revision.slice(0, 12));
+
+/** Processes that start together share one download: the partial file is the lock, for as long as it grows. */
+async function fetchOnce(model: SentenceModel, file: string, init: ModelFilesInit): Promise<void> {
+  const path = join(cacheOf(model, init), file);
+  const partial = `${path}.part`;
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  while (!existsSync(path)) {
+    const handle = await open(partial, 'wx').catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EEXIST') throw error;
+    });
+    if (handle === undefined) {
+      const changedAtMs = statSync(partial, { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
+      if (Date.now() - changedAtMs > idleMs) rmSync(partial, { force: true });
+      await sleep(250, undefined, { signal: init.signal });
+      continue;
+    }
+    try {
+      await handle.writeFile(download(model, file, init), { flush: true }).finally(() => handle.close());
+      renameSync(partial, path);
+    } finally {
+      rmSync(partial, { force: true });
+    }
+  }
+}
+
+async function* download(
+  model: SentenceModel,
+  file: string,
+  init: ModelFilesInit,
+): AsyncGenerator<Uint8Array> {
+  const hub = (process.env.HF_ENDPOINT ?? 'https://huggingface.co').replace(/\/+$/, '');
+  const stalled = new AbortController();
+  const timer = setTimeout(() => stalled.abort(new Error(`${hub} sent nothing for a minute`)), idleMs);
+  try {
+    const signal = AbortSignal.any([stalled.signal, ...(init.signal === undefined ? [] : [init.signal])]);
+    const response = await fetch(`${hub}/${model.name}/resolve/${model.revision}/${file}`, { signal });
+    if (!response.ok || response.body === null)
+      throw new Error(`${hub} answered ${response.status} for ${file}`);
+    const totalBytes = Number(response.headers.get('content-length'));
+    const hash = createHash('sha256');
+    const chunks: Uint8Array[] = [];
+    let [bytes, reportAt] = [0, 0];
+    for await (const chunk of response.body) {
+      timer.refresh();
+      bytes += chunk.length;
+      hash.update(chunk);
+      yield chunk;
+      if (file !== model.weights) chunks.push(chunk);
+      else if (totalBytes > 0 && bytes >= Math.min(reportAt, totalBytes)) {
+        init.onProgress?.({ model: model.name, bytes, totalBytes });
+        reportAt += totalBytes / 10;
+      }
+    }
+    // A captive portal answers every request with its own page, which must not stay in the cache.
+    if (file !== model.weights) JSON.parse(Buffer.concat(chunks).toString());
+    else if (hash.digest('hex') !== model.weightsSha256) throw new Error(`${file} has a wrong checksum`);
+  } finally {
+    clearTimeout(timer);
+  }
+}
