@@ -8,6 +8,8 @@ export interface JoinFacts {
   readonly swarmKey?: string;
   /** DIDs of nodes whose tokens are good in the whole mesh. */
   readonly operators?: readonly string[];
+  /** Only `multilingual` travels in a link, since it must be the same on every node. */
+  readonly embedder?: 'multilingual';
 }
 
 const prefix = 'ampmesh:join#';
@@ -38,6 +40,7 @@ export function readJoinLink(link: string): JoinFacts {
     bootstrap,
     ...(swarmKey === undefined ? {} : { swarmKey }),
     ...(operators === undefined ? {} : { operators }),
+    ...(facts.embedder === 'multilingual' && { embedder: facts.embedder }),
   };
 }
 

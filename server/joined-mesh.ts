@@ -27,6 +27,7 @@ const joinedSchema = z.object({
   bootstrap: z.array(z.string()).readonly(),
   swarmKey: z.string().optional(),
   operators: z.array(z.string()).readonly().optional(),
+  embedder: z.string().optional(),
   listen: z.array(z.string()).readonly(),
   flags: z.record(z.string(), z.unknown()).optional(),
 });

@@ -110,13 +110,14 @@ export async function startResolvedNode(
 /** The link leads to this node and to its bootstrap nodes. */
 function joinLinkOf(
   addresses: readonly string[],
-  { mesh, swarmKey, operators, bootstrap }: NodeSettings,
+  { mesh, swarmKey, operators, bootstrap, embedder }: NodeSettings,
 ): string {
   const all = [...addresses, ...bootstrap];
   const external = all.filter((address) => !isLoopbackAddress(address));
   return writeJoinLink({
     mesh,
     operators,
+    ...(embedder === 'multilingual' && { embedder }),
     bootstrap: (external.length > 0 ? external : all).slice(0, 8),
     ...(swarmKey === '' ? {} : { swarmKey }),
   });

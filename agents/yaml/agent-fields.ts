@@ -154,6 +154,9 @@ export const agentFields = fields(
       .regex(agentNameForm)
       .optional(),
     can: text('must say in a sentence what the agent can do: by this it is found'),
+    examples: listOf(text('must be a typical request to the agent'))
+      .refine((all) => all.length <= 16, { error: 'must be at most 16 requests' })
+      .optional(),
     instructions: text('must say how the agent is to work', 1_000_000).optional(),
     provides: text('must say in words what the agent makes').optional(),
     requires: listOf(text('must say in words what the agent’s part rests on')).optional(),

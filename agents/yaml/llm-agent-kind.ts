@@ -47,7 +47,10 @@ export async function openModelKind(
   const version = { name: hash('sha256', JSON.stringify(file)).slice(0, 12), trafficShare: 1 };
   return {
     name,
-    capabilities: [{ text: can, resources, version }, ...describeToolCapabilities(tools.own)],
+    capabilities: [
+      { text: can, ...(file.examples && { examples: file.examples }), resources, version },
+      ...describeToolCapabilities(tools.own),
+    ],
     // It hears every request and judges for itself.
     threshold: 0,
     place: (nodes) => placeAgents(file, nodes),

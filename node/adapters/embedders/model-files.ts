@@ -89,7 +89,10 @@ async function fetchOnce(model: SentenceModel, file: string, init: ModelFilesIni
       continue;
     }
     try {
-      await handle.writeFile(download(model, file, init), { flush: true }).finally(() => handle.close());
+      await handle
+        .writeFile(download(model, file, init))
+        .then(() => handle.sync())
+        .finally(() => handle.close());
       renameSync(partial, path);
     } finally {
       rmSync(partial, { force: true });
