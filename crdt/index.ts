@@ -1,8 +1,8 @@
 /**
- * What peers remember together: signed frames, the replica of a space, the knowledge graph over it, traces.
+ * The CRDT layer: signed frames, the replica of a space, the knowledge graph on top of it, and traces (stigmergy).
  *
- * A frame is a signed, hash-chained Yjs update of one author. It is judged by a strict grammar before Yjs sees
- * it, so no peer can forge, erase, overwrite or block what another wrote.
+ * A frame is one author's signed, hash-chained Yjs update. It is validated against a strict grammar before Yjs sees it,
+ * so no peer can forge, erase, overwrite or block another's writes.
  *
  * ```ts
  * const replica = createReplica({ hash: keys.hash, membership }, { mesh, space });

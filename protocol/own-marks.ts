@@ -1,13 +1,16 @@
-/** What a message can say under `ext`, where nodes of every release carry it: its topic, and what its receivers must have. */
+/**
+ * Keys in a message's `ext` field, which nodes of every release forward: for example its topic and receiver
+ * requirements.
+ */
 export const topicMark = 'amp/topic';
 export const needsMark = 'amp/needs';
-/** On an ask: the id of the detached job that it calls a team for. */
+/** On a job request: the id of the detached job that it recruits a team for. */
 export const detachedMark = 'amp/detached';
 
-/** The node's own. */
+/** Topic names reserved by the node. */
 export const nodeTopics: readonly unknown[] = ['messages', 'events', 'graph', 'document'];
 
-/** A name; in a subscription it may end in `*`, which stands for any rest. */
+/** Whether the value is a valid application topic. In a subscription, a trailing `*` matches any suffix. */
 export function isOwnTopic(topic: unknown): topic is string {
   return (
     typeof topic === 'string' && /^[\p{L}\p{N}_./:-]{1,128}\*?$/u.test(topic) && !nodeTopics.includes(topic)
@@ -21,7 +24,7 @@ export function isUnderTopic(wanted: string, topic: unknown): boolean {
   );
 }
 
-/** What an agent must have announced. @see `filterSchema` in `discovery/query.ts` */
+/** Requirements on a receiver's announced capability. @see `filterSchema` in `discovery/query.ts` */
 export interface ResourceNeeds {
   readonly tags?: readonly string[];
   readonly models?: readonly string[];
@@ -33,15 +36,19 @@ export interface ResourceNeeds {
   readonly cost?: { readonly amountMax: number; readonly unit: string };
 }
 
-/** Spread it into a broadcast, or into a message to a capability: only agents that have all this get it. */
+/**
+ * Returns fields to spread into a broadcast or capability-addressed message, so that only matching agents receive it.
+ */
 export function needing(needs: ResourceNeeds | undefined): { ext?: Record<string, unknown> } {
   return needs === undefined ? {} : { ext: { [needsMark]: needs } };
 }
 
-/** The sender does not wait for `accepted`: busy nodes pass the letter on first and write it down a moment later. */
+/**
+ * Marks a message whose sender does not wait for `accepted`. Busy nodes forward it first and persist it shortly after.
+ */
 export const expressMark = 'amp/express';
 
-/** What is said in a space is never express, since its order rests on the disk. */
+/** Whether a message is express. Messages in a space never are, because their ordering depends on persistence. */
 export function isExpress(message: { to?: unknown; space?: unknown; ext?: unknown }): boolean {
   return (
     Object(message.ext)[expressMark] === true && typeof message.to === 'string' && message.space === undefined
@@ -50,7 +57,7 @@ export function isExpress(message: { to?: unknown; space?: unknown; ext?: unknow
 
 /** Tags the capability records that summarise an agent's documents. Discovery returns them only to queries that name the tag. */
 export const documentsTag = 'amp/documents';
-/** The record by which every owner of documents is found, with or without a summary. */
+/** The capability by which every agent with documents is discovered, whether or not it has a summary. */
 export const documentsCapability = {
   capability: 'documents',
   text: 'Searches its own documents',

@@ -1,8 +1,9 @@
 /**
- * Counters, registers, sets and leases over the authors' own entries: each author writes its part, and the value
- * is a function of all parts. Names are free; `c/<kind>/<name>` is the key.
+ * Classic CRDTs (counters, registers, sets and leases) on top of per-author entries. Each author writes its own part
+ * under the key `c/<kind>/<name>`, and the value is a function of all parts.
  *
- * @see Shapiro, Preguiça, Baquero, Zawirski, "A comprehensive study of convergent and commutative replicated data types", 2011
+ * @see Shapiro, Preguiça, Baquero, Zawirski, "A comprehensive study of convergent and commutative replicated data
+ * types", 2011
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
@@ -19,15 +20,15 @@ interface Part {
 
 export interface LeaseState {
   readonly holder: Did;
-  /** Rises with each new holder: who acts under a lower one is too late. Advisory: exclusion needs a vote. */
+  /** A fencing token that increases with each new holder. The lease is advisory: real mutual exclusion needs a vote. */
   readonly fence: number;
   readonly expiresAt: number;
 }
 
 type Fields = { readonly [key: string]: EntryJson };
-/** Longest lease, from the frame's time. */
+/** Maximum lease duration, measured from the frame's timestamp. */
 export const leaseMaxMs = 3_600_000;
-/** Elements and seen tags of one author's part of a set. */
+/** Maximum number of elements in one author's part of a set. */
 export const setElementsMax = 512;
 
 export class ClassicView {
@@ -56,7 +57,7 @@ export class ClassicView {
     return isFields(value) ? value : {};
   }
 
-  /** Sum of all authors' ups less downs. */
+  /** Returns a PN-counter's value: all authors' increments minus their decrements. */
   counter(name: string): number {
     return this.partsOf('counter', name).reduce(
       (sum, { value }) => sum + countOf(value, 'up') - countOf(value, 'down'),
@@ -64,7 +65,7 @@ export class ClassicView {
     );
   }
 
-  /** `by` may be negative; a grow-only counter is one that nobody counts down. */
+  /** Returns the edit that adds `by` to a counter. `by` may be negative. */
   count(author: Did, name: string, by: number): Edit {
     const own = this.own('counter', name, author);
     const up = countOf(own, 'up') + Math.max(0, by);
@@ -72,7 +73,7 @@ export class ClassicView {
     return { key: `c/counter/${name}`, value: { up, down } };
   }
 
-  /** The write of the latest frame; ties by author. */
+  /** Returns a last-writer-wins register's value. Ties are broken by author. */
   register(name: string): EntryJson | undefined {
     const latest = this.partsOf('register', name).reduce<Part | undefined>(
       (best, part) => (best === undefined || part.at >= best.at ? part : best),
@@ -85,13 +86,13 @@ export class ClassicView {
     return { key: `c/register/${name}`, value: { value } };
   }
 
-  /** Elements whose latest mark by any author is an addition; at the same time additions win. */
+  /** Returns the elements of a last-writer-wins set. At equal timestamps, additions win. */
   lastWriterSet(name: string): string[] {
     const latest = new Map<string, { at: number; isIn: boolean }>();
     for (const { value, at: frameAt } of this.partsOf('lww', name)) {
       for (const [element, mark] of Object.entries(isFields(value) ? value : {})) {
         if (typeof mark !== 'number') continue;
-        // The sign says in or out; the time counts as at most the frame's.
+        // The sign encodes add or remove. The timestamp is capped at the frame's.
         const one = { at: Math.min(Math.abs(mark), frameAt), isIn: mark > 0 };
         const known = latest.get(element);
         if (known === undefined || one.at > known.at || (one.at === known.at && one.isIn))
@@ -109,8 +110,8 @@ export class ClassicView {
   }
 
   /**
-   * Observed-remove: an element is in while some author's tag for it was not seen by a remover. An author's tag is
-   * its own count, so its part is bounded by elements, not by how often they came and went.
+   * Returns the elements of an observed-remove set: those with a tag that no remover has seen. A tag is a per-author
+   * counter, so state grows with the number of elements and not with the number of operations.
    */
   observedSet(name: string): string[] {
     const parts = this.partsOf('set', name);
@@ -130,7 +131,7 @@ export class ClassicView {
     return [...elements].sort(compareText);
   }
 
-  /** Undefined when the author's part is full. */
+  /** Returns the edit that adds an element to an observed-remove set, or undefined if the author's part is full. */
   add(author: Did, name: string, element: string): Edit | undefined {
     const own = this.own('set', name, author);
     const has = fieldsIn(own, 'in');
@@ -139,7 +140,7 @@ export class ClassicView {
     return Object.keys(next.in).length > setElementsMax ? undefined : { key: `c/set/${name}`, value: next };
   }
 
-  /** Takes away what was seen here: an addition made elsewhere at the same time stays. */
+  /** Returns the edit that removes the observed tags of an element. A concurrent addition survives. */
   remove(author: Did, name: string, element: string): Edit {
     const own = this.own('set', name, author);
     const gone: Record<string, EntryJson> = { ...fieldsIn(own, 'gone') };
@@ -150,7 +151,9 @@ export class ClassicView {
     return { key: `c/set/${name}`, value: { in: fieldsIn(own, 'in'), gone } };
   }
 
-  /** Who holds it now: the highest fence, then the earliest claim, then the author's name. */
+  /**
+   * Returns the current lease holder: the highest fencing token, then the earliest claim, then the lowest author id.
+   */
   lease(name: string, nowMs: number): LeaseState | undefined {
     const claims = this.leases(name).filter(({ expiresAt }) => expiresAt > nowMs);
     claims.sort((a, b) => b.fence - a.fence || a.at - b.at || compareText(a.holder, b.holder));
@@ -170,7 +173,7 @@ export class ClassicView {
     });
   }
 
-  /** The edit that claims or extends it; `undefined` while another holds it. */
+  /** Returns the edit that acquires or renews a lease, or `undefined` while another author holds it. */
   claimLease(author: Did, name: string, durationMs: number, nowMs: number): Edit | undefined {
     const holder = this.lease(name, nowMs);
     if (holder !== undefined && holder.holder !== author) return undefined;

@@ -1,8 +1,8 @@
 /**
- * Many updates of one epoch as one: what Yjs would answer with if asked for the state of the author's document,
- * byte for byte, without opening it. `Y.mergeUpdates` decodes and compares pairwise; here the grammar says
- * already that clocks follow on and which writes were overwritten, so live content is copied and dead content
- * becomes a length.
+ * Merges one epoch's updates into exactly the bytes that Yjs would encode as the author's document state, without
+ * loading the document. `Y.mergeUpdates` decodes and compares pairwise. Here the write grammar already guarantees
+ * contiguous clocks and identifies overwritten writes, so live content is copied and deleted content is reduced to its
+ * length.
  */
 import { Refused } from '../frames/byte-reader.ts';
 import { ByteWriter } from '../frames/byte-writer.ts';
@@ -22,8 +22,8 @@ interface Item {
 }
 
 /**
- * `updates`: of one epoch, in the order of the chain, from its first frame on.
- * Answers with the reason when one of them is outside the grammar.
+ * Merges all `updates` of one epoch, given in chain order from its first frame. Returns the reason if one violates the
+ * grammar.
  */
 export function compactUpdates(client: number, updates: readonly Uint8Array[]): Uint8Array | Refused {
   const index = new GrammarIndex(client);
@@ -58,7 +58,7 @@ function joinDead(
     const key = keys[i]!;
     const isDead = !index.isLive(key, struct.clock + struct.length - 1);
     const last = items.at(-1);
-    // Two dead writes of one key side by side are one: Yjs merges them too.
+    // Merge adjacent deleted writes of one key, as Yjs does.
     const isNext = last?.isDead === true && isDead && struct.origin === last.struct.clock + last.length - 1;
     if (isNext) last.length += struct.length;
     else items.push({ struct, key, bytes: sources[i]!, length: struct.length, isDead });

@@ -1,9 +1,8 @@
 /**
- * Authors' Yjs documents, opened from judged frames and closed again, and their compaction.
+ * Per-author Yjs documents built from validated frames, and their compaction.
  *
  * ```ts
- * const opened = documents.get(epoch, head, () => updates);
- * if (!(opened instanceof Refused)) opened.entries.toJSON();
+ * const state = compactUpdates(client, updates);
  * ```
  */
 export { compactUpdates } from './compact-updates.ts';

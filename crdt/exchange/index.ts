@@ -1,10 +1,10 @@
 /**
- * Between replicas of one space: the bodies that they exchange, who may write, and which blocks an agent may write and
- * read. Nodes and agents with a copy of their own read and judge by the same code.
+ * The replication messages between replicas of a space, and its write and read permissions. Nodes and agents that run
+ * their own replica use the same code.
  *
  * ```ts
- * const heard = readBody(body, { mesh, hash });
- * if (heard.ok && heard.value.claims.every(isSigned)) for (const input of heard.value.inputs) give(input);
+ * const read = readBody(body, { mesh, hash });
+ * if (read.ok && read.value.claims.every(isSigned)) for (const input of read.value.inputs) give(input);
  * ```
  */
 export { type MemoryBody, memoryPageBytesMax, readMemoryBody } from './memory-body.ts';

@@ -1,4 +1,4 @@
-/** What replicas of a space say to each other: nodes in packets named `memory`, an agent and its node in `sync`. */
+/** The schema of replication messages. Nodes send them in `memory` packets, and agents in `sync` messages. */
 import * as z from 'zod';
 import { matchReceived } from '../../protocol/decode.ts';
 import { accept, type Checked } from '../../protocol/errors.ts';
@@ -11,9 +11,9 @@ import { attachmentSchema } from '../../protocol/records.ts';
 export const framesPerPacketMax = 16;
 /** Bytes of updates in one packet, before base64url. */
 export const packetUpdateBytesMax = 32 * 1024;
-/** Of a page: fits one string of a packet as base64url. */
+/** Maximum size of a page of frames, so that its base64url fits in one string of a packet. */
 export const memoryPageBytesMax = 40 * 1024;
-/** Attachments that a packet brings along for the session keys that signed its frames. */
+/** Maximum number of attachment records in a packet. They authorize the session keys that signed its frames. */
 export const proofsPerPacketMax = 8;
 
 const attachments = z.array(attachmentSchema).max(proofsPerPacketMax);
@@ -45,12 +45,12 @@ const bodySchema = z.discriminatedUnion('kind', [
 export type MemoryBody = z.infer<typeof bodySchema>;
 
 export function readMemoryBody(body: JsonObject): Checked<MemoryBody> {
-  // Most bodies are summaries, and what is inside is checked by `crdt`.
+  // Fast path: most bodies are summaries, whose content is validated separately.
   if (isSummary(body)) return accept(body as MemoryBody);
   return matchReceived(bodySchema as z.ZodType<MemoryBody>, body);
 }
 
-/** Exactly what the schema lets pass as a summary; what is refused here, the schema itself explains. */
+/** A fast equivalent of the summary schema. If it returns false, the schema runs and produces the error message. */
 function isSummary(body: JsonObject): boolean {
   const { kind, space, summary } = body;
   return (

@@ -1,4 +1,4 @@
-/** A body from another replica, read: the inputs that it means, and the signatures that must hold before they count. */
+/** Converts a replication message into replica inputs and the signatures that must be verified before applying them. */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url } from '../../protocol/bytes.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
@@ -14,7 +14,7 @@ import type { MemoryBody } from './memory-body.ts';
 
 type WithoutShell<T> = T extends unknown ? Omit<T, 'atMs' | 'from'> : never;
 
-/** What a replica is given, but for the time and the sender. */
+/** A replica input without its timestamp and sender. */
 export type HeardReplicaInput = WithoutShell<
   Extract<
     ReplicaInput,
@@ -32,13 +32,13 @@ export type HeardReplicaInput = WithoutShell<
 
 export interface HeardBody {
   readonly inputs: readonly HeardReplicaInput[];
-  /** Each must hold, or nothing of the body counts. */
+  /** The signatures to verify. If any is invalid, the whole message must be dropped. */
   readonly claims: readonly SignatureClaim[];
-  /** Who signed by a session key where the replica does not ask: an attachment must let the key sign frames. */
+  /** Signers whose session keys the replica does not check itself. The caller must check their attachment records. */
   readonly signers: readonly { readonly author: Did; readonly key?: Did }[];
 }
 
-/** `place`: where the reader stands. The body's form was checked by `readMemoryBody`. */
+/** Reads a body that `readMemoryBody` has validated. `place` gives the reader's mesh and hash function. */
 export function readBody(
   body: MemoryBody,
   place: { readonly mesh: string; readonly hash: HashBytes },

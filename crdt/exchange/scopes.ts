@@ -1,45 +1,45 @@
 /**
- * Blocks of a space's memory, and who may write and read which. The owners state it in the members' record; a write
- * outside its author's scope is in the chain, since the chain is the author's own, and in no view: the same on every
- * replica, in whatever order frames and records came, for all judge by the latest record alone. A record that takes
- * a right away names the heads up to which the author had it, so that nobody writes more by naming an older version.
+ * Read and write permissions (scopes) within a space's knowledge graph. The owners state them in the membership record.
+ * A write outside its author's scope stays in the author's log but appears in no view. All replicas agree regardless of
+ * arrival order, because they use only the latest record. A record that revokes a permission lists the log heads up to
+ * which it applied, so an author cannot keep writing by citing an older version.
  *
- * An entry belongs to one or more blocks: `entity/<id>` (the part of the id that its author chose), `type/<entity
- * type>`, `thread/<thread>`, `trace/<location>`, `shared/<name>`, `document/<name>`. A scope names prefixes of blocks;
- * `""` never, `entity/` all entities.
+ * Each entry belongs to one or more blocks: `entity/<id>` (the author-chosen part of the id), `type/<entity type>`,
+ * `thread/<thread>`, `trace/<location>`, `shared/<name>` or `document/<name>`. A scope lists block prefixes, for
+ * example `entity/` for all entities. An empty prefix is not allowed.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 import { readCut } from './standing.ts';
 
 export interface AgentScope {
-  /** Prefixes of blocks; without it everything. */
+  /** The block prefixes that the agent may write. If absent, it may write everything. */
   readonly write?: readonly string[];
   readonly read?: readonly string[];
 }
 
-/** A right to write that an author had until the owners narrowed its scope: what it wrote by then stands. */
+/** A write permission that was revoked. The author's entries up to `heads` stay valid. */
 export interface EarlierScope {
   readonly agent: Did;
-  /** Prefixes of blocks; without it everything. */
+  /** The block prefixes that the author could write. If absent, it could write everything. */
   readonly write?: readonly string[];
   /** `<epoch>:<seq>` of the last frame of each epoch that the owner's node had when it wrote the record. */
   readonly heads: readonly string[];
 }
 
-/** An entry, and where it stands in its author's chain once it is written. */
+/** An entry, with its position in its author's log once it is written. */
 export type JudgedEntry = Pick<EntryChange, 'key' | 'value'> & { readonly mark?: ChainPlace };
 type ChainPlace = Pick<EntryChange['mark'], 'epoch' | 'seq'>;
 
 export interface Scopes {
-  /** Without scopes everyone may write and read everything. */
+  /** True if the space has no scopes, so that every member may read and write everything. */
   readonly isOpen: boolean;
   mayWrite(author: Did, entry: JudgedEntry): boolean;
-  /** Whether the entry counts only because its author was allowed to write it when it did. */
+  /** Whether the entry is valid only under a permission that has since been revoked. */
   standsByEarlier(author: Did, entry: JudgedEntry): boolean;
   /** Whether the agent may read all that is in one of these blocks. */
   mayRead(agent: Did, blocks: readonly string[]): boolean;
-  /** Whether the agent may read everything: only then may it follow the frames themselves. */
+  /** Whether the agent may read everything, which it needs in order to replicate raw frames. */
   mayReadAll(agent: Did): boolean;
 }
 
@@ -77,12 +77,12 @@ function readHeads(heads: readonly string[]): ReadonlyMap<string, number> {
   return new Map(heads.map(readCut).flatMap((cut) => (cut === undefined ? [] : [[cut.epoch, cut.seq]])));
 }
 
-/** Taking back what is one's own, and votes on conflicts, are always allowed. */
+/** Retractions of one's own entries and votes on conflicts are always allowed. */
 function isFree(key: string): boolean {
   return key.startsWith('x/') || key.startsWith('v/') || key === 'empty';
 }
 
-/** The blocks of an entry; none for a key of no known kind. */
+/** Returns the permission blocks of an entry, or none for an unknown kind of key. */
 export function blocksOf(key: string, value: unknown): readonly string[] {
   const rest = key.slice(2);
   switch (key.slice(0, 2)) {
@@ -106,7 +106,7 @@ export function blocksOf(key: string, value: unknown): readonly string[] {
   }
 }
 
-/** The blocks of an entity, by the id that its author chose. */
+/** Returns the permission blocks of an entity, given the author-chosen part of its id. */
 export function entityBlocks(id: string, body: unknown): readonly string[] {
   const { type, thread } = (body ?? {}) as { readonly type?: unknown; readonly thread?: unknown };
   return [
@@ -117,7 +117,7 @@ export function entityBlocks(id: string, body: unknown): readonly string[] {
   ];
 }
 
-/** Of `<did>/<id>`, the id. */
+/** Returns the `<id>` part of `<did>/<id>`. */
 export function ownPart(entity: string): string {
   return entity.startsWith('did:') ? afterSlash(entity) : entity;
 }

@@ -1,11 +1,11 @@
-/** What a space's members' record says of its memory: when a claim is a fact, and who writes and reads which blocks. */
+/** Reads the knowledge-graph policy from a space's membership record: when a claim becomes a fact, and the scopes. */
 import * as z from 'zod';
 import { matchSchema } from '../../protocol/decode.ts';
 import * as f from '../../protocol/message-fields.ts';
 import { defaultPolicy, type Policy } from '../graph/policy.ts';
 import { type AgentScope, createScopes, type EarlierScope, type Scopes } from './scopes.ts';
 
-/** Rights taken away that one record remembers. Judgement: a record of members stays under the packet limit. */
+/** Maximum number of revoked permissions in one membership record, so that it stays under the packet limit. */
 export const earlierScopesMax = 128;
 
 const blocks = z.array(z.string().min(1).max(256)).max(64);
@@ -34,7 +34,7 @@ const policySchema = z.strictObject({
       z.strictObject({ write: blocks.optional(), read: blocks.optional() }),
     )
     .optional(),
-  /** Rights taken away since, and up to where they held. */
+  /** Revoked permissions, with the log heads up to which they applied. */
   earlier: z
     .array(z.strictObject({ agent: f.did, write: blocks.optional(), heads: z.array(f.line.max(48)).max(64) }))
     .max(earlierScopesMax)
@@ -43,31 +43,34 @@ const policySchema = z.strictObject({
 
 type Stated = z.infer<typeof policySchema>;
 
-/** The policy that a members' record states under `memory`; `undefined` for none, one without a quorum, or a malformed one. */
+/**
+ * Returns the fact policy under `memory`, or `undefined` if it is absent, malformed, or has no quorum or independence
+ * rule.
+ */
 export function readPolicy(policy: unknown): Policy | undefined {
   const { scopes: _, earlier: _before, quorum, ...rest } = readStated(policy) ?? {};
   if (quorum === undefined && rest.independence !== undefined) return { ...defaultPolicy, ...rest } as Policy;
   return quorum === undefined ? undefined : ({ quorum, ...rest } as Policy);
 }
 
-/** Who may write and read what; `undefined` where everyone may everything. A malformed policy gives nobody anything. */
+/** Returns the scopes, or `undefined` if access is unrestricted. A malformed policy denies everything. */
 export function readScopes(policy: unknown): Readonly<Record<string, AgentScope>> | undefined {
   const stated = (policy as { readonly memory?: { readonly scopes?: unknown } } | undefined)?.memory?.scopes;
   if (stated === undefined) return undefined;
   return (readStated(policy)?.scopes as Readonly<Record<string, AgentScope>> | undefined) ?? nobody;
 }
 
-/** Of rights that were taken away, up to where they held. */
+/** Returns the revoked permissions that a policy lists. */
 export function readEarlier(policy: unknown): readonly EarlierScope[] {
   return (readStated(policy)?.earlier as readonly EarlierScope[] | undefined) ?? [];
 }
 
-/** Who may write and read what, by the policy of the latest members' record. */
+/** Builds the permission checks from the policy of the latest membership record. */
 export function scopesIn(policy: unknown): Scopes {
   return createScopes(readScopes(policy), readEarlier(policy));
 }
 
-/** Whether these are scopes as a policy states them. */
+/** Whether the value is a valid `scopes` object. */
 export function areScopes(scopes: unknown): boolean {
   return readStated({ memory: { scopes } }) !== undefined;
 }

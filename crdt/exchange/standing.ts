@@ -1,13 +1,13 @@
-/** Who may write into a space: a function of the members' record and of the attachments that vouch for session keys. */
+/** Decides who may write to a space, from its membership record and the attachment records of session keys. */
 import type { Did, SpaceId } from '../../protocol/brand.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { Attachment, Members } from '../../protocol/records.ts';
 import type { Membership } from '../replica/replica-types.ts';
 
-/** Heads of one author that a removal names. */
+/** Maximum number of one author's log heads that a removal lists. */
 const cutsMax = 64;
 
-/** The attachments that are known here, expired ones too: they vouch for frames as long as the frames stand. */
+/** The known attachment records, including expired ones, which still authorize the frames signed under them. */
 export interface KnownAttachments {
   /** The attachment under which this key signs for this author. */
   find(author: Did, key: Did): Attachment | undefined;
@@ -15,8 +15,8 @@ export interface KnownAttachments {
 }
 
 /**
- * Everyone attached may write in the commons; elsewhere the members may, who are not there to read along only, and
- * the removed up to their cut: so may a reader that wrote before, left and came back to read.
+ * Builds a space's write permissions. In the commons every attached agent may write. Elsewhere, members may unless they
+ * are read-only. Removed members, including those that returned as readers, are valid up to their cut-off.
  */
 export function standingIn(
   space: SpaceId,
@@ -51,7 +51,7 @@ export function standingIn(
   };
 }
 
-/** The last seq that counts of an author's epoch who writes no longer, as the record says; `undefined` for all others. */
+/** Returns the last valid seq of a former writer's epoch (-1 for none), or `undefined` if the author has no cut-off. */
 export function findCut(record: Members | undefined, author: Did, epoch: string): number | undefined {
   if (record?.members.some(({ agent, reader }) => agent === author && reader !== true) !== false)
     return undefined;
@@ -60,7 +60,7 @@ export function findCut(record: Members | undefined, author: Did, epoch: string)
   return cuts.map(({ lastHead }) => readCut(lastHead)).findLast((one) => one?.epoch === epoch)?.seq ?? -1;
 }
 
-/** How a members' record says up to where a removed author's epochs count; an epoch it does not name is cut off. */
+/** Encodes a removed author's cut-offs for the membership record. An epoch that is not listed is entirely invalid. */
 export function writeCuts(
   heads: readonly { readonly epoch: string; readonly seq: number }[],
 ): readonly string[] {

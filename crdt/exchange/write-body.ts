@@ -1,4 +1,4 @@
-/** What a replica wants sent, as bodies that fit a packet. */
+/** Converts a replica's send effects into messages that fit in a packet. */
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import type { Attachment } from '../../protocol/records.ts';
@@ -15,7 +15,7 @@ import {
 } from './memory-body.ts';
 import type { KnownAttachments } from './standing.ts';
 
-/** What leaves a replica for others, but for the frames of one turn, which travel together. */
+/** The replica's send effects, except `publish-frame`, which is batched per turn. */
 export type Sendable = Extract<
   ReplicaEffect,
   {
@@ -33,7 +33,7 @@ export interface BodyPlace {
   readonly mesh: string;
   readonly space: string;
   readonly hash: HashBytes;
-  /** Attachments travel with what was signed under them. */
+  /** The source of the attachment records that accompany data signed with session keys. */
   readonly attachments: Pick<KnownAttachments, 'find'>;
 }
 
@@ -64,7 +64,7 @@ export function writeBody(effect: Sendable, place: BodyPlace): MemoryBody {
   }
 }
 
-/** Frames as few bodies as hold them. */
+/** Packs frames into as few messages as possible. */
 export function writeFrameBodies(frames: readonly Frame[], place: BodyPlace): readonly MemoryBody[] {
   return packFrames(frames).map((batch) => ({
     kind: 'frames',
@@ -74,7 +74,7 @@ export function writeFrameBodies(frames: readonly Frame[], place: BodyPlace): re
   }));
 }
 
-/** The attachments that say under which keys these were signed. */
+/** Returns the attachment records that authorize the keys of these signed items. */
 function vouchersOf(
   { attachments }: BodyPlace,
   signed: readonly { readonly author: Did; readonly key?: Did }[],

@@ -1,11 +1,10 @@
 /**
- * Reads untrusted bytes: minimal varints only, every length checked against what is left, strict UTF-8.
- * It fails by throwing a {@link Refused} value, which the decoders of this folder catch and turn into an
- * answer; nothing else may see one.
+ * Reads untrusted bytes: only minimal varints, bounds-checked lengths and strict UTF-8. It fails by throwing a {@link
+ * Refused} value, which the decoders in this folder catch and return. It must never propagate further.
  */
 import { sharedTextBytesMax, type ValuePool } from './value-pool.ts';
 
-/** Why bytes or a frame were refused: a stable kebab-case word that the runtime counts. */
+/** Why bytes or a frame were rejected. The values are stable identifiers that the runtime counts. */
 export type RefusalReason =
   | 'truncated'
   | 'trailing-bytes'
@@ -40,7 +39,7 @@ export class Refused {
   }
 }
 
-/** Run a decoder; the value, or the reason it refused. A program error passes through. */
+/** Runs a decoder and returns its value or its `Refused`. Other errors propagate. */
 export function catchRefusal<T>(decode: () => T): T | Refused {
   try {
     return decode();
@@ -52,7 +51,7 @@ export function catchRefusal<T>(decode: () => T): T | Refused {
 
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const scratch = new DataView(new ArrayBuffer(8));
-/** Texts up to this many ASCII characters are built by hand: the decoder's call costs more than the text. */
+/** Strings up to this many ASCII characters are built directly, which is cheaper than calling a decoder. */
 const shortTextLength = 20;
 
 type WithLatin1 = Uint8Array & { latin1Slice?: (from: number, to: number) => string };
@@ -64,7 +63,7 @@ export class ByteReader {
   readonly pool: ValuePool | undefined;
   at = 0;
 
-  /** `pool`: what the values read share with those read before. */
+  /** `pool` deduplicates strings and object shapes across reads. */
   constructor(bytes: Uint8Array, pool?: ValuePool) {
     this.bytes = bytes;
     this.pool = pool;
@@ -79,7 +78,7 @@ export class ByteReader {
     return this.bytes[this.at++]!;
   }
 
-  /** Below 2^53, in the one shortest spelling. */
+  /** Reads an unsigned varint below 2^53, accepting only its shortest encoding. */
   varUint(): number {
     const first = this.uint8();
     if (first < 0x80) return first;
@@ -98,7 +97,7 @@ export class ByteReader {
     }
   }
 
-  /** A count of things that need `bytesEach` at least, so no more than fit in what is left. */
+  /** Reads an element count, and rejects it if that many elements of `bytesEach` bytes exceed the remaining input. */
   count(bytesEach: number): number {
     const count = this.varUint();
     if (count * bytesEach > this.left) throw new Refused('count');
@@ -149,7 +148,7 @@ export class ByteReader {
     return this.bytes.subarray(this.at - count, this.at);
   }
 
-  /** A text with its length in bytes before it. */
+  /** Reads a length-prefixed string. */
   text(bytesMax: number): string {
     const length = this.varUint();
     if (length > bytesMax) throw new Refused('key-length');
@@ -172,7 +171,7 @@ export class ByteReader {
       : this.makeText(from, length);
   }
 
-  /** Of ASCII bytes. */
+  /** Builds a string from ASCII bytes. */
   makeText(from: number, length: number): string {
     const { bytes } = this;
     const to = from + length;

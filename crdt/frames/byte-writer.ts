@@ -1,14 +1,14 @@
-/** Writes what {@link ByteReader} reads: one spelling for each value. */
+/** Writes the canonical encoding that {@link ByteReader} reads. */
 import { utf8 } from '../../protocol/bytes.ts';
 
-/** Kept behind what was written rather than copied away. */
+/** Unused capacity up to this size is retained instead of copying the buffer. */
 const slackBytesMax = 64;
 
 export class ByteWriter {
   private bytes: Uint8Array;
   private length = 0;
 
-  /** `capacity`: bytes that will be written, about. */
+  /** `capacity` is the expected output size in bytes. */
   constructor(capacity = 256) {
     this.bytes = new Uint8Array(capacity);
   }
@@ -62,7 +62,7 @@ export class ByteWriter {
     this.raw(bytes);
   }
 
-  /** Short ASCII texts, which keys nearly always are, are written by hand: the encoder's call costs more. */
+  /** Writes a length-prefixed string. Short ASCII strings, like most keys, skip the costlier `TextEncoder`. */
   text(text: string): void {
     if (text.length >= 0x80 || !isAscii(text)) {
       this.lengthAndBytes(utf8(text));
@@ -73,7 +73,7 @@ export class ByteWriter {
     for (let i = 0; i < text.length; i++) this.bytes[this.length++] = text.charCodeAt(i);
   }
 
-  /** What was written, as long as that; nothing more is written after. */
+  /** Returns the written bytes. The writer must not be used afterwards. */
   take(): Uint8Array {
     const { bytes, length } = this;
     // A little slack is cheaper than a copy.

@@ -1,7 +1,7 @@
 /**
- * A checkpoint: an author says that a new epoch holds all that still counts of earlier ones. Whoever has the
- * new epoch up to the named head needs the earlier ones no more, so a late joiner starts from it. Only the
- * author can compact its own past: another peer's compaction is never accepted.
+ * A checkpoint is an author's signed statement that a new epoch contains all live entries of earlier epochs. A replica
+ * that has the new epoch up to the named head no longer needs the earlier ones, so late joiners start from it. Only the
+ * author can compact its own log.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../protocol/bytes.ts';
@@ -14,7 +14,7 @@ export const checkpointDomain: SignatureDomain = 'amp/1/checkpoint';
 /** Earlier epochs one checkpoint may replace. */
 export const supersededMax = 64;
 
-/** A place in a chain. */
+/** A position in an author's hash chain. */
 export interface EpochHead {
   readonly epoch: string;
   readonly seq: number;
@@ -29,9 +29,9 @@ export interface CheckpointContent {
   readonly space: string;
   readonly author: Did;
   readonly key?: Did;
-  /** The heads, at the time of writing, of the epochs that no longer count. */
+  /** The superseded epochs, each with its head at the time of the checkpoint. */
   readonly supersedes: readonly EpochHead[];
-  /** The frame up to which the new epoch repeats what was live. */
+  /** The frame of the new epoch at which the copy of the live entries is complete. */
   readonly next: EpochHead;
   readonly at: number;
 }

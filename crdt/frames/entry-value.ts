@@ -1,6 +1,6 @@
 /**
- * The values an entry may hold: JSON without its traps, or one run of bytes. The bytes are lib0's `Any`
- * encoding, in the one spelling that lib0 itself would write.
+ * Encodes entry values, which are a safe subset of JSON or a byte array. The format is lib0's `Any` encoding,
+ * restricted to the canonical form that lib0 itself writes.
  */
 
 import { type ByteReader, Refused } from './byte-reader.ts';
@@ -8,14 +8,14 @@ import type { ByteWriter } from './byte-writer.ts';
 import type { EntryJson } from './entry-json.ts';
 import { shapeKeysOf, type ValuePool, type ValueShape } from './value-pool.ts';
 
-/** `null` at the top means that the key is empty (a tombstone that also reaches earlier epochs). */
+/** A top-level `null` is a tombstone, which also hides the key's value in earlier epochs. */
 export type EntryValue = EntryJson | Uint8Array;
 
-/** Rule G3. Judgement: claims nest two or three deep. */
+/** Rule G3. Heuristic: claims nest only two or three levels deep. */
 export const valueDepthMax = 16;
-/** Of an object's key, bytes. */
+/** Maximum length of an object key, in bytes. */
 export const objectKeyBytesMax = 256;
-/** Of objects whose shape is kept; judgement: a claim has up to a dozen. */
+/** Objects with up to this many keys use cached shapes. Heuristic: a claim has up to a dozen. */
 const shapedKeysMax = 24;
 
 const forbiddenKeys = new Set(['__proto__', 'constructor', 'prototype']);
@@ -67,7 +67,7 @@ function readField(reader: ByteReader, object: Record<string, EntryJson>, depth:
   object[key] = readValue(reader, depth);
 }
 
-/** The same, copied from an object of the same keys: a known shape was checked for bad keys when it was new. */
+/** Reads an object using a cached shape. A known shape's keys were validated when it was first seen. */
 function readShaped(reader: ByteReader, pool: ValuePool, count: number, depth: number): EntryJson {
   const values: EntryJson[] = [];
   let shape = pool.emptyShape;
@@ -113,7 +113,7 @@ function readArray(reader: ByteReader, depth: number): EntryJson {
   return items;
 }
 
-/** lib0 writes an integer up to 2^31 - 1 as a varint, so it never has another spelling. */
+/** lib0 writes integers up to 2^31 - 1 as varints, so no other encoding of them is canonical. */
 function isVarInt(value: number): boolean {
   return Number.isInteger(value) && Math.abs(value) <= 0x7fffffff;
 }
@@ -128,7 +128,7 @@ function checkFloat64(value: number): number {
   return value;
 }
 
-/** Write a value that {@link normalizeValue} let pass. */
+/** Writes a value that {@link normalizeValue} has accepted. */
 export function writeValue(writer: ByteWriter, value: EntryJson): void {
   if (value === null) writer.uint8(126);
   else if (typeof value === 'boolean') writer.uint8(value ? 120 : 121);
@@ -165,8 +165,8 @@ function writeNumber(writer: ByteWriter, value: number): void {
 }
 
 /**
- * A local value made fit for a frame: `undefined` members left out, minus zero made zero. Answers `undefined`
- * for what has no place in an entry (functions, bigints, NaN, forbidden keys, too deep, half surrogates).
+ * Normalizes a local value for a frame: drops `undefined` members and converts -0 to 0. Returns `undefined` for values
+ * that an entry cannot hold (functions, bigints, NaN, forbidden keys, excessive depth, lone surrogates).
  */
 export function normalizeValue(value: unknown, depth = 0): EntryJson | undefined {
   if (value === null || typeof value === 'boolean') return value;

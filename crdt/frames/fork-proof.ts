@@ -1,7 +1,7 @@
 /**
- * A fork proof: two frames that one author signed for one place in its chain. Anyone can check it offline, and
- * nobody can make one about an author who did not equivocate. The lowest proof of an epoch decides where the
- * epoch is frozen, so all replicas that hold the same frames freeze at the same place.
+ * A fork proof is evidence of equivocation: two frames that one author signed for the same position in its chain.
+ * Anyone can verify it offline, and it cannot be forged against an honest author. An epoch is frozen at its lowest
+ * proof, so all replicas with the same frames freeze it at the same position.
  *
  * @see Almog, Lewis-Pye, Naor, Shapiro, "The Blocklace", 2024 (equivocators exclude themselves)
  */
@@ -29,7 +29,7 @@ export interface ForkProofRecord {
   readonly frames: readonly [FrameRecord, FrameRecord];
 }
 
-/** Join two conflicting frames; `undefined` when they do not conflict. */
+/** Builds a proof from two frames, or returns `undefined` if they do not conflict. */
 export function proveFork(a: Frame, b: Frame): ForkProof | undefined {
   const isSamePlace =
     a.mesh === b.mesh &&
@@ -42,12 +42,12 @@ export function proveFork(a: Frame, b: Frame): ForkProof | undefined {
   return order < 0 ? { left: a, right: b } : { left: b, right: a };
 }
 
-/** Whether both frames name the same frame before: then their place is exactly where the chain forks. */
+/** Whether both frames have the same predecessor, which means that the chain forks exactly here. */
 export function isForkRoot(proof: ForkProof): boolean {
   return proof.left.prev === proof.right.prev;
 }
 
-/** Both must hold. A session key's attachment is for the caller's authority to judge. */
+/** Returns the two signatures to verify. The caller must also check the attachment record of a session key. */
 export function forkProofSignatures(proof: ForkProof): readonly SignatureClaim[] {
   return [frameSignature(proof.left), frameSignature(proof.right)];
 }
@@ -72,7 +72,7 @@ export function readForkProof(value: unknown, hash: HashBytes): Checked<ForkProo
   return proof.left === left.value ? accept(proof) : bad('is not in the order of the hashes');
 }
 
-/** Check a proof from end to end: form and both signatures. What an auditor runs, without a replica. */
+/** Verifies a proof completely, including both signatures. Auditors can use it without a replica. */
 export function verifyForkProof(
   value: unknown,
   hash: HashBytes,

@@ -1,8 +1,7 @@
 /**
- * Consecutive frames of one (author, epoch) as compact bytes: a stored row is a run of one, a page a run of
- * many. Mesh, space, author and epoch are known from the row's key or the page's head; `prev` of all but the
- * first frame is the hash of the one before, so neither is written. A JSON record of one claim takes about
- * 620 bytes, a frame in a run about 190.
+ * A compact binary encoding of consecutive frames of one (author, epoch), called a run. A stored row holds one frame
+ * and a page many. It omits mesh, space, author and epoch, which the row key or page header gives, and every `prev` but
+ * the first, which can be recomputed. One claim takes about 190 bytes, compared with 620 as JSON.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
@@ -11,7 +10,7 @@ import { ByteWriter } from './byte-writer.ts';
 import { type Frame, type FrameContent, findWrongField, type HashBytes, sealFrame } from './frame.ts';
 import { updateBytesMax } from './update-parser.ts';
 
-/** What the bytes of a run do not repeat. */
+/** The fields that a run omits. */
 export interface RunHead {
   readonly mesh: string;
   readonly space: string;
@@ -22,16 +21,14 @@ export interface RunHead {
 export const runFormat = 1;
 const hasKeyFlag = 1;
 const hasPrevFlag = 2;
-/** Of a run: as many one-claim frames as a page of 256 KiB can hold. */
+/** Maximum frames per run: as many one-claim frames as fit in a page of 256 KiB. */
 export const runFramesMax = 4_096;
 
-/** Of a run's head and of each of its frames, besides the update: about. */
+/** Estimated overhead of a run's header, and of each frame (`frameBytes`). */
 const headBytes = 64;
 const frameBytes = 96;
 
-/**
- * `frames`: consecutive, of one author, epoch and session key; at least one. `prefix` stands before the run.
- */
+/** Encodes one or more consecutive frames of one author, epoch and session key. `prefix` is written before them. */
 export function encodeRun(frames: readonly Frame[], prefix?: Uint8Array): Uint8Array {
   const first = frames[0]!;
   let capacity = headBytes + (prefix?.length ?? 0) + (first.key?.length ?? 0);
@@ -57,7 +54,7 @@ export function encodeRun(frames: readonly Frame[], prefix?: Uint8Array): Uint8A
   return writer.take();
 }
 
-/** The frames, sealed but with signatures unchecked; or why the bytes are no run. Never throws. */
+/** Decodes a run without verifying signatures, or returns why it is invalid. Never throws. */
 export function decodeRun(bytes: Uint8Array, head: RunHead, hash: HashBytes): Frame[] | Refused {
   return catchRefusal(() => readRun(new ByteReader(bytes), head, hash));
 }

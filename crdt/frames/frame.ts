@@ -1,7 +1,7 @@
 /**
- * A frame: one author's next step in one space, as a record that verifies alone and offline. Frames of one
- * (author, epoch) form a hash chain; the frame's name is the SHA-256 of its signing bytes, so a second
- * signature over the same content is the same frame.
+ * A frame is one author's signed write to one space, verifiable on its own and offline. An epoch is one hash chain of
+ * an author's frames. A frame's id is the SHA-256 of its signed bytes, so a second signature over the same content is
+ * the same frame.
  *
  * @see Kleppmann, "Making CRDTs Byzantine fault tolerant", PaPoC 2022 (operations named by hash)
  */
@@ -20,33 +20,33 @@ export interface FrameContent {
   readonly mesh: string;
   readonly space: string;
   readonly author: Did;
-  /** The attachment's session key, when the author's node signs for it; the same in the whole epoch. */
+  /** The session key, if the author's node signs for it. It is the same for the whole epoch. */
   readonly key?: Did;
-  /** 128 random bits, 32 hexadecimal digits: fresh at each unclean start, never a counter. */
+  /** The id of this chain: 128 random bits in hex, never a counter. Each unclean start begins a new epoch. */
   readonly epoch: string;
   /** 0, 1, 2 … within the epoch. */
   readonly seq: number;
-  /** Hash of the frame before. At seq 0: of the last known head of the author's epoch before, or empty. */
+  /** The previous frame's hash. At seq 0 it is the last known head of the author's previous epoch, or empty. */
   readonly prev: string;
-  /** The version of the space's members that the author knew. */
+  /** The version of the space's membership record that the author knew. */
   readonly members: string;
-  /** Hybrid logical time, integer Unix ms; never falls within an epoch. */
+  /** Hybrid logical time in integer Unix ms. It never decreases within an epoch. */
   readonly at: number;
   /** A Yjs V1 update within the write grammar. */
   readonly update: Uint8Array;
 }
 
-/** A signed frame in memory, with what is derived from its content once. */
+/** A signed frame in memory, with its derived fields cached. */
 export interface Frame extends FrameContent {
   /** 64 bytes. */
   readonly sig: Uint8Array;
   /** What `sig` signs. */
   readonly signedBytes: Uint8Array;
-  /** 32 bytes: the name of this frame. */
+  /** The frame's 32-byte id. */
   readonly hash: Uint8Array;
 }
 
-/** A frame as it travels in a `records` batch and as people see it. */
+/** The JSON form of a frame, used in `records` batches and for display. */
 export interface FrameRecord {
   readonly record: 'frame';
   readonly v: 1;
@@ -73,7 +73,7 @@ const labelPattern = /^[A-Za-z0-9._:-]{1,64}$/;
 const membersPattern = /^[A-Za-z0-9._:-]{0,64}$/;
 const updateTextMax = Math.ceil((updateBytesMax * 4) / 3);
 
-/** Canonical JSON (RFC 8785) of the content under the domain tag: all fields are ASCII, so it is a template. */
+/** Returns the canonical JSON (RFC 8785) under the domain tag. All fields are ASCII, so a string template is enough. */
 export function frameSigningBytes(content: FrameContent): Uint8Array {
   const key = content.key === undefined ? '' : `"key":"${content.key}",`;
   return utf8(
@@ -104,7 +104,7 @@ export function sealFrame(content: FrameContent, sig: Uint8Array, hash: HashByte
   };
 }
 
-/** The one signature of a frame: by the author, or by the session key that an attachment must cover. */
+/** Returns a frame's signature to verify. It is by the author, or by a session key that needs an attachment record. */
 export function frameSignature(frame: Frame): SignatureClaim {
   return { signer: frame.key ?? frame.author, bytes: frame.signedBytes, sig: toBase64Url(frame.sig) };
 }
@@ -130,7 +130,7 @@ export function toFrameRecord(frame: Frame): FrameRecord {
 
 const recordKeys = new Set('record v mesh space author key epoch seq prev members at update sig'.split(' '));
 
-/** Check the form of a record that a peer sent. Neither signature, nor chain, nor grammar is looked at. */
+/** Validates the fields of a peer's frame record. Does not check its signature, chain position or write grammar. */
 export function readFrameRecord(value: unknown, hash: HashBytes): Checked<Frame> {
   if (typeof value !== 'object' || value === null) return bad('', 'is no object');
   const record = value as Partial<Record<keyof FrameRecord, unknown>>;
@@ -181,7 +181,7 @@ function bad(path: string, what: string): ReturnType<typeof refuse> {
   return refuse('AMP-1701', `The frame's ${path === '' ? 'record' : path} ${what}.`, path);
 }
 
-/** The Yjs client of an epoch: its first 32 bits, as wide as Yjs draws its own. */
+/** Returns an epoch's Yjs client id: its first 32 bits, the width of the ids that Yjs generates. */
 export function clientOfEpoch(epoch: string): number {
   return Number.parseInt(epoch.slice(0, 8), 16);
 }

@@ -1,11 +1,11 @@
 /**
- * The write grammar by induction: what a small index of an author's earlier frames must know so that the next
- * update can be judged, and the entries read, without any Yjs store. One index per (author, epoch).
+ * A small index of one (author, epoch) chain, which is enough to validate the next update against the write grammar and
+ * to read the entries without a Yjs document.
  *
- * Rules G2 (clocks follow on), G4 (first write of a key names root and key, later ones the chain's tail) and
- * G6 (own deletes below the end). A refused update leaves the index untouched.
+ * It enforces rules G2 (contiguous clocks), G4 (a key's first write names the root and key, and later writes name its
+ * previous write) and G6 (deletes cover only own, existing clocks). A rejected update leaves the index unchanged.
  *
- * @see the write grammar in crdt/README.md, with the attack each rule stops
+ * @see the write grammar in crdt/README.md, with the attack that each rule prevents
  */
 import { Refused } from './byte-reader.ts';
 import type { EntryValue } from './entry-value.ts';
@@ -22,11 +22,11 @@ export interface FrameMark {
   readonly epoch: string;
   readonly seq: number;
   readonly at: number;
-  /** The version of the space's members that the frame names. */
+  /** The membership version that the frame cites. */
   readonly members: string;
 }
 
-/** One key of one epoch, as it is at the moment of asking: its newest value, and what its next write must name. */
+/** The current state of one key in one epoch: its value, and the clock (`tail`) that its next write must cite. */
 export interface Slot {
   readonly key: string;
   readonly tail: number;
@@ -35,7 +35,7 @@ export interface Slot {
   readonly mark: FrameMark;
 }
 
-/** An update that passed, ready to be taken in. */
+/** A validated update, ready to apply. */
 export interface CheckedUpdate {
   readonly update: ParsedUpdate;
   /** The key of each struct. */
@@ -44,11 +44,11 @@ export interface CheckedUpdate {
 }
 
 /**
- * Up to this many keys are searched one by one: most authors write few, and for them a table costs more memory
- * than what it holds (measured for 20 keys: 920 bytes of table).
+ * Up to this many keys are searched linearly. Most authors write few, and a hash table would use more memory than its
+ * contents (measured: 920 bytes for 20 keys).
  */
 const fewKeys = 32;
-/** Cells of one key: key, tail, value, mark. One array for all keys of an epoch, and no object for each. */
+/** Array cells per key: key, tail, value and mark. One flat array per epoch avoids an object per key. */
 const cellsEach = 4;
 type Cell = string | number | EntryValue | FrameMark | undefined;
 
@@ -57,7 +57,7 @@ export class GrammarIndex implements WriteState {
   endClock = 0;
   private count = 0;
   private cells: Cell[] = [];
-  /** Of more than {@link fewKeys}. */
+  /** A lookup table, created only above {@link fewKeys} keys. */
   private table: TailTable | undefined;
 
   constructor(client: number) {
@@ -82,7 +82,7 @@ export class GrammarIndex implements WriteState {
     return place < 0 ? undefined : { tail: this.tailAt(place), isLive: this.valueAt(place) !== undefined };
   }
 
-  /** Whether the write of `key` that ends at `clock` is the one that counts. */
+  /** Whether the write of `key` that ends at `clock` is the current, undeleted one. */
   isLive(key: string, clock: number): boolean {
     const place = this.placeOf(key);
     return place >= 0 && this.tailAt(place) === clock && this.valueAt(place) !== undefined;
@@ -144,7 +144,7 @@ export class GrammarIndex implements WriteState {
     return this.count + freshCount > epochKeysMax ? new Refused('quota') : keys;
   }
 
-  /** The same for a frame of one write, which is what most frames are. */
+  /** A fast path of `resolveKeys` for the common frame with a single write. */
   private resolveOnly(struct: ParsedStruct): string[] | Refused {
     if (struct.key === undefined) {
       const key = this.keyOfTail(struct.origin, noStructs, noKeys, noTails);
@@ -179,7 +179,7 @@ export class GrammarIndex implements WriteState {
     return -1;
   }
 
-  /** Take a checked update in. Answers the slots whose value it changed, each once. */
+  /** Applies a validated update and returns each slot that it changed, once. */
   apply(checked: CheckedUpdate, mark: FrameMark): Slot[] {
     const changed: number[] = [];
     const { structs, deletes } = checked.update;
@@ -208,7 +208,7 @@ export class GrammarIndex implements WriteState {
   private add(key: string): number {
     const place = this.count++;
     const at = place * cellsEach;
-    // Grown by a quarter: an array that grows by itself is half empty.
+    // Grow by a quarter, because automatic growth would leave the array half empty.
     if (at === this.cells.length) this.cells = grow(this.cells, Math.max(4, place >> 2) * cellsEach);
     this.cells[at] = key;
     if (this.table !== undefined) this.table.places.set(key, place);
@@ -259,7 +259,7 @@ function grow(cells: readonly Cell[], by: number): Cell[] {
   return larger;
 }
 
-/** Where keys and tails are, of an epoch with many keys. */
+/** Indexes keys and tail clocks, for an epoch with many keys. */
 class TailTable {
   readonly places = new Map<string, number>();
   /** Tails in the order written, hence by clock; a superseded one stays until the next sweep. */
@@ -271,7 +271,7 @@ class TailTable {
     this.owners.push(place);
   }
 
-  /** The key that was written up to exactly `clock`, perhaps written again since; or -1. */
+  /** Returns the index of the key whose write ended exactly at `clock`, even if overwritten since, or -1. */
   at(clock: number): number {
     const at = lowerBound(this.clocks.length, (i) => this.clocks[i]!, clock);
     return this.clocks[at] === clock ? this.owners[at]! : -1;

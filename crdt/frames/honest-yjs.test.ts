@@ -1,4 +1,4 @@
-/** Our writer, our parser and Yjs must be of one mind, in both directions. */
+/** Our writer, our parser and Yjs must agree on every update, in both directions. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import * as Y from 'yjs';

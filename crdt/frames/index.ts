@@ -1,5 +1,5 @@
 /**
- * Frames: signed, hash-chained Yjs updates that are judged by a strict grammar before Yjs sees them.
+ * Frames: signed, hash-chained Yjs updates that are validated against a strict grammar before Yjs sees them.
  *
  * ```ts
  * const read = readFrameRecord(json, keys.hash);

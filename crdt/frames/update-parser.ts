@@ -1,7 +1,7 @@
 /**
- * A strict parser of Yjs V1 updates: the subset of the write grammar (rules G1, G3, G7), read before Yjs sees
- * the bytes. yjs 13.6.33 has two parsers of its own that disagree with each other, create types while they
- * parse, and reserve what a count asks for.
+ * A strict parser for the subset of Yjs V1 updates that the write grammar allows (rules G1, G3, G7). Yjs itself is
+ * unsafe on untrusted input: version 13.6.33 has two parsers that disagree, creates types while parsing, and allocates
+ * whatever a count claims.
  *
  * @see yjs 13.6.33 src/utils/UpdateDecoder.js and src/structs/Item.js for the wire format
  */
@@ -12,13 +12,13 @@ import type { ValuePool } from './value-pool.ts';
 /** The name of the one root map an author writes to. */
 export const rootName = 'entries';
 
-/** Of one frame's update. Judgement: 50 claims take about 8 kB; the JSON record must fit a packet of 64 KiB. */
+/** Maximum size of one frame's update. 50 claims take about 8 kB, and the JSON record must fit in a 64 KiB packet. */
 export const updateBytesMax = 32 * 1024;
-/** Of one frame. */
+/** Maximum number of Yjs structs in one frame. */
 export const structCountMax = 4_096;
-/** Of an entry's key, bytes. */
+/** Maximum length of an entry's key, in bytes. */
 export const keyBytesMax = 256;
-/** Of one run of deleted clocks: only writers that overwrite one key many times at once make any. */
+/** Maximum length of one run of deleted clocks. Runs arise only when one transaction overwrites a key many times. */
 export const deletedLengthMax = 4_096;
 
 /** One keyed item. `key` is known on the wire only for the first write of a key; later ones name an origin. */
@@ -26,11 +26,11 @@ export interface ParsedStruct {
   readonly clock: number;
   readonly length: number;
   readonly key: string | undefined;
-  /** Clock of the chain's tail, or -1 for the first write of a key. */
+  /** The clock of the key's previous write, or -1 for its first write. */
   readonly origin: number;
   /** `undefined` for content that its own transaction already deleted. */
   readonly value: EntryValue | undefined;
-  /** Where in the update's bytes the content stands. */
+  /** The byte range of the content within the update. */
   readonly contentFrom: number;
   readonly contentTo: number;
 }
@@ -50,7 +50,7 @@ const hasOrigin = 0x80;
 const hasRightOrigin = 0x40;
 const hasKey = 0x20;
 
-/** The parsed update, or why it is none of ours. Never throws; at most {@link updateBytesMax} are looked at. `pool`: see there. */
+/** Parses an update of at most {@link updateBytesMax} bytes, or returns why it is invalid. Never throws. */
 export function parseUpdate(bytes: Uint8Array, pool?: ValuePool): ParsedUpdate | Refused {
   if (bytes.length > updateBytesMax) return new Refused('too-large');
   return catchRefusal(() => readUpdate(new ByteReader(bytes, pool)));
@@ -125,7 +125,7 @@ function readOne(reader: ByteReader): EntryValue {
   return readValue(reader);
 }
 
-/** A copy: the update's own bytes are not kept alive by an entry. */
+/** Copies the bytes, so that an entry does not retain the whole update. */
 function readBytes(reader: ByteReader): EntryValue {
   return reader.take(reader.varUint()).slice();
 }
@@ -145,7 +145,7 @@ function readDeletes(reader: ByteReader, client: number, deletes: number[]): num
     const length = reader.varUint();
     if (length === 0 || clock < next) throw new Refused('delete-set');
     deletes.push(clock, length);
-    // Yjs joins ranges that touch: a second one starts at least one clock later.
+    // Yjs merges adjacent ranges, so the next one must start at least one clock later.
     next = clock + length + 1;
     if (next > 2 ** 48) throw new Refused('clock');
   }

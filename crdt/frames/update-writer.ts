@@ -1,7 +1,7 @@
 /**
- * Writes local edits as the V1 update that a Yjs transaction over the same author's document makes, byte for
- * byte (a property test holds the two together), from the small grammar index alone: the writer needs no open
- * document, so neither memory nor start-up grows with what the author has written.
+ * Encodes local edits as exactly the V1 update that a Yjs transaction would produce, which a property test checks. It
+ * uses only the small grammar index and no Yjs document, so memory and start-up time do not grow with the author's
+ * history.
  */
 import { ByteWriter } from './byte-writer.ts';
 import { type EntryValue, writeValue } from './entry-value.ts';
@@ -13,7 +13,7 @@ export interface Edit {
   readonly value: EntryValue | undefined;
 }
 
-/** What the writer must know of a key: the chain's tail, and whether it holds a value. */
+/** What the writer needs to know about a key: the clock of its last write, and whether it has a value. */
 export interface Tail {
   readonly tail: number;
   readonly isLive: boolean;

@@ -1,16 +1,15 @@
 /**
- * What decoded values of one replica share: short texts that come again and again (names of fields, types,
- * predicates), and the shapes of objects. Claims have few shapes; an object copied from one of its shape is laid
- * out in one piece and takes a quarter less memory than one that grew field by field (measured: 72 against 96
- * bytes for six fields). A pool changes no value, only what it costs.
+ * Interns the short strings (field names, types, predicates) and object shapes of one replica's decoded values. Claims
+ * have few shapes, and an object cloned from a template takes a quarter less memory than one built field by field
+ * (measured: 72 instead of 96 bytes for six fields). Pooling never changes a value.
  */
 import type { EntryJson } from './entry-json.ts';
 
-/** Longest text that is shared, bytes; longer ones seldom come twice. */
+/** Maximum length of an interned string, in bytes. Longer ones rarely repeat. */
 export const sharedTextBytesMax = 16;
-/** Texts kept: one for each place of a table, a later one takes the place over. */
+/** Size of the direct-mapped string cache. A colliding string replaces the previous one. */
 const textPlaces = 1_024;
-/** Shapes kept; objects of further shapes are built field by field. */
+/** Maximum number of cached shapes. Objects of other shapes are built field by field. */
 const shapesMax = 256;
 
 interface TextMaker {
@@ -19,14 +18,14 @@ interface TextMaker {
 
 type Fields = Record<string, EntryJson>;
 
-/** The keys so far, in order: a tree from the empty object on. */
+/** A node in the trie of object shapes, which represents an ordered list of keys. */
 export interface ValueShape {
   readonly key: string | undefined;
   readonly before: ValueShape | undefined;
-  /** The shapes with one key more; the one met last comes first to mind. */
+  /** The shapes with one more key. `last` caches the most recently used of them. */
   readonly next: Map<string, ValueShape>;
   last: ValueShape | undefined;
-  /** All keys, and an object of exactly these to be copied; made at the first use. */
+  /** All keys and a template object to clone. Created on first use. */
   layout: { readonly keys: readonly string[]; readonly template: Fields } | undefined;
 }
 
@@ -35,7 +34,9 @@ export class ValuePool {
   private shapeCount = 0;
   readonly emptyShape: ValueShape = makeShape(undefined, undefined);
 
-  /** The ASCII text at `from`, at most {@link sharedTextBytesMax} bytes long, made only when it is not here. */
+  /**
+   * Returns the interned ASCII string at `from`, of at most {@link sharedTextBytesMax} bytes, creating it on a miss.
+   */
   text(bytes: Uint8Array, from: number, length: number, mix: number, reader: TextMaker): string {
     const place = mix & (textPlaces - 1);
     const known = this.texts[place];
@@ -72,7 +73,7 @@ export class ValuePool {
   }
 }
 
-/** Each field has held a number and a text, so that the engine lays it out for any value from the start. */
+/** Builds a template. Assigning a number and a string to each field makes V8 use a generic field representation. */
 function makeLayout(keys: readonly string[]): NonNullable<ValueShape['layout']> {
   const template = JSON.parse(`{${keys.map((key) => `${JSON.stringify(key)}:null`)}}`) as Fields;
   for (const key of keys) {

@@ -1,6 +1,6 @@
 /**
- * A number many agents have an opinion on, brought together: each round, everyone moves to the mean of all,
- * weighted by confidence and by trust. With positive weights this converges to one value.
+ * Aggregates agents' numeric opinions by DeGroot learning. In each round every agent adopts the mean of all opinions,
+ * weighted by confidence and trust. With positive weights this converges to one value.
  *
  * @see DeGroot, "Reaching a Consensus", JASA 1974
  */
@@ -16,7 +16,7 @@ export interface BeliefOpinion {
 
 export interface Belief {
   readonly value: number;
-  /** Largest distance between two agents that is left. */
+  /** The largest remaining difference between two agents' values. */
   readonly spread: number;
   readonly roundCount: number;
   /** What each author's first opinion weighs in the result. Sums to 1. */
@@ -27,7 +27,8 @@ const roundsMax = 1_000;
 const enough = 1e-9;
 
 /**
- * `trust(a, b)`: how much `a` listens to `b`, at least 0; default 1. Answers `undefined` without opinions.
+ * Returns the consensus value, or `undefined` without opinions. `trust(a, b)` ≥ 0 is the weight that `a` gives `b`,
+ * default 1.
  */
 export function aggregateBelief(
   opinions: readonly BeliefOpinion[],
@@ -55,7 +56,7 @@ export function aggregateBelief(
   };
 }
 
-/** What one agent makes of the others: its own confidence is its weight for itself. Sums to 1. */
+/** Returns one agent's normalized weights for all opinions. Its weight for itself is based on its own confidence. */
 function rowOf(
   from: BeliefOpinion,
   all: readonly BeliefOpinion[],

@@ -1,8 +1,10 @@
-/** What closes a question, a goal, a requirement, a need or a gap: what others say of it, as long as that stands. */
+/**
+ * Decides when a question, goal, requirement, need or gap is closed: while a live entity has a closing relation to it.
+ */
 import { type Around, type EntityNode, isStanding } from './graph-entity.ts';
 import type { EntityType } from './graph-entry.ts';
 
-/** What closes an entity of each type, when it is said of it by an entity that was not retracted. */
+/** The relation kinds that close each entity type, if their source entity is not retracted. */
 const closers: Readonly<Record<string, readonly string[]>> = {
   question: ['answers'],
   goal: ['meets', 'solves'],
@@ -11,12 +13,12 @@ const closers: Readonly<Record<string, readonly string[]>> = {
   gap: ['fills', 'answers'],
 };
 
-/** Whether entities of this type are open or closed, rather than believed or not. */
+/** Whether entities of this type have an open or closed status, instead of a hypothesis or fact status. */
 export function canClose(type: EntityType): boolean {
   return closers[type] !== undefined;
 }
 
-/** Whether an entity that stands closes one of this type. */
+/** Whether a live entity has a relation that closes this one. */
 export function isClosed(
   type: EntityType,
   around: Around | undefined,

@@ -17,7 +17,7 @@ import { SubjectIndex } from './subject-index.ts';
 
 const oppositeSimilarityDefault = 0.85;
 
-/** What the graph holds, and how it judges a claim. */
+/** The parts of the graph view that conflict detection needs. */
 export interface JudgedGraph {
   readonly nodes: ReadonlyMap<string, EntityNode>;
   readonly around: ReadonlyMap<string, Around>;
@@ -44,12 +44,15 @@ export class ConflictIndex {
     this.groups = new SubjectIndex((id) => view.nodes.get(id)?.body);
   }
 
-  /** Ids of entities that say something of this predicate of this subject. */
+  /** Returns the ids of the entities with this subject and predicate. */
   said(subject: string, predicate: string): readonly string[] {
     return this.groups.find(subject, predicate);
   }
 
-  /** Claims that exclude each other unless they say the same, this one among them; none that excludes nothing. */
+  /**
+   * Returns the claims, including this one, that conflict unless their values are equal. Empty for non-exclusive
+   * claims.
+   */
   private groupOf({ body }: EntityNode): readonly string[] {
     const { subject, predicate } = body;
     if (subject === undefined || predicate === undefined || body.value === undefined) return noIds;
@@ -62,7 +65,7 @@ export class ConflictIndex {
     return ids.length < 2 ? ids : ids.filter((id) => this.view.nodes.get(id)?.body.value !== undefined);
   }
 
-  /** A claim came. Answers with the entities whose status may change. */
+  /** Adds a claim and returns the entities whose status may change. */
   add(id: string, node: EntityNode): string[] {
     const touched: string[] = [];
     if (this.groups.add(id, node.body)) touched.push(...this.groupOf(node));
@@ -81,7 +84,7 @@ export class ConflictIndex {
     return touched;
   }
 
-  /** Everyone in conflict with this entity. */
+  /** Returns all entities that may be in conflict with this one. */
   touch(id: string, node: EntityNode): string[] {
     const ids = this.groupOf(node);
     const paired = [...(this.pairsOf.get(id) ?? [])].flatMap((pair) => this.pairs.get(pair)?.sides ?? []);
@@ -115,7 +118,7 @@ export class ConflictIndex {
     return touched;
   }
 
-  /** Some author says, or no longer says, that two entities contradict each other. */
+  /** Updates the conflict between two entities after a `contradicts` relation was added or removed. */
   contradict(a: string, b: string): string[] {
     if (a === b) return [];
     const says = (from: string, to: string) =>
@@ -161,7 +164,7 @@ export class ConflictIndex {
     return [...this.groupNamed(conflict)];
   }
 
-  /** Whether any conflict, open or resolved, may concern the entity: a cheap first look. */
+  /** A cheap check of whether the entity may be part of any conflict, open or resolved. */
   has(id: string): boolean {
     if ((this.pairsOf.get(id)?.size ?? 0) > 0) return true;
     const node = this.view.nodes.get(id);
@@ -176,7 +179,7 @@ export class ConflictIndex {
     return [...(own === undefined ? [] : [own.id]), ...(this.pairsOf.get(id) ?? [])].sort(compareText);
   }
 
-  /** A claim with a quorum is contested when another side of an open conflict has one too, or a vote kept another. */
+  /** Whether a claim is contested: another side of an open conflict also has a quorum, or a vote chose another side. */
   isContested(id: string): boolean {
     return this.of(id).some((conflictId) => {
       const conflict = this.describe(conflictId);
@@ -202,7 +205,7 @@ export class ConflictIndex {
     return this.finish(id, pair.kind, pair.sides, (node) => node.key);
   }
 
-  /** The claims that a conflict of values names. Either name may itself hold the mark between the two. */
+  /** Returns the claims of a value conflict by its id. Subject and predicate may both contain the separator. */
   private groupNamed(conflict: string): readonly string[] {
     if (!conflict.startsWith(groupPrefix)) return noIds;
     for (let at = conflict.indexOf('\u0000'); at >= 0; at = conflict.indexOf('\u0000', at + 1)) {
@@ -239,7 +242,7 @@ export class ConflictIndex {
     return { id, kind, sides: [...sides].sort(compareText), status, resolution };
   }
 
-  /** The side that a quorum of independent voters keeps; none when two sides have one. */
+  /** Returns the side that a quorum of independent voters chose, or nothing if two sides have a quorum. */
   private countVotes(conflict: string, live: readonly string[]): ClaimConflict['resolution'] {
     const votes = [...(this.votes.get(conflict)?.values() ?? [])].sort((a, b) =>
       compareText(a.author, b.author),

@@ -1,8 +1,8 @@
 /**
- * What a fork cut off. Freezing an epoch drops what its author wrote after the fork, on every replica alike; yet
- * what others attested or a certificate names must not vanish without a word. It stays as an entity of status
- * `author-forked`, derived from the attestations and certificates alone, hence the same everywhere. Its content
- * comes back from a quote: an attester repeats, in its own document, what it attested, and the digest proves it.
+ * Placeholders for entities lost to equivocation. Freezing a forked epoch drops its later writes on every replica, but
+ * an entity that others attested or certified must not vanish silently. It remains with the status `author-forked`,
+ * derived only from attestations and certificates, so all replicas agree. Its content is restored from a quote: an
+ * attester's own copy, which the content digest verifies.
  */
 
 import type { Did } from '../../protocol/brand.ts';
@@ -22,7 +22,7 @@ export interface CutOffSource {
 
 const lostText = 'Cut off: its author signed two histories, and nobody here repeats what it said.';
 
-/** The entity that stands for what was cut off; `undefined` when nobody relies on it. */
+/** Builds the placeholder for a dropped entity, or returns `undefined` if it has no attestation or certificate. */
 export function makeCutOff(source: CutOffSource): EntityNode | undefined {
   const { id, around, quotes, facts } = source;
   const attested = collectAttesters(around);
@@ -56,7 +56,7 @@ function compareContents(a: CutOffContent, b: CutOffContent): number {
   return certified || b.attestedBy.length - a.attestedBy.length || compareText(a.content, b.content);
 }
 
-/** Supporters by the content they named. Who named none attested whatever stands there: nothing does. */
+/** Groups supporters by the content digest that they attested. Attestations without a digest are skipped. */
 function collectAttesters(around: Around | undefined): Map<string, Set<Did>> {
   const attested = new Map<string, Set<Did>>();
   for (const { author, body } of around?.attestations.values() ?? []) {
@@ -66,7 +66,7 @@ function collectAttesters(around: Around | undefined): Map<string, Set<Did>> {
   return attested;
 }
 
-/** Quotes by the digest of what they repeat, by author: a wrong one names a content that nobody relies on. */
+/** Groups quotes by their content digest, sorted by author. A false quote has a digest that no attestation matches. */
 function collectQuotes({ quotes, digestOf }: CutOffSource): Map<string, WrittenEntity<QuoteBody>[]> {
   const byContent = new Map<string, WrittenEntity<QuoteBody>[]>();
   const sorted = [...(quotes?.values() ?? [])].sort((a, b) => compareText(a.author, b.author));
@@ -77,7 +77,7 @@ function collectQuotes({ quotes, digestOf }: CutOffSource): Map<string, WrittenE
   return byContent;
 }
 
-/** Where it is said that something was there: the first voice, by author. */
+/** Returns the placeholder's provenance: the first attestation or quote in author order. */
 function markOf(around: Around | undefined, quotes: CutOffSource['quotes']): FrameMark {
   const voices = [...(around?.attestations.values() ?? []), ...(quotes?.values() ?? [])];
   const first = voices.sort((a, b) => compareText(a.author, b.author))[0];

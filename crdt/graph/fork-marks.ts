@@ -1,4 +1,4 @@
-/** Who forked, who repeats what of theirs, and what of theirs is being cut off right now although others rely on it. */
+/** Tracks equivocating authors, the quotes of their entities, and attested entities that a fork is about to drop. */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
@@ -7,12 +7,12 @@ import type { Around, EntityNode, WrittenEntity } from './graph-entity.ts';
 import { type EntityBody, type QuoteBody, readQuote } from './graph-entry.ts';
 import type { WorldFacts } from './world-facts.ts';
 
-/** A fork is cutting off what others rely on: whoever attested it can keep it by `quoteEdit`. */
+/** An attested or certified entity that a fork is dropping. Its attesters can preserve it with `quoteEdit`. */
 export interface Quotable {
   readonly entity: string;
   readonly body: EntityBody;
   readonly attesters: readonly Did[];
-  /** Names the certificate that stands for it. */
+  /** The id of the entity's certificate, if it has one. */
   readonly certificate: string | undefined;
 }
 
@@ -20,7 +20,7 @@ export class ForkMarks {
   private readonly world: WorldFacts;
   private readonly digestOf: (body: EntityBody) => string;
   private readonly forked = new Set<Did>();
-  /** By entity, then by who repeats it. */
+  /** Quotes by entity, then by quoting author. */
   private readonly quotes = new Map<string, Map<Did, WrittenEntity<QuoteBody>>>();
   private readonly targets = new Map<string, string>();
   private quotable: Quotable[] = [];
@@ -41,12 +41,12 @@ export class ForkMarks {
     return true;
   }
 
-  /** Entities that somebody repeats. */
+  /** Returns the ids of the entities that have a quote. */
   quoted(): Iterable<string> {
     return this.quotes.keys();
   }
 
-  /** A quote came, changed or went. Answers with the entities it concerns. */
+  /** Records an added, changed or deleted quote, and returns the affected entities. */
   recordQuote({ author, key, value, mark }: EntryChange): string[] {
     const place = `${author}/${key}`;
     const touched: string[] = [];
@@ -66,7 +66,9 @@ export class ForkMarks {
     return [...touched, body.target];
   }
 
-  /** An entity of a forked author changes from `old`: what others rely on can still be quoted. */
+  /**
+   * Called when a forked author's entity changes from `old`. Queues the old content for quoting if others rely on it.
+   */
   offer(id: string, old: EntityBody, now: EntityBody | undefined, around: Around | undefined): undefined {
     const content = this.digestOf(old);
     if (now !== undefined && this.digestOf(now) === content) return;
@@ -80,14 +82,14 @@ export class ForkMarks {
     this.quotable.push({ entity: id, body: old, attesters, certificate });
   }
 
-  /** What was offered since the last asking. */
+  /** Returns and clears the queue of entities to quote. */
   drainQuotable(): readonly Quotable[] {
     const { quotable } = this;
     if (quotable.length > 0) this.quotable = [];
     return quotable;
   }
 
-  /** What stands for an entity that is not here; see cut-off. */
+  /** Builds the placeholder for a forked author's missing entity; see `cut-off.ts`. */
   makeCutOff(id: string, around: Around | undefined): EntityNode | undefined {
     const author = id.slice(0, Math.max(0, id.indexOf('/'))) as Did;
     if (!this.forked.has(author)) return undefined;

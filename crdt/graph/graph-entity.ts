@@ -1,4 +1,4 @@
-/** What the view knows of one entity, and what it answers with. */
+/** The graph view's internal entity types, and the types of its query results. */
 import type { Did } from '../../protocol/brand.ts';
 import type { FrameMark } from '../frames/grammar-index.ts';
 import type {
@@ -15,12 +15,12 @@ export type EntityStatus =
   | 'disputed'
   | 'contested'
   | 'retracted'
-  /** Its author's fork cut it off, and others rely on it. */
+  /** The entity was dropped because its author equivocated, but others attested or certified it. */
   | 'author-forked'
-  /** Of questions, needs, goals, requirements and gaps. */
+  /** For questions, needs, goals, requirements and gaps. */
   | 'open'
   | 'closed'
-  /** Of threads. */
+  /** For threads. */
   | 'active'
   | 'waiting'
   | 'settled';
@@ -35,11 +35,11 @@ export interface WrittenEntity<Body> {
 export interface EntityNode extends WrittenEntity<EntityBody> {
   status: EntityStatus;
   retraction: WrittenEntity<RetractionBody> | undefined;
-  /** Only of status `author-forked`. */
+  /** Present only with the status `author-forked`. */
   readonly cutOff?: CutOff;
 }
 
-/** What others say about an entity: kept by id, since it may come before the entity itself. */
+/** The attestations and relations of an entity. They are stored by id, since they may arrive before the entity. */
 export interface Around {
   readonly attestations: Map<Did, WrittenEntity<AttestationBody>>;
   readonly from: Map<string, WrittenEntity<RelationBody>>;
@@ -65,11 +65,11 @@ export interface FoundEntity {
   readonly author: Did;
   readonly body: EntityBody;
   readonly status: EntityStatus;
-  /** When it was first said: the author's word, at most the frame's time. */
+  /** The creation time that the author states, capped at the frame's timestamp. */
   readonly at: number;
   readonly support: number;
   readonly dispute: number;
-  /** What it still needs to count as a fact, in words. */
+  /** A human-readable description of what it still needs to become a fact. */
   readonly lacks?: string;
   readonly conflicts: readonly string[];
   readonly isAuthorForked: boolean;
@@ -83,7 +83,7 @@ export interface FoundEntity {
   readonly retraction?: { readonly reason: string | undefined };
   /** The certificate that makes it a fact. */
   readonly certificate?: string;
-  /** What a fork of its author cut off. */
+  /** The content that was dropped because its author equivocated. */
   readonly cutOff?: CutOff;
 }
 
@@ -92,7 +92,7 @@ export interface GraphChange {
   readonly id: string;
   readonly before: EntityStatus | undefined;
   readonly status: EntityStatus | undefined;
-  /** Its text is another one than before. */
+  /** True if its text has changed. */
   readonly isRewritten?: true;
 }
 
@@ -102,28 +102,28 @@ export function entityId(author: Did, key: string): string {
   return `${author}/${key.slice(2)}`;
 }
 
-/** Neither taken back by its author nor cut off by its author's fork. */
+/** Whether the entity is live: neither retracted nor dropped because its author equivocated. */
 export function isStanding(node: EntityNode): boolean {
   return node.retraction === undefined && node.cutOff === undefined;
 }
 
-/** When an entry was first said: never later than its frame. */
+/** Returns an entry's creation time, capped at its frame's timestamp. */
 export function saidAt(body: { readonly at?: number }, mark: FrameMark): number {
   return Math.min(body.at ?? mark.at, mark.at);
 }
 
-/** One content that others rely on although its author's fork cut it off. */
+/** One version of a dropped entity that others attested or certified. */
 export interface CutOffContent {
-  /** What they attested: see `contentDigest`. */
+  /** The digest of the attested content; see `contentDigest`. */
   readonly content: string;
   readonly attestedBy: readonly Did[];
   readonly certificate?: string;
-  /** Who repeats what it said; nobody when the content is lost. */
+  /** The authors that quote this content. Empty if the content is lost. */
   readonly quotedBy: readonly Did[];
 }
 
 export interface CutOff {
   readonly reason: 'author-forked';
-  /** The one shown first: certified before attested, more voices before fewer, then by digest. */
+  /** Sorted with certified versions first, then by number of attesters, then by digest. The first is displayed. */
   readonly contents: readonly CutOffContent[];
 }

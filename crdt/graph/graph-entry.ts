@@ -1,10 +1,14 @@
 /**
- * The entries of a knowledge graph, as authors write them in their own maps, and the check of their form. A
- * malformed entry is shown to nobody and harms nobody: the view leaves it out.
+ * The knowledge-graph entries that authors write to their own maps, and their validation. The view omits malformed
+ * entries.
  *
- * Keys: `e/<id>` an entity, `r/<id>` a relation, `a/<entity>` the author's attestation of an entity, `x/<key>` the
- * author's retraction of its own entry, `v/<conflict>` the author's vote how to resolve a conflict, `q/<entity>` the author's
- * copy of an entity that it attested and whose own author forked.
+ * Keys:
+ * - `e/<id>`: an entity
+ * - `r/<id>`: a relation
+ * - `a/<entity>`: the author's attestation of an entity
+ * - `x/<key>`: the author's retraction of its own entry
+ * - `v/<conflict>`: the author's vote on resolving a conflict
+ * - `q/<entity>`: the author's copy of an entity that it attested and whose author equivocated
  */
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { EntryJson } from '../frames/entry-json.ts';
@@ -54,22 +58,22 @@ export type EntityBody = {
   readonly subject?: string;
   readonly predicate?: string;
   readonly value?: EntryJson;
-  /** Of the author, 0 to 1. */
+  /** The author's confidence, from 0 to 1. */
   readonly confidence?: number;
   /** Whether the text is asserted or denied: two near-equal texts with different ones are a conflict. */
   readonly polarity?: 'for' | 'against';
-  /** Which model wrote it. */
+  /** The LLM that wrote it. */
   readonly model?: string;
   readonly evidence?: readonly string[];
   readonly tags?: readonly string[];
-  /** Of a need: the capability asked for, in words. */
+  /** For a need: a description of the requested capability. */
   readonly capability?: string;
-  /** Of a message: its thread. Of a thread: `status` below. */
+  /** For a message: its thread. */
   readonly thread?: string;
   readonly participants?: readonly string[];
-  /** Of a thread. */
+  /** For a thread: its state. */
   readonly state?: 'active' | 'waiting' | 'settled';
-  /** When it was first said, ms; counts as at most the frame's time. Kept when an epoch is compacted. */
+  /** The creation time in ms, capped at the frame's timestamp. It survives compaction. */
   readonly at?: number;
 };
 
@@ -107,7 +111,7 @@ export type ResolutionBody = {
   readonly at?: number;
 };
 
-/** A claim of another author, repeated. */
+/** A copy of another author's claim. */
 export type QuoteBody = {
   /** Id of the entity. */
   readonly target: string;
@@ -138,7 +142,7 @@ const entityTypeSet: ReadonlySet<unknown> = new Set(entityTypes);
 const relationKindSet: ReadonlySet<unknown> = new Set(relationKinds);
 const stanceSet: ReadonlySet<unknown> = new Set(stances);
 
-/** The path of what is wrong, or `undefined`. Unknown fields are kept: they harm nobody. */
+/** Returns the first invalid field of an entity, or `undefined`. Unknown fields are allowed. */
 function findWrongEntityField(body: Fields): string | undefined {
   if (!entityTypeSet.has(body.type)) return 'type';
   if (!isText(body.text, texts.text)) return 'text';
@@ -234,7 +238,7 @@ function isListOrNone(value: unknown): boolean {
   return Array.isArray(value) && value.length <= listMax && value.every((item) => isText(item, idLengthMax));
 }
 
-/** An entity to write under `id`, unique among the author's own. */
+/** Returns the edit that writes an entity under `id`, which must be unique among the author's entities. */
 export function claimEdit(id: string, body: unknown): Checked<Edit> {
   const fields = fieldsOf(body as EntryValue);
   if (fields === undefined) return refuse('AMP-1705', 'A claim is an object.');
@@ -250,7 +254,7 @@ export function relateEdit(id: string, body: unknown): Checked<Edit> {
     : refuse('AMP-1705', 'The relation has a wrong form.');
 }
 
-/** One attestation of each author for each entity: a later one replaces it. */
+/** Returns the edit that writes an attestation. It replaces the author's earlier attestation of the same entity. */
 export function attestEdit(body: unknown): Checked<Edit> {
   const read = readAttestation(body as EntryValue);
   return read === undefined
@@ -258,12 +262,12 @@ export function attestEdit(body: unknown): Checked<Edit> {
     : keyed(attestationKey(read.target), body as EntryValue);
 }
 
-/** Keep what another author said, in one's own name: its author forked, and one's attestation rests on it. */
+/** Returns the edit that preserves an attested entity whose author equivocated, as the caller's own copy. */
 export function quoteEdit(target: string, body: EntityBody): Checked<Edit> {
   return keyed(`q/${target}`, { target, body: { ...body } } as EntryValue);
 }
 
-/** `key`: of the author's own entry. */
+/** Returns the edit that retracts the author's own entry with this `key`. */
 export function retractEdit(key: string, body: RetractionBody): Checked<Edit> {
   return keyed(`x/${key}`, { ...body } as EntryValue);
 }
@@ -279,7 +283,7 @@ function attestationKey(target: string): string {
   return `a/${target}`;
 }
 
-/** Long conflict ids still fit a key; the entry itself names the whole. */
+/** Shortens a long conflict id to fit in a key. The entry's value contains the full id. */
 function shorten(id: string): string {
   if (id.length <= 200) return id;
   let sum = 0;

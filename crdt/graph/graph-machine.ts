@@ -1,6 +1,6 @@
 /**
- * The graph as a machine: entries in, events for subscribers and calls for help out. Queries read the view
- * between steps.
+ * The knowledge graph as a state machine. Inputs are entry changes, and effects are subscriber notifications and calls
+ * for help. Queries read the view between steps.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { Ignored, Machine, MachineInput } from '../../protocol/machine.ts';
@@ -23,16 +23,16 @@ export type GraphInput =
   | (MachineInput & { readonly type: 'entries-changed'; readonly changes: readonly EntryChange[] })
   | (MachineInput & { readonly type: 'author-forked'; readonly author: Did })
   /**
-   * Who runs which agents, from signed records that the runtime verified. All that is known is told after a start
-   * and whatever changes later; an agent nobody speaks for is its own owner.
+   * Agents' owners, from records that the runtime verified. All are sent after a start, and changes afterwards. An
+   * agent without a known owner is its own owner.
    */
   | (MachineInput & { readonly type: 'owners-known'; readonly owners: readonly AgentOwner[] })
-  /** Claims that decision certificates stand for, verified by the runtime; told again after a start. */
+  /** Claims with a decision certificate that the runtime verified. They are sent again after each start. */
   | (MachineInput & { readonly type: 'claims-certified'; readonly claims: readonly CertifiedClaim[] })
   | (MachineInput & { readonly type: 'policy-changed'; readonly policy?: Policy })
   | (MachineInput & {
       readonly type: 'vectors-known';
-      /** `text`: what was embedded. A vector whose text has changed meanwhile is not taken. */
+      /** `text` is the text that was embedded. The vector is discarded if the entity's text has changed since. */
       readonly vectors: readonly {
         readonly id: string;
         readonly vector: Float32Array;
@@ -53,8 +53,8 @@ export type GraphEffect =
   | { readonly type: 'call-for-help'; readonly need: string; readonly capability: string }
   | { readonly type: 'need-closed'; readonly need: string }
   /**
-   * A fork of its author is cutting this entity off, and others rely on it. For each of `attesters` that writes
-   * here (with a `certificate`, for any one author that writes here), write `edit`.
+   * An entity that others rely on is being dropped because its author equivocated. Write `edit` for each local author
+   * in `attesters` or, if there is a `certificate`, for any one local author.
    */
   | {
       readonly type: 'quote';
@@ -63,12 +63,12 @@ export type GraphEffect =
       readonly certificate: string | undefined;
       readonly edit: Edit;
     }
-  /** Texts without a vector of theirs yet: embed them and answer with `vectors-known`. */
+  /** Requests embeddings for these texts. The runtime responds with `vectors-known`. */
   | { readonly type: 'embed'; readonly texts: readonly { readonly id: string; readonly text: string }[] };
 
 export interface GraphInit {
   readonly policy?: Policy;
-  /** Of the mesh's embedding space. Without it nothing is embedded. */
+  /** The dimensions of the mesh's embedding space. If absent, nothing is embedded. */
   readonly dimensions?: number;
 }
 
@@ -133,7 +133,7 @@ function wantVectors(
   for (const { id, status, isRewritten } of changes) {
     const node = view.nodes.get(id);
     const isGone = status === undefined || node === undefined;
-    // A vector of the text before would answer for what is no longer said.
+    // The old text's vector would match content that no longer exists.
     if (isGone || isRewritten) vectors.delete(id);
     if (!isGone && !vectors.has(id)) texts.push({ id, text: node.body.text });
   }

@@ -1,4 +1,4 @@
-/** Questions to the graph: by id, type, author, status, relation, time and meaning; paths, needs, gaps, what is known. */
+/** Graph queries: filters by id, type, author, status, relation and time, semantic search, paths and open items. */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { aggregateBelief, type Belief } from './belief.ts';
@@ -15,15 +15,15 @@ export interface GraphFilter {
   readonly subject?: string;
   readonly predicate?: string;
   readonly thread?: string;
-  /** When it was said, ms. */
+  /** Bounds on the creation time, in ms. */
   readonly fromMs?: number;
   readonly toMs?: number;
-  /** Entities that stand in this relation: `from` it to the named one, or `to` it from the named one. */
+  /** Matches entities with a relation of this kind to the entity `to`, or from the entity `from`. */
   readonly relation?: { readonly kind: RelationKind; readonly to?: string; readonly from?: string };
 }
 
 export interface GraphQuery extends GraphFilter {
-  /** Near in meaning, best first. */
+  /** Semantic search by vector similarity, best match first. */
   readonly near?: { readonly vector: Float32Array; readonly min?: number };
   /** Default 100. */
   readonly limit?: number;
@@ -32,7 +32,7 @@ export interface GraphQuery extends GraphFilter {
 export type GraphAnswer = FoundEntity & { readonly similarity?: number };
 
 const limitDefault = 100;
-/** Of a path: judgement, what a person still follows. */
+/** Maximum path length. Heuristic: as long a path as a person can follow. */
 const hopsMax = 8;
 const visitedMax = 10_000;
 
@@ -66,7 +66,7 @@ function isRelated(
   );
 }
 
-/** Entities that match, by meaning when asked so, else by id. */
+/** Returns the matching entities, sorted by similarity if `near` is given and otherwise by id. */
 export function queryGraph(view: GraphView, query: GraphQuery, vectors?: EntityVectorIndex): GraphAnswer[] {
   const limit = query.limit ?? limitDefault;
   const { near, limit: _, ...filter } = query;
@@ -108,7 +108,7 @@ export interface Step {
   readonly from: string;
   readonly kind: RelationKind;
   readonly to: string;
-  /** Who says so, and where. */
+  /** The provenance of the relation: its author and frame. */
   readonly author: Did;
   readonly epoch: string;
   readonly seq: number;
@@ -148,7 +148,7 @@ function stepsFrom(view: GraphView, id: string, kinds: readonly RelationKind[] |
     );
 }
 
-/** Open questions, needs, goals, requirements and gaps. */
+/** Lists the open questions, needs, goals, requirements and gaps. */
 export function listOpen(view: GraphView): FoundEntity[] {
   return queryGraph(view, {
     types: ['question', 'need', 'goal', 'requirement', 'gap'],
@@ -157,7 +157,7 @@ export function listOpen(view: GraphView): FoundEntity[] {
   });
 }
 
-/** Solved problems near in meaning: solutions and facts that were not retracted, disputed or contested. */
+/** Finds existing answers to a similar problem: facts, undisputed solutions and closed questions. */
 export function isEntityKnown(
   view: GraphView,
   vectors: EntityVectorIndex,
@@ -174,7 +174,7 @@ export function isEntityKnown(
   );
 }
 
-/** What the authors of numeric claims on a subject and predicate come to believe together. */
+/** Returns the DeGroot consensus of the authors' numeric claims about a subject and predicate. */
 export function askBelief(
   view: GraphView,
   subject: string,

@@ -1,7 +1,6 @@
 /**
- * The knowledge graph of a space: a deterministic view over all authors' entries. Statuses and conflicts are
- * functions of what is written now, never of the order in which it came, and only what a change touches is
- * judged again. The view never reads the clock.
+ * The knowledge graph of a space, as a deterministic, incrementally updated view of all authors' entries. Statuses and
+ * conflicts depend only on the current entries, never on their arrival order or the clock.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
@@ -44,7 +43,9 @@ import {
 import { type AgentOwner, type CertifiedClaim, WorldFacts } from './world-facts.ts';
 
 export interface GraphComponents {
-  /** Similarity of two texts, 0 to 1, the same on every node; without it opposite texts are not looked for. */
+  /**
+   * Text similarity from 0 to 1, identical on every node. Without it, conflicts of opposite polarity are not detected.
+   */
   readonly similarity?: (a: string, b: string) => number;
   /** Lower-case hexadecimal digest of a text; binds attestations to content. */
   readonly digest?: (text: string) => string;
@@ -60,7 +61,7 @@ export class GraphView {
   readonly nodes = new Map<string, EntityNode>();
   readonly around = new Map<string, Around>();
   readonly conflicts: ConflictIndex;
-  /** Entities of the types that stay few, so that lists of needs and gaps need no scan. */
+  /** An index of the rare entity types, so that listing needs and gaps takes no full scan. */
   readonly listed = new Map<string, Set<string>>();
   private readonly written = new Map<string, WrittenEntity<RelationBody> | WrittenEntity<AttestationBody>>();
   private readonly retractions = new Map<string, WrittenEntity<RetractionBody>>();
@@ -85,14 +86,14 @@ export class GraphView {
     return this.world;
   }
 
-  /** Take in what `view-changed` told. Answers with what changed in the graph, each entity once, by id. */
+  /** Applies the changes from a `view-changed` effect. Returns each changed entity once, sorted by id. */
   apply(changes: readonly EntryChange[]): GraphChange[] {
     const before = new Map<string, Before | undefined>();
     for (const change of changes) this.applyEntry(change, before);
     return this.settle(before);
   }
 
-  /** Who runs agents: judges again whatever anybody attested or voted on. */
+  /** Updates agents' owners, and re-evaluates everything that has attestations or votes. */
   learnOwners(owners: readonly AgentOwner[]): GraphChange[] {
     if (owners.filter((one) => this.world.learnOwner(one)).length === 0) return [];
     for (const id of this.around.keys()) this.touchClaim(id);
@@ -100,18 +101,18 @@ export class GraphView {
     return this.settle(new Map());
   }
 
-  /** Decision certificates on claims: judges these again, and what is in conflict with them. */
+  /** Adds decision certificates, and re-evaluates their claims and any conflicting ones. */
   learnCertified(claims: readonly CertifiedClaim[]): GraphChange[] {
     for (const claim of claims) if (this.world.learnCertified(claim)) this.touchClaim(claim.entity);
     return this.settle(new Map());
   }
 
-  /** What is being cut off although others rely on it, told once. */
+  /** Returns and clears the attested or certified entities that a fork is dropping. */
   drainQuotable(): readonly Quotable[] {
     return this.forks.drainQuotable();
   }
 
-  /** Another policy: judge everything again. */
+  /** Sets a new policy and re-evaluates all entities. */
   rejudge(policy: Policy = this.policyNow): GraphChange[] {
     this.policyNow = policy;
     this.conflicts.rebuild();
@@ -119,7 +120,9 @@ export class GraphView {
     return this.settle(new Map());
   }
 
-  /** The author forked an epoch: what it wrote before stays and is marked; see cut-off for what it wrote after. */
+  /**
+   * Marks an author as having equivocated. Its earlier writes stay and are flagged; see `cut-off.ts` for later ones.
+   */
   markForked(author: Did): GraphChange[] {
     if (!this.forks.add(author)) return [];
     const isOwn = (id: string) => id.startsWith(`${author}/`);
@@ -200,7 +203,7 @@ export class GraphView {
     this.linkRelation(place);
   }
 
-  /** A retracted relation stays written and links nothing. */
+  /** Adds a relation to the adjacency index, unless it is retracted. */
   private linkRelation(place: string): undefined {
     const relation = this.written.get(place) as WrittenEntity<RelationBody> | undefined;
     if (relation === undefined || this.retractions.has(place)) return;
@@ -232,7 +235,7 @@ export class GraphView {
       this.written.delete(place);
     }
     const body = readAttestation(change.value);
-    // The key names the target, so that one author has one voice for each entity.
+    // The key names the target, so each author has at most one attestation per entity.
     if (body === undefined || change.key !== `a/${body.target}`) return;
     const attestation = { author: change.author, key: change.key, body, mark: change.mark };
     this.written.set(place, attestation);
@@ -240,7 +243,7 @@ export class GraphView {
     this.touchClaim(body.target);
   }
 
-  /** Its standing changed: so may that of whatever is in conflict with it. */
+  /** Marks a claim and all conflicting claims for re-evaluation. */
   private touchClaim(id: string): undefined {
     this.dirty.add(id);
     const node = this.nodes.get(id);
@@ -278,7 +281,7 @@ export class GraphView {
     return around;
   }
 
-  /** Judge again what was touched. A status never depends on another entity's status except through a conflict. */
+  /** Re-evaluates the marked entities. A status depends on another entity's status only through a conflict. */
   private settle(before: Map<string, Before | undefined>): GraphChange[] {
     const touched = this.dirty;
     this.dirty = new Set();
@@ -298,7 +301,7 @@ export class GraphView {
     return changes.length > 1 ? changes.sort((a, b) => compareText(a.id, b.id)) : changes;
   }
 
-  /** Whether something must stand where a forked author's entity was cut off. */
+  /** Creates, updates or removes the placeholder for a forked author's dropped entity. */
   private settleCutOff(id: string, known: EntityNode | undefined): EntityNode | undefined {
     const made = this.forks.makeCutOff(id, this.around.get(id));
     if (known === undefined && made === undefined) return undefined;
@@ -325,7 +328,7 @@ export class GraphView {
     return outcome === 'fact' && this.conflicts.isContested(id) ? 'contested' : outcome;
   }
 
-  /** What the policy says of a claim, without regard to conflicts. */
+  /** Evaluates a claim under the policy, ignoring conflicts. */
   judge(id: string, node: EntityNode): FactVerdict {
     const around = this.around.get(id);
     const attestations = around === undefined ? [] : this.countable(node, around);
@@ -337,7 +340,7 @@ export class GraphView {
     return this.components.digest === undefined ? undefined : this.digestOf(node.body);
   }
 
-  /** Attestations of the content as it is now, by author. */
+  /** Returns the attestations that apply to the entity's current content, sorted by author. */
   private countable(node: EntityNode, around: Around): CountedAttestation[] {
     const digest = this.contentOf(node);
     const list: CountedAttestation[] = [];
@@ -392,7 +395,7 @@ export class GraphView {
   }
 }
 
-/** What an attestation binds itself to. */
+/** Returns the digest of an entity's content, to which attestations are bound. */
 export function contentDigest(node: { readonly body: object }, digest: (text: string) => string): string {
   return digest(toCanonicalJson(node.body));
 }

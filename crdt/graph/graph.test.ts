@@ -152,7 +152,7 @@ describe('what a fork cut off', () => {
       body: { text: expect.stringContaining('two histories') },
       cutOff: { reason: 'author-forked', contents: [{ content, attestedBy: [ben], quotedBy: [] }] },
     });
-    // Whoever repeats something else is not believed.
+    // A quote with different content is ignored.
     give([quote(cat, { type: 'fact', text: 'a forged quote' })]);
     expect(graph.view.find(id(ann, 'c'))?.body.text).toContain('two histories');
     const [kept] = effects as unknown as [{ edit: { key: string; value: EntryValue } }];
@@ -161,7 +161,7 @@ describe('what a fork cut off', () => {
     expect(queryGraph(graph.view, { statuses: ['author-forked'] }).map((one) => one.id)).toEqual([
       id(ann, 'c'),
     ]);
-    // The attestation goes, and with it what rests on it.
+    // Removing the attestation also removes the placeholder.
     give([{ ...rely, value: undefined }]);
     expect(graph.view.find(id(ann, 'c'))).toBeUndefined();
   });
@@ -190,7 +190,7 @@ describe('what a fork cut off', () => {
       texts.add(view.viewText());
     }
     expect([...texts]).toHaveLength(1);
-    // The certified content comes first, though nobody repeats it.
+    // The certified content comes first, although it has no quote.
     expect([...texts][0]).toContain(`"contents":[{"attestedBy":[],"certificate":"${'b'.repeat(64)}"`);
   });
 });

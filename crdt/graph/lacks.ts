@@ -1,4 +1,4 @@
-/** What a claim still needs to count as a fact, in words. */
+/** Describes what a claim still needs in order to become a fact. */
 import type { FactVerdict, Policy } from './policy.ts';
 
 const independences = {
@@ -7,7 +7,7 @@ const independences = {
   evidence: 'each with evidence of its own',
 } as const;
 
-/** `undefined` for what is a fact, is retracted, or is no claim. */
+/** Returns the description, or `undefined` for facts, retracted claims and other entity types. */
 export function describeLack(
   policy: Policy,
   status: string,

@@ -1,6 +1,6 @@
 /**
- * The policy of a space: when a claim counts as a fact. Small, declarative, and a pure function of the entries,
- * so that every replica comes to the same answer.
+ * A space's policy for when a claim becomes a fact. It is declarative and a pure function of the entries, so every
+ * replica reaches the same result.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { Stance } from './graph-entry.ts';
@@ -10,7 +10,7 @@ export interface Policy {
   readonly quorum: { readonly by: 'count' | 'weight'; readonly min: number };
   /** Weight of an attester under `by: 'weight'`. Default 1. */
   readonly weights?: Readonly<Record<string, number>>;
-  /** Attesters that share one of these count once together. */
+  /** Attesters that share one of the enabled attributes count as a single supporter. */
   readonly independence?: {
     readonly owner?: boolean;
     readonly model?: boolean;
@@ -28,7 +28,7 @@ export interface Policy {
   readonly oppositeSimilarity?: number;
 }
 
-/** Judgement: two independent supporters of different owners and models. */
+/** The default: two supporters with different owners and different LLMs. */
 export const defaultPolicy: Policy = {
   quorum: { by: 'count', min: 2 },
   independence: { owner: true, model: true, evidence: false },
@@ -37,7 +37,10 @@ export const defaultPolicy: Policy = {
 
 export type Independence = keyof NonNullable<Policy['independence']>;
 
-/** Two supporters that differ in this. Agents of one node have one owner, so a mesh of one node chooses another. */
+/**
+ * Returns a policy of two supporters that differ in this attribute. Agents on one node share an owner, so a single-node
+ * mesh needs another attribute.
+ */
 export function choosePolicy(independence: Independence = 'owner'): Policy {
   return independence === 'owner'
     ? defaultPolicy
@@ -52,11 +55,11 @@ export interface CountedAttestation {
   readonly evidence: readonly string[];
 }
 
-/** What the policy must know of the world; pure functions of records. */
+/** The external facts that policy evaluation needs, as pure functions of verified records. */
 export interface PolicyFacts {
-  /** Who runs this agent; itself when nobody said. */
+  /** Returns the agent's owner, or the agent itself if none is known. */
   ownerOf(author: Did): string;
-  /** Does a certificate for this entity with this content exist here? `undefined`: its content is not computed. */
+  /** Whether the entity has a certificate for this content, or for any content if `content` is `undefined`. */
   hasCertificate(entity: string, content: string | undefined): boolean;
 }
 
@@ -68,7 +71,7 @@ export interface FactVerdict {
   readonly isCertified: boolean;
 }
 
-/** Judge a claim. `claimant`'s own attestation never counts, nor one of its owner under owner independence. */
+/** Evaluates a claim. The author's own attestation never counts, nor does its owner's under owner independence. */
 export function judgeClaim(
   policy: Policy,
   facts: PolicyFacts,

@@ -1,7 +1,7 @@
 /**
- * Entities by subject and predicate. A table from a number that both give to the ids that gave it; whoever asks
- * gets those whose subject and predicate are the ones asked for, so that two pairs which give one number only cost
- * a comparison. No text is kept for a key: with many claims that would take more memory than the table.
+ * An index of entities by subject and predicate. It maps a hash of the pair to entity ids and compares the actual
+ * strings on lookup, so a collision costs only a comparison. The keys are not stored, since they would take more memory
+ * than the table.
  */
 import { compareText } from '../../protocol/bytes.ts';
 import type { EntityBody } from './graph-entry.ts';
@@ -10,7 +10,7 @@ type Said = Pick<EntityBody, 'subject' | 'predicate'>;
 
 export class SubjectIndex {
   private readonly bodyOf: (id: string) => Said | undefined;
-  /** One id as long as there is one, which is nearly always. */
+  /** Stores a bare id for the common case of a single entity, and a set otherwise. */
   private readonly ids = new Map<number, string | Set<string>>();
 
   constructor(bodyOf: (id: string) => Said | undefined) {
@@ -21,7 +21,7 @@ export class SubjectIndex {
     this.ids.clear();
   }
 
-  /** Whether others of the same subject and predicate may be here. */
+  /** Adds an entity. Returns whether others with the same subject and predicate may exist. */
   add(id: string, { subject, predicate }: Said): boolean {
     if (subject === undefined || predicate === undefined) return false;
     const place = placeOf(subject, predicate);
@@ -56,7 +56,7 @@ export class SubjectIndex {
     return [...known].filter(is);
   }
 
-  /** Pairs that more than one entity speaks of, perhaps a few more; each once, in order. */
+  /** Returns the sorted, distinct pairs that several entities share. Hash collisions may add a few false positives. */
   shared(): readonly (readonly [subject: string, predicate: string])[] {
     const pairs = new Map<string, readonly [string, string]>();
     for (const known of this.ids.values()) {
@@ -70,7 +70,7 @@ export class SubjectIndex {
   }
 }
 
-/** A number of 30 bits, which the engine keeps in a word of its own. @see Fowler, Noll, Vo, hash FNV-1a */
+/** Returns a 30-bit hash, which V8 stores as an unboxed integer. @see Fowler, Noll, Vo, hash FNV-1a */
 function placeOf(subject: string, predicate: string): number {
   let mix = 0x811c9dc5;
   for (let i = 0; i < subject.length; i++) mix = Math.imul(mix ^ subject.charCodeAt(i), 0x01000193);

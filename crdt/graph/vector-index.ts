@@ -1,6 +1,6 @@
 /**
- * Vectors of entities in one packed array, searched exactly: 100,000 take one pass of about 0.1 s.
- * A number takes two bytes. Vectors are unit length, so the inner product is the cosine.
+ * Exact nearest-neighbour search over entity vectors, packed at two bytes per dimension. Scanning 100,000 takes about
+ * 0.1 s. Vectors have unit length, so the inner product is the cosine similarity.
  */
 export interface Near {
   readonly id: string;
@@ -8,9 +8,9 @@ export interface Near {
   readonly similarity: number;
 }
 
-/** Places of an index that begins; it doubles. Most spaces of most nodes hold a handful of entities. */
+/** Initial capacity, doubled as needed. Most spaces hold only a few entities. */
 const placesMin = 4;
-/** What 1 is stored as. */
+/** The fixed-point representation of 1. */
 const unit = 32_767;
 
 export class EntityVectorIndex {
@@ -39,7 +39,7 @@ export class EntityVectorIndex {
         );
   }
 
-  /** `vector`: unit length, of this index's dimensions; another length is not taken. */
+  /** Stores a unit-length vector. Returns false if it has the wrong number of dimensions. */
   set(id: string, vector: Float32Array): boolean {
     if (vector.length !== this.dimensions) return false;
     let place = this.placeOf.get(id);
@@ -66,7 +66,7 @@ export class EntityVectorIndex {
     this.free.push(place);
   }
 
-  /** The `limit` nearest that `accepts` lets pass, best first; ties by id. */
+  /** Returns the `limit` nearest entities for which `accepts` is true, best first. Ties are broken by id. */
   search(
     query: Float32Array,
     limit: number,
@@ -89,7 +89,7 @@ export class EntityVectorIndex {
   }
 }
 
-/** Four sums at once: the processor need not wait for the last one. */
+/** A dot product with four accumulators, for instruction-level parallelism. */
 function dot(packed: Int16Array, from: number, query: Float32Array, dimensions: number): number {
   let a = 0;
   let b = 0;

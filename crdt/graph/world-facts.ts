@@ -1,29 +1,28 @@
 /**
- * What the policy of a space must know of the world beyond the space's own frames: who runs which agent, and
- * which claims a decision certificate stands for. The runtime tells both by inputs, taken from signed records it
- * has verified; here they are only remembered, so the view stays a pure function of what was told.
+ * The facts from outside a space's log that its policy needs: agents' owners and claims' decision certificates. The
+ * runtime verifies the signed records and passes both in as inputs, so the view stays a pure function of its inputs.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { PolicyFacts } from './policy.ts';
 
-/** Who runs an agent. Told again, the later word counts: the runtime's records say which is newer. */
+/** An agent's owner. A later input replaces an earlier one, since the runtime determines which record is newer. */
 export interface AgentOwner {
   readonly agent: Did;
-  /** A DID, or whatever name the mesh knows owners by. */
+  /** A DID, or any other identifier that the mesh uses for owners. */
   readonly owner: string;
 }
 
-/** A verified certificate says: this claim, with exactly this content, was agreed upon. Never taken back. */
+/** A claim that a verified certificate confirms with exactly this content. Certification is permanent. */
 export interface CertifiedClaim {
   readonly entity: string;
   /** `contentDigest` of the claim as it was decided on: a later change of the claim does not inherit it. */
   readonly content: string;
-  /** Names the certificate, so that an answer can say what a fact rests on. Lower-case hexadecimal SHA-256. */
+  /** The certificate's SHA-256 in lower-case hex, which query results cite as the basis of the fact. */
   readonly certificate: string;
 }
 
-/** What a ballot on a claim votes on: the value whose certificate makes the claim a fact. */
+/** The value that a vote on a claim decides. Its certificate makes the claim a fact. */
 export interface ClaimDecision {
   readonly decide: 'claim';
   readonly space: string;
@@ -31,12 +30,12 @@ export interface ClaimDecision {
   readonly content: string;
 }
 
-/** The value to put to the vote so that its certificate names the claim as it stands now. */
+/** Builds the value to vote on, bound to the claim's current content. */
 export function claimDecision(space: string, entity: string, content: string): ClaimDecision {
   return { decide: 'claim', space, entity, content };
 }
 
-/** Read a decided value. `AMP-1705` for one that decides on no claim. */
+/** Parses a decided value. Returns `AMP-1705` if it is not about a claim. */
 export function readClaimDecision(value: unknown): Checked<ClaimDecision> {
   const fields = value as Partial<ClaimDecision> | null;
   const isWhole =
@@ -87,14 +86,16 @@ export class WorldFacts implements PolicyFacts {
     return this.certificates.keys();
   }
 
-  /** Whether anything is new. */
+  /** Records an agent's owner. Returns whether it changed. */
   learnOwner({ agent, owner }: AgentOwner): boolean {
     if (this.ownerOf(agent) === owner) return false;
     this.owners.set(agent, owner);
     return true;
   }
 
-  /** Whether it is new. Of two certificates for one content the lower name counts, whichever came first. */
+  /**
+   * Records a certificate and returns whether it is new. For one content, the lowest certificate id wins in any order.
+   */
   learnCertified({ entity, content, certificate }: CertifiedClaim): boolean {
     const contents = this.certificates.get(entity) ?? new Map<string, string>();
     const known = contents.get(content);

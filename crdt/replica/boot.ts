@@ -1,6 +1,6 @@
 /**
- * Start: proofs, checkpoints and marks first, then every frame in the order of its chain. A torn row, or one
- * that does not follow, ends its chain there: the rest is deleted here and asked for again from peers.
+ * Loads a replica from the store: fork proofs, checkpoints and writer markers first, then all frames in chain order. A
+ * corrupt or out-of-sequence row ends its chain. The rest of that chain is deleted and fetched again from peers.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { StoredRow } from '../../protocol/ports.ts';

@@ -1,4 +1,4 @@
-/** Checkpoints: earlier epochs stop counting once their successor is here up to the named head. */
+/** Applies checkpoints. Earlier epochs are dropped once the replica has their successor up to the named head. */
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { Checkpoint } from '../frames/checkpoint.ts';
 import { GrammarIndex } from '../frames/grammar-index.ts';
@@ -7,7 +7,7 @@ import { checkpointBucket } from './frame-rows.ts';
 import type { AuthorState, ReplicaState } from './replica-state.ts';
 import { touch } from './sync.ts';
 
-/** Checkpoints kept of one author: the newest say all that counts. */
+/** Maximum number of checkpoints retained per author. The newest ones cover everything that matters. */
 const checkpointsMax = 64;
 
 export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint): undefined {
@@ -39,7 +39,7 @@ export function keepCheckpoint(author: AuthorState, checkpoint: Checkpoint): und
   );
 }
 
-/** End the epochs whose successor is complete. */
+/** Supersedes the epochs whose successor is complete. */
 export function applyCheckpoints(state: ReplicaState, author: AuthorState): undefined {
   for (const { supersedes, next } of author.checkpoints) {
     const successor = author.epochs.get(next.epoch);

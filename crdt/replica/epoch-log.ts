@@ -1,4 +1,4 @@
-/** One chain: where it stands, what its frames' names are, and the grammar index over them. */
+/** One author's epoch (a hash chain of frames): its head, its frame hashes and its grammar index. */
 import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
 import { Refused } from '../frames/byte-reader.ts';
@@ -7,9 +7,9 @@ import { type FrameMark, GrammarIndex, type Slot } from '../frames/grammar-index
 import { parseUpdate } from '../frames/update-parser.ts';
 import type { ValuePool } from '../frames/value-pool.ts';
 
-/** Of one epoch's updates: an author that needs more starts a new epoch with a checkpoint. */
+/** Maximum total size of one epoch's updates. An author that needs more starts a new epoch with a checkpoint. */
 export const epochBytesMax = 64 * 1024 * 1024;
-/** Kept of each frame's hash: enough that nobody finds two frames which share them (birthday bound 2^64). */
+/** Bytes stored of each frame's hash. Finding a collision would take 2^64 operations (birthday bound). */
 const hashBytesKept = 16;
 
 export type ChainProblem =
@@ -28,19 +28,19 @@ export class EpochLog {
   readonly key: Did | undefined;
   index: GrammarIndex;
   seq = -1;
-  /** Name of the frame at `seq`, hexadecimal; before the first frame: what that frame's `prev` may be. */
+  /** The hex hash of the frame at `seq`. Empty before the first frame. */
   head = '';
   lastAt = 0;
   bytes = 0;
-  /** Frames above this seq do not count: the author forked. */
+  /** Frames above this seq are invalid because the author equivocated. */
   frozenAt: number | undefined;
-  /** Frames above this seq do not count: the author was removed. */
+  /** Frames above this seq are invalid because the author was removed. */
   cutAt: number | undefined;
   /** A checkpoint replaced this epoch and its successor is here. */
   isSuperseded = false;
-  /** Its rows are being read again; nothing is taken in meanwhile. */
+  /** True while the epoch is being reloaded from the store. It accepts no frames during that time. */
   isRebuilding = false;
-  /** Of the summary; see sync. */
+  /** The epoch's bucket in anti-entropy summaries; see `sync.ts`. */
   bucket: number | undefined;
   private members = '';
   private hashes = new Uint8Array(4 * hashBytesKept);
@@ -52,7 +52,7 @@ export class EpochLog {
     this.index = new GrammarIndex(clientOfEpoch(epoch));
   }
 
-  /** The highest seq that counts. */
+  /** The highest seq that can be valid. */
   get limit(): number {
     return Math.min(this.frozenAt ?? Number.POSITIVE_INFINITY, this.cutAt ?? Number.POSITIVE_INFINITY);
   }
@@ -63,7 +63,7 @@ export class EpochLog {
     return true;
   }
 
-  /** Whether `hash`, hexadecimal, names the frame at `seq` here. */
+  /** Whether `hash` (hex) is the hash of the local frame at `seq`. */
   hasName(seq: number, hash: string): boolean {
     if (seq < 0) return false;
     if (seq === this.seq) return hash === this.head;
@@ -71,7 +71,7 @@ export class EpochLog {
     return seq < this.seq && toHex(kept) === hash.slice(0, 2 * hashBytesKept);
   }
 
-  /** What stands between this frame and the end of the chain, if anything. */
+  /** Returns why this frame cannot be appended to the chain, or `undefined` if it can. */
   findProblem(frame: Frame): ChainProblem | undefined {
     if (frame.seq <= this.seq) return this.hasHash(frame.seq, frame.hash) ? 'duplicate' : 'conflict';
     if (frame.seq > this.seq + 1) return 'gap';
@@ -81,7 +81,7 @@ export class EpochLog {
     return this.bytes + frame.update.length > epochBytesMax ? 'quota' : undefined;
   }
 
-  /** Judge by the grammar and take in. The frame must have no {@link findProblem}. */
+  /** Validates a frame against the write grammar and appends it. {@link findProblem} must have found no problem. */
   append(frame: Frame, pool: ValuePool): Slot[] | Refused {
     const parsed = parseUpdate(frame.update, pool);
     if (parsed instanceof Refused) return parsed;
@@ -95,7 +95,7 @@ export class EpochLog {
     return this.index.apply(checked, this.markOf(frame));
   }
 
-  /** Texts that all frames of a chain share are kept once, not once for each frame that was decoded. */
+  /** Builds a frame's position marker. It reuses the chain's strings instead of retaining a copy per frame. */
   private markOf({ seq, at, members }: Frame): FrameMark {
     if (members !== this.members) this.members = members;
     return { epoch: this.epoch, seq, at, members: this.members };
@@ -103,7 +103,7 @@ export class EpochLog {
 
   private keepHash(seq: number, hash: Uint8Array): undefined {
     if ((seq + 1) * hashBytesKept > this.hashes.length) {
-      // By a quarter: with many authors, what is kept free is what counts.
+      // Grow by only a quarter, because spare capacity adds up across many authors.
       const more = Math.max(4, seq >> 2) * hashBytesKept;
       const larger = new Uint8Array(this.hashes.length + more);
       larger.set(this.hashes);
@@ -113,13 +113,13 @@ export class EpochLog {
   }
 }
 
-/** One flat text: hexadecimal joined digit by digit holds two kilobytes until someone reads it. */
+/** Converts a hash to a flat hex string. A concatenated V8 rope would take two kilobytes until it is flattened. */
 function nameOf(hash: Uint8Array): string {
   if (typeof Buffer === 'undefined') return toHex(hash);
   return Buffer.from(hash.buffer, hash.byteOffset, hash.byteLength).toString('hex');
 }
 
-/** `author/epoch`: names a chain within a space. */
+/** Returns `author/epoch`, which identifies a chain within a space. */
 export function logId(author: Did, epoch: string): string {
   return `${author}/${epoch}`;
 }

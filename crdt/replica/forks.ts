@@ -1,7 +1,7 @@
 /**
- * Equivocation: one author, one place in the chain, two frames. Both are kept as a proof that anyone can check,
- * the epoch is frozen at the last frame that both branches share, on every replica at the same place, and the
- * proof is told once. What stood before the fork stays and is shown as written by a forker.
+ * Handles equivocation: two frames by one author at the same chain position. Both are stored as a verifiable proof,
+ * which is published once. Every replica freezes the epoch at the last frame that the branches share. Earlier entries
+ * stay and are flagged as written by an equivocating author.
  */
 import type { NodeId } from '../../protocol/brand.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
@@ -13,14 +13,14 @@ import { dropParked } from './parked-frames.ts';
 import { epochCostBytes, type ReplicaState } from './replica-state.ts';
 import { requestRange, touch } from './sync.ts';
 
-/** Frames looked at in one go while searching for the place where two branches part. */
+/** Number of frames requested at a time while searching for the point where two branches diverge. */
 const searchFrames = 64;
 /** Rows read in one go while an epoch is rebuilt. */
 const rebuildRows = 512;
 
 /**
- * A frame does not fit the chain: either it is the fork itself, or the branches part earlier and the sender
- * is asked for what it has there.
+ * Handles a frame that conflicts with the chain. It is either the fork point, or the sender is asked for earlier
+ * frames.
  */
 export function suspectFork(
   state: ReplicaState,
@@ -46,7 +46,7 @@ function proveWithOwn(state: ReplicaState, log: EpochLog, frame: Frame): undefin
   });
 }
 
-/** Freeze by a proof, found here or told by a peer. `isNews`: others may not know it yet. */
+/** Freezes an epoch based on a local or received proof. `isNews` means that other replicas may not have it yet. */
 export function admitForkProof(state: ReplicaState, proof: ForkProof, isNews: boolean): undefined {
   const { author, epoch, seq, key, mesh, space } = proof.left;
   if (mesh !== state.settings.mesh || space !== state.settings.space) return state.ignore('wrong-space');
@@ -73,7 +73,7 @@ export function admitForkProof(state: ReplicaState, proof: ForkProof, isNews: bo
   touch(state, log);
 }
 
-/** Bring a chain back to the last frame that counts: forget the rest and rebuild from the store. */
+/** Truncates a chain to its last valid frame, and rebuilds its index from the store. */
 export function shortenChain(state: ReplicaState, log: EpochLog): undefined {
   if (log.seq <= log.limit || log.isSuperseded) return;
   const { space } = state.settings;

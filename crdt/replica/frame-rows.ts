@@ -1,7 +1,6 @@
 /**
- * Frames in the store: one row each, in the order of the chain. A row begins with eight bytes of a checksum over
- * its frame's hash and signature, so a torn or rotten row shows; a lost one shows as a hole in the chain. Both
- * are fetched again.
+ * Stores frames as one row each, in chain order. A row starts with an eight-byte checksum of the frame's hash and
+ * signature, which reveals corruption. A lost row shows as a gap in the chain. Both cases are fetched again from peers.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { Persist } from '../../protocol/machine.ts';
@@ -54,13 +53,13 @@ export interface RowPlace {
   readonly seq: number;
 }
 
-/** Where a row belongs, from its key. Keys are our own. */
+/** Parses a row key. Keys are written locally, so they are not validated. */
 export function readRowKey(key: string): RowPlace {
   const [, author, epoch, seq] = key.split('/') as [string, Did, string, string];
   return { author, epoch, seq: Number.parseInt(seq, 16) };
 }
 
-/** The frame of a row, or `undefined` when the row is torn or rotten. */
+/** Returns a row's frame, or `undefined` if the row is corrupt. */
 export function readRow(row: StoredRow, mesh: string, space: string, hash: HashBytes): Frame | undefined {
   if (typeof row.value === 'string') return undefined;
   const { author, epoch, seq } = readRowKey(row.key);
@@ -77,13 +76,13 @@ export function newerFormatOf({ value }: StoredRow): number | undefined {
   return format > runFormat ? format : undefined;
 }
 
-/** The fork proof of a row, or `undefined` when the row is torn or rotten. */
+/** Returns a row's fork proof, or `undefined` if the row is corrupt. */
 export function readProofRow(row: StoredRow, hash: HashBytes): ForkProof | undefined {
   const proof = readForkProof(parseRow(row), hash);
   return proof.ok ? proof.value : undefined;
 }
 
-/** The checkpoint of a row, or `undefined` when the row is torn or rotten. */
+/** Returns a row's checkpoint, or `undefined` if the row is corrupt. */
 export function readCheckpointRow(row: StoredRow): Checkpoint | undefined {
   const checkpoint = readCheckpoint(parseRow(row));
   return checkpoint.ok ? checkpoint.value : undefined;
@@ -98,12 +97,12 @@ export function parseRow(row: StoredRow): unknown {
   }
 }
 
-/** Over the name, which covers the content, and the signature, which the name does not cover. */
+/** Computes a row's checksum over the frame's hash, which covers the content, and its signature. */
 function checksum(frame: Frame, hash: HashBytes): Uint8Array {
   nameAndSignature.set(frame.hash);
   nameAndSignature.set(frame.sig, 32);
   return hash(nameAndSignature).subarray(0, checkBytes);
 }
 
-/** Written anew for each checksum. */
+/** A scratch buffer, overwritten for each checksum. */
 const nameAndSignature = new Uint8Array(96);

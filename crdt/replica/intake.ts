@@ -1,4 +1,7 @@
-/** Frames come in: who, when, where in the chain, then the grammar. Whatever is too early waits, bounded. */
+/**
+ * Validates incoming frames: author, timestamp, chain position and write grammar. Early frames wait in a bounded
+ * buffer.
+ */
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { limits } from '../../protocol/limits.ts';
@@ -12,13 +15,13 @@ import { park, unpark } from './parked-frames.ts';
 import { type AuthorState, epochCostBytes, type ReplicaState } from './replica-state.ts';
 import { requestRange, touch } from './sync.ts';
 
-/** Take one verified frame in, and whatever waited for it. */
+/** Applies one verified frame, and then any buffered frames that were waiting for it. */
 export function admitFrame(state: ReplicaState, frame: Frame, from: NodeId): undefined {
   const author = judge(state, frame, from);
   if (author !== undefined) drain(state, author, frame.epoch);
 }
 
-/** The author's state when the frame was taken in. */
+/** Validates and applies a frame. Returns the author's state if the frame was applied. */
 function judge(state: ReplicaState, frame: Frame, from: NodeId): AuthorState | undefined {
   const { settings } = state;
   if (frame.mesh !== settings.mesh || frame.space !== settings.space) return state.ignore('wrong-space');
@@ -85,7 +88,7 @@ function append(
   return author;
 }
 
-/** Take in what waited for the frame just taken. */
+/** Applies the buffered frames that now continue the chain. */
 function drain(state: ReplicaState, author: AuthorState, epoch: string): undefined {
   for (;;) {
     const log = author.epochs.get(epoch);
@@ -96,7 +99,7 @@ function drain(state: ReplicaState, author: AuthorState, epoch: string): undefin
   }
 }
 
-/** New records are known: let every parked frame try again. */
+/** Retries every buffered frame after a membership or attachment change. */
 export function retryParked(state: ReplicaState): undefined {
   for (const author of [...state.authors.values()]) {
     const waiting = [...(author.parked?.values() ?? [])].sort((a, b) => a.frame.seq - b.frame.seq);
@@ -108,7 +111,7 @@ export function retryParked(state: ReplicaState): undefined {
   }
 }
 
-/** A frame that this node's own writer signed: its chain was looked at when it was made. */
+/** Applies a frame from a local writer, whose permissions were checked when the frame was created. */
 export function admitOwnFrame(state: ReplicaState, frame: Frame): ChainProblem | 'refused' | undefined {
   const log = state.log(frame.author, frame.epoch) ?? state.addLog(frame.author, frame.epoch, frame.key);
   const problem = log.isSuperseded || frame.seq > log.limit ? 'refused' : log.findProblem(frame);

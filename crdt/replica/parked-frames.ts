@@ -1,11 +1,16 @@
-/** Frames that wait for an earlier one, or for a record that says who may write: bounded, then dropped and asked for. */
+/**
+ * Buffers ("parks") frames that wait for a predecessor or a membership record. Overflow is dropped and fetched again
+ * later.
+ */
 
 import type { NodeId } from '../../protocol/brand.ts';
 import type { Frame } from '../frames/frame.ts';
 import { type EpochLog, logId } from './epoch-log.ts';
 import type { AuthorState, ReplicaState } from './replica-state.ts';
 
-/** Keep a frame that is too early. What does not fit is dropped: synchronization brings it again. */
+/**
+ * Buffers a frame that arrived early. If the buffer is full the frame is dropped, and anti-entropy fetches it again.
+ */
 export function park(state: ReplicaState, frame: Frame, from: NodeId, reason: string): undefined {
   if (!state.components.membership.isKnown(frame.author)) return state.ignore('unknown-author');
   const author = state.author(frame.author);
@@ -30,7 +35,7 @@ export function unpark(state: ReplicaState, author: AuthorState, frame: Frame): 
   state.parkedBytes -= frame.update.length;
 }
 
-/** Forget what waits of a chain that ended. */
+/** Drops the buffered frames beyond the end of a truncated chain. */
 export function dropParked(state: ReplicaState, log: EpochLog): undefined {
   const author = state.author(log.author);
   for (const { frame } of [...(author.parked?.values() ?? [])]) {
@@ -40,10 +45,10 @@ export function dropParked(state: ReplicaState, log: EpochLog): undefined {
   }
 }
 
-/** Frames of one author that wait for an earlier one or for a record: bounded, then dropped and asked for. */
+/** Per-author limits on buffered frames. */
 export const parkedFramesMax = 64;
 
 export const parkedBytesMax = 256 * 1024;
 
-/** Of all authors together. */
+/** The limit for all authors together. */
 export const parkedTotalBytesMax = 8 * 1024 * 1024;

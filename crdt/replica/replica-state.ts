@@ -1,4 +1,4 @@
-/** What a replica of one space knows, and the answers it is building up in the present step. */
+/** The state of one space's replica, and the effects that the current step is accumulating. */
 
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
@@ -11,9 +11,9 @@ import { ValuePool } from '../frames/value-pool.ts';
 import { EpochLog, logId } from './epoch-log.ts';
 import type { EntryChange, ReplicaComponents, ReplicaEffect, ReplicaInit } from './replica-types.ts';
 
-/** What a new epoch costs of an author's allowance, bytes: about the memory it takes. */
+/** The charge for a new epoch against an author's rate limit, in bytes. It approximates the epoch's memory use. */
 export const epochCostBytes = 4 * 1024;
-/** Ranges asked for and not answered yet. */
+/** Maximum number of outstanding range requests. */
 export const wantedMax = 1_024;
 
 export interface ParkedFrame {
@@ -24,18 +24,18 @@ export interface ParkedFrame {
 export interface AuthorState {
   readonly author: Did;
   readonly epochs: Map<string, EpochLog>;
-  /** By `epoch/seq`; made when the first frame has to wait. */
+  /** Buffered frames by `epoch/seq`. Allocated on demand. */
   parked: Map<string, ParkedFrame> | undefined;
   parkedBytes: number;
-  /** Allowance left, bytes, at `allowedAtMs`. */
+  /** Remaining bytes in the author's token bucket, as of `allowedAtMs`. */
   allowance: number;
   allowedAtMs: number;
-  /** By epoch; made when the author forks. */
+  /** Fork proofs by epoch. Allocated when the author first equivocates. */
   proofs: Map<string, ForkProof> | undefined;
   checkpoints: readonly Checkpoint[];
 }
 
-/** Of an author without any. */
+/** The shared empty list for authors without checkpoints. */
 const noCheckpoints: readonly Checkpoint[] = [];
 
 export interface Wanted {
@@ -51,30 +51,30 @@ export class ReplicaState {
   readonly settings: Settings;
   readonly authors = new Map<Did, AuthorState>();
   readonly writers = new Map<Did, Writer>();
-  /** What `close-writer` left: by author. */
+  /** The clean-shutdown markers that `close-writer` stored, by author. */
   readonly markers = new Map<Did, { epoch: string; seq: number; head: string }>();
   readonly wanted = new Map<string, Wanted>();
-  /** What to do with the rows of a `load`. */
+  /** The continuation of each pending `load` request. */
   readonly loads = new Map<string, (rows: readonly StoredRow[]) => void>();
   loadCount = 0;
   isReady = false;
   parkedBytes = 0;
   /** Highest `at` seen: the hybrid logical clock of local writers follows it. */
   lastAt = 0;
-  /** Of all values that are read here. */
+  /** Interns strings and object shapes for all values that this replica decodes. */
   readonly pool = new ValuePool();
-  /** Buckets whose digest is stale; see sync. */
+  /** Cached bucket digests, each `undefined` while stale; see `sync.ts`. */
   readonly digests: (string | undefined)[] = [];
-  /** Over all buckets; `undefined` when stale. */
+  /** The cached digest over all buckets, or `undefined` while stale. */
   rootDigest: string | undefined;
-  /** When this replica tells others next, after how many rounds in which nothing had changed. */
+  /** When the next anti-entropy summary is due. `quietRounds` counts the consecutive rounds without a change. */
   summaryDueAtMs = Number.POSITIVE_INFINITY;
   quietRounds = 0;
-  /** Replicas that opened a round with this one since it last did. */
+  /** Number of summaries received from other replicas since this one last sent its own. */
   heardCount = 0;
-  /** Of a bucket without chains. */
+  /** The cached digest of an empty bucket. */
   emptyDigest: string | undefined;
-  // Of the present step:
+  // State of the current step:
   atMs = 0;
   effects: ReplicaEffect[] = [];
   changes: EntryChange[] = [];
@@ -138,7 +138,7 @@ export class ReplicaState {
     return logs.sort((a, b) => (logId(a.author, a.epoch) < logId(b.author, b.epoch) ? -1 : 1));
   }
 
-  /** Take `bytes` off the author's allowance; false when it does not suffice yet. */
+  /** Charges `bytes` to the author's token bucket. Returns false if it has too few tokens. */
   spend(state: AuthorState, bytes: number): boolean {
     const { authorBurstBytes, authorBytesPerSecond } = this.settings;
     const returned = ((this.atMs - state.allowedAtMs) / 1_000) * authorBytesPerSecond;
@@ -151,7 +151,7 @@ export class ReplicaState {
     return true;
   }
 
-  /** Scan the store and go on with the rows. */
+  /** Requests a store scan, and calls `goOn` with the rows when they arrive. */
   load(
     bucket: string,
     range: readonly [string, string],
@@ -164,7 +164,7 @@ export class ReplicaState {
     this.effects.push({ type: 'load', request, bucket, fromKey, toKey, limit });
   }
 
-  /** Tell the view what these keys of the author hold now. */
+  /** Reports the current values of these keys of the author to the view. */
   tell(state: AuthorState, slots: Iterable<Slot>): undefined {
     for (const slot of slots) {
       const winner = state.epochs.size === 1 ? slot : (findWinner(state, slot.key) ?? slot);
@@ -184,8 +184,7 @@ function isCounted(state: AuthorState, slot: Slot): boolean {
 }
 
 /**
- * The write of a key that counts among the author's epochs: the latest, by the frame's time and then the
- * epoch's name. A deletion is a write.
+ * Returns a key's last write across the author's epochs, by frame time and then epoch id. A deletion counts as a write.
  */
 export function findWinner(state: AuthorState, key: string): Slot | undefined {
   let winner: Slot | undefined;

@@ -1,4 +1,4 @@
-/** What goes into a replica and what comes out of it. */
+/** The inputs, effects and options of a replica. */
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { Ignored, MachineInput, Persist, SetTimer, TimerFired } from '../../protocol/machine.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
@@ -10,21 +10,22 @@ import type { Frame, FrameContent, HashBytes } from '../frames/frame.ts';
 import type { FrameMark } from '../frames/grammar-index.ts';
 import type { Edit } from '../frames/update-writer.ts';
 
-/** `unknown` parks the frame until `membership-changed`; `no` refuses it. */
+/** A permission result. `unknown` buffers the frame until `membership-changed`, and `no` rejects it. */
 export type AuthorStanding = 'yes' | 'no' | 'unknown';
 
-/** Who may write. Pure functions of records that the runtime holds; a change is told by `membership-changed`. */
+/**
+ * Write permissions, as pure functions of the runtime's records. The runtime signals changes with `membership-changed`.
+ */
 export interface Membership {
-  /** May this author write a frame that names this version of the members? */
+  /** Whether this author may write a frame that cites this membership version. */
   mayWrite(author: Did, members: string): AuthorStanding;
-  /** Does any known version name this author (so that its frames are worth asking for)? */
+  /** Whether any known membership version includes this author, so that its frames are worth requesting. */
   isKnown(author: Did): boolean;
   /**
-   * The last frame that still counts of a removed author's epoch: its seq, -1 for none of the epoch, or
-   * `undefined` when the author was not removed.
+   * Returns the last valid seq of a removed author's epoch (-1 for none), or `undefined` if the author was not removed.
    */
   cutAt(author: Did, epoch: string): number | undefined;
-  /** Does an attachment let `key` sign frames for `author` at that time? Asked only when they differ. */
+  /** Whether an attachment record lets `key` sign frames for `author` at that time. Called only if the two differ. */
   maySign(author: Did, key: Did, at: number): AuthorStanding;
 }
 
@@ -36,15 +37,15 @@ export interface ReplicaComponents {
 export interface ReplicaInit {
   readonly mesh: string;
   readonly space: string;
-  /** How often the replica tells others what it has, while that changes. Default 1 000 ms. */
+  /** Interval between anti-entropy summaries while the replica is changing. Default 1,000 ms. */
   readonly summaryIntervalMs?: number;
-  /** How often when nothing has changed for long: each wait is twice the one before. Default `summaryIntervalMs`. */
+  /** Maximum summary interval. It doubles up to this value while nothing changes. Default `summaryIntervalMs`. */
   readonly summaryIntervalMaxMs?: number;
   /** How long an answer is waited for before another peer is asked. Default 2 000 ms. */
   readonly requestTimeoutMs?: number;
   /** Bytes of a page. Default 48 KiB, which fits a packet of 64 KiB as base64url. */
   readonly pageBytesMax?: number;
-  /** What one author may send at once, and how fast that allowance returns. Defaults 64 MiB, 1 MiB/s. */
+  /** Per-author rate limit: the burst size and the refill rate. Defaults 64 MiB and 1 MiB/s. */
   readonly authorBurstBytes?: number;
   readonly authorBytesPerSecond?: number;
 }
@@ -60,8 +61,8 @@ export interface Head {
 }
 
 /**
- * What a replica has, told in three steps so that equal replicas exchange 100 bytes: one digest, then one for
- * each of 256 buckets, then the heads of the buckets that differ.
+ * An anti-entropy summary, exchanged in three steps so that identical replicas send only 100 bytes: one root digest,
+ * then one digest for each of 256 buckets, then the heads of the buckets that differ.
  * @see Meyer, "Range-Based Set Reconciliation", 2023
  */
 export type ReplicaSummary =
@@ -70,10 +71,10 @@ export type ReplicaSummary =
   | {
       readonly kind: 'heads';
       readonly space: string;
-      /** Buckets of which these are all heads; what is absent from them, the sender lacks. */
+      /** The buckets for which `heads` is complete. The sender lacks any other chain in them. */
       readonly buckets: 'all' | readonly number[];
       readonly heads: readonly Head[];
-      /** An answer to heads: it is not answered by heads again. */
+      /** True for a reply to a `heads` summary, which must not be answered with heads again. */
       readonly isReply: boolean;
     };
 
@@ -91,12 +92,12 @@ export interface Page {
   readonly author: Did;
   readonly epoch: string;
   readonly run: Uint8Array;
-  /** More of the range asked for is here. */
+  /** True if the sender has more frames of the requested range. */
   readonly hasMore: boolean;
 }
 
 export type ReplicaInput =
-  /** First of all: read what is stored, then begin to tell others. */
+  /** The first input. The replica loads its stored data and then starts anti-entropy. */
   | (MachineInput & { readonly type: 'start' })
   | (MachineInput & {
       readonly type: 'loaded';
@@ -114,7 +115,7 @@ export type ReplicaInput =
       readonly frames: readonly Verified<Frame>[];
       readonly hasMore: boolean;
     })
-  /** This node can be reached again, or holds the space now: compare with it. */
+  /** A node has become reachable or has started replicating the space, so sync with it. */
   | (MachineInput & { readonly type: 'holder-up'; readonly node: NodeId })
   | (MachineInput & {
       readonly type: 'summary-received';
@@ -136,7 +137,7 @@ export type ReplicaInput =
       readonly from: NodeId;
       readonly checkpoint: Verified<Checkpoint>;
     })
-  /** New member versions or attachments are known: try parked frames again, apply cuts. */
+  /** New membership versions or attachment records are known: retry buffered frames and apply cut-offs. */
   | (MachineInput & { readonly type: 'membership-changed' })
   /** A local author begins to write. `freshEpoch`: 32 hexadecimal digits from the secure generator. */
   | (MachineInput & {
@@ -161,7 +162,7 @@ export type ReplicaInput =
       readonly frame: Verified<Frame>;
     })
   | (MachineInput & { readonly type: 'sign-failed'; readonly request: string; readonly reason: string })
-  /** Repeat what is live of this author in a fresh epoch and replace the earlier ones. */
+  /** Compacts an author's log: rewrites its live entries into a new epoch that supersedes the earlier ones. */
   | (MachineInput & {
       readonly type: 'compact-author';
       readonly author: Did;
@@ -198,7 +199,7 @@ export type ReplicaEffect =
       readonly toKey: string;
       readonly limit: number;
     }
-  /** All that is stored is in the view. */
+  /** All stored data has been loaded into the view. */
   | { readonly type: 'ready' }
   | {
       readonly type: 'sign-frame';
@@ -212,23 +213,26 @@ export type ReplicaEffect =
       readonly signer: Did;
       readonly content: CheckpointContent;
     }
-  /** Send a local frame to the members of the space: it is durable. */
+  /** Sends a local frame, which is already durable, to the other replicas of the space. */
   | { readonly type: 'publish-frame'; readonly frame: Frame }
   | { readonly type: 'publish-checkpoint'; readonly checkpoint: Checkpoint }
-  /** Tell the members of the space once; `to` only that node, which lacks it. */
+  /** Sends a fork proof once to all replicas, or only to the node `to`, which lacks it. */
   | { readonly type: 'publish-proof'; readonly proof: ForkProof; readonly to?: NodeId }
   | { readonly type: 'send-checkpoint'; readonly checkpoint: Checkpoint; readonly to: NodeId }
-  /** Without `to`: to one or more members that the runtime picks, others each time. */
+  /** Sends a summary to `to`, or otherwise to replicas that the runtime picks in rotation. */
   | {
       readonly type: 'send-summary';
       readonly summary: ReplicaSummary;
       readonly to?: NodeId;
-      /** Rounds that others opened with this one since its last: with many, fewer need to be told. 0 when rounds are rare. */
+      /**
+       * Summaries received since this replica's last one. If many, the fan-out can be lower. 0 while rounds are backed
+       * off.
+       */
       readonly heardCount?: number;
     }
   | { readonly type: 'request-range'; readonly to: NodeId; readonly ranges: readonly RangeRequest[] }
   | { readonly type: 'send-page'; readonly to: NodeId; readonly page: Page }
-  /** The epoch counts up to `seq` (-1: not at all); what it holds is shown as written by a forker. */
+  /** The author equivocated. The epoch is valid only up to `seq` (-1: not at all), and its entries are flagged. */
   | {
       readonly type: 'frozen';
       readonly author: Did;

@@ -1,7 +1,7 @@
 /**
- * The replica of one space: one chain and one small index for each (author, epoch), the entries that all of
- * them hold, and the talk that keeps replicas in step. No peer can forge, erase, overwrite or block what
- * another wrote: a frame touches only its own author's chain.
+ * The CRDT replica of one space: one hash chain and a small index per (author, epoch), their entries, and the
+ * anti-entropy protocol. A frame affects only its own author's chain, so no peer can forge, erase, overwrite or block
+ * another's writes.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
@@ -41,10 +41,10 @@ import {
 } from './writer.ts';
 
 export interface Replica extends Machine<ReplicaInput, ReplicaEffect> {
-  /** What counts now, by author and key. */
+  /** Returns the current entries, by author and key. */
   entries(): Iterable<EntryChange>;
   find(author: Did, key: string): EntryValue | undefined;
-  /** Every chain that counts, in an order that is the same everywhere. */
+  /** Returns the head of every live chain, in the same order on every replica. */
   heads(): readonly Head[];
   /** Canonical text of the view: equal on replicas that hold the same frames and proofs. */
   viewText(): string;
@@ -80,7 +80,7 @@ function step(state: ReplicaState, input: ReplicaInput): readonly ReplicaEffect[
   return putQuestionsLast(state.effects);
 }
 
-/** A shell may answer on the spot: by then all else of this step must be done. */
+/** Moves `load` and signing requests to the end, because the shell may answer them synchronously. */
 function putQuestionsLast(effects: readonly ReplicaEffect[]): readonly ReplicaEffect[] {
   return effects.some(isQuestion)
     ? [...effects.filter((effect) => !isQuestion(effect)), ...effects.filter(isQuestion)]

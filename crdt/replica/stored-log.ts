@@ -1,6 +1,6 @@
 /**
- * A replica's rows as its event log: frames, fork proofs and checkpoints, read again offline and replayed into the
- * state that the replica itself is in. Frames alone do not tell which epochs are frozen or replaced.
+ * Reads a replica's stored frames, fork proofs and checkpoints offline, and replays them into the same state as the
+ * live replica. Frames alone do not show which epochs are frozen or superseded.
  */
 import type { Store } from '../../protocol/ports.ts';
 import type { Verified } from '../../protocol/signing.ts';
@@ -27,7 +27,7 @@ export interface StoredLog {
   readonly frames: readonly Frame[];
   readonly proofs: readonly ForkProof[];
   readonly checkpoints: readonly Checkpoint[];
-  /** Keys of rows whose bytes are not what was stored, by bucket and key. */
+  /** The bucket and key of each corrupt row. */
   readonly damaged: readonly string[];
 }
 
@@ -64,17 +64,19 @@ export interface ReplaySource {
   readonly mesh: string;
   readonly space: string;
   readonly hash: HashBytes;
-  /** Of the log, each chain in order. Own storage: signatures were checked when they came. */
+  /**
+   * The frames, with each chain in order. They come from local storage, so their signatures were verified on receipt.
+   */
   readonly frames: Iterable<Frame>;
-  /** Epochs that forked end where their proof says, and are marked. */
+  /** Fork proofs, which truncate and flag the epochs of equivocating authors. */
   readonly proofs?: Iterable<ForkProof>;
-  /** Epochs that their author replaced count no more. */
+  /** Checkpoints, which invalidate superseded epochs. */
   readonly checkpoints?: Iterable<Checkpoint>;
-  /** Who was removed when. Default: nobody. */
+  /** The cut-offs of removed members. Default: none. */
   readonly membership?: Membership;
 }
 
-/** Whatever the log holds was let in once; only what cuts it off later is asked for. */
+/** The default membership for replay. Every stored frame was admitted once, so only later cut-offs matter. */
 const everyoneWrote: Membership = {
   mayWrite: () => 'yes',
   isKnown: () => true,

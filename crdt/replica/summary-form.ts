@@ -1,4 +1,4 @@
-/** Check the form of what peers send about heads and ranges, before a replica sees it. */
+/** Validates peers' summaries and range requests before a replica sees them. */
 import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { Head, RangeRequest, ReplicaSummary } from './replica-types.ts';
@@ -9,7 +9,7 @@ const epochPattern = /^[0-9a-f]{32}$/;
 const digestPattern = /^[0-9a-f]{32}$/;
 const seqMax = 2 ** 31;
 
-/** Heads in the opening of a round may be as many as a small space has chains. */
+/** Maximum number of heads in a summary. It must cover all chains of a small space. */
 const openingHeadsMax = Math.max(headsMax, 32);
 
 export function readSummary(value: unknown): Checked<ReplicaSummary> {

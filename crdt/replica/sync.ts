@@ -1,6 +1,6 @@
 /**
- * Telling and asking: who has what, by {author, epoch, seq, hash of the head} and never by state vectors from
- * strangers. An equal seq with another hash is a fork. Ranges come in pages with a byte budget.
+ * Anti-entropy between replicas. They compare {author, epoch, seq, head hash}, never untrusted Yjs state vectors. An
+ * equal seq with a different hash reveals a fork. Missing ranges are transferred in size-limited pages.
  */
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import { compareText, toHex, utf8 } from '../../protocol/bytes.ts';
@@ -13,9 +13,9 @@ import { type ReplicaState, wantedMax } from './replica-state.ts';
 import type { Head, RangeRequest, ReplicaSummary } from './replica-types.ts';
 
 export const summaryTimer = 'replica-summary';
-/** Beyond, waiting grows no more. */
+/** The backoff stops growing after this many unchanged rounds. */
 const quietRoundsMax = 16;
-/** By the first byte of a hash of author and epoch. */
+/** Chains are bucketed by the first byte of a hash of author and epoch. */
 export const bucketCount = 256;
 /** A space with no more chains than this answers a differing digest with all its heads, not with digests of buckets. */
 const fewLogs = 32;
@@ -26,7 +26,7 @@ export const rangesMax = 64;
 /** Rows read for one page. */
 const pageRowsMax = 512;
 
-/** The chain changed: its bucket's digest is stale, and so is the digest of all. Others are told soon. */
+/** Invalidates the digests that cover a changed chain, and schedules a summary soon. */
 export function touch(state: ReplicaState, log: EpochLog): undefined {
   state.digests[bucketOf(state, log)] = undefined;
   state.rootDigest = undefined;
@@ -94,7 +94,10 @@ function digestOf(state: ReplicaState, text: string): string {
   return toHex(state.components.hash(utf8(text))).slice(0, 32);
 }
 
-/** Over the buckets that hold any chain, each by its number: most of a small space are empty. */
+/**
+ * Returns the root digest. It covers only the non-empty buckets with their indexes, since most are empty in a small
+ * space.
+ */
 function rootDigestOf(state: ReplicaState): string {
   if (state.rootDigest !== undefined) return state.rootDigest;
   const buckets = headsByBucket(state);
@@ -105,12 +108,12 @@ function rootDigestOf(state: ReplicaState): string {
 }
 
 /**
- * Open a round, and the next one later each time while all are in step.
+ * Starts an anti-entropy round. The interval backs off exponentially while all replicas agree.
  * @see Levis et al. 2004, "Trickle: A Self-Regulating Algorithm for Code Propagation and Maintenance"
  */
 export function tellSummary(state: ReplicaState): undefined {
   dropStaleRequests(state);
-  // Rounds that are rare already are as wide as ever.
+  // Rounds that are already backed off keep their full fan-out.
   const heardCount = state.quietRounds === 0 ? state.heardCount : 0;
   state.effects.push({ type: 'send-summary', summary: summarize(state), heardCount });
   state.heardCount = 0;
@@ -119,7 +122,7 @@ export function tellSummary(state: ReplicaState): undefined {
   state.quietRounds = Math.min(state.quietRounds + 1, quietRoundsMax);
 }
 
-/** Something differs: others hear of it within one interval. */
+/** Resets the backoff after a change, so that a summary is sent within one interval. */
 function tellSoon(state: ReplicaState): undefined {
   state.quietRounds = 0;
   const { summaryIntervalMs } = state.settings;
@@ -133,7 +136,7 @@ function setSummaryTimer(state: ReplicaState, inMs: number): undefined {
   state.effects.push({ type: 'set-timer', timer: summaryTimer, dueAtMs: state.summaryDueAtMs });
 }
 
-/** The opening of a round: one digest. It is computed only after a chain has changed: most rounds find all in step. */
+/** Returns the root summary that opens a round. Its digest is recomputed only after a chain has changed. */
 export function summarize(state: ReplicaState): ReplicaSummary {
   return { kind: 'root', space: state.settings.space, digest: rootDigestOf(state) };
 }
@@ -171,7 +174,7 @@ function answerRoot(state: ReplicaState, buckets: Buckets): ReplicaSummary {
   return { kind: 'heads', space, buckets: 'all', heads, isReply: false };
 }
 
-/** Whole buckets to a message where they fit; one that does not fit goes in parts that claim no completeness. */
+/** Packs whole buckets into messages. An oversized bucket is split into messages that do not claim to be complete. */
 function packHeads(space: string, buckets: Buckets, wanted: readonly number[]): ReplicaSummary[] {
   const messages: ReplicaSummary[] = [];
   let named: number[] = [];
@@ -234,20 +237,20 @@ function compareHeads(state: ReplicaState, summary: HeadsSummary, from: NodeId, 
   if (state.effects.length === before) state.ignore('in-step');
 }
 
-/** The peer lacks the chain. Of one that counts for nothing there is only the proof to tell. */
+/** Reports a chain that the peer lacks. For an entirely invalid chain, only its fork proof is sent. */
 function tellOfMissing(state: ReplicaState, head: Head, to: NodeId, answer: Head[]): undefined {
   const proof = state.author(head.author).proofs?.get(head.epoch);
   if (proof !== undefined && head.seq < 0) state.effects.push({ type: 'publish-proof', proof, to });
   else answer.push(head);
 }
 
-/** One chain: ask for what the peer has more of, tell what it lacks. */
+/** Compares one chain's head. Requests the frames that the peer has in addition, and reports those that it lacks. */
 function compareHead(state: ReplicaState, head: Head, from: NodeId, answer: Head[]): undefined {
   const { author, epoch, seq } = head;
   const log = state.log(author, epoch);
   if (log === undefined) {
     if (!state.components.membership.isKnown(author)) return;
-    // Frozen before its first frame: the peer sends the proof to whoever holds the chain for good.
+    // The chain is frozen before its first frame. Replying with an unfrozen head makes the peer send the proof.
     if (head.isFrozen && seq < 0) answer.push({ author, epoch, seq, hash: '' });
     return requestRange(state, from, author, epoch, 0, seq);
   }
@@ -274,7 +277,7 @@ function sendCheckpoint(state: ReplicaState, log: EpochLog, to: NodeId): undefin
   if (checkpoint !== undefined) state.effects.push({ type: 'send-checkpoint', checkpoint, to });
 }
 
-/** Ask a peer, unless the same is on its way already. When half of its time has passed, other peers are asked too. */
+/** Requests a range unless the same request is pending. After half its timeout, other peers may be asked too. */
 export function requestRange(
   state: ReplicaState,
   to: NodeId,
@@ -288,7 +291,7 @@ export function requestRange(
   const open = state.wanted.get(id);
   const { requestTimeoutMs } = state.settings;
   const isOpen = open !== undefined && open.dueAtMs > state.atMs && open.fromSeq === fromSeq;
-  // A peer that is always the first to offer and never sends would else be the only one ever asked.
+  // Otherwise a peer that always offers first but never delivers would be the only one ever asked.
   if (isOpen && (open.from === to || open.dueAtMs - state.atMs > requestTimeoutMs / 2)) return;
   if (open === undefined && state.wanted.size >= wantedMax) return state.ignore('too-many-requests');
   if (!isOpen) state.wanted.set(id, { from: to, fromSeq, dueAtMs: state.atMs + requestTimeoutMs });
@@ -345,7 +348,7 @@ function sendPage(
   state.effects.push({ type: 'send-page', to, page: { ...page, hasMore: frames.at(-1)!.seq < toSeq } });
 }
 
-/** A page was taken in: ask for what follows. */
+/** Requests the next page after one has been applied. */
 export function continueRange(state: ReplicaState, last: Frame, hasMore: boolean, from: NodeId): undefined {
   const id = logId(last.author, last.epoch);
   state.wanted.delete(id);
@@ -354,7 +357,7 @@ export function continueRange(state: ReplicaState, last: Frame, hasMore: boolean
   requestRange(state, from, last.author, last.epoch, last.seq + 1, Math.min(last.seq + 4_096, log.limit));
 }
 
-/** Requests nobody answered are forgotten: the next summary of any peer asks again. */
+/** Drops timed-out requests. The next summary from any peer triggers them again. */
 function dropStaleRequests(state: ReplicaState): undefined {
   for (const [id, wanted] of [...state.wanted]) if (wanted.dueAtMs <= state.atMs) state.wanted.delete(id);
 }

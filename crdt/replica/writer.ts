@@ -1,7 +1,7 @@
 /**
- * A local author writes: edits become an update, the update passes the same grammar as everyone's, the runtime
- * signs, and the frame is durable before it leaves. One frame at a time for each author; a lost head or an
- * unclean end means a fresh epoch that names the last head known, never a seq used again.
+ * The write path of a local author. Edits become an update, which passes the same grammar as remote ones. The runtime
+ * signs the frame, and it is persisted before it is sent. Each author writes one frame at a time. After a lost head or
+ * an unclean shutdown the author starts a new epoch linked to the last known head, so a seq is never reused.
  */
 
 import type { Did } from '../../protocol/brand.ts';
@@ -18,15 +18,15 @@ import { writerBucket } from './frame-rows.ts';
 import { admitOwnFrame } from './intake.ts';
 import { findWinner, type Job, type ReplicaState, type Writer } from './replica-state.ts';
 
-/** A writer's clock follows what it has seen by at most this much: others accept 60 s. */
+/** Maximum lead of the hybrid logical clock over the wall clock. Other replicas accept up to 60 s. */
 const clockLeadMaxMs = 30_000;
-/** Entries repeated in one frame of a checkpoint, and their rough bytes. */
+/** Maximum number of entries, and approximate bytes, copied into one frame during compaction. */
 const repeatedEntriesMax = 128;
 const repeatedBytesMax = 16 * 1024;
 /** Edits waiting for a signature. */
 const queueMax = 1_024;
 
-/** Begin to write: in the epoch that was closed cleanly, or in a fresh one. */
+/** Opens an author's writer. It continues a cleanly closed epoch, or otherwise starts a new one. */
 export function openWriter(
   state: ReplicaState,
   author: Did,
@@ -56,7 +56,7 @@ export function openWriter(
   state.effects.push({ type: 'persist', bucket: writerBucket, key: markerKey(state, author), value: null });
 }
 
-/** Name of the last frame known of this author: of the epoch written to last. */
+/** Returns the hash of the author's last known frame, in its most recently written epoch. */
 function lastHead(state: ReplicaState, author: Did): string {
   const logs = [...(state.authors.get(author)?.epochs.values() ?? [])].filter((log) => log.seq >= 0);
   logs.sort((a, b) => a.lastAt - b.lastAt || (a.epoch < b.epoch ? -1 : 1));
@@ -102,7 +102,7 @@ export function queueEdit(
   pump(state, writer);
 }
 
-/** One edit for each key, the last; values fit for a frame. */
+/** Keeps only the last edit of each key, and validates and normalizes keys and values. */
 export function normalizeEdits(edits: readonly Edit[]): Checked<readonly Edit[]> {
   const byKey = new Map<string, Edit>();
   for (const { key, value } of edits) {
@@ -168,7 +168,7 @@ function startEdit(state: ReplicaState, writer: Writer, job: EditJob): undefined
   });
 }
 
-/** No other replica would take the frame in: nobody is told that it is written. */
+/** Whether the author may write. A frame that other replicas would reject must not be reported as written. */
 function mayBegin(state: ReplicaState, { author, epoch }: Writer, { members }: EditJob): boolean {
   const { membership } = state.components;
   return membership.mayWrite(author, members) !== 'no' && membership.cutAt(author, epoch) === undefined;
@@ -192,7 +192,7 @@ function followClock(state: ReplicaState): number {
   return Math.min(after, state.atMs + clockLeadMaxMs);
 }
 
-/** The runtime signed what `sign-frame` asked for. */
+/** Applies, persists and publishes a frame that the runtime signed in response to `sign-frame`. */
 export function commitSignedFrame(state: ReplicaState, request: string, frame: Frame): undefined {
   const writer = state.writers.get(frame.author);
   const pending = writer?.pending;
@@ -227,7 +227,7 @@ function refuseEdit(state: ReplicaState, request: string, reason: string): undef
   state.effects.push({ type: 'edit-refused', request, code: 'AMP-1702', reason });
 }
 
-/** Repeat what is live in a fresh epoch, then sign that it replaces the earlier ones. */
+/** Rewrites an author's live entries into a new epoch, then signs a checkpoint that supersedes the earlier epochs. */
 export function compactAuthor(
   state: ReplicaState,
   author: Did,
@@ -264,7 +264,9 @@ export function compactAuthor(
   pump(state, writer);
 }
 
-/** Everything live of an author, by key. An author without any repeats one empty key, to have a head. */
+/**
+ * Splits an author's live entries into batches. With no entries it writes one empty key, so that the epoch has a head.
+ */
 function batchLive(state: ReplicaState, author: Did): Edit[][] {
   const known = state.author(author);
   const keys = new Set(

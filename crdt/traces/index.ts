@@ -1,5 +1,5 @@
 /**
- * Traces: marks that evaporate, for coordination without messages.
+ * Traces (stigmergy): signals that decay over time, for coordination without messages.
  *
  * ```ts
  * const edit = traces.deposit(author, { location: 'tasks/7', kind: 'taken', amount: 1, halfLifeMs: 60_000 }, nowMs);

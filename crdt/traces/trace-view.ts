@@ -1,7 +1,7 @@
 /**
- * Stigmergy: marks that agents leave at locations for others to sense. A mark's strength halves every half-life;
- * depositing again adds to what is left. Each author keeps one entry per location and kind, so state grows with
- * locations × authors and never with deposits.
+ * Stigmergy: agents leave traces at locations for others to sense. A trace's strength halves every half-life, and a new
+ * deposit adds to the remainder. Each author has one entry per location and kind, so state grows with locations ×
+ * authors and not with the number of deposits.
  *
  * @see Grassé, "La reconstruction du nid", 1959; Dorigo and Gambardella, "Ant Colony System", 1997 (evaporation)
  */
@@ -12,7 +12,7 @@ import type { EntryValue } from '../frames/entry-value.ts';
 import type { Edit } from '../frames/update-writer.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 
-/** One author's mark. Negative amounts inhibit. */
+/** One author's trace. Negative amounts inhibit. */
 export interface TraceBody {
   readonly location: string;
   readonly kind: string;
@@ -22,7 +22,7 @@ export interface TraceBody {
   readonly at: number;
 }
 
-/** What stands at a location, of one kind, of all authors together. */
+/** The combined strength of all authors' traces of one kind at one location. */
 export interface Sensed {
   readonly location: string;
   readonly kind: string;
@@ -33,12 +33,14 @@ export interface Sensed {
 export const traceAmountMax = 1_000;
 export const halfLifeMinMs = 100;
 export const halfLifeMaxMs = 30 * 24 * 3_600_000;
-/** Marks of one author that count: those with the first keys, the same everywhere. */
+/** Maximum number of traces counted per author. Those with the lowest keys count, so all replicas agree. */
 export const marksPerAuthorMax = 1_000;
-/** A mark weaker than this has vanished. */
+/** A trace weaker than this has expired. */
 export const vanishedBelow = 0.001;
 
-/** Strength left at a time. A mark dated later than now counts as made now: nobody gains by a clock ahead. */
+/**
+ * Returns a trace's remaining strength. A future-dated trace counts as made now, so a fast clock gives no advantage.
+ */
 export function strengthAt(mark: Pick<TraceBody, 'amount' | 'halfLifeMs' | 'at'>, nowMs: number): number {
   return mark.amount * 2 ** (-Math.max(0, nowMs - mark.at) / mark.halfLifeMs);
 }
@@ -82,7 +84,7 @@ export class TraceView {
     this.byLocation.set(body.location, there.set(`${author}/${key}`, made));
   }
 
-  /** The edit of an author's deposit: what is left of its own mark plus the new amount, within bounds. */
+  /** Returns the edit for a deposit: the remainder of the author's own trace plus the new amount, clamped. */
   deposit(author: Did, deposit: Deposit, nowMs: number): Checked<Edit> {
     const { location, kind, amount, halfLifeMs } = deposit;
     const key = traceKey(location, kind);
@@ -99,7 +101,7 @@ export class TraceView {
     return accept({ key, value: { ...body } });
   }
 
-  /** Own marks that have vanished, to be deleted by their author. */
+  /** Returns the edits that delete an author's expired traces. */
   collect(author: Did, nowMs: number): Edit[] {
     return [...(this.byAuthor.get(author)?.values() ?? [])]
       .filter(({ body }) => Math.abs(strengthAt(body, nowMs)) < vanishedBelow)
@@ -120,7 +122,7 @@ export class TraceView {
 
   private senseAt(location: string, nowMs: number): Sensed[] {
     const marks = [...(this.byLocation.get(location)?.values() ?? [])].filter((mark) => this.counts(mark));
-    // The same order everywhere: sums of fractions depend on it.
+    // Sort first, because floating-point sums depend on the order and must be equal on all replicas.
     marks.sort((a, b) => compareText(a.author, b.author) || compareText(a.key, b.key));
     const byKind = new Map<string, { amount: number; authors: Did[] }>();
     for (const { author, body } of marks) {
@@ -134,7 +136,7 @@ export class TraceView {
     return [...byKind].map(([kind, sum]) => ({ location, kind, ...sum }));
   }
 
-  /** Beyond its quota an author's marks do not count, whichever came first. */
+  /** Whether a trace is within its author's quota, by key order and independent of arrival order. */
   private counts(mark: Mark): boolean {
     const own = this.byAuthor.get(mark.author)!;
     if (own.size <= marksPerAuthorMax) return true;
@@ -178,7 +180,7 @@ export function traceKey(location: string, kind: string): string {
   return `d/${kind}/${location}`;
 }
 
-/** `at` is bounded by the frame's time, so a mark cannot be dated into the future. */
+/** Parses a trace. `at` is capped at the frame's timestamp, so a trace cannot be future-dated. */
 function readTrace(value: EntryValue | undefined, frameAt: number): TraceBody | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || value instanceof Uint8Array)
     return undefined;

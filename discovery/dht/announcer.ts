@@ -1,6 +1,7 @@
 /**
- * Keeps this node's records where others will look for them: for each bucket of each record, find the nodes
- * closest to the key, put the record there, go one ring outward when they are full, and do it again in time.
+ * Publishes this node's capability records in the DHT. For each bucket of each record it finds the nodes closest to the
+ * key and stores the record there. If they are full it moves on to the next closest group (ring). It republishes
+ * periodically.
  */
 
 import type { NodeId } from '../../protocol/brand.ts';
@@ -28,7 +29,7 @@ export interface AnnouncerComponents {
   readonly self: NodeId;
   keyOf(bucket: string): Uint8Array;
   nextRequest(): string;
-  /** This node is among the closest: it keeps the record like any other holder, and says whether it took it. */
+  /** Stores a record locally because this node is among the closest. Returns whether the record was accepted. */
   keepHere(bucket: string, entry: OpenedEntry, nowMs: number): boolean;
 }
 
@@ -41,13 +42,13 @@ class Placement {
   ring = 0;
   state: 'resting' | 'looking' | 'putting' = 'resting';
   dueAtMs = 0;
-  /** `undefined` while it rests. */
+  /** The pending lookup or put, or `undefined` while idle. */
   request: string | undefined = undefined;
   /** Holders that have not answered yet. */
   waiting: readonly NodeId[] = nobody;
   takenCount = 0;
   fullCount = 0;
-  /** A bucket of an older text: it hears of the change for as long as it may hold the old record. */
+  /** For a bucket of the record's previous text: updates are sent until the old record would have expired there. */
   lastRoundAtMs = Number.POSITIVE_INFINITY;
 
   constructor(key: string, bucket: string) {
@@ -69,7 +70,7 @@ export class Announcer {
     this.#components = components;
   }
 
-  /** Records that are being kept in the mesh. */
+  /** Number of records that this node is publishing. */
   get recordCount(): number {
     return this.#entries.size;
   }
@@ -82,14 +83,14 @@ export class Announcer {
       .filter((bucket) => this.#usesDomains || !bucket.startsWith(domainMark));
   }
 
-  /** The mesh is too large to ask everybody: from now on records lie with their domains too. */
+  /** Starts storing records in the wider domain buckets too, once the mesh is too large to query every node. */
   useDomains(nowMs: number): readonly AnnouncerEffect[] {
     if (this.#usesDomains || this.#components.vectors.common === undefined) return [];
     this.#usesDomains = true;
     return [...this.#entries.values()].flatMap((entry) => this.announce(entry, nowMs));
   }
 
-  /** Start to keep a record, a new version of it, or its withdrawal. */
+  /** Starts publishing a record, a new version of it, or its withdrawal. */
   announce(entry: OpenedEntry, nowMs: number): readonly AnnouncerEffect[] {
     const { body } = entry.capability;
     const key = capabilityKey(body);
@@ -114,7 +115,7 @@ export class Announcer {
     return this.wake(nowMs);
   }
 
-  /** Look for the holders of every record anew: the mesh is much larger than it was. */
+  /** Republishes every record now, because the mesh has grown and other nodes are closest. */
   again(nowMs: number): readonly AnnouncerEffect[] {
     for (const placement of this.#placements) if (placement.state === 'resting') this.#rest(placement, nowMs);
     return this.wake(nowMs);
@@ -126,7 +127,7 @@ export class Announcer {
     return dueAtMs;
   }
 
-  /** Do what is due: begin rounds, and judge puts and lookups that had their time. */
+  /** Starts the rounds that are due, and evaluates puts and lookups that have timed out. */
   wake(nowMs: number): readonly AnnouncerEffect[] {
     const effects: AnnouncerEffect[] = [];
     for (const placement of this.#placements) {
@@ -176,9 +177,9 @@ export class Announcer {
     const isKept = placement.takenCount >= 2 || (placement.takenCount === 1 && placement.fullCount === 0);
     if (!isKept && placement.fullCount > 0 && placement.ring + 1 < ringsMax)
       return [this.#look(placement, placement.ring + 1, nowMs)];
-    // Holders that are full have no room a moment later either: only silence is worth an early retry.
+    // Full holders will still be full a moment later, so retry early only if none replied.
     const waitMs = placement.takenCount + placement.fullCount > 0 ? republishMs : retryMs;
-    // Spread over a fifth of the period by name, so that rounds of one node do not march in step.
+    // Add deterministic jitter of up to a fifth of the period, so that one node's republishes do not coincide.
     const spreadMs = Math.floor((bucketOf(`${placement.key} ${placement.bucket}`, 1_000) * waitMs) / 5_000);
     this.#rest(placement, nowMs + waitMs - spreadMs);
     return [];

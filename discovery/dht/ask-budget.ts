@@ -1,24 +1,24 @@
-/** What one query through the DHT may cost, and so how much each holder is asked for. */
+/** The message and byte budget of one DHT query, which determines how many records each holder is asked for. */
 import { builtinDimensions } from '../embed/index.ts';
 import type { VectorSource } from '../vector-source.ts';
 import { type Ask, poolSize, type Skill } from './ask-state.ts';
 import type { DhtSettings } from './dht-settings.ts';
 
-/** A record with the attachment of a session key, as base64url; and the annex with the model's vector. */
+/** Typical encoded sizes of a record with its attachment record, and of an annex with the embedding model's vector. */
 const usualBytes = { record: 1_600, annex: 1_200 } as const;
-/** Of a query for up to ten agents, less what probing them takes. One for more gets more. */
+/** Byte budget of a query for up to ten agents, excluding liveness probes. Larger queries get proportionally more. */
 const ceilingBytes = 122 * 1_024;
 
-/** A lookup asks about four nodes more than it finds, and an answer names 20 nodes (README.md). */
+/** Estimates a lookup's cost. It queries about four more nodes than it returns, and each reply lists 20 (README.md). */
 function estimateLookup(ring: number, ringSize: number) {
   const count = ringSize * (ring + 1) + 4;
   return { messages: 2 * count, bytes: 1_700 * count };
 }
 
-/** What a query will have cost after one more ring, while `openCount` searches are still under way. */
+/** Estimates a query's total cost after one more ring of holders, with `openCount` searches still running. */
 export function estimateCost(ask: Ask, ring: number, ringSize: number, openCount: number) {
   const lookup = estimateLookup(ring, ringSize);
-  // Measured with the first layer; further ones travel to each holder, and back with records.
+  // Measured with the first embedding layer. Further layers are sent to each holder and returned with the records.
   const ringBytes = 6 * 1_024 + 8 * Math.max(0, (ask.skills[0]?.vector.length ?? 0) - builtinDimensions);
   return {
     messages: ask.messageCount + lookup.messages + 2 * ringSize * (openCount + 1),
@@ -26,7 +26,7 @@ export function estimateCost(ask: Ask, ring: number, ringSize: number, openCount
   };
 }
 
-/** How many candidates are enough for the skill, and how many records each of some holders is asked for now. */
+/** Returns how many candidates the skill needs, and how many records to request from each of these holders. */
 export function planAsking(
   ask: Ask,
   skill: Skill,
@@ -35,7 +35,7 @@ export function planAsking(
 ) {
   const { ringSize, bytesMax } = settings;
   const hasModel = skill.vector.length > vectors.dimensions;
-  // With the model's vector a record is twice as long: only one to spare is fetched.
+  // The embedding model's vector doubles a record's size, so fetch only one spare.
   const enoughCount = Math.min(poolSize(ask), hasModel ? ask.limit + 1 : Infinity);
   const isRationed = vectors.common !== undefined && holderCount < ringSize;
   const shareCount = isRationed
@@ -54,8 +54,8 @@ interface Asking {
 }
 
 /**
- * Records to ask each of some holders for. Room is kept for the answers that are on their way, for lookups that run,
- * and for one record from each holder that is still to be asked.
+ * Returns how many records to request from each of these holders. It reserves budget for pending replies, running
+ * lookups and one record from each holder not yet asked.
  */
 function countAffordable(ask: Ask, { vector }: Skill, { holderCount, ringSize, hasModel }: Asking): number {
   const recordBytes = usualBytes.record + (hasModel ? usualBytes.annex : 0);

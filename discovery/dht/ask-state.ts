@@ -1,4 +1,4 @@
-/** What one query through the DHT knows while it is under way, and what it ends with. */
+/** The state of one running DHT query, and its result. */
 import type { NodeId } from '../../protocol/brand.ts';
 import type { SealedCapability } from '../capability-record.ts';
 import { queryDefaults, type SearchQuery } from '../query.ts';
@@ -7,17 +7,17 @@ import { queryDefaults, type SearchQuery } from '../query.ts';
 export interface DhtCandidate {
   readonly capability: SealedCapability;
   readonly similarity: number;
-  /** What its node said when it was probed: `undefined` when it did not answer, or says that the agent is away. */
+  /** The load that its node reported when probed, or `undefined` if the node did not reply or the agent is offline. */
   readonly load: number | undefined;
 }
 
 export interface SkillCandidates {
   readonly skill: string;
-  /** Alive ones only, most similar first: more than asked for, so that ranking has something to choose from. */
+  /** Live candidates, most similar first. There are more than requested, so that ranking has a choice. */
   readonly candidates: readonly DhtCandidate[];
 }
 
-/** A query is over. `composeFound` makes an answer of it. */
+/** The raw result of a finished query. `composeFound` turns it into a search result. */
 export interface DhtFound {
   readonly type: 'found';
   readonly request: string;
@@ -38,7 +38,7 @@ export interface Search {
   state: 'looking' | 'asking' | 'done';
   request: string;
   dueAtMs: number;
-  /** Holders of the ring that have not been asked yet; the first is asked alone, so that the others can be brief. */
+  /** Holders of the ring not yet queried. The first is queried alone, so that the others can omit its records. */
   next: NodeId[];
   readonly waiting: Set<NodeId>;
   /** Records that each of those was asked for. */
@@ -51,7 +51,7 @@ export interface Skill {
   readonly skill: string;
   readonly vector: Int8Array;
   readonly searches: Search[];
-  /** Further buckets, for when the first ones give too little. */
+  /** Additional buckets to search if the first ones return too few candidates. */
   readonly spare: string[];
   readonly candidates: Map<string, { capability: SealedCapability; similarity: number }>;
 }
@@ -90,7 +90,7 @@ export function newSearch(bucket: string): Search {
   };
 }
 
-/** Candidates that a query collects: twice what it asks for, because rank is more than similarity. */
+/** Returns how many candidates to collect: twice the limit, because ranking uses more than similarity. */
 export function poolSize(ask: Ask): number {
   return Math.min(100, 2 * ask.limit);
 }

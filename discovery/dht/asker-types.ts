@@ -1,4 +1,4 @@
-/** What an asker of the directory needs, and what it answers with. */
+/** The dependencies and effects of the component that runs DHT queries. */
 import type { NodeId } from '../../protocol/brand.ts';
 import type { SendIndexMessage } from '../gossip/anti-entropy.ts';
 import type { OpenedEntry } from '../index-messages.ts';
@@ -16,12 +16,12 @@ export interface AskerComponents extends OwnLoads {
   readonly buckets: BucketKeys;
   keyOf(bucket: string): Uint8Array;
   nextRequest(): string;
-  /** What this node itself holds of a bucket, and which agents are attached to it. */
+  /** Returns the matching records that this node stores itself, including those of its own agents. */
   ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[];
   readonly self: NodeId;
-  /** All other nodes, and the bucket of their own records, in a mesh that is small enough to ask them all. */
+  /** In a mesh small enough to query every node: all other nodes, and the bucket of their own records. */
   everybody(skillCount: number): { readonly bucket: string; readonly nodes: readonly NodeId[] } | undefined;
-  /** Whether this node turns away records of the bucket. */
+  /** Whether this node is rejecting new records for the bucket because it is full. */
   isFullHere(bucket: string): boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
- * One query through the DHT: look up the most promising buckets, ask three holders of each for their best, verify
- * and re-rank exactly, then ask the winners' nodes whether their agents are still there. One honest holder of a
- * bucket is enough: a liar can withhold its own part and waste bytes, but not add, change or hide what others hold.
+ * Runs DHT queries. It looks up the most promising buckets, asks three holders of each for their best records, verifies
+ * and reranks them, and probes the winners' nodes for liveness. One honest holder per bucket is enough: a malicious one
+ * can withhold its own records and waste bytes, but cannot forge, alter or hide those of others.
  */
 
 import type { NodeId } from '../../protocol/brand.ts';
@@ -68,7 +68,7 @@ export class Asker {
     const { settings, vectors, buckets } = this.#components;
     const texts = skillsOf(query);
     const skillTexts = texts.ok ? texts.value : [];
-    // Several skills share what one query may cost.
+    // All skills of a query share one cost budget.
     const probeCount = Math.max(
       1,
       Math.floor((settings.probeCount * 1.5) / Math.max(1.5, skillTexts.length)),
@@ -141,7 +141,7 @@ export class Asker {
     const ring = nodes.slice(search.ring * ringSize, (search.ring + 1) * ringSize);
     search.next = ring.filter((node) => node !== self);
     if (ring.includes(self)) {
-      // What this node holds was taken in when the search began.
+      // This node's own records were added when the search began.
       search.answeredCount += 1;
       if (this.#components.isFullHere(search.bucket)) search.fullCount += 1;
     }
@@ -193,7 +193,7 @@ export class Asker {
     return ask.probes.size > 0 ? [] : this.#proceed(ask, nowMs);
   }
 
-  /** A direct send failed: the node counts as silent at once. */
+  /** Handles a failed send by treating the node as timed out immediately. */
   lost(node: NodeId, nowMs: number): readonly DhtAskerEffect[] {
     const effects: DhtAskerEffect[] = [];
     for (const found of [...this.#searches.values()])
@@ -299,7 +299,9 @@ export class Asker {
     });
   }
 
-  /** Everybody asked so far answered or had its time: the rest of the ring, the next ring, or done. */
+  /**
+   * Continues once all queried holders have replied or timed out: with the rest of the ring, the next ring, or the end.
+   */
   #afterHolders(found: { ask: Ask; skill: Skill; search: Search }, nowMs: number): readonly DhtAskerEffect[] {
     const { ask, skill, search } = found;
     const { ringsMax, ringSize, messagesMax, bytesMax } = this.#components.settings;
@@ -332,7 +334,7 @@ export class Asker {
     return probes.length > 0 ? probes : [this.#finish(ask)];
   }
 
-  /** Look into one more bucket for each skill that has found too little, while the limits allow. */
+  /** Searches one more bucket for each skill with too few candidates, as far as the budget allows. */
   #widen(ask: Ask, nowMs: number): readonly DhtAskerEffect[] {
     const { messagesMax, bytesMax, ringSize } = this.#components.settings;
     const effects: DhtAskerEffect[] = [];
@@ -377,7 +379,7 @@ export class Asker {
     return concludeAsk(ask, this.#components);
   }
 
-  /** The similarity is always computed here, from the signed text: what a holder says about it does not count. */
+  /** Adds a candidate. Its similarity is always recomputed locally from the signed text, never taken from a holder. */
   #addCandidate(ask: Ask, skill: Skill, { capability, annex }: OpenedEntry): void {
     const { vectors } = this.#components;
     const { body } = capability;
@@ -390,5 +392,5 @@ export class Asker {
   }
 }
 
-/** Messages that are kept for probing. */
+/** Messages of the budget reserved for liveness probes. */
 const probeReserve = 24;

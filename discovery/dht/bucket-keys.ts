@@ -1,18 +1,18 @@
 /**
- * From vectors to bucket keys: similar vectors should share a bucket, so that a few buckets hold most of what
- * a query wants. Two ways, behind one interface; README.md shows what each costs and finds.
+ * Maps vectors to DHT buckets so that similar vectors share a bucket, and a few buckets hold most of a query's matches.
+ * There are two implementations, codebook and LSH. README.md compares their cost and recall.
  */
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import type { Keys } from '../../protocol/ports.ts';
 
 export interface BucketKeys {
-  /** Where a record with this vector is kept, best bucket first. */
+  /** Returns the buckets that store a record with this vector, best first. */
   bucketsOf(vector: Float32Array): readonly string[];
   /** Where to look for neighbours of this vector, most promising bucket first, at most `count`. */
   probesFor(vector: Float32Array, count: number): readonly string[];
 }
 
-/** Begins the name of a wide bucket, which holds a whole domain. */
+/** The name prefix of a wide bucket, which holds a whole domain. */
 export const domainMark = 'd';
 
 /** The 32 bytes that Kademlia routes a bucket by. Mesh and embedding space are part of it. */
@@ -21,8 +21,8 @@ export function bucketKey(hash: Keys['hash'], mesh: string, space: string, bucke
 }
 
 /**
- * A codebook: each bucket is a direction, and a record is kept with the `copyCount` directions that it points
- * to most. Every node must use the same directions in the same order.
+ * Creates codebook bucketing. Each bucket is a direction, and a record is stored in the `copyCount` most similar ones.
+ * Every node must use the same directions in the same order.
  */
 export function createCodebookKeys(
   codebook: readonly Float32Array[],
@@ -96,7 +96,7 @@ function flipsOf(distances: readonly number[]): { cost: number; mask: number }[]
   return flips;
 }
 
-/** A direction drawn evenly: sums of twelve uniforms are close enough to a normal distribution. */
+/** Draws a uniformly random direction. A sum of twelve uniforms approximates a normal distribution well enough. */
 export function drawDirection(dimensions: number, random: () => number): Float32Array {
   const vector = Float32Array.from({ length: dimensions }, () => {
     let sum = -6;

@@ -1,4 +1,4 @@
-/** From what the DHT found to an answer: the same rank, factors and form as the gossip index gives. */
+/** Turns a DHT query's raw result into a search result with the same ranking and format as the gossip index. */
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import {
   composeSearchAnswer,
@@ -21,7 +21,7 @@ export interface ComposeContext {
   readonly trafficDraw?: number;
 }
 
-/** Rank what was found. A DHT never knows everybody, so its answer is always marked as maybe incomplete. */
+/** Ranks the candidates. A DHT query never sees all records, so the result is always marked as possibly incomplete. */
 export function composeFound(found: DhtFound, context: ComposeContext): SearchAnswer {
   const { standing = neutralStanding, viewer, trafficDraw } = context;
   const limit = found.query.limit ?? queryDefaults.limit;

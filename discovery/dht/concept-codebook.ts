@@ -6,10 +6,10 @@ import { type LexiconConcept, lexiconSources, readLexicon } from '../lexicon/ind
 import type { VectorSource } from '../vector-source.ts';
 import { type BucketKeys, createCodebookKeys, domainMark, dot, toUnit } from './bucket-keys.ts';
 
-/** Terms of a concept that make its direction: the first ones say it best. */
+/** Number of a concept's leading terms, which are its most representative, that determine its direction. */
 const termsPerConcept = 4;
 
-/** By source: a codebook is always the same, and peers of one process share it. */
+/** Cache by vector source. A codebook is deterministic, so peers in one process share it. */
 const made = new WeakMap<VectorSource, readonly Float32Array[]>();
 
 /** One unit vector per concept, in the lexicon's order; concepts without a vector are left out. */
@@ -20,9 +20,10 @@ export function createConceptCodebook(vectors: VectorSource): readonly Float32Ar
 }
 
 /**
- * The last release keeps and seeks a record with the concepts nearest by the lexicon alone. With the table it also lies
- * with those nearest by both layers, mostly the same, and with its nearest domains. A concept holds close matches in a
- * mesh of any size; a domain, of about eight concepts, also holds what only the sentence model sees as near.
+ * Creates the default bucketing. The previous release stores and searches a record under the concepts nearest by the
+ * lexicon alone. With the word-vector table, it is also stored under the concepts nearest by both layers (mostly the
+ * same) and its nearest domains. A concept bucket holds close matches in a mesh of any size. A domain bucket spans
+ * about eight concepts and also holds matches that only the embedding model finds.
  */
 export function createConceptKeys(vectors: VectorSource, copyCount: number): BucketKeys {
   if (vectors.common === undefined) return createCodebookKeys(createConceptCodebook(vectors), copyCount);
@@ -41,7 +42,7 @@ export function createConceptKeys(vectors: VectorSource, copyCount: number): Buc
     probesFor(vector, count) {
       const byLexicon = common.probesFor(vector.subarray(0, dimensions), count);
       const narrow = [
-        // A query for many skills has one bucket for each: there records of every release lie.
+        // A query for many skills gets one bucket per skill, so start with the bucket that every release writes to.
         ...new Set([
           byLexicon[0]!,
           ...concepts.probesFor(vector, count).flatMap((one, at) => [one, byLexicon[at]!]),

@@ -1,6 +1,6 @@
 /**
- * The DHT index: records lie with the nodes closest to the keys of their buckets, and a query asks those. One
- * machine plays all three parts: it announces own records, keeps those of others, and asks.
+ * The DHT index. Capability records are stored on the nodes closest to their buckets' keys, and queries go to those
+ * nodes. One state machine has all three roles: it publishes its own records, stores those of others, and runs queries.
  */
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import {
@@ -27,9 +27,11 @@ import { HolderStore } from './holder-store.ts';
 import { readQueryVector } from './query-vector.ts';
 
 const timer = 'dht-index';
-/** What a node answers with when the whole of a small mesh is asked: the records of its own, attached agents. */
+/** The pseudo-bucket of a node's own agents' records, used when a query asks every node of a small mesh. */
 const ownBucket = 'own';
-/** Own records are bounded by what their agents may announce; they stay until they expire or are replaced. */
+/**
+ * Local records need no storage limits, since agents' quotas bound them. They stay until they expire or are replaced.
+ */
 const unlimited = {
   bucketRecordsMax: 1e6,
   holderRecordsMax: 1e6,
@@ -53,14 +55,16 @@ export interface DhtIndexInit {
 }
 
 export type DhtIndexInput =
-  /** An agent of this node announced, updated or withdrew. Records for an audience do not belong here. */
+  /**
+   * A local agent announced, updated or withdrew a public capability. Records with a restricted audience are ignored.
+   */
   | (MachineInput & { readonly type: 'announce'; readonly entry: OpenedEntry })
   /** `request` is the caller's own name for the query and comes back with `found`. */
   | (MachineInput & {
       readonly type: 'ask';
       readonly request: string;
       readonly query: SearchQuery;
-      /** The sentence model's vector of each skill, where the asker has it. */
+      /** The embedding model's vector for each skill, if available. */
       readonly sentences?: readonly Int8Array[] | undefined;
     })
   /** The directory answered a `find-closest`. `byteCount` is what the lookup sent and received, if known. */
@@ -110,14 +114,14 @@ export type DhtIndexInput =
       readonly byteCount: number;
     })
   | (MachineInput & { readonly type: 'send-failed'; readonly to: NodeId })
-  /** Which agents are attached to this node, and how busy each is; replaces what was said before. */
+  /** The agents attached to this node and the load of each. It replaces the previous input. */
   | (MachineInput & { readonly type: 'load-changed'; readonly attached: ReadonlyMap<Did, number> })
-  /** How large the mesh is, as the beacons tell: no holder then takes much more than its fair share. */
+  /** The estimated size of the mesh, which caps each holder's storage at a multiple of its fair share. */
   | (MachineInput & {
       readonly type: 'mesh-size';
       readonly nodeCount: number;
       readonly recordCount: number;
-      /** Who they are; needed only while there are few. */
+      /** The node ids, needed only in a small mesh. */
       readonly nodes?: readonly NodeId[];
     })
   | (MachineInput & { readonly type: 'timer-fired'; readonly timer: string });
@@ -135,7 +139,7 @@ export class DhtIndex
   readonly self: NodeId;
   readonly #mesh: string;
   readonly #holder: HolderStore;
-  /** Own records, whatever their bucket: the first answer to a query costs no message. */
+  /** This node's own records in all buckets, which answer a query without any message. */
   readonly #own: HolderStore;
   readonly #announcer: Announcer;
   readonly #asker: Asker;
@@ -200,7 +204,7 @@ export class DhtIndex
     }
   }
 
-  /** For gauges: records kept for others, own records in the mesh, queries under way. */
+  /** Returns gauge values: records stored for others, own published records, and running queries. */
   sizes(): { heldCount: number; announcedCount: number; openQueryCount: number } {
     return {
       heldCount: this.#holder.recordCount,
@@ -237,7 +241,7 @@ export class DhtIndex
     entries: readonly OpenedEntry[],
     atMs: number,
   ): readonly DhtIndexEffect[] {
-    // A record that is known already, or known to be older, is as good as taken for who put it.
+    // A duplicate or outdated record counts as accepted, since the publisher need not retry it.
     const takenCount = entries.filter((entry) => {
       const verdict = this.#put(this.#holder, message.bucket, entry, atMs);
       return verdict === 'taken' || verdict === 'old';
@@ -255,8 +259,8 @@ export class DhtIndex
   }
 
   /**
-   * A node that begins knows only itself, and would keep its records alone until the next round: whenever the mesh
-   * turns out to be twice as large as it was, the holders are looked for anew.
+   * Updates the mesh size, and republishes whenever it has doubled. A new node knows only itself, and would otherwise
+   * be the only holder of its records until the next round.
    */
   #meshSize(nodeCount: number, recordCount: number, atMs: number): readonly DhtIndexEffect[] {
     this.#limitHolder(nodeCount, recordCount);
@@ -296,7 +300,10 @@ export class DhtIndex
     return [{ type: 'send-index-message', to: from, message: answer }];
   }
 
-  /** What is near by further layers may lie in any bucket, and looking into all that are held costs no message. */
+  /**
+   * Returns the bucket to search, or `undefined` for all. Matches on further embedding layers may be in any local
+   * bucket.
+   */
   #scopeOf(bucket: string, vector: Int8Array): string | undefined {
     return bucket !== ownBucket && vector.length > commonOf(this.vectors).dimensions ? undefined : bucket;
   }
@@ -348,7 +355,7 @@ export class DhtIndex
     return node === this.self ? this.#attached.get(agent) : 'foreign';
   }
 
-  /** What this node can add to an answer without asking anybody. */
+  /** Returns the matching records that this node stores, without sending any message. */
   ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[] {
     const wanted = { vector, limit: 100, similarityMin: 0, have: new Set<string>(), filter: query.filter };
     const kept = this.#holder.query({ ...wanted, bucket: this.#scopeOf(bucket, vector) }, nowMs);

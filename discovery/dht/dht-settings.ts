@@ -1,46 +1,51 @@
-/** The numbers that the DHT index runs on. README.md shows the measurements behind them. */
+/** The parameters of the DHT index. README.md has the measurements behind them. */
 export const dhtDefaults = {
-  /** Buckets in which a record is kept. */
+  /** Number of buckets in which each record is stored. */
   copyCount: 3,
   /** Buckets in which a query looks, for each skill. */
   probeCount: 4,
   /**
-   * In a mesh of up to this many nodes all of them are asked for their own records, without any lookup: two
-   * messages each cost less than lookups do, and nothing is missed. Several skills share the number.
+   * Up to this many nodes, a query asks every node for its own records instead of using lookups. At two messages per
+   * node this is cheaper and misses nothing. The limit is divided among a query's skills.
    */
   everybodyMax: 16,
-  /** Holders that keep a record of one bucket, and holders that a query asks. One honest one is enough. */
+  /** Number of holders that store a bucket's record and that a query asks (a ring). One honest holder is enough. */
   ringSize: 3,
-  /** When the nodes closest to a key are full, the next ring outward takes over, up to this many. */
+  /** If the nodes closest to a key are full, the next closest ring takes over, up to this many rings. */
   ringsMax: 6,
-  /** Records of one bucket that one holder takes. */
+  /** Maximum number of records that one holder stores per concept bucket. */
   bucketRecordsMax: 80,
-  /** The same for the bucket of a domain. */
+  /** Maximum number of records that one holder stores per domain bucket. */
   domainRecordsMax: 240,
-  /** Records that one holder takes in all. */
+  /** Maximum total number of records that one holder stores. */
   holderRecordsMax: 4_000,
   /**
-   * Once the size of the mesh is known, a holder takes at most this many times its fair share, and never fewer
-   * than the minimum. What it turns away goes one ring outward.
+   * Once the mesh size is known, a holder stores at most this multiple of its fair share, but at least `fairShareMin`.
+   * Rejected records go to the next ring.
    */
   fairSharesMax: 4,
   fairShareMin: 64,
-  /** Records of one agent, and of one node, that one holder takes in a bucket. */
+  /** Maximum number of records per agent, and per node, that one holder stores in a bucket. */
   agentRecordsMax: 4,
   nodeRecordsMax: 40,
-  /** How often a record is put again: in a mesh that replaces a tenth of its nodes a minute, one in ten is lost. */
+  /**
+   * The republish interval. In a mesh that replaces a tenth of its nodes per minute, one copy in ten is lost in that
+   * time.
+   */
   republishMs: 60_000,
-  /** How long a holder keeps a record that is not put again. */
+  /** How long a holder stores a record that is not republished. */
   holdMs: 150_000,
   /** How long a holder may take to answer. */
   answerMs: 1_000,
-  /** After a put that nobody answered. */
+  /** Retry delay after a put that no holder answered. */
   retryMs: 3_000,
-  /** When a query answers with what it has. */
+  /** After this long, a query returns its partial result. */
   deadlineMs: 10_000,
   /** Messages that one query may cause; outer rings are left out when they would not fit. */
   messagesMax: 190,
-  /** Bytes that one query may cause, lookups included, before outer rings are left out: rings under way add a third. */
+  /**
+   * Byte budget of one query including lookups, beyond which outer rings are skipped. Running rings can add a third.
+   */
   bytesMax: 92 * 1024,
   /** Candidates that are probed beyond what was asked for, because some will be dead. */
   spareCount: 3,

@@ -1,4 +1,7 @@
-/** What a node keeps for others: signed records by bucket; bounded, expiring, never going back in a line. */
+/**
+ * Stores signed capability records for other nodes, by bucket. It is bounded, expires records and never accepts older
+ * versions.
+ */
 import { CompactMap } from '../../protocol/compact-map.ts';
 import { type CapabilityRecord, capabilityKey, isAboutDocuments } from '../capability-record.ts';
 import { compareQuantized } from '../embed/index.ts';
@@ -30,12 +33,12 @@ class Held {
 export type PutVerdict = 'taken' | 'full' | 'quota' | 'old' | 'expired';
 
 export interface HolderQuery {
-  /** `undefined`: all that is held here. */
+  /** The bucket to search, or `undefined` for all local buckets. */
   readonly bucket: string | undefined;
   readonly vector: Int8Array;
   readonly limit: number;
   readonly similarityMin: number;
-  /** Short hashes of records that the asker has already. */
+  /** Short hashes of the records that the requester already has. */
   readonly have: ReadonlySet<string>;
   readonly filter?: QueryFilter | undefined;
 }
@@ -46,12 +49,12 @@ export interface RankedEntry {
 }
 
 export class HolderStore {
-  /** One record of each capability in a bucket, in the order in which they came: lists of their exact length. */
+  /** Each bucket's records in arrival order, one per capability. The arrays have no spare capacity. */
   readonly #buckets = new CompactMap<string, readonly Held[]>();
   readonly #settings: DhtSettings;
   #recordsMax: number;
   #recordCount = 0;
-  /** No record is over before this: until then a full holder need not look for room. */
+  /** The earliest expiry of any record. Until then, a full holder need not scan for expired ones. */
   #firstOverMs = Number.POSITIVE_INFINITY;
 
   constructor(settings: DhtSettings) {
@@ -63,7 +66,10 @@ export class HolderStore {
     return this.#recordCount;
   }
 
-  /** Keep a checked record. A lower number than the one held is refused; a withdrawal stays as a tombstone. */
+  /**
+   * Stores a verified record. A lower sequence number than the stored one is rejected, and a withdrawal stays as a
+   * tombstone.
+   */
   put(bucket: string, entry: OpenedEntry, vector: Int8Array, nowMs: number): PutVerdict {
     const { body, id } = entry.capability;
     const untilMs = Math.min(body.expiresAt, nowMs + this.#settings.holdMs);
@@ -126,12 +132,12 @@ export class HolderStore {
     );
   }
 
-  /** Take no more than this many records in all; what is held already stays until it is over. */
+  /** Sets the total record limit. Records already stored stay until they expire. */
   limitTo(recordsMax: number): void {
     this.#recordsMax = recordsMax;
   }
 
-  /** Drop what is over. Answers with the moment when the next record will be, or infinity. */
+  /** Deletes expired records. Returns the time of the next expiry, or infinity. */
   purge(nowMs: number): number {
     let nextAtMs = Number.POSITIVE_INFINITY;
     for (const [bucket, records] of this.#buckets) {
@@ -159,7 +165,7 @@ export class HolderStore {
   }
 }
 
-/** Records of one capability of one agent: the newest counts. */
+/** Whether two records are versions of the same capability of the same agent. */
 function isSameLine(a: CapabilityRecord, b: CapabilityRecord): boolean {
   return a.agent === b.agent && a.capability === b.capability;
 }

@@ -1,7 +1,7 @@
 /**
  * @packageDocumentation
- * The DHT index: signed records lie with the nodes closest to the keys of their buckets, and a query asks a few
- * of those, verifies, ranks, and checks who is still alive.
+ * The DHT index. Signed capability records are stored on the nodes closest to their buckets' keys. A query asks a few
+ * of those nodes, then verifies and ranks the records and checks which agents are alive.
  *
  * @example
  * ```ts

@@ -1,4 +1,4 @@
-/** Which of a query's candidates are asked whether they live, and the answer made of them. */
+/** Chooses which of a query's candidates get a liveness probe, and builds the result from the live ones. */
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { passesFilter } from '../query.ts';
@@ -26,7 +26,7 @@ export function chooseProbes(ask: Ask, spareCount: number, here: OwnLoads): Map<
       if (own !== 'foreign' || ask.probed.has(name)) {
         probedCount += 1;
         if (own === 'foreign' ? ask.loads.has(name) : own !== undefined) aliveCount += 1;
-        // After a first round the spare ones have served their purpose.
+        // Spare candidates are probed only in the first round.
         if (ask.isProbing && aliveCount >= ask.limit) break;
         continue;
       }

@@ -4,7 +4,7 @@ import { MeshSize } from './mesh-size.ts';
 
 const random = createRandom(11);
 
-/** The distances that a lookup for 20 nodes finds among `nodeCount` that lie where chance put them. */
+/** Returns the distances that a lookup for 20 nodes finds among `nodeCount` randomly placed nodes. */
 function lookUp(nodeCount: number): readonly number[] {
   let distance = 0;
   return Array.from({ length: Math.min(20, nodeCount) }, () => {

@@ -1,9 +1,8 @@
 /**
- * How many nodes there are, told by how close the closest ones lie: nobody counts. Keys are hashes, so nodes lie
- * evenly in the key space, and the k-th closest to a key is at about k shares of it. A lookup that finds fewer nodes
- * than it wanted has found them all.
+ * Estimates the number of nodes from DHT lookup distances. Node ids are uniformly distributed, so the k-th closest of n
+ * nodes is at about k/n of the key space. A lookup that finds fewer nodes than requested has found them all.
  * @see Horowitz and Malkhi 2003, Estimating network size from local information; Kostoulas, Psaltoulis, Gupta, Birman
- *   and Demers 2005, Decentralized schemes for size estimation in large and dynamic groups (interval density)
+ * and Demers 2005, Decentralized schemes for size estimation in large and dynamic groups (interval density)
  */
 
 /** Lookups that are pooled; with 20 nodes each, 8 lookups give the size within about 8 % (one standard deviation). */
@@ -17,7 +16,7 @@ interface Sample {
 
 export class MeshSize {
   readonly #samples: Sample[] = [];
-  /** In a mesh so small that a lookup found all. */
+  /** The exact size, if the mesh is so small that a lookup found every node. */
   #counted: number | undefined = 1;
 
   /** True while the size was counted rather than estimated. */
@@ -25,7 +24,7 @@ export class MeshSize {
     return this.#counted !== undefined;
   }
 
-  /** At least 1: who asks is there. */
+  /** The counted or estimated number of nodes, including this one. */
   get nodeCount(): number {
     if (this.#counted !== undefined) return Math.max(1, this.#counted);
     let nodes = 0;
@@ -34,18 +33,19 @@ export class MeshSize {
       nodes += nodeCount;
       share += farthest;
     }
-    // Unbiased, where the nodes within a distance follow Poisson: the distances' sum is of Gamma's distribution.
+    // This estimator is unbiased if nodes form a Poisson process, since the summed distances are then
+    // Gamma-distributed.
     return Math.max(this.#samples.at(-1)?.nodeCount ?? 1, Math.round((nodes - 1) / share));
   }
 
-  /** A lookup ended that wanted the `wantedCount` closest nodes, the asker among them. */
+  /** Records the result of a lookup for the `wantedCount` closest nodes, including this one. */
   see(wantedCount: number, distances: readonly number[]): void {
     this.#counted = distances.length < wantedCount ? distances.length : undefined;
     if (this.#counted !== undefined) this.#samples.length = 0;
     else this.#add({ nodeCount: distances.length, farthest: distances.at(-1)! });
   }
 
-  /** A mesh that grew or shrank much since makes old samples wrong, not only noisy. */
+  /** Adds a sample, and discards the older ones if it shows that the mesh size has changed substantially. */
   #add(sample: Sample): void {
     const known = this.#samples.length === 0 ? 0 : this.nodeCount;
     const now = sample.nodeCount / sample.farthest;
@@ -55,5 +55,5 @@ export class MeshSize {
   }
 }
 
-/** Twenty nodes are twice as near or as far as they should be once in several thousand lookups. */
+/** By chance alone, a 20-node sample is off by this factor only once in several thousand lookups. */
 const changeFactor = 2;

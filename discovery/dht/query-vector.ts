@@ -1,6 +1,7 @@
 /**
- * How a query's vector travels. Holders of the last release refuse unknown fields and other spaces, and read only the
- * first of `buckets`. So `vector` holds the layer that they know, and further layers follow the bucket's name.
+ * The backward-compatible wire encoding of a query vector. Holders of the previous release reject unknown fields and
+ * embedding spaces, and read only the first of `buckets`. So `vector` has the layer they know, and further layers
+ * follow the bucket name.
  */
 import type { IndexMessageOf } from '../index-messages.ts';
 import { readVector, writeVector } from '../vector-annex.ts';
@@ -8,7 +9,7 @@ import { commonOf, type VectorSource } from '../vector-source.ts';
 
 type Asked = Pick<IndexMessageOf<'query'>, 'buckets' | 'space' | 'vector'>;
 
-/** Stands before the layers, and names them: `embed/layers.ts` as of `words-2` and `minilm-1`. */
+/** The marker that precedes the extra layers and identifies them: `embed/layers.ts` as of `words-2` and `minilm-1`. */
 const layersMark = 'layers-1';
 
 export function writeQueryVector(vectors: VectorSource, bucket: string, vector: Int8Array): Asked {

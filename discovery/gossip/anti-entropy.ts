@@ -1,10 +1,9 @@
 /**
- * Repair between two nodes that hold the same kind of set. One neighbour at a time: compare digests by bucket,
- * fetch the signed beacons of the buckets that differ, then pull the records of every node whose signed digest
- * is not what is held. A late joiner so has everything after a few round trips; two equal nodes exchange one
- * message of 1 KiB.
+ * Anti-entropy for capability records, with one neighbour at a time. A node compares bucket digests, fetches the signed
+ * heartbeats (beacons) of the buckets that differ, and pulls the records of each node whose signed digest differs from
+ * its copy. A late joiner is complete after a few round trips, and two identical nodes exchange one 1 KiB message.
  *
- * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance (anti-entropy)
+ * @see Demers et al. 1987, Epidemic Algorithms for Replicated Database Maintenance
  */
 
 import type { NodeId } from '../../protocol/brand.ts';
@@ -32,41 +31,41 @@ export interface SendIndexMessage {
 
 export interface AntiEntropyComponents {
   readonly self: NodeId;
-  /** Over the live nodes and the records held of each. */
+  /** Digests over the live nodes and the locally stored records of each. */
   readonly digests: BucketDigests<NodeId>;
   readonly table: RecordTable;
   readonly leases: PresenceLeases;
-  /** Whether a record that is not for everyone may go to this node. */
+  /** Whether a record with a restricted audience may be sent to this node. */
   mayNodeSee(node: NodeId, record: HeldRecord): boolean;
 }
 
 /** How long a neighbour may be silent before the next one is asked. */
 export const sessionTimeoutMs = 1_500;
-/** Rest after a session: what it brought spreads meanwhile, and the next neighbour has less to tell. */
+/** Pause after a session. Its results spread in the meantime, so the next neighbour has less to send. */
 export const sessionGapMs = 1_000;
 /**
- * After each neighbour in a row that had nothing to add the rest is twice as long, up to this: the others are compared
- * with too, but hardly differ. As long as a node compares with somebody although nothing looks wrong.
+ * The pause doubles after each consecutive neighbour with nothing new, up to this limit, which equals the idle sync
+ * interval.
  */
 export const sessionGapMaxMs = 30_000;
 /**
- * While nodes come and go every moment, two neighbours always differ by what is on its way, and would send each other
- * whole buckets for it: whoever finished one session waits with the next until nothing has changed for the gap, but
- * no longer than this since it finished. Judgement: a late joiner has all within 5 s.
+ * Under constant churn, neighbours always differ by data in transit and would exchange whole buckets for it. The next
+ * session therefore waits for a quiet `sessionGapMs`, but at most this long. Heuristic: a late joiner is complete in 5
+ * s.
  */
 export const sessionRestMaxMs = 3_000;
 /** How long a gossiped record may take before its absence counts as a loss. */
 export const repairDelayMs = 500;
 /**
- * What a node told this lately is still on its way by gossip, which offers what a newcomer missed again at its next
- * heartbeats: where more come than one pull names, they are not pulled at once, but missed after this.
+ * Records announced this recently are probably still arriving by gossip. If they do not fit in one pull, they are
+ * fetched only if still missing after this time.
  */
 const freshMs = 2_000;
 const repairAttemptsMax = 5;
 const repairRetryMs = 3_000;
 /** Hashes that one part of a pull lists: keeps a pull below 20 KiB a node. */
 const partRecordsMax = 400;
-/** What one peer may make this node send in answer, per window: four full late joins of 10,000 records. */
+/** Bytes served to one peer per window: enough for four full late joins of 10,000 records. */
 const servedBytesMax = 32 * 1024 * 1024;
 const servedWindowMs = 10_000;
 const servedPeersMax = 2_048;
@@ -77,7 +76,7 @@ interface Session {
   readonly peer: NodeId;
   readonly wanted: { node: NodeId; part: number; partCount: number }[];
   isListed: boolean;
-  /** Nodes that told of their records just now. */
+  /** Nodes whose latest heartbeat is newer than `freshMs`. */
   readonly fresh: NodeId[];
   /** Beacons that the neighbour sent, where the two differed. */
   broughtCount: number;
@@ -92,16 +91,18 @@ interface Repair {
 export class AntiEntropy {
   readonly #components: AntiEntropyComponents;
   readonly #waiting: NodeId[] = [];
-  /** None as a rule: asked for with every beacon. */
+  /**
+   * Pending repairs. Usually there are none, and the map is checked on every heartbeat, so it is allocated on demand.
+   */
   #repairs: Map<NodeId, Repair> | undefined;
   readonly #served = new CompactMap<NodeId, { sinceMs: number; bytes: number }>();
   #session: Session | undefined;
-  /** Whoever waits is asked no sooner. */
+  /** The earliest start of the next session. */
   #nextSessionAtMs = 0;
   #finishedCount = 0;
   #finishedAtMs = Number.NEGATIVE_INFINITY;
   #changedAtMs = Number.NEGATIVE_INFINITY;
-  /** Rest after the present session. */
+  /** The pause after the current session. */
   #gapMs = sessionGapMs;
   #isDueSooner = false;
 
@@ -114,7 +115,7 @@ export class AntiEntropy {
     return this.#finishedCount;
   }
 
-  /** Something happened after which there may be work before the moment that {@link takeDueAtMs} gave last. */
+  /** True if work may now be due earlier than {@link takeDueAtMs} last reported. */
   get isDueSooner(): boolean {
     return this.#isDueSooner;
   }
@@ -134,12 +135,12 @@ export class AntiEntropy {
     return Math.max(this.#nextSessionAtMs, settledAtMs);
   }
 
-  /** A node came or went, or a record did. */
+  /** Records that a node or record was added or removed. */
   changed(nowMs: number): void {
     this.#changedAtMs = nowMs;
   }
 
-  /** A neighbour came: compare with it soon, however alike those before it were. */
+  /** Queues a sync with a new neighbour and resets the backoff. */
   greet(peer: NodeId, nowMs: number): readonly SendIndexMessage[] {
     this.#gapMs = sessionGapMs;
     this.#nextSessionAtMs = Math.min(this.#nextSessionAtMs, nowMs + sessionGapMs);
@@ -164,7 +165,7 @@ export class AntiEntropy {
     return this.#startNext(nowMs);
   }
 
-  /** A beacon came from its own node: if the records behind it do not show up by gossip, fetch them there. */
+  /** Handles a node's own heartbeat. If its records do not arrive by gossip soon, they are fetched from that node. */
   watch(node: NodeId, nowMs: number): void {
     if (node === this.#components.self) return;
     if (this.isBehind(node)) this.#repairAt(node, nowMs + repairDelayMs);
@@ -184,8 +185,8 @@ export class AntiEntropy {
   }
 
   /**
-   * Whether the node's signed digest names records that are not held, or the other way round. A digest no
-   * younger than a record held says nothing of what is held: the next beacon will.
+   * Whether the node's signed digest differs from the locally stored records. A digest that is not newer than a stored
+   * record is inconclusive, and the next heartbeat decides.
    */
   isBehind(node: NodeId): boolean {
     const { leases, table } = this.#components;
@@ -223,13 +224,13 @@ export class AntiEntropy {
     return this.#serve(from, messages, nowMs);
   }
 
-  /** The neighbour knows what this node knows: to ask it would bring nothing. */
+  /** Removes a neighbour from the queue because its digests equal this node's. */
   #skip(peer: NodeId): void {
     const at = this.#waiting.indexOf(peer);
     if (at >= 0) this.#waiting.splice(at, 1);
   }
 
-  /** Beacons of the running session were taken in: pull what is behind, once the list is complete. */
+  /** Handles a page of heartbeats in the running session. After the last page, it pulls the outdated nodes' records. */
   beaconsTaken(
     from: NodeId,
     nodes: readonly NodeId[],

@@ -1,7 +1,6 @@
 /**
- * One short digest per bucket of a set of names and what is known of each: what two nodes compare first. A bucket
- * is hashed again only after one of its names came, went or changed, and only when somebody compares: while a mesh
- * forms, everything changes all the time, and hardly anything is compared.
+ * Keeps one short digest per bucket of a keyed set, which two nodes compare first in anti-entropy. A bucket is rehashed
+ * lazily, only when it has changed and is compared, because a forming mesh changes constantly and compares rarely.
  */
 import { compareText, toHex, utf8 } from '../../protocol/bytes.ts';
 import type { Keys } from '../../protocol/ports.ts';
@@ -12,7 +11,7 @@ export interface BucketDigestsComponents<Name extends string> {
   readonly hash: Keys['hash'];
   /** Visit all names there are now, each once. */
   eachName(visit: (name: Name) => void): void;
-  /** Says on one line what two nodes must agree on. */
+  /** Returns a one-line description of an item's state, on which two nodes must agree. */
   describe(name: Name): string;
 }
 
@@ -20,14 +19,14 @@ export class BucketDigests<Name extends string> {
   readonly #components: BucketDigestsComponents<Name>;
   /** By bucket; `undefined` where something changed since. Empty buckets have an empty digest. */
   readonly #digests: (string | undefined)[] = Array.from({ length: syncBucketCount }, () => '');
-  /** Of all buckets; made again after a change. */
+  /** The cached list of all digests, rebuilt after a change. */
   #list: readonly string[] | undefined;
 
   constructor(components: BucketDigestsComponents<Name>) {
     this.#components = components;
   }
 
-  /** A name came or went, or something else is known of it than before. */
+  /** Invalidates the bucket of an item that was added, removed or changed. */
   changed(name: Name): void {
     this.#digests[bucketOf(name, syncBucketCount)] = undefined;
     this.#list = undefined;
@@ -44,7 +43,7 @@ export class BucketDigests<Name extends string> {
 
   /** The names in all buckets whose digest is another one than in `other`. */
   namesWhereDifferent(other: readonly string[]): readonly Name[] {
-    // Whoever holds nothing of a bucket lacks all of it: no need to hash what a late joiner is sent.
+    // A peer with an empty bucket lacks all of it, so a late joiner's data needs no hashing.
     const buckets = this.#namesWhere((at) => other[at] === '' || this.#digests[at] !== other[at]);
     this.#renew(buckets.map((names, at) => (other[at] === '' ? undefined : names)));
     return buckets.flatMap((names, at) =>
@@ -52,7 +51,7 @@ export class BucketDigests<Name extends string> {
     );
   }
 
-  /** By bucket, the names of those that are wanted. */
+  /** Returns the names in each wanted bucket. */
   #namesWhere(isWanted: (at: number) => boolean): readonly (Name[] | undefined)[] {
     const buckets = this.#digests.map((_, at) => (isWanted(at) ? ([] as Name[]) : undefined));
     if (buckets.some((names) => names !== undefined))
@@ -71,7 +70,7 @@ export class BucketDigests<Name extends string> {
     if (names.length === 0) return '';
     const { hash, describe } = this.#components;
     const lines = names.toSorted(compareText).map(describe);
-    // Cut as bytes: a slice of the text would keep the whole text alive.
+    // Truncate the bytes, because a string slice would retain the whole string.
     return toHex(hash(utf8(lines.join('\n'))).subarray(0, shortIdLength / 2));
   }
 }

@@ -1,4 +1,4 @@
-/** What goes into the gossip index and what comes out: the runtime's side of the machine. README.md has a table. */
+/** The inputs, effects and options of the gossip index. */
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { Ignored, MachineInput, Persist, SetTimer } from '../../protocol/machine.ts';
 import type { Keys, StoredRow } from '../../protocol/ports.ts';
@@ -12,31 +12,34 @@ import type { HeldRecord } from './known-nodes.ts';
 
 export interface GossipIndexComponents {
   readonly hash: Keys['hash'];
-  /** The same in hexadecimal, of a text, where many indexes of one process share what they have computed. */
+  /** SHA-256 of a string, in hex. Indexes in one process can pass a shared, caching implementation. */
   readonly hashText?: ((text: string) => string) | undefined;
-  /** The name of a record's line, likewise. */
+  /** Returns a record's capability key. It can likewise be a shared, caching implementation. */
   readonly keyOf?: ((body: CapabilityRecord) => string) | undefined;
   readonly vectors: VectorSource;
-  /** Whether a record that is not for everyone may go to a node. Default: never. */
+  /** Whether a record with a restricted audience may be sent to a node. Default: never. */
   mayNodeSee?(node: NodeId, record: HeldRecord): boolean;
 }
 
 export interface GossipIndexInit {
   readonly self: NodeId;
   readonly mesh: string;
-  /** How often to compare with a neighbour although nothing looks wrong. Default 30,000 ms. */
+  /** Interval of anti-entropy syncs when no difference is known. Default 30,000 ms. */
   readonly antiEntropyMs?: number;
-  /** False in a mesh that uses the DHT index: only own records and neighbours' beacons are kept. Default true. */
+  /**
+   * False in a mesh that uses the DHT index, where only own records and neighbours' heartbeats are stored. Default
+   * true.
+   */
   readonly keepsForeignRecords?: boolean;
 }
 
 export type GossipIndexInput =
   | (MachineInput & { readonly type: 'start' })
-  /** Before `start`: what a former run persisted. Records were decoded and checked again by the runtime. */
+  /** Sent before `start`, with the state that an earlier run persisted. The runtime has verified the records again. */
   | (MachineInput & {
       readonly type: 'load';
       readonly records: readonly Verified<SealedCapability>[];
-      /** Records on disk that are good no more: expired, or signed by a key that may sign no longer. */
+      /** Stored records that are no longer valid, because they expired or their key is no longer authorized. */
       readonly lapsed: readonly SealedCapability[];
       /** The rows of `discovery/sequence` and of `discovery/beacon`. */
       readonly sequenceRows: readonly StoredRow[];
@@ -48,9 +51,9 @@ export type GossipIndexInput =
   | (MachineInput & { readonly type: 'record-received'; readonly entry: OpenedEntry })
   /** A beacon came by gossip, or this node's own was just signed. */
   | (MachineInput & { readonly type: 'presence-received'; readonly beacon: Verified<SealedBeacon> })
-  /** The last beacon found nobody to hear it. */
+  /** The last heartbeat (beacon) reached no other node. */
   | (MachineInput & { readonly type: 'beacon-unheard' })
-  /** What the agents of this node are doing; replaces what was said before. */
+  /** The load and availability of this node's agents. It replaces the previous input. */
   | (MachineInput & {
       readonly type: 'load-changed';
       readonly busy: ReadonlyMap<Did, number>;
@@ -87,14 +90,14 @@ export type GossipIndexInput =
 export type GossipIndexEffect =
   /** Gossip these bytes to the mesh. */
   | { readonly type: 'publish-record'; readonly entry: OpenedEntry }
-  /** Send a record that is not for everyone to the nodes where its audience is, as a `records` message. */
+  /** Sends a record with a restricted audience to that audience's nodes, as a `records` message. */
   | { readonly type: 'send-private'; readonly entry: OpenedEntry; readonly audience: readonly string[] }
-  /** Sign this and give it back at once as `presence-received`; the answer publishes it. */
+  /** The runtime must sign this heartbeat and pass it back immediately as `presence-received`, which publishes it. */
   | { readonly type: 'sign-beacon'; readonly draft: BeaconDraft }
-  /** Gossip it to the mesh; where foreign records are not kept, send it to the neighbours. */
+  /** Gossips the heartbeat to the mesh or, in DHT mode, sends it to the neighbours. */
   | { readonly type: 'publish-beacon'; readonly beacon: Verified<SealedBeacon> }
   | SendIndexMessage
-  /** For those who watch: what became visible or stopped being so. */
+  /** Notifies observers that a capability appeared, changed or disappeared. */
   | {
       readonly type: 'capability-changed';
       readonly change: 'added' | 'updated' | 'withdrawn' | 'expired' | 'evicted';

@@ -1,7 +1,7 @@
 /**
- * The gossip index: every node keeps every record it may see and searches them exactly. Records travel by
- * gossip when they change; beacons carry liveness, load and digests; anti-entropy repairs what gossip lost.
- * Right to about 10⁴ agents.
+ * The gossip index. Every node stores every capability record that it may see and searches them exactly. Changed
+ * records spread by gossip, heartbeats (beacons) carry liveness, load and digests, and anti-entropy repairs losses. It
+ * suits meshes of up to about 10⁴ agents.
  */
 import type { NodeId } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
@@ -48,7 +48,9 @@ const timers = {
   antiEntropy: 'gossip-index/anti-entropy',
 } as const;
 
-/** Sequence numbers of beacons follow the clock in ms and are reserved on disk ahead, so one write serves a minute. */
+/**
+ * Heartbeat sequence numbers follow the clock in ms and are reserved on disk in advance, so one write covers a minute.
+ */
 const beaconSeqStep = 60_000;
 
 const none: ReadonlyMap<string, number> = new Map();
@@ -67,7 +69,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   #away: ReadonlySet<string> = new Set();
   #beaconSeq = 0;
   #beaconSeqReserved = 0;
-  /** While the first beacon, signed then, is the last one: it states no interval. */
+  /** When the first heartbeat was signed, until a second one follows. The first states no interval. */
   #arrivedAtMs: number | undefined;
   #expiryDueAtMs = Number.POSITIVE_INFINITY;
   #repairDueAtMs = Number.POSITIVE_INFINITY;
@@ -155,9 +157,9 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     }
   }
 
-  // Views. They change nothing and never read the clock.
+  // Queries. They have no side effects and never read the clock.
 
-  /** Exact search over everything held. */
+  /** Searches all stored records exactly. */
   search(request: SearchRequest): SearchAnswer {
     const behindCount = this.#countBehind(request.nowMs);
     const reasons: string[] = [];
@@ -185,7 +187,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return this.#leases.nodesUp();
   }
 
-  /** As the beacons of live nodes tell, of neighbours alone in a mesh that uses the DHT index. */
+  /** Returns the mesh size according to live nodes' heartbeats. In DHT mode it covers only the neighbours. */
   meshSize(): { nodeCount: number; recordCount: number } {
     const nodes = this.#leases.nodesUp();
     const counts = nodes.map((node) => this.#leases.beaconOf(node)?.body.records.count ?? 0);
@@ -196,7 +198,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return this.#table.get(capabilityKey({ agent, capability }))?.sealed;
   }
 
-  /** The next free sequence number of a line of records. */
+  /** Returns the next sequence number for an agent's capability record. */
   nextSeq(agent: string, capability: string): number {
     return this.#sequences.highest(capabilityKey({ agent, capability })) + 1;
   }
@@ -206,13 +208,13 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     for (const held of this.#table.values()) if (held.sealed.body.withdrawn !== true) yield held.sealed;
   }
 
-  /** Whether a record of an own agent would be kept: it renews one that is, or there is room. */
+  /** Whether a local agent's record would be stored, because it replaces an existing one or is within the quota. */
   hasCapacityFor(capability: SealedCapability): boolean {
     const { body } = capability;
     return this.#table.find(body.agent, this.#keyOf(body)) !== undefined || !this.#isOverQuota(capability);
   }
 
-  /** What an agent offers, as far as it is held here, in the order of the capabilities' names. */
+  /** Returns an agent's stored capability records, sorted by capability name. */
   recordsOf(agent: string): readonly SealedCapability[] {
     return this.#table
       .ofAgent(agent)
@@ -220,12 +222,12 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       .map(({ sealed }) => sealed);
   }
 
-  /** The space of the dense vector that is held beside a record. */
+  /** Returns the embedding space of the dense vector stored with a record. */
   spaceOf(agent: string, capability: string): string | undefined {
     return this.#table.get(capabilityKey({ agent, capability }))?.annex?.body.space;
   }
 
-  /** Whether records are held that are not for everyone. */
+  /** Whether any stored record has a restricted audience. */
   get holdsPrivate(): boolean {
     return this.#table.privateCount > 0;
   }
@@ -259,7 +261,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return [...taken, spread];
   }
 
-  /** A new node does not know the size of the mesh, so its first beacon leaves the interval to its readers. */
+  /** Sends the first heartbeat. A new node does not know the mesh size, so receivers choose the interval. */
   #arrive(atMs: number): readonly GossipIndexEffect[] {
     if (!this.#holdsAll()) return this.#signNext(atMs);
     this.#arrivedAtMs = atMs;
@@ -267,8 +269,8 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   }
 
   /**
-   * The first beacon is followed by the next when the interval is over that the mesh has by now, and sooner when it
-   * tells of other records than there are. Until then it is looked again and again, for a mesh may shrink.
+   * Sends a due heartbeat. The second one waits for the interval of the current mesh size, unless the node's records
+   * have changed. That interval is rechecked repeatedly, because the mesh may shrink.
    */
   #beaconDue(atMs: number): readonly GossipIndexEffect[] {
     const arrivedAtMs = this.#arrivedAtMs;
@@ -316,7 +318,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return [{ type: 'persist', bucket: beaconBucket, key: 'seq', value }];
   }
 
-  // What others say.
+  // Records and heartbeats from other nodes.
 
   #admitBeacon(beacon: Verified<SealedBeacon>, atMs: number): readonly GossipIndexEffect[] {
     const effects = this.#stepLeases({ type: 'presence-received', atMs, beacon });
@@ -348,7 +350,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
 
   #admitForeign(entry: OpenedEntry, atMs: number): readonly GossipIndexEffect[] {
     const { node, audience } = entry.capability.body;
-    // A record for an audience never lies in the DHT: the nodes of its audience keep it in both modes.
+    // Restricted records are never in the DHT, so their audience's nodes store them in both modes.
     const isKept = node === this.#init.self || audience !== 'mesh' || this.#holdsAll();
     return isKept ? this.#admitEntry(entry, atMs) : ignore('dht-mode');
   }
@@ -457,7 +459,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     }
   }
 
-  /** Neighbours take turns. */
+  /** Starts anti-entropy with the next neighbour in rotation. */
   #compareWithNext(atMs: number): readonly GossipIndexEffect[] {
     const peer = this.#neighbours[this.#turn++ % Math.max(1, this.#neighbours.length)];
     return peer === undefined || !this.#holdsAll() ? [] : this.#antiEntropy.enqueue(peer, atMs);
@@ -485,7 +487,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     let nextAtMs = Number.POSITIVE_INFINITY;
     for (const record of input.records) {
       const key = this.#keyOf(record.body);
-      // Only the newest of its line, and never one that the memory of sequence numbers has outrun.
+      // Load only the newest version of a capability, and never one below a remembered sequence number.
       const verdict = this.#sequences.judge(key, record.body.seq, record.id);
       if (record.body.expiresAt <= input.atMs || verdict === 'old' || verdict === 'fork') continue;
       remembered.push(...this.#sequences.taken(key, sequenceOf(record)));
@@ -500,7 +502,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   #lapse(records: readonly SealedCapability[], atMs: number): readonly Persist[] {
     return records.flatMap((record) => {
       const key = this.#keyOf(record.body);
-      // Signed while the clock was ahead: no other node took it, and its number would shut out the agent's next.
+      // Other nodes rejected this future-dated record, and its sequence number would block the agent's next one.
       if (record.body.createdAt > atMs + limits.clockSkewMs) return [];
       const remembered = this.#sequences.remember(key, sequenceOf(record));
       return record.body.expiresAt <= atMs ? [remembered, rowGone(key)] : [remembered];
@@ -555,7 +557,7 @@ function rowGone(key: string): Persist {
   return { type: 'persist', bucket: recordBucket, key, value: null };
 }
 
-/** Private records that are sent unasked to a node that came up: they fit into one message. */
+/** Maximum number of restricted records pushed to a node that comes up. They fit in one message. */
 const privateRecordsMax = 8;
 
 function describeLoad(

@@ -1,6 +1,6 @@
 /**
- * What a reader knows of each node, in one place: its lease and the records that name it. Whoever hears a beacon, or a
- * record, asks for both; and there is an entry for every node of the mesh in every node, so it holds no more than it must.
+ * The per-node state of the gossip index: each node's lease and its records. They are always looked up together, and
+ * every node has an entry for every other, so entries are as small as possible.
  */
 
 import type { NodeId } from '../../protocol/brand.ts';
@@ -9,24 +9,26 @@ import type { SealedCapability } from '../capability-record.ts';
 import type { SealedBeacon } from '../presence.ts';
 import type { SealedAnnex } from '../vector-annex.ts';
 
-/** Whom a node's last beacon names. */
+/** The busy and offline agents listed in a node's last heartbeat. */
 export interface Named {
   readonly loads: ReadonlyMap<string, number>;
   readonly away: ReadonlySet<string>;
 }
 
 export interface KnownNode {
-  /** The last one; `undefined` for a node of which only records are held. The lease is `PresenceLeases`' own. */
+  /** The last heartbeat, or `undefined` if only records are known. `PresenceLeases` manages the lease fields. */
   beacon: Verified<SealedBeacon> | undefined;
-  /** How long the beacon holds, in ms. It grows with the mesh when the beacon states no interval of its own. */
+  /** The lease duration in ms. It grows with the mesh if the heartbeat states no interval. */
   grantedMs: number;
   untilMs: number;
-  /** Until then a replay of an older beacon could still pass its time check, so the number is remembered. */
+  /**
+   * The sequence number is remembered until this time, because a replayed older heartbeat could pass the time check.
+   */
   forgetAtMs: number;
   isUp: boolean;
-  /** Most beacons name nobody. */
+  /** `undefined` if the heartbeat lists no agents, which is the common case. */
   named: Named | undefined;
-  /** The records are `RecordTable`'s. */
+  /** The node's records, managed by `RecordTable`. */
   records: RecordGroup | undefined;
   /** SHA-256 over the sorted hashes of the public records; made when asked for. */
   recordsHash: string | undefined;
@@ -39,7 +41,7 @@ export class KnownNodes {
     return this.#byNode.get(node);
   }
 
-  /** The entry of a node, new if there was none. */
+  /** Returns a node's entry, creating it if necessary. */
   entryOf(node: string): KnownNode {
     let known = this.#byNode.get(node);
     if (known === undefined) {
@@ -58,7 +60,7 @@ export class KnownNodes {
     return known;
   }
 
-  /** Forget a node of which neither a beacon nor a record is held. */
+  /** Deletes a node's entry if it has neither a heartbeat nor a record. */
   sweep(node: string, known: KnownNode): void {
     if (known.beacon === undefined && known.records === undefined) this.#byNode.delete(node);
   }
@@ -79,5 +81,5 @@ export interface HeldRecord {
   annex?: Verified<SealedAnnex>;
 }
 
-/** Records of one node or agent, never none. Nearly all have one: a map for each would be most of the table. */
+/** The non-empty records of one node or agent. Most have one, which is stored without a Map to save memory. */
 export type RecordGroup = HeldRecord | Map<string, HeldRecord>;

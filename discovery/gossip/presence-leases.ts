@@ -1,6 +1,6 @@
 /**
- * Who is alive: a lease per node, renewed by its beacons. A beacon renews only when its sequence number is
- * higher than any seen, so a replayed beacon cannot wake the dead.
+ * Tracks liveness with one lease per node, renewed by its heartbeats (beacons). Only a heartbeat with a higher sequence
+ * number renews a lease, so a replay cannot revive a dead node.
  */
 
 import type { NodeId } from '../../protocol/brand.ts';
@@ -23,7 +23,7 @@ export const leaseTimer = 'presence/lease';
 export interface PresenceReceived extends MachineInput {
   readonly type: 'presence-received';
   readonly beacon: Verified<SealedBeacon>;
-  /** When a third node passed the beacon on: how much of the lease it had left. Absent from the node itself. */
+  /** The remaining lease time, if a third node forwarded the heartbeat. Absent if it came from the node itself. */
   readonly remainingMs?: number;
 }
 
@@ -44,11 +44,11 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
   readonly #nodes: KnownNodes;
   #leaseCount = 0;
   #upCount = 0;
-  /** Sorted; made again after somebody came or went. */
+  /** The cached, sorted list of live nodes, rebuilt after a change. */
   #up: readonly NodeId[] | undefined;
   #timerDueAtMs = Number.POSITIVE_INFINITY;
 
-  /** `nodes` holds the leases; others may keep there what else they know of a node. */
+  /** `nodes` stores the leases, and can be shared with other per-node state. */
   constructor(nodes = new KnownNodes()) {
     this.#nodes = nodes;
   }
@@ -68,8 +68,8 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
   }
 
   /**
-   * The share of its capacity that is taken, or `undefined` when the agent cannot be reached at that node. A node whose
-   * beacons are late, however late, is slow and not gone while it is among those that are `connected`.
+   * Returns an agent's load from 0 to 1, or `undefined` if it is unreachable at that node. A node in `connected` counts
+   * as alive however late its heartbeats are.
    */
   loadOf(agent: string, node: NodeId, nowMs: number, connected: readonly NodeId[] = []): number | undefined {
     const known = this.#nodes.get(node);
@@ -117,7 +117,7 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
     if (last === undefined && this.#leaseCount >= discoveryLimits.nodesMax) return ignore('too-many-nodes');
     const { body } = beacon;
     const grantedMs = leaseMsAmong(this.#upCount, body);
-    // Whoever passes it on knows that it holds; from elsewhere it may be a replay.
+    // A forwarding node vouches for the remaining lease. Otherwise, an old heartbeat may be a replay.
     if (input.remainingMs === undefined && body.at + grantedMs + limits.clockSkewMs <= atMs)
       return ignore('old-beacon');
     const known = before ?? this.#nodes.entryOf(node);
@@ -175,8 +175,8 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
   }
 
   /**
-   * The mesh is larger than it was known to be when the beacon came, so its next one comes later. However many passed
-   * it on, it holds no longer than from when it was signed, by a clock that may be off.
+   * Extends a lease because the mesh has grown, which lengthens the heartbeat interval. The lease never exceeds its
+   * duration from the signing time plus the allowed clock skew.
    */
   #extend(lease: KnownNode, body: SealedBeacon['body']): void {
     const grantedMs = leaseMsAmong(this.#upCount, body);
@@ -186,7 +186,7 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
     lease.grantedMs = grantedMs;
   }
 
-  /** One timer for all: the earliest end of a lease or of a memory. It never moves later before it fires. */
+  /** Sets the single timer to the earliest lease expiry or entry deletion. It is only ever moved earlier. */
   #setTimer(dueAtMs: number, effects: PresenceEffect[]): void {
     if (dueAtMs >= this.#timerDueAtMs) return;
     this.#timerDueAtMs = dueAtMs;

@@ -1,4 +1,4 @@
-/** The records that a reader holds: by line, by node, by agent, with the digest of each node's public set. */
+/** The stored capability records, indexed by key, node and agent, with a digest of each node's public records. */
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
@@ -33,7 +33,7 @@ export class RecordTable implements HeldSequences {
     return this.#size;
   }
 
-  /** Records that are not for everyone. */
+  /** Number of records with a restricted audience. */
   get privateCount(): number {
     return this.#privateCount;
   }
@@ -43,7 +43,7 @@ export class RecordTable implements HeldSequences {
     return this.find(key.slice(0, key.indexOf(' ')), key);
   }
 
-  /** The same, of a known agent. */
+  /** Like `get`, but faster if the agent is already known. */
   find(agent: string, key: string): HeldRecord | undefined {
     const group = this.#byAgent.get(agent);
     if (group === undefined) return undefined;
@@ -64,7 +64,7 @@ export class RecordTable implements HeldSequences {
     return sizeOf(this.#nodes.get(node)?.records);
   }
 
-  /** Add, or replace the older record of the same line, which `key` names. */
+  /** Adds a record, or replaces the older version with the same `key`. */
   put(key: string, sealed: Verified<SealedCapability>): HeldRecord {
     const { agent, node } = sealed.body;
     const before = this.find(agent, key);
@@ -119,7 +119,7 @@ export class RecordTable implements HeldSequences {
     return publicIdsIn(this.#nodes.get(node)?.records);
   }
 
-  /** Whether the node said at `atMs` that it has other public records than these, and none held is as young. */
+  /** Whether the digest that a node signed at `atMs` differs from its stored public records, all of which are older. */
   differs(node: string, said: SetDigest, atMs: number): boolean {
     const known = this.#nodes.get(node);
     const records = known?.records;
@@ -129,7 +129,7 @@ export class RecordTable implements HeldSequences {
     return said.count !== held.count || said.hash !== held.hash;
   }
 
-  /** Keys of the records that are over at `nowMs`, sorted, and the moment when the next one will be. */
+  /** Returns the sorted keys of the records that have expired at `nowMs`, and the time of the next expiry. */
   expired(nowMs: number): { readonly keys: readonly string[]; readonly nextAtMs: number } {
     const keys: string[] = [];
     let nextAtMs = Number.POSITIVE_INFINITY;
@@ -212,10 +212,10 @@ export function isPublic(held: HeldRecord): boolean {
   return held.sealed.body.audience === 'mesh';
 }
 
-/** The last characters of a name or hash, which differ: the first are those of every `did:key`. */
+/** Number of trailing characters hashed for bucketing. The leading ones are the same in every `did:key`. */
 const bucketCharacters = 12;
 
-/** A stable small number of a node's name: which of `count` buckets or parts it falls into. */
+/** Returns which of `count` buckets a name falls into. The result is the same on every node. */
 export function bucketOf(node: NodeId | string, count: number): number {
   // FNV-1a, 32 bits: spread, not security.
   let hash = 0x811c9dc5;

@@ -1,7 +1,6 @@
 /**
- * The vectors of the records that are held, one index per embedding space. A text is embedded when somebody
- * searches and not when a record comes: a node whose agents never search keeps none, and one that starts with ten
- * thousand records embeds them once, in 0.2 s, at its first search.
+ * The vectors of the stored records, with one index per embedding space. Texts are embedded lazily at search time, so a
+ * node whose agents never search stores none. Ten thousand records take 0.2 s at the first search.
  */
 import { CompactMap } from '../../protocol/compact-map.ts';
 import { sentenceDimensions, sentenceSpace } from '../embed/index.ts';
@@ -13,13 +12,13 @@ import type { HeldRecord } from './known-nodes.ts';
 
 /** Dense spaces beside the built-in one: a mesh chooses one model, and may be changing to another. */
 const spacesMax = 2;
-/** Records that wait before it is looked which of them are held no more. */
+/** Length of the pending list at which replaced records are first pruned from it. */
 const waitingMin = 1_024;
 
 export class RecordVectors {
   readonly #vectors: VectorSource;
   readonly #indexes = new CompactMap<string, FlatVectorIndex<HeldRecord>>();
-  /** What came since the last search, with what is no longer held of it. */
+  /** Records added since the last search, possibly including some that have been replaced since. */
   #waiting: HeldRecord[] = [];
   #waitingMax = waitingMin;
   readonly #isHeld: (held: HeldRecord) => boolean;
@@ -30,7 +29,7 @@ export class RecordVectors {
     this.#isHeld = isHeld;
   }
 
-  /** Add what is held now, or was given a vector; a withdrawn record only takes the older one out. */
+  /** Queues a new or updated record for indexing. A withdrawal only removes the older version. */
   put(held: HeldRecord): void {
     if (held.sealed.body.withdrawn === true) this.delete(held.key);
     else this.#waiting.push(held);
@@ -43,7 +42,7 @@ export class RecordVectors {
     for (const index of this.#indexes.values()) index.delete(key);
   }
 
-  /** The index of a space, with all that is held. */
+  /** Returns the index of an embedding space, after indexing all pending records. */
   of(space: string): FlatVectorIndex<HeldRecord> | undefined {
     for (const held of this.#waiting) if (this.#isHeld(held)) this.#index(held);
     this.#waiting = [];
@@ -69,7 +68,7 @@ export class RecordVectors {
     this.#indexOf(annex.space, vector.length)?.set(held.key, vector, held);
   }
 
-  /** `undefined` for a space of other dimensions than before, and for one too many. */
+  /** Returns or creates a space's index, or `undefined` if its dimensions differ or there are too many spaces. */
   #indexOf(space: string, dimensions: number): FlatVectorIndex<HeldRecord> | undefined {
     const known = this.#indexes.get(space);
     if (known !== undefined) return known.dimensions === dimensions ? known : undefined;

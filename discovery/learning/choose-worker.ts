@@ -1,5 +1,5 @@
 /**
- * Whom to give the next task of a kind: expected worth, plus some curiosity about those who are little known. No state.
+ * Ranks workers for a task by expected score plus an exploration bonus for uncertain ones (UCB). Stateless.
  * @see Kaufmann, Cappé and Garivier, On Bayesian upper confidence bounds for bandit problems, 2012 (here with a normal
  * quantile)
  */
@@ -7,7 +7,10 @@ import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { Expectation } from './team-history.ts';
 
-/** Standard deviations of optimism. Measured over 200 tasks: 0.2 locks in too early, above 1 gains no more. */
+/**
+ * The exploration bonus in standard deviations. Measured over 200 tasks: 0.2 commits too early, and above 1 gains
+ * nothing.
+ */
 export const curiosity = 1;
 
 export interface WorkerOption {
@@ -15,7 +18,7 @@ export interface WorkerOption {
   readonly expectation: Expectation;
   /** Price as a share of what a success is worth. */
   readonly cost: number;
-  /** From the drift watch; 1 when steady. */
+  /** The multiplier from drift detection, which is 1 for a stable agent. */
   readonly rankFactor?: number;
 }
 

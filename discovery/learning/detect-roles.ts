@@ -1,5 +1,6 @@
 /**
- * Roles are not given out; they are seen in what agents do. A role is acted on as a bonus in the next formation.
+ * Infers roles from agents' behaviour instead of assigning them. A detected role gives a bonus in the next team
+ * formation.
  * @see R. M. Belbin, Management teams, 1981; Bonabeau, Theraulaz and Deneubourg, response thresholds, 1996
  */
 import type { Did } from '../../protocol/brand.ts';
@@ -7,7 +8,7 @@ import { compareText } from '../../protocol/bytes.ts';
 
 export type EmergedRole = 'coordinator' | 'specialist' | 'gap-filler' | 'mediator';
 
-/** Counts of one agent's deeds over a window that the caller chooses. */
+/** Counts of one agent's actions over a window that the caller chooses. */
 export interface ObservedConduct {
   readonly agent: Did;
   /** Contributions of others that build on its own, and awards and answers it gave. */
@@ -23,13 +24,13 @@ export interface ObservedConduct {
 export interface RoleFinding {
   readonly agent: Did;
   readonly role: EmergedRole;
-  /** 0 to 1: how much of the group's deeds of this sort are its own, or how narrow it is. */
+  /** From 0 to 1: the agent's share of the group's actions of this kind or, for a specialist, how specialized it is. */
   readonly strength: number;
 }
 
-/** Fewer deeds than this show nothing. Judgement. */
+/** Minimum number of actions needed to infer a role. A heuristic value. */
 export const actionsMin = 5;
-/** A role is named when the agent does at least this share of such deeds and twice its even share. Judgement. */
+/** An agent gets a role if it has at least this share of such actions, and twice an equal share. A heuristic value. */
 export const roleShareMin = 0.3;
 /** A specialist does at least this share of its work in one skill. Judgement. */
 export const specialistShareMin = 0.7;

@@ -1,9 +1,8 @@
 /**
- * Whom to try next among rivals. Whether a score of 0.6 is worth staying with depends on what can be had, so each
- * rival starts from what all of them usually score: a little above it while a kind of task is new, so that several get
- * a turn, and below it later, when looking further pays less. Of two with the same score, the less known may be the
- * better, and goes first. The numbers were chosen on simulated spreads of skill drawn by lot, for 4 to 8 rivals and 200
- * or 600 jobs, not on those of `bench experience`.
+ * Scores competing agents to balance exploration and exploitation. Each agent's prior is the usual score of all
+ * candidates: slightly above it while a kind of task is new, so that several get tried, and below it later, when
+ * exploring pays less. At equal scores the less known agent goes first. The constants were tuned on simulated random
+ * skill distributions with 4 to 8 agents and 200 or 600 jobs, not on those of `bench experience`.
  */
 
 interface Scores {
@@ -11,18 +10,22 @@ interface Scores {
   readonly bad: number;
 }
 
-/** What is taken for usual before anything is known, and how many plays that counts as. */
+/** The assumed usual score before any data exists, and its weight in team records. */
 const assumed = { score: 0.62, playCount: 12 } as const;
-/** Plays that the start counts as, against an agent's own. */
+/** The weight of the prior against an agent's own history, in team records. */
 const startStrength = 12;
-/** How far the start lies above the usual score, at first and in the end; half way after `halfCount` plays of the kind. */
+/**
+ * The prior's offset from the usual score, initially and in the limit. It is halfway after `halfCount` team records.
+ */
 const hope = { first: 0.1, last: -0.18, halfCount: 18 } as const;
-/** Standard deviations of its score that a rival is given on top, in the same way. */
+/** The exploration bonus in standard deviations, which decays in the same way. */
 const doubt = { first: 0.63, last: 0, halfCount: 36 } as const;
-/** Beside so many plays of others, who has none of the last week gets a turn: it may be new, or better than it was. */
+/**
+ * Once others have this many team records, an agent with none in the last week gets a turn, since it may have improved.
+ */
 const overdueCount = 30;
 
-/** 0 to 1 for each rival, from its plays of this kind and of all kinds. */
+/** Returns a selection score from 0 to 1 for each agent, from its history at this kind of task and at all kinds. */
 export function estimatePromise(
   rivals: readonly { readonly here: Scores; readonly anywhere: Scores }[],
 ): readonly number[] {

@@ -1,11 +1,10 @@
 /**
- * What the group learns from its own work: roles from behaviour, a playbook of teams that worked, drift of agents
- * against their own first outputs, and a watcher of the whole.
+ * Learning from past work: role detection, team history, drift detection for individual agents, and group monitoring.
  *
  * @example
- * const book = createPlaybook();
- * book.step({ type: 'play-received', atMs, play }); // persist
- * book.expect('diagnose', agent, claimedQuality, nowMs); // { mean, deviation, evidence }
+ * const history = createPlaybook();
+ * history.step({ type: 'play-received', atMs, play }); // persist
+ * history.expect('diagnose', agent, claimedQuality, nowMs); // { mean, deviation, evidence }
  */
 export { rankWorkers } from './choose-worker.ts';
 export { detectRoles, type ObservedConduct, type RoleFinding } from './detect-roles.ts';

@@ -219,7 +219,7 @@ it('stays with a middling agent only where others do no better, and gives a newc
 });
 
 it('of two rivals with the score that it expects, takes the less known', () => {
-  // After 10 plays the start meets the usual score, 0.62.
+  // After 10 team records the prior equals the usual score, 0.62.
   const scores = [9, 1].map((count) => ({ good: 0.62 * count, bad: 0.38 * count }));
   const [known, lessKnown] = estimatePromise(scores.map((here) => ({ here, anywhere: here })));
   expect(lessKnown).toBeGreaterThan(known! + 0.01);

@@ -1,9 +1,9 @@
 /**
- * What worked: from signed plays, how well each agent and each pair did at each kind of task, how talking and
- * proposing paid, and what to expect of a team. Everything fades, and what stopped being true is pruned.
+ * Team history, learned from signed team records (`play` on the wire): how well each agent, pair and collaboration
+ * style did at each kind of task. All evidence decays over time and is eventually pruned.
  *
- * Each figure is a beta posterior: `good + priorStrength × prior` of `good + bad + priorStrength`. An asker's plays
- * together weigh at most {@link askerWeightMax}, so that no single liar writes the book.
+ * Each estimate is a beta posterior: `good + priorStrength × prior` over `good + bad + priorStrength`. One requester's
+ * records weigh at most {@link askerWeightMax} in total, so a single malicious requester cannot dominate.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
@@ -12,23 +12,25 @@ import type { Verified } from '../../protocol/signing.ts';
 import { estimatePromise } from './estimate-promise.ts';
 import { type Play, playAgeMaxMs, type SealedPlay } from './team-record.ts';
 
-/** A play counts half after this long. Judgement: as reputation does. */
+/** The half-life of a team record's weight. It is the same as for reputation. */
 export const playHalfLifeMs = 7 * 24 * 3_600_000;
-/** What a stranger's claim about itself is worth, in plays. Judgement. */
+/** The weight of an unknown agent's self-reported quality, in team records. A heuristic value. */
 export const claimStrength = 2;
-/** Claims regress to the middle: so many plays of which half went well. Judgement. */
+/**
+ * The weight of a neutral 0.5 prior, in team records, which pulls self-reports toward the middle. A heuristic value.
+ */
 export const strangerStrength = 2;
-/** Judgement: as much as about two weeks of one busy asker. */
+/** Maximum total weight of one requester's records. Heuristic: about two weeks of one busy requester. */
 export const askerWeightMax = 40;
 export const playsMax = 20_000;
-/** A figure with less evidence than this is pruned. */
+/** Estimates with less evidence than this are pruned. */
 export const evidenceMin = 0.05;
-/** A pair that did worse than expected by this much is no longer recommended. */
+/** The largest magnitude of a pair's synergy, in either direction. */
 export const synergyMax = 0.2;
 
 export type PlaybookInput =
   | { readonly type: 'play-received'; readonly atMs: number; readonly play: Verified<SealedPlay> }
-  /** From the disk of an earlier run: it is not written again. */
+  /** A record loaded from disk, which is not persisted again. */
   | { readonly type: 'play-loaded'; readonly atMs: number; readonly play: Verified<SealedPlay> }
   | { readonly type: 'prune'; readonly atMs: number };
 
@@ -39,23 +41,23 @@ export interface Expectation {
   readonly mean: number;
   /** Standard deviation of that belief. */
   readonly deviation: number;
-  /** Plays it rests on, faded. */
+  /** The number of team records behind the estimate, after time decay. */
   readonly evidence: number;
 }
 
 export interface Playbook extends Machine<PlaybookInput, PlaybookEffect> {
-  /** Kinds of tasks that it knows something of. */
+  /** Returns the kinds of task that have any history. */
   kinds(): readonly string[];
   playOf(asker: Did, coalition: string): PlayFacts | undefined;
-  /** Plays it rests on. */
+  /** Number of stored team records. */
   readonly playCount: number;
-  /** What to expect of an agent at a kind of task, given what it claims (0 to 1). */
+  /** Returns an agent's expected score at a kind of task, given its self-reported quality (0 to 1). */
   expect(kind: string, agent: Did, claim: number, nowMs: number): Expectation;
-  /** What each of these rivals promises at a kind of task: the highest is the one to take next. */
+  /** Returns a selection score for each candidate at a kind of task. The highest should be tried next. */
   promise(kind: string, rivals: readonly Did[], nowMs: number): readonly number[];
   /** What a pair adds beyond its two members, −0.2 to 0.2; 0 when unknown. */
   synergy(kind: string, a: Did, b: Did, nowMs: number): number;
-  /** The form of work that paid best for this kind, when there is evidence for more than one. */
+  /** Returns the collaboration style that scored best for this kind of task, if more than one has evidence. */
   bestForm(
     kind: string,
     nowMs: number,
@@ -71,7 +73,7 @@ interface Tally {
 }
 
 export interface PlaybookInit {
-  /** Plays of these askers are the reader's own experience and count in full. */
+  /** Identifies local requesters, whose records count with full weight. */
   readonly isOwn?: (asker: Did) => boolean;
 }
 
@@ -130,7 +132,7 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
     countPlay(play, weight, 1);
     const kept: Persist = { type: 'persist', bucket: playbookBucket, key: id, value: bytes };
     if (earlier === undefined) return [kept];
-    // The asker has rated the work since: its later word takes the place of the earlier.
+    // The requester has rated the work since, so its later record replaces the earlier one.
     countPlay(earlier.play, weight, -1);
     return [{ ...kept, key: earlier.id, value: null }, kept];
   }
@@ -217,7 +219,7 @@ function listKeys(play: PlayFacts): readonly string[] {
   const pairs = agents.flatMap((a, i) => agents.slice(i + 1).map((b) => pairKey(play.kind, a, b)));
   return [
     ...agents.map((agent) => agentKey(play.kind, agent)),
-    // Under its name alone stands what an agent did at all kinds.
+    // The bare agent id is the key of its tally over all kinds of task.
     ...agents,
     ...pairs,
     formKey(play.kind, play.talk),
@@ -237,7 +239,7 @@ function formKey(kind: string, form: string): string {
   return JSON.stringify(['form', kind, form]);
 }
 
-/** Brings the tally to the later of the two times, so that plays may arrive in any order. */
+/** Adds a score to a tally, decayed to the later of the two timestamps so that arrival order does not matter. */
 function add(tallies: Map<string, Tally>, key: string, score: number, weight: number, atMs: number): void {
   const old = tallies.get(key);
   const laterMs = Math.max(old?.atMs ?? atMs, atMs);

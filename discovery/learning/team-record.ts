@@ -1,4 +1,4 @@
-/** The signed record of one team that did one task: what the playbook learns from, anywhere in the mesh. */
+/** The signed record of one team doing one task (`play` on the wire). Every node learns team history from these. */
 
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
@@ -12,23 +12,23 @@ import { discoveryLimits } from '../limits.ts';
 import type { SealedBytes } from '../sealed.ts';
 import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from '../signed-record.ts';
 
-/** Plays older than this say nothing any more: with a half-life of 7 days a weight of 1/20 is left. */
+/** Older records are ignored. With a half-life of 7 days, their weight has fallen to 1/20. */
 export const playAgeMaxMs = 30 * 24 * 3_600_000;
 
 export const playSchema = z.strictObject({
   record: z.literal('play'),
   mesh: f.name,
-  /** Who asked for the work and judges it. */
+  /** The agent that requested and rated the work. */
   asker: f.did,
-  /** The coalition's id; one asker tells of one coalition once. */
+  /** The coalition's id. Each requester has one current record per coalition. */
   coalition: f.messageId,
-  /** What sort of task: the space's own words, for example `diagnose latency`. */
+  /** The kind of task, as free text, for example `diagnose latency`. */
   kind: f.name,
   members: z
     .array(z.strictObject({ agent: f.did, skills: z.array(f.line).max(16) }))
     .min(1)
     .max(31),
-  /** How they talked. */
+  /** How the team communicated. */
   talk: z.enum(['broadcast', 'direct', 'shared-memory']),
   /** Whether proposals competed or were built together. */
   proposals: z.enum(['rival', 'shared']),
@@ -36,7 +36,7 @@ export const playSchema = z.strictObject({
   /** Spent as a share of the budget. */
   cost: f.share,
   at: f.unixMs,
-  /** Whose key signed for the asker, and its attachment: as in an outcome. */
+  /** The session key that signed for the requester, with its attachment record. */
   key: f.did.optional(),
   attachment: attachmentSchema.optional(),
   sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
@@ -53,11 +53,11 @@ export const playForm: RecordForm<Play> = {
 };
 
 export interface PlayContext extends CheckContext {
-  /** Whose key must have signed for the asker; `undefined` when nobody may. */
+  /** Returns the key that must have signed for the requester, or `undefined` if none is authorized. */
   checkAuthority(record: Play): Did | undefined;
 }
 
-/** Read and check a play from untrusted bytes. Total. */
+/** Decodes and verifies a team record from untrusted bytes. Never throws. */
 export function decodePlay(bytes: Uint8Array, context: PlayContext): Checked<Verified<SealedPlay>> {
   const sealed = readSigned(playForm, bytes, context.keys.hash);
   if (!sealed.ok) return sealed;

@@ -1,7 +1,6 @@
 /**
- * Is an agent still what it was? Its outputs are compared with its own first ones, by embedding distance, and the
- * small steady excess that a drift makes is summed up (a one-sided CUSUM): single odd outputs pass, a lasting change
- * does not.
+ * Detects drift in an agent's outputs by their embedding distance from its own first outputs. A one-sided CUSUM
+ * accumulates the excess distance, so it tolerates single outliers but detects a lasting change.
  * @see E. S. Page, Continuous inspection schemes, 1954
  */
 import type { Did } from '../../protocol/brand.ts';
@@ -11,7 +10,10 @@ import { type Ignored, ignore, type Machine, type Persist } from '../../protocol
 export const baselineCount = 30;
 /** Slack per observation, in standard deviations of the baseline: half the shift that matters (Page), here two. */
 export const driftSlack = 1;
-/** Sums that mean: ask to re-anchor, then rest. Measured: see the learning benchmark for the false alarms. */
+/**
+ * CUSUM thresholds for asking the agent to re-anchor, and for suspending it. The learning benchmark measures false
+ * alarms.
+ */
 export const reanchorSum = 8;
 export const restSum = 24;
 /** One outlier counts at most this many deviations. */
@@ -24,7 +26,7 @@ export type DriftInput = {
   readonly type: 'output-observed';
   readonly atMs: number;
   readonly agent: Did;
-  /** Names the output, so that good ones can be shown again. */
+  /** The output's id, so that good outputs can be shown to the agent as examples. */
   readonly output: string;
   /** Unit length. */
   readonly vector: Float32Array;
@@ -74,7 +76,7 @@ export function createDriftWatch(): DriftWatch {
     return judge(input.agent, found);
   }
 
-  /** Most recently seen last. */
+  /** Returns an agent's state and marks it as most recently used. */
   function touch(agent: Did, dimensions: number): Watched {
     const found = watched.get(agent) ?? {
       count: 0,
@@ -98,7 +100,7 @@ export function createDriftWatch(): DriftWatch {
       found.centre[i]! += value;
     });
     if (found.count < baselineCount) return ignore('learning');
-    // Each output against the centre of the others: its own share in the centre would make it look too close.
+    // Compare each output with the centroid of the others (leave-one-out), or it would appear too close.
     const distances = found.first.map((own) => distanceTo(subtract(found.centre, own), own));
     found.mean = distances.reduce((a, b) => a + b, 0) / distances.length;
     const variance = distances.reduce((sum, d) => sum + (d - found.mean) ** 2, 0) / (distances.length - 1);

@@ -1,28 +1,28 @@
 /**
- * A watcher of the group: how far it is from its goal, whether one does all the work, whether work is repeated,
- * whether handoffs fail. It raises a concern, and when the concern stays it asks for a decision.
+ * Monitors a group for stalled progress, concentration of work on one agent, repeated work and failed handoffs. It
+ * raises a concern, and asks for a decision if the concern persists.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { type Ignored, ignore, type Machine } from '../../protocol/machine.ts';
 
-/** The project's rule: so much of the work on one worker is too much. */
+/** The share of work on one agent above which a concern is raised. */
 export const concentrationMax = 0.8;
-/** Judgement: shares of fewer deeds than this mean nothing. */
+/** Heuristic: shares computed from fewer actions are not meaningful. */
 export const sampleMin = 5;
 export const repeatedShareMax = 0.3;
 export const failedHandoffShareMax = 0.5;
-/** Judgement: a concern that stands at so many looks in a row needs a decision. */
+/** Heuristic: a concern that persists for this many consecutive checks needs a decision. */
 export const looksBeforeDecision = 3;
-/** Looks without coming nearer to the goal that are called a standstill. */
+/** Number of checks without progress that count as a standstill. */
 export const standstillLooks = 3;
-/** The window: older deeds are forgotten. */
+/** The window size. Older actions are dropped. */
 export const actionsMax = 200;
 
 export type Action =
   | {
       readonly action: 'work';
-      readonly agent: Did /** Names the content of the work: equal names are repeated work. */;
+      readonly agent: Did /** Identifies the content of the work. Equal values count as repeated work. */;
       readonly what: string;
     }
   | { readonly action: 'handoff'; readonly ok: boolean };
@@ -56,7 +56,7 @@ export interface GroupMeasures {
   readonly failedHandoffShare: number;
 }
 
-/** Shares over the given deeds; 0 where there are too few. */
+/** Computes the group's measures from the given actions. A measure is 0 if there are too few actions. */
 export function measureGroup(actions: readonly Action[]): GroupMeasures {
   const work = actions.filter((action) => action.action === 'work');
   const handoffs = actions.filter((action) => action.action === 'handoff');
@@ -104,7 +104,7 @@ export function createGroupWatch(): Machine<WatcherInput, WatcherEffect> {
     return effects.length > 0 ? effects : ignore('all-well');
   }
 
-  /** Once when it begins, once when it has stood for long; silent in between. */
+  /** Raises a concern once when it begins, and asks for a decision once when it has persisted. */
   function weigh(kind: ConcernKind, measure: number, isBad: boolean, about?: Did): readonly WatcherEffect[] {
     const looks = isBad ? (standing.get(kind) ?? 0) + 1 : 0;
     standing.set(kind, looks);

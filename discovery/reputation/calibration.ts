@@ -1,24 +1,26 @@
 /**
- * What an agent's own confidence is worth. Past pairs of (said, happened) lie in ten bins; a new claim is read
- * as what happened around such claims, pulled towards a cautious prior while there is little evidence.
+ * Calibrates an agent's self-reported confidence. Past (confidence, outcome) pairs are stored in ten bins. A new
+ * confidence is mapped to the outcomes of nearby bins, shrunk toward a cautious prior while evidence is scarce.
  *
  * @see Brier 1950, Verification of forecasts expressed in terms of probability
  */
 import { addOutcome, evidenceAt, noEvidence, type ReputationEvidence } from './evidence.ts';
 
 const binCount = 10;
-/** How much a neighbouring bin says, per bin of distance. Judgement: claims of 0.8 and 0.9 mean nearly the same. */
+/**
+ * The weight of a neighbouring bin, per bin of distance. Heuristic: confidences of 0.8 and 0.9 mean nearly the same.
+ */
 const neighbourShare = 0.5;
-/** Outcomes that the prior is worth. */
+/** The weight of the prior, in outcomes. */
 const priorStrength = 2;
-/** A stranger's claim moves the estimate half as far from 0.5 as it says. */
+/** An unknown agent's confidence moves the estimate only half as far from 0.5 as it claims. */
 const strangerShare = 0.5;
 
 /** How good forecasts were: mean squared error, 0 best, 0.25 for saying 0.5 always, 1 worst. */
 export interface BrierScores {
   readonly raw: number;
   readonly calibrated: number;
-  /** Outcomes behind the scores, faded. */
+  /** The number of outcomes behind the scores, after time decay. */
   readonly weight: number;
 }
 
@@ -29,13 +31,13 @@ export class ConfidenceCalibration {
   #rawError: ReputationEvidence = noEvidence;
   #calibratedError: ReputationEvidence = noEvidence;
 
-  /** `parent` is what holds for the agent's other capabilities: the prior of this one. */
+  /** `parent` is the calibration over all of the agent's capabilities, which serves as this one's prior. */
   constructor(halfLifeMs: number, parent?: ConfidenceCalibration) {
     this.#halfLifeMs = halfLifeMs;
     this.#parent = parent;
   }
 
-  /** A claim of `raw` was followed by `score`. The forecast is judged before it learns from this outcome. */
+  /** Records that confidence `raw` led to `score`. The forecast error is measured before the outcome is learned. */
   learn(raw: number, score: number, atMs: number): void {
     const calibrated = this.calibrate(raw, atMs);
     const errorOf = (claim: number) => ({ score: (claim - score) ** 2, atMs });
@@ -45,7 +47,7 @@ export class ConfidenceCalibration {
     this.#bins[bin] = addOutcome(this.#bins[bin]!, { score, atMs }, this.#halfLifeMs);
   }
 
-  /** The chance of success that such a claim has stood for, 0 to 1. */
+  /** Returns the calibrated probability of success for a reported confidence. */
   calibrate(raw: number, nowMs: number): number {
     const prior = this.#parent?.calibrate(raw, nowMs) ?? 0.5 + (raw - 0.5) * strangerShare;
     let good = prior * priorStrength;

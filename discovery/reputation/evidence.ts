@@ -1,6 +1,6 @@
-/** Two sums that fade: how much went well and how much did not, each outcome halved once per half-life. */
+/** Evidence as two sums, of good and bad outcomes, that decay exponentially with a half-life. */
 
-/** Weights as they were worth at `atMs`. */
+/** The decayed weights as of `atMs`. */
 export interface ReputationEvidence {
   readonly good: number;
   readonly bad: number;
@@ -30,7 +30,7 @@ export function addOutcome(
   };
 }
 
-/** The sums as they are worth at `nowMs`. */
+/** Returns the sums decayed to `nowMs`. */
 export function evidenceAt(known: ReputationEvidence, nowMs: number, halfLifeMs: number): ReputationEvidence {
   const keep = fade(nowMs - known.atMs, halfLifeMs);
   return { good: known.good * keep, bad: known.bad * keep, atMs: nowMs };

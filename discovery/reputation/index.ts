@@ -1,13 +1,13 @@
 /**
  * @packageDocumentation
- * What a node knows of agents from experience, told by signed outcomes: reputation, whose judgement counts,
- * what a claimed confidence is worth, and who works well together.
+ * What a node learns about agents from signed outcomes: reputation, trust in raters, confidence calibration, and
+ * affinity between agents.
  *
  * @example
  * ```ts
- * const book = new StandingBook({ trusted: [me] });
- * book.step({ type: 'outcome-received', atMs, outcome });
- * const standing = book.standingFor(me, nowMs);
+ * const table = new ReputationTable({ trusted: [me] });
+ * table.step({ type: 'outcome-received', atMs, outcome });
+ * const standing = table.standingFor(me, nowMs);
  * index.search({ query: { text: 'plan a trip' }, nowMs, viewer: { agent: me }, standing });
  * ```
  */

@@ -1,4 +1,4 @@
-/** The signed record in which the agent that asked for work says how it went. Evidence for everybody. */
+/** The signed record in which a requester rates a finished task. Every node uses it as evidence for reputation. */
 
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
@@ -12,24 +12,24 @@ import { discoveryLimits } from '../limits.ts';
 import type { SealedBytes } from '../sealed.ts';
 import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from '../signed-record.ts';
 
-/** Outcomes older than this say nothing any more: with a half-life of 7 days a weight of 1/20 is left. */
+/** Older outcomes are ignored. With a half-life of 7 days, their weight has fallen to 1/20. */
 export const outcomeAgeMaxMs = 30 * 24 * 3_600_000;
 
 export const outcomeSchema = z.strictObject({
   record: z.literal('outcome'),
   mesh: f.name,
-  /** Who asked for the work and judges it. */
+  /** The agent that requested and rated the work. */
   rater: f.did,
-  /** Who did it. */
+  /** The agent that did the work. */
   agent: f.did,
   capability: f.name,
-  /** The award or message that the work began with; one rater judges one agent once for it. */
+  /** The id of the award or message that started the work. A rater rates each agent once per task. */
   task: f.messageId,
   /** 0 failed, 1 did all that was asked. */
   score: f.share,
   /** True when the result broke the output schema that the capability record promised; the score is then 0. */
   isSchemaBreach: z.literal(true).optional(),
-  /** What the agent had said about itself in its bid: the raw confidence that calibration compares with. */
+  /** The confidence that the agent reported in its bid, used for calibration. */
   confidence: f.share.optional(),
   at: f.unixMs,
   key: f.did.optional(),
@@ -47,11 +47,11 @@ export const outcomeForm: RecordForm<OutcomeRecord> = {
 };
 
 export interface OutcomeContext extends CheckContext {
-  /** Whose key must have signed for `rater`; `undefined` when nobody may. */
+  /** Returns the key that must have signed for `rater`, or `undefined` if none is authorized. */
   checkAuthority(record: OutcomeRecord): Did | undefined;
 }
 
-/** Read and check an outcome from untrusted bytes. Total. */
+/** Decodes and verifies an outcome from untrusted bytes. Never throws. */
 export function decodeOutcome(bytes: Uint8Array, context: OutcomeContext): Checked<Verified<SealedOutcome>> {
   const sealed = readSigned(outcomeForm, bytes, context.keys.hash);
   if (!sealed.ok) return sealed;

@@ -1,41 +1,41 @@
-/** The numbers by which a book of standings judges, and what may be set otherwise. */
+/** The parameters of the reputation table, and its options. */
 import type { Did } from '../../protocol/brand.ts';
 
 export const standingDefaults = {
-  /** An outcome counts half after this long. Judgement: a week lets an agent that improved be found again. */
+  /** The half-life of an outcome's weight. Heuristic: a week lets an agent that has improved recover its ranking. */
   halfLifeMs: 7 * 24 * 3_600_000,
   /**
-   * A newcomer is taken to have done half of `priorStrength` tasks well: a mean of 0.5. High enough to be tried
-   * where nobody proved good, low enough that changing one's name never pays for who has more than half right.
+   * The prior of a new agent: `priorStrength` outcomes with a mean of 0.5. That is high enough to be tried when no
+   * agent has a good record, and low enough that an agent above 50% gains nothing from a new identity.
    */
   priorMean: 0.5,
   priorStrength: 2,
-  /** What an outcome at one capability says about another, as the other's prior. Judgement. */
+  /** The weight of an outcome at one capability in the prior of the agent's other capabilities. A heuristic value. */
   transferShare: 0.5,
-  /** What one other rater's outcomes about one agent may weigh together, in own outcomes. */
+  /** Maximum total weight of one remote rater's outcomes about one agent, in units of local outcomes. */
   raterWeightMax: 3,
   /**
-   * Raters to whom no trust flows are the crowd: each weighs this share of an own outcome, and all of them
-   * together as much as this many. So any number of invented raters weighs no more than two own outcomes.
+   * Sybil resistance: an outcome from an untrusted rater weighs `crowdShare` of a local one, and all such raters
+   * together weigh at most `crowdWeightMax` local outcomes.
    */
   crowdShare: 0.25,
   crowdWeightMax: 2,
-  /** Good outcomes, net of bad ones, that may be luck: only what goes beyond makes trust flow. */
+  /** The number of net good outcomes attributed to luck. Only the excess earns trust. */
   luck: 1,
-  /** Own outcomes that the first impression of a rater (half credible) is worth. */
+  /** The weight of a rater's initial credibility of 0.5, in local outcomes. */
   raterPriorStrength: 2,
-  /** How often trust is computed again, at most. */
+  /** Minimum interval between recomputations of trust. */
   trustIntervalMs: 60_000,
-  /** Outcomes that are kept; newcomers beyond are refused until old ones fade. */
+  /** Maximum number of stored outcomes. Further ones are rejected until old ones expire. */
   outcomesMax: 100_000,
-  /** Of one rater about one agent the newest so many are kept: they give the mean to 2 %. Older ones count until a restart. */
+  /** Newest outcomes stored per rater and agent, which give the mean to within 2%. Older ones count until a restart. */
   outcomesPerPairMax: 500,
   /** How far one outcome moves the affinity of a pair. */
   affinityRate: 0.2,
 } as const;
 
 export interface StandingInit {
-  /** Agents whose judgement counts fully: those of this node, and who the operator names. */
+  /** Agents whose ratings have full weight: this node's own, and those that the operator lists. */
   readonly trusted: readonly Did[];
   readonly halfLifeMs?: number;
 }

@@ -1,6 +1,6 @@
 /**
- * What this node knows of agents from experience: beta reputation per capability, whose judgement counts,
- * what an agent's confidence is worth, and who works well together. Everything fades.
+ * What this node has learned about agents: beta reputation per capability, trust in raters, confidence calibration, and
+ * affinity between agents. All evidence decays over time.
  *
  * @see Jøsang and Ismail 2002, The Beta Reputation System
  */
@@ -38,11 +38,11 @@ export type StandingEffect =
   | SetTimer
   | Ignored;
 
-/** Why an agent's reputation is what it is. */
+/** An agent's reputation score with the evidence behind it. */
 export interface Reputation {
   /** 0 to 1. */
   readonly mean: number;
-  /** Outcomes behind it, faded and weighted by trust, without the prior. */
+  /** The number of outcomes behind it, decayed and weighted by trust, excluding the prior. */
   readonly weight: number;
   readonly raterCount: number;
 }
@@ -88,7 +88,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
     }
   }
 
-  /** How an agent did at a capability. Without evidence about it, how the agent did at all is the prior. */
+  /** Returns an agent's reputation at a capability. Its record at its other capabilities serves as the prior. */
   reputationOf(agent: string, capability: string, nowMs: number): Reputation {
     const byCapability = this.#reputations.get(agent);
     const overall = { good: 0, bad: 0 };
@@ -108,7 +108,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
     };
   }
 
-  /** What a claim of this agent is worth: raw, calibrated. */
+  /** Returns an agent's reported confidence together with its calibrated value. */
   calibrate(
     agent: string,
     capability: string,
@@ -133,20 +133,20 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
   }
 
   /**
-   * 0 to 1: how much a rater's judgement counts here. Two things are needed: trust must flow to it (good work
-   * for those that are trusted), and what it says must fit what the trusted set saw itself.
+   * Returns the weight of a rater's ratings, from 0 to 1. It needs both trust, earned by good work for trusted agents,
+   * and credibility, which is agreement with the trusted agents' own ratings.
    */
   trustOf(rater: string): number {
     if (this.#trusted.has(rater)) return 1;
     return Math.min(1, (this.#trust.get(rater) ?? 0) / this.#trustMax) * this.credibilityOf(rater);
   }
 
-  /** 0 to 1: how well what a rater says fits what the trusted set saw itself; a half for strangers. */
+  /** Returns how well a rater agrees with the trusted agents' own ratings, from 0 to 1. An unknown rater gets 0.5. */
   credibilityOf(rater: string): number {
     return this.#credibility.get(rater) ?? 0.5;
   }
 
-  /** What ranking asks for, seen by one asker. `confidences` are what candidates said about themselves. */
+  /** Returns the ranking inputs for one requester. `confidences` are the candidates' self-reported values. */
   standingFor(
     asker: string | undefined,
     nowMs: number,
@@ -166,7 +166,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
     return this.#outcomes.size;
   }
 
-  /** Own outcomes in full, those of trusted raters by their trust, and the crowd's as much as it may weigh. */
+  /** Sums the evidence: local outcomes in full, trusted raters' by their trust, and untrusted raters' up to a cap. */
   #sum(raters: ByRater, nowMs: number): { good: number; bad: number; raterCount: number } {
     const { raterWeightMax, crowdWeightMax, crowdShare } = standingDefaults;
     const sum = { good: 0, bad: 0, raterCount: 0 };
@@ -197,7 +197,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
     const ofPair = this.#ofPair.get(`${body.rater} ${body.agent}`) ?? [];
     const oldest =
       ofPair.length < standingDefaults.outcomesPerPairMax ? undefined : this.#outcomes.get(ofPair[0]!);
-    // What gave way must not count a second time when a neighbour brings it again.
+    // An evicted outcome must not count again when anti-entropy redelivers it.
     if (oldest !== undefined && body.at <= oldest.atMs) return ignore('old');
     if (oldest !== undefined) this.#outcomes.delete(ofPair.shift()!);
     if (this.#outcomes.size >= standingDefaults.outcomesMax) return ignore('full');
@@ -235,7 +235,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
 
   #learnCalibration({ body }: SealedOutcome): void {
     const halfLifeMs = this.#halfLifeMs;
-    // A forecast is judged by those whose judgement counts, or anybody could ruin anybody's calibration.
+    // Only trusted raters affect calibration, or anyone could ruin an agent's calibration.
     if (body.confidence === undefined || this.trustOf(body.rater) < calibrationTrustMin) return;
     const known = getOrSet(this.#calibrations, body.agent, () => {
       return { all: new ConfidenceCalibration(halfLifeMs), each: new Map<string, ConfidenceCalibration>() };
@@ -269,13 +269,13 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
     return [...gone, ...this.#setForgetTimer(nowMs)];
   }
 
-  /** Without news, look once a day for what may be forgotten. */
+  /** Schedules a daily check for expired evidence when no new outcomes arrive. */
   #setForgetTimer(nowMs: number): readonly SetTimer[] {
     if (this.#outcomes.size === 0) return [];
     return [{ type: 'set-timer', timer: trustTimer, dueAtMs: nowMs + 24 * 3_600_000 }];
   }
 
-  /** What has faded to nothing is dropped, so that state follows the outcomes that are kept. */
+  /** Drops expired evidence, so that memory use follows the number of stored outcomes. */
   #forgetFaded(nowMs: number): void {
     for (const [agent, byCapability] of this.#reputations) {
       for (const [capability, raters] of byCapability) {
@@ -311,8 +311,8 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
   }
 
   /**
-   * How well each rater's opinion foretells what the trusted set itself saw: 1 minus its squared error over that
-   * of a coin (0.25), shrunk towards a half.
+   * Computes each rater's credibility: 1 minus its squared error against the trusted agents' ratings, relative to a
+   * coin flip's (0.25), shrunk toward 0.5.
    */
   #judgeRaters(nowMs: number): ReadonlyMap<string, number> {
     const errors = new Map<string, { error: number; weight: number }>();

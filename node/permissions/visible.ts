@@ -1,18 +1,18 @@
-/** The one question about what is told: may whoever asks see this message, this event? */
+/** Read authorization: whether a caller may see a given message or event. */
 import type { Did } from '../../protocol/brand.ts';
 import { type Access, hasRight } from './access.ts';
 
-/** Whoever asks. Without `agent` it holds a token only, and sees what everybody sees. */
+/** The caller. Without `agent` it has only a token, and sees only public data unless it is the operator. */
 export interface Viewer {
   readonly access: Access;
   readonly agent?: Did | undefined;
-  /** Whether the agent belongs to a closed space. */
+  /** Whether the agent is a member of the given space. */
   readonly isMember: (space: string) => boolean;
 }
 
 /**
- * Who hears of an event of the node's log: everybody; whoever may take work; the members of the `space` that it names; the agents that it names;
- * the `audience` that it names; the operator. The operator hears all.
+ * Who may see an event: everybody, agents that may take work, the members of its `space`, the agents that it names, its
+ * `audience`, or only the operator. The operator sees all events.
  */
 type Audience = 'everybody' | 'workers' | 'space' | 'named' | 'audience' | 'operator';
 
@@ -32,7 +32,7 @@ const audiences = {
   'broadcast-sent': 'workers',
   'agent-woken': 'everybody',
   'agents-not-woken': 'everybody',
-  /** Outcomes are told to the whole mesh, signed. */
+  /** Outcomes are public, since they are signed and gossiped to the whole mesh. */
   outcome: 'everybody',
   capability: 'audience',
   members: 'space',
@@ -79,7 +79,7 @@ const audiences = {
   'token-slowed': 'operator',
 } as const satisfies Record<string, Audience>;
 
-/** What a node writes into its log; a kind that is not here does not compile. */
+/** The kinds of event that a node logs. Logging an unlisted kind is a compile error. */
 export type EventKind = keyof typeof audiences;
 
 export const eventKinds: Readonly<Record<EventKind, Audience>> = audiences;
@@ -110,7 +110,7 @@ export function maySeeEvent(viewer: Viewer, event: EventFacts): boolean {
   }
 }
 
-/** What somebody asks of the mesh is for those who might answer it: one guest does not hear what another asks. */
+/** Only agents that may take work see mesh-wide requests, so that `ask`-only clients cannot read each other's. */
 export function mayHearAsks(access: Access): boolean {
   return hasRight(access, 'join');
 }
@@ -119,13 +119,13 @@ function isInSpace(viewer: Viewer, space: string): boolean {
   return space === 'commons' || viewer.isMember(space);
 }
 
-/** Of a capability: the whole mesh, or agents and spaces by name. */
+/** Whether the viewer is in a capability's audience: the whole mesh, or a list of agents and spaces. */
 function isInAudience(viewer: Viewer, audience: unknown): boolean {
   if (!Array.isArray(audience)) return audience === 'mesh';
   return audience.some((one) => one === viewer.agent || (typeof one === 'string' && viewer.isMember(one)));
 }
 
-/** Of a message, what says whom it is for. */
+/** The fields of a message that determine who may see it. */
 export interface Addressed {
   readonly type?: string;
   readonly from: string;
@@ -133,7 +133,7 @@ export interface Addressed {
   readonly space?: string | undefined;
 }
 
-/** `hasHeard`: it was brought to the agent, as one of the capable that it was addressed to. */
+/** Whether the viewer may see a message. `hasHeard` means that it was delivered to this agent by capability match. */
 export function maySeeMessage(
   viewer: Viewer,
   { type, from, to, space }: Addressed,

@@ -1,7 +1,7 @@
 /**
- * The spaces that this node keeps for its own agents: who belongs to each, at which version, and all that was
- * said there. Nodes that keep one space compare digests and exchange what the other lacks, so an entry that one
- * of them has reaches all of them.
+ * The state machine for the spaces that this node stores for its agents: their versioned membership and their message
+ * log. The nodes that hold a space compare digests and exchange missing entries (anti-entropy), so every entry reaches
+ * all of them.
  */
 
 import type { Did, NodeId, SpaceId } from '../brand.ts';
@@ -35,10 +35,10 @@ export const membersBucket = 'members';
 export const entryBucket = 'entries';
 const syncTimer = 'space-sync';
 
-/** What the nodes of a space say to each other. */
+/** The replication messages between the nodes that hold a space. */
 export type SpacePacket =
   | { readonly kind: 'digest'; readonly digests: readonly SpaceDigest[] }
-  /** "I have these: send me the rest, and the members." */
+  /** Lists the entries that the sender has, and requests the rest and the membership record. */
   | {
       readonly kind: 'pull';
       readonly space: SpaceId;
@@ -62,7 +62,7 @@ export type SpaceInput =
       readonly packet: SpacePacket;
       readonly isHolder: boolean;
     })
-  /** The other nodes that keep the space, as far as known. Answers a `find-holders`. */
+  /** The other nodes known to hold the space. This is the response to `find-holders`. */
   | (MachineInput & {
       readonly type: 'holders-found';
       readonly space: SpaceId;
@@ -101,7 +101,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   readonly #entriesMax: number;
   readonly #bytesMax: number;
   readonly #spaces = new CompactMap<SpaceId, SpaceContent>();
-  /** When the timer fires; the earliest comparison that is due. */
+  /** When the timer fires, which is when the earliest anti-entropy round is due. */
   #timerDueAtMs = Number.POSITIVE_INFINITY;
 
   constructor(init: SpaceInit = {}) {
@@ -194,18 +194,18 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     if (packet.kind !== 'pull') return ignore('handled-as-members-or-entries');
     const space = this.#spaces.get(packet.space);
     if (space?.members === undefined) return ignore('unknown-space');
-    // Only a node of a member gets what was said here.
+    // Only a member's node may receive the space's entries.
     if (!isHolder) return ignore('not-a-holder');
     const answer = this.#answerPull(node, space, packet.version, packet.have);
-    // Only a node that has something to give compares again soon. One whose member has moved away lacks entries for
-    // good, and would exchange the whole list of them twice a second.
+    // Sync again soon only if this node had something to send. A node whose member has moved away lacks entries
+    // permanently, and would otherwise exchange its whole list twice a second.
     const isGiving = answer.some((one) => one.type === 'send-packet' && one.packet.kind !== 'pull');
     return isGiving ? [...this.#wake(space, atMs), ...answer] : answer;
   }
 
   #compare(node: NodeId, digest: SpaceDigest): readonly SpaceEffect[] {
     const space = this.#spaces.get(digest.space);
-    // Whoever compares takes this node for a holder: an agent came here, or the record was lost on its way.
+    // The sender considers this node a holder, so a member has moved here or the membership record was lost in transit.
     if (space?.members === undefined)
       return [
         { type: 'send-packet', node, packet: { kind: 'pull', space: digest.space, version: 0, have: [] } },
@@ -260,14 +260,14 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return effects.concat(this.#armForAll());
   }
 
-  /** Compare soon, and often at first: something changed. A space in which much is said is compared all the same. */
+  /** Resets the anti-entropy backoff after a change. It never postpones a round, so busy spaces still sync. */
   #wake(space: SpaceContent, atMs: number): readonly SpaceEffect[] {
     space.idleRounds = 0;
     space.nextSyncAtMs = Math.min(space.nextSyncAtMs, atMs + syncFirstMs);
     return this.#arm(space.nextSyncAtMs);
   }
 
-  /** One timer for all spaces: the earliest comparison. It never moves later before it fires. */
+  /** Sets the single timer for all spaces to the earliest due time. It is only ever moved earlier. */
   #arm(dueAtMs: number): readonly SpaceEffect[] {
     if (dueAtMs >= this.#timerDueAtMs) return [];
     this.#timerDueAtMs = dueAtMs;
@@ -315,7 +315,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return this.#spaces.get(id)?.authors.has(agent) === true;
   }
 
-  /** In the order (time written, author, id), the same on every node. */
+  /** Returns the entries sorted by (timestamp, author, id), which is the same order on every node. */
   entries(id: SpaceId): readonly SpaceEntry[] {
     const space = this.#spaces.get(id);
     return space === undefined ? [] : inOrder(space);
@@ -330,11 +330,13 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   }
 }
 
-/** The first comparison after a change; doubled while nothing differs. Judgement: repairs a lost message in a blink. */
+/**
+ * Delay of the first sync after a change, doubled while nothing differs. Heuristic: repairs a loss almost unnoticed.
+ */
 const syncFirstMs = 500;
 const syncCapMs = 30_000;
 const parkedMax = 256;
-/** Why a member record is not taken, or `undefined`. */
+/** Returns why a membership record is rejected, or `undefined` if it is accepted. */
 function judgeMembers(known: SpaceContent | undefined, record: Members, hash: string): string | undefined {
   const signerOwns = record.owners.includes(record.signer);
   if (!signerOwns) return 'signer-is-no-owner';
@@ -347,7 +349,7 @@ function judgeMembers(known: SpaceContent | undefined, record: Members, hash: st
   return undefined;
 }
 
-/** Former members too: a node that comes later gets what they wrote. */
+/** Records all authors, including former members, so that a node that joins later accepts their entries. */
 function addAuthors({ authors }: SpaceContent, { members, owners, removed = [] }: Members): void {
   for (const { agent } of [...members, ...removed]) authors.add(agent as Did);
   for (const owner of owners) authors.add(owner as Did);

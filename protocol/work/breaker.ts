@@ -1,9 +1,12 @@
-/** When an asker stops giving work to an agent, and when it tries again. The same for a client and for its node's ranking. */
+/**
+ * A circuit breaker that stops a requester from giving work to a failing agent. Clients and the node's ranking share
+ * it.
+ */
 export const breakerLimits = { failureCount: 5, openMs: 60_000 } as const;
 
 const pairsMax = 4_096;
 
-/** Failures in a row, for each asker and agent: nobody's bad tasks close an agent to others. */
+/** Counts consecutive failures per requester and agent, so that one requester's bad tasks do not block others. */
 export class Breakers {
   readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>();
 
@@ -15,7 +18,7 @@ export class Breakers {
     if (this.#failures.size > pairsMax) this.#failures.delete(this.#failures.keys().next().value!);
   }
 
-  /** After its time one more failure opens it again; a result closes it. */
+  /** Whether the breaker is open. After `openMs` it is half-open: one failure reopens it, and a success closes it. */
   isOpen(asker: string, agent: string, atMs: number): boolean {
     const last = this.#failures.size === 0 ? undefined : this.#failures.get(`${asker} ${agent}`);
     return (

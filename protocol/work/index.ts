@@ -1,8 +1,8 @@
 /**
- * One way of speaking about work: call, bid, award, report, for a single task, a contract, a team or a handoff.
+ * One set of work messages (call, bid, award, report) for single tasks, contracts, teams and handoffs.
  *
  * @example
- * const word = readWork(message); // { type: 'bid', from, body: { task, offer }, … } or undefined
+ * const work = readWork(message); // { type: 'bid', from, body: { task, offer }, … } or undefined
  * await agent.send({ ...writeWork({ type: 'result', body }), to });
  */
 

@@ -1,7 +1,7 @@
 /**
- * A message about work as the machines of `contract-net/`, `coalition/` and `handoff/` take it in. The full form counts
- * where it came along. What an agent leaves out that knows the message's fields alone is filled in: so it bids, works
- * and hands on like any other.
+ * Converts a work message into the input form of the state machines in `contract-net/`, `coalition/` and `handoff/`. It
+ * uses the full `terms` if present. For a plain message without them it fills in defaults, so that simple agents can
+ * also bid, work and hand off.
  */
 import * as z from 'zod';
 import type { Did, MessageId, Sha256 } from '../brand.ts';
@@ -12,13 +12,13 @@ import * as f from '../message-fields.ts';
 import type { Budget, Envelope, EnvelopeOf } from '../messages.ts';
 import { microsPerUnit, type WorkSaying, type WorkWord, workMark } from './words.ts';
 
-/** A plain call says neither how long a winner may be silent nor when its asker gives up, ms. Judgement. */
+/** Default lease and overall deadline (`plainWorkMs`) for a call without `terms`, in ms. Heuristic values. */
 const plainLeaseMs = 60_000;
 const plainWorkMs = 3_600_000;
-/** A plain `accept` is of the newest roster, whatever its number. */
+/** An `accept` without `terms` applies to the newest team version, whatever its number. */
 const newestVersion = 1_000_000_000;
 
-/** Under {@link workMark}, of a brief report. */
+/** The extra fields of a brief report, stored under {@link workMark}. */
 const restSchema = z.object({
   spent: amountSchema.optional(),
   complete: z.boolean().optional(),
@@ -26,8 +26,8 @@ const restSchema = z.object({
 });
 
 /**
- * `undefined` for all talk that is not about work. The node has checked form and signature. A bid that names no skills
- * has those that were `called` for.
+ * Parses a validated envelope, or returns `undefined` if it is not about work. A bid without skills gets the `called`
+ * ones.
  */
 export function readWork(message: Envelope, called: readonly string[] = []): WorkWord | undefined {
   const said = readSaying(message, called);
@@ -93,7 +93,7 @@ function readTeamSaying(message: Envelope): WorkSaying | undefined {
   const coalition = message.space as MessageId | undefined;
   switch (message.type) {
     case 'invite':
-      // To read along or to talk: an invitation to work says what there is to do.
+      // An invitation without `terms` is only for reading or discussion, not for work.
       return message.terms === undefined ? undefined : { type: 'invite', body: message.terms };
     case 'accept':
       if (message.terms !== undefined) return { type: 'accept', body: message.terms };
@@ -101,7 +101,7 @@ function readTeamSaying(message: Envelope): WorkSaying | undefined {
     case 'review': {
       const { of, verdict, content } = message;
       const said = content === undefined ? {} : { content };
-      // Without a number it can only accept: what is to be changed is one certain result.
+      // Without a fencing token a review can only accept, because a change request must name one specific result.
       const plain = { of: of as MessageId, fencing: 0, verdict, ...said };
       return { type: 'review', body: message.terms ?? plain };
     }
@@ -116,7 +116,7 @@ function readTeamSaying(message: Envelope): WorkSaying | undefined {
       const { task, accepted, reason } = message;
       const why = reason === undefined ? {} : { reason };
       const answer = accepted ? 'accept' : 'refuse';
-      // It names the task alone: who handed that on knows which handoff is meant.
+      // A plain response names only the task. The agent that offered it knows which handoff is meant.
       const plain = { task: task as MessageId, handoff: task as MessageId, answer, ...why } as const;
       return { type: 'handoff_response', body: message.terms ?? plain };
     }
@@ -141,7 +141,7 @@ function readCall(call: EnvelopeOf<'cfp'>): Cfp {
   };
 }
 
-/** How sure it is stands for how good it will be. */
+/** Reads a bid without `terms`, using its confidence as its expected quality. */
 function readBid(bid: EnvelopeOf<'bid'>, called: readonly string[]): Bid {
   const { confidence, cost = 0, timeMs = 0, content, seal } = bid;
   const task = bid.task as MessageId;
@@ -167,7 +167,7 @@ function readHandoff(handoff: EnvelopeOf<'handoff'>): Handoff {
   };
 }
 
-/** What a message says of a budget, as ledgers count. */
+/** Converts a message's budget into ledger units. */
 export function toCeiling({ tokens, money, timeMs }: Budget = {}): Ceiling {
   return {
     ...(tokens === undefined ? {} : { tokens }),

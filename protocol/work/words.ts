@@ -1,4 +1,4 @@
-/** What is said about work, whoever chose the worker: one body for each type of message. */
+/** The body of each type of work message, independent of how the worker was chosen. */
 import type { Did, MessageId } from '../brand.ts';
 import type { AcceptInvite, Dissolve, Invite, Review } from '../coalition/bodies.ts';
 import type {
@@ -36,25 +36,25 @@ export interface WorkBodies {
 
 export type WorkType = keyof WorkBodies;
 
-/** What an agent says about work. */
+/** An outgoing work message. */
 export type WorkSaying<Type extends WorkType = WorkType> = {
   [One in Type]: { readonly type: One; readonly body: WorkBodies[One] };
 }[Type];
 
-/** What it hears, and from whom. */
+/** An incoming work message with its sender. */
 export type WorkWord<Type extends WorkType = WorkType> = WorkSaying<Type> & {
   readonly id: MessageId;
   readonly from: Did;
-  /** Of a coalition: its space. */
+  /** The coalition's space, if the work belongs to one. */
   readonly space: MessageId | undefined;
-  /** Written without the full form: its sender knows the fields of the message alone, and reads nothing else. */
+  /** True if it was sent without `terms`. Its sender understands only the top-level message fields. */
   readonly isPlain: boolean;
-  /** Its sender takes a report without `terms`: the fields of the message, and {@link workMark} for the rest. */
+  /** True if its sender accepts brief reports, which have top-level fields and {@link workMark} instead of `terms`. */
   readonly takesBrief: boolean;
 };
 
-/** Under `ext`: says that its sender takes brief reports, and holds what the fields of a brief report do not. */
+/** The `ext` key that signals support for brief reports, and holds the data that their top-level fields cannot. */
 export const workMark = 'work';
 
-/** Messages say money in the mesh's currency, ledgers in millionths of it. */
+/** Messages state money in the mesh's currency, and ledgers in millionths of it. */
 export const microsPerUnit = 1_000_000;

@@ -1,4 +1,4 @@
-/** Whatever is said about work is read as it was meant, in full, briefly, or from a message's fields alone. */
+/** Every work message round-trips in its full, brief and plain forms. */
 import { describe, expect, test } from 'vitest';
 import type { Did, MessageId, Sha256 } from '../brand.ts';
 import { nothing } from '../budget/amount.ts';
@@ -53,7 +53,7 @@ const sayings: readonly WorkSaying[] = [
   { type: 'handoff_response', body: { task, handoff: id(3), answer: 'rollback', reason: 'late' } },
 ];
 
-/** As a node hands it out. */
+/** Builds the envelope that a node would deliver. */
 function deliver(draft: Draft | Record<string, unknown>): Envelope {
   const head = { amp: '1', id: id(9), mesh: 'm', from: did, to: did, space: coalition, at, ttlMs: 1_000 };
   return { ...head, ...draft, sig: 'a'.repeat(86) } as unknown as Envelope;

@@ -1,22 +1,22 @@
-/** What is said about work, as a message: the fields that everybody reads, and the full form beside them. */
+/** Converts a work message into a draft, with top-level fields for simple agents and the full form in `terms`. */
 import type { BidOffer } from '../contract-net/bodies.ts';
 import type { Draft, DraftOf } from '../messages.ts';
 import { microsPerUnit, type WorkSaying, workMark } from './words.ts';
 
 export interface WriteFacts {
-  /** The receiver takes brief reports: their content then travels once. */
+  /** True if the receiver accepts brief reports, which avoid sending the content twice. */
   readonly isBrief?: boolean;
-  /** Of a `partial`: its number, from 0. */
+  /** For a `partial`: its zero-based index. */
   readonly index?: number;
-  /** Of an `accept`: the invitation's message. */
+  /** For an `accept`: the id of the invitation. */
   readonly invitation?: string;
-  /** Of an `invite`: the space's policy. */
+  /** For an `invite`: the space's policy. */
   readonly policy?: Readonly<Record<string, unknown>> | undefined;
 }
 
 const mark = { ext: { [workMark]: {} } };
 
-/** Without receiver and space, which are the sender's to add. */
+/** Builds the draft. The caller adds the receiver and the space. */
 export function writeWork(said: WorkSaying, facts: WriteFacts = {}): Draft {
   switch (said.type) {
     case 'refuse':
@@ -90,7 +90,7 @@ export function writeWork(said: WorkSaying, facts: WriteFacts = {}): Draft {
   }
 }
 
-/** For whoever reads the fields alone; longer than a message can say is as long as it can. */
+/** Returns an offer's top-level fields for simple agents. The duration is capped at the message limit. */
 function writeOffer({ cost, confidence }: BidOffer): Pick<DraftOf<'bid'>, 'confidence' | 'cost' | 'timeMs'> {
   return {
     confidence,
@@ -99,5 +99,5 @@ function writeOffer({ cost, confidence }: BidOffer): Pick<DraftOf<'bid'>, 'confi
   };
 }
 
-/** As long as a duration in a message may be. */
+/** The longest duration that a message may state. */
 const timeMsMax = 30 * 24 * 3_600_000;
