@@ -103,12 +103,27 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     const known = state.roster!;
     const isNewLead =
       body.term > state.term || (body.term === state.term && body.coordinator !== state.coordinator);
-    if (body.version <= known.version && !isNewLead) return ignore('stale-roster');
+    if (body.version <= known.version && !isNewLead) {
+      const repeated = repeatUnconfirmed();
+      return repeated.length > 0 ? repeated : ignore('stale-roster');
+    }
     for (const member of body.members) if (!heardAtMs.has(member.agent)) heardAtMs.set(member.agent, atMs);
     if (body.version >= known.version) state.roster = body;
     const stopped = body.accepted.flatMap((task) => markAccepted(task));
     if (isNewLead) follow(body.coordinator ?? null, body.term, atMs);
     return persistThen([...stopped, ...(isNewLead ? awardAgain() : []), ...reassign(atMs)]);
+  }
+
+  /**
+   * An asker sends the same roster again after its restart, or after ours. It may have missed awards and results meanwhile,
+   * and the next heartbeat can be a third of a lease away.
+   */
+  function repeatUnconfirmed(): readonly MemberEffect[] {
+    const awarded = isLeading() ? openItems().filter(({ known }) => known.holder !== null) : [];
+    return [
+      ...awarded.map(({ task, known }) => sendAward(task, known, [asker])),
+      ...Object.values(state.mine).flatMap(({ result }) => (result ? [sendResult(result)] : [])),
+    ];
   }
 
   function follow(coordinator: Did | null, term: number, atMs: number): void {

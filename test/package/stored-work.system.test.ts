@@ -1,0 +1,66 @@
+/** Work that a release left unfinished is completed after the node and the agents are upgraded. */
+import { execFile, execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import {
+  connectAgent,
+  fromStore,
+  openFlows,
+  readAgentKey,
+  resumeCoalitions,
+  resumeContracts,
+  serveCoalitions,
+  serveContracts,
+} from '../../client/index.ts';
+import { openSqliteStore } from '../../node/adapters/index.ts';
+import { nodesAsProcesses } from '../harness/nodes.ts';
+
+test.each([
+  ['0c10ee5', false],
+  ['5c722ab', true],
+])('work stored by %s is finished', { timeout: 180_000 }, async (commit, hasQueues) => {
+  const mesh = nodesAsProcesses();
+  onTestFinished(() => mesh.stop());
+  const release = join(mesh.folder, commit);
+  mkdirSync(release);
+  execFileSync('sh', ['-ec', 'git archive "$0" | tar x -C "$1"', commit, release]);
+  symlinkSync(resolve('node_modules'), join(release, 'node_modules'));
+  // The first release imports a formatter for terminals that is no longer a dependency. It is not called on a pipe.
+  mkdirSync(join(mesh.folder, 'node_modules/pino-pretty'), { recursive: true });
+  writeFileSync(join(mesh.folder, 'node_modules/pino-pretty/index.js'), 'module.exports = undefined;');
+  const old = await mesh.start({ command: join(release, 'cli/ampmesh.js') });
+  const program = join(import.meta.dirname, 'released/leave-work.ts');
+  await promisify(execFile)(process.execPath, [program, release, mesh.folder, old.agentUrl, old.agentToken]);
+  await old.stop();
+
+  const node = await mesh.restart(0, { command: resolve('cli/ampmesh.js') });
+  async function connect(name: string) {
+    const key = await readAgentKey(readFileSync(join(mesh.folder, `${name}.key`), 'utf8'));
+    const agent = await connectAgent({ nodes: [{ url: node.agentUrl, token: node.agentToken }], name, key });
+    onTestFinished(() => agent.close());
+    return { agent, store: fromStore(openSqliteStore({ file: join(mesh.folder, `${name}.db`) })) };
+  }
+  const handler = { consider: () => undefined, work: () => '42' };
+  const asker = await connect('asker');
+  const member = await connect('member');
+  onTestFinished(serveCoalitions(member.agent, handler, { store: member.store }).stop);
+  // The member reports before the asker listens, so the asker must ask again.
+  await new Promise<void>((resolve) =>
+    asker.agent.on('message', ({ type }) => type === 'result' && resolve()),
+  );
+  const [coalition] = await resumeCoalitions(asker.agent, { store: asker.store });
+  const [contract] = resumeContracts(asker.agent, { store: asker.store });
+  const contractor = await connect('contractor');
+  onTestFinished(serveContracts(contractor.agent, handler, { store: contractor.store }));
+
+  expect(await contract).toMatchObject({ kind: 'result', result: { content: '42' } });
+  expect((await coalition!.ended).results.get('sum')).toMatchObject({ content: '42' });
+  if (!hasQueues) return;
+  member.agent.queue('sums').serve(handler.work);
+  expect(await asker.agent.queue('sums').result('task')).toBe('42');
+  const flows = openFlows(asker.agent);
+  await flows.answer('run', (await flows.show('run')).questions[0]!.id, 'approve');
+  expect(await flows.result('run')).toMatchObject({ end: 'complete', output: 'paid' });
+});
