@@ -25,15 +25,15 @@ export async function openMcpTools(entry: ToolEntry, folder: string, secrets: Se
   const [command = '', ...args] = typeof mcp === 'string' ? splitWords(mcp) : mcp;
   const key = secrets.read(entry.key);
   // Beside these it gets PATH, HOME and the like, and so no key of a model.
-  const env = Object.fromEntries(
-    Object.entries(entry.env ?? {}).map(([name, value]) => [name, secrets.read(value) ?? value]),
-  );
+  const [env, ownHeaders] = [entry.env, entry.headers].map((all = {}) =>
+    Object.fromEntries(Object.entries(all).map(([name, value]) => [name, secrets.read(value) ?? value])),
+  ) as [Record<string, string>, Record<string, string>];
   let connected: Promise<Client> | undefined;
   let lastWords = '';
 
   function createTransport() {
     if (/^https?:\/\//.test(command)) {
-      const headers = key === undefined ? {} : { authorization: `Bearer ${key}` };
+      const headers = { ...(key === undefined ? {} : { authorization: `Bearer ${key}` }), ...ownHeaders };
       return new StreamableHTTPClientTransport(new URL(command), { requestInit: { headers } });
     }
     const transport = new StdioClientTransport({ command, args, env, cwd: folder, stderr: 'pipe' });
@@ -66,10 +66,14 @@ export async function openMcpTools(entry: ToolEntry, folder: string, secrets: Se
     input: Record<string, unknown>,
     signal: AbortSignal,
   ): Promise<ToolResult> {
+    let isSent = false;
     try {
-      const result = await (await connect()).callTool(
+      const client = await connect();
+      isSent = true;
+      // The SDK requests progress only if there is a listener. Each notification restarts the timeout.
+      const result = await client.callTool(
         { name, arguments: input },
-        { signal, timeout: entry.timeout * 1_000 },
+        { signal, timeout: entry.timeout * 1_000, onprogress: () => undefined, resetTimeoutOnProgress: true },
       );
       return JSON.parse(
         JSON.stringify(readResult(result), (_, one) => (typeof one === 'string' ? secrets.hide(one) : one)),
@@ -78,7 +82,13 @@ export async function openMcpTools(entry: ToolEntry, folder: string, secrets: Se
       const isLate = error instanceof SdkError && error.code === SdkErrorCode.RequestTimeout;
       // A server behind HTTP that was restarted has forgotten the session: the next call opens a new one.
       if (!isLate && !signal.aborted && !(error instanceof ProtocolError)) await close();
-      throw new Error(secrets.hide(errorTextOf(error)));
+      const reason = secrets.hide(
+        isLate ? `It reported no progress for ${entry.timeout} s` : errorTextOf(error),
+      );
+      // Only an error response proves that the server did not complete the call.
+      if (isSent && !(error instanceof ProtocolError))
+        return { text: reason, isError: true, isUnknown: true };
+      throw new Error(reason);
     }
   }
 

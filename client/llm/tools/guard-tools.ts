@@ -14,7 +14,7 @@ interface GuardComponents {
   readonly audit: Audit;
 }
 
-/** Call one of `tools`. Whatever goes wrong is a result; it throws only when the errand ends. */
+/** Call one of `tools`. Whatever goes wrong is a result; it throws only when its call context is aborted. */
 export type CallTool = (
   tools: readonly AgentTool[],
   call: { readonly name: string; readonly input: unknown },
@@ -23,8 +23,9 @@ export type CallTool = (
 
 type Ending = Pick<AuditedCall, 'outcome'> & Partial<AuditedCall> & { readonly result: ToolResult };
 
-const interrupted =
-  'The agent was stopped during this call. It may or may not have taken effect: check before you call again.';
+const unknownOutcome =
+  'The outcome is unknown. The call may or may not have taken effect: check before you call again.';
+const interrupted = `The agent was stopped during this call. ${unknownOutcome}`;
 
 export function guardTools({ journal, budget, approvals, audit }: GuardComponents): CallTool {
   /** A borrower that was restarted asks again for a call that still runs here. */
@@ -56,6 +57,10 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
   async function permit(tool: AgentTool, input: unknown, use: ToolUse): Promise<Ending> {
     if (typeof input !== 'object' || input === null || Array.isArray(input))
       throw new Error('The arguments must be one JSON object.');
+    if (hasRoundedInteger(input))
+      throw new Error(
+        'An integer in the arguments is too long to be exact. Pass it as a string, between quotes.',
+      );
     countCall(tool, use);
     const { price: cost = 0 } = tool;
     const { settle } = budget.reserve(use.callContext, { cost });
@@ -86,9 +91,13 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
     if (tool.isWrite) journal.save(use.key, 'started');
     try {
       const result = await tool.run(input, use);
+      if (result.isUnknown === true)
+        return failure('unknown', `${result.text.replace(/\.$/, '')}. ${unknownOutcome}`);
       return { outcome: result.isError === true ? 'failed' : 'done', result };
     } catch (error) {
-      return failure(use.callContext.signal.aborted ? 'unknown' : 'failed', errorTextOf(error));
+      return use.callContext.signal.aborted
+        ? failure('unknown', interrupted)
+        : failure('failed', errorTextOf(error));
     }
   }
 
@@ -115,4 +124,10 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
 
 function failure(outcome: AuditedCall['outcome'], text: string): Ending {
   return { outcome, result: { text, isError: true } };
+}
+
+/** Providers' SDKs parse arguments with `JSON.parse`, which changes the last digits of a 19-digit id. */
+function hasRoundedInteger(value: unknown): boolean {
+  if (typeof value === 'object' && value !== null) return Object.values(value).some(hasRoundedInteger);
+  return Number.isInteger(value) && !Number.isSafeInteger(value);
 }

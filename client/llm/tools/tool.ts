@@ -32,6 +32,8 @@ export interface ToolResult {
   /** For programs, as `output` describes it. */
   readonly data?: unknown;
   readonly isError?: boolean | undefined;
+  /** The call was sent but not answered, so it may have taken effect. */
+  readonly isUnknown?: boolean | undefined;
 }
 
 /** A tool of the agent itself, with checked arguments. */

@@ -1,0 +1,45 @@
+/** Slow MCP tools, on a real server over stdio. */
+import { expect, onTestFinished, test } from 'vitest';
+import { guardTools } from '../../client/llm/tools/guard-tools.ts';
+import { agentFields } from '../yaml/agent-fields.ts';
+import { openSecrets } from '../yaml/read-agent-file.ts';
+import { openMcpTools } from './mcp-tools.ts';
+
+const server = `
+import { McpServer } from '@modelcontextprotocol/server';
+import { StdioServerTransport } from '@modelcontextprotocol/server/stdio';
+const server = new McpServer({ name: 'slow', version: '1' });
+server.registerTool('silent', {}, () => new Promise(() => {}));
+server.registerTool('dying', {}, () => process.exit(1));
+server.registerTool('working', {}, async ({ mcpReq }) => {
+  const progressToken = mcpReq._meta?.progressToken;
+  for (let progress = 1; progress <= 25; progress++) {
+    await new Promise((resolve) => setTimeout(resolve, 100));
+    if (progressToken !== undefined) await mcpReq.notify({ method: 'notifications/progress', params: { progressToken, progress } });
+  }
+  return { content: [{ type: 'text', text: 'paid' }] };
+});
+await server.connect(new StdioServerTransport());`;
+
+test('progress extends the timeout, and an unanswered call has an unknown outcome', {
+  timeout: 60_000,
+}, async () => {
+  const entry = { mcp: [process.execPath, '--input-type=module', '-e', server], timeout: '2s' };
+  const file = agentFields.parse({ can: 'x', model: { provider: 'openai', name: 'q' }, tools: entry });
+  const { tools, close } = await openMcpTools(file.tools![0]!, import.meta.dirname, openSecrets('a.yaml'));
+  onTestFinished(close);
+  const outcomes: Record<string, string> = {};
+  const callTool = guardTools({
+    journal: { load: () => undefined, save: () => undefined },
+    budget: { reserve: () => ({ settle: () => undefined }) },
+    audit: async ({ name, outcome }: { name: string; outcome: string }) =>
+      Object.assign(outcomes, { [name]: outcome }),
+  } as never);
+  const callContext = { signal: new AbortController().signal } as never;
+  const call = (name: string, input = {}) => callTool(tools, { name, input }, { callContext, key: name });
+  const [working, silent] = await Promise.all([call('working'), call('silent')]);
+  await call('dying');
+  expect(outcomes).toEqual({ working: 'done', silent: 'unknown', dying: 'unknown' });
+  expect([working.text, silent.text]).toEqual(['paid', expect.stringContaining('may or may not')]);
+  expect((await call('working', { order: JSON.parse('4820117365509923417') })).text).toContain('as a string');
+});
