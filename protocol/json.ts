@@ -24,6 +24,20 @@ export const longJsonSizes: JsonSizes = { stringLengthMax: limits.longBytesMax, 
 
 const forbiddenKeys = new Set(['__proto__', 'constructor', 'prototype']);
 
+const longInteger = /(?:^|[\s:,[])-?\d{16,}(?:$|[\s,}\]])/;
+
+/**
+ * Like `JSON.parse`, but an integer that a double would round, such as a 19-digit id, becomes a string with the same digits.
+ * The output of `JSON.stringify` is never affected, so signatures still verify.
+ * @throws SyntaxError
+ */
+export function parseJsonExactly(text: string): unknown {
+  if (!longInteger.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_key, value, { source = '' }: { source?: string } = {}) =>
+    /^-?\d{16,}$/.test(source) && String(value) !== source ? source : value,
+  );
+}
+
 /** Parse one JSON object within {@link limits}. `bytesMax` bounds the text's length before parsing. */
 export function readJsonObject(
   text: string,
@@ -33,7 +47,7 @@ export function readJsonObject(
   if (text.length > bytesMax) return refuse('AMP-1002', `The message is longer than ${bytesMax} bytes.`);
   let value: unknown;
   try {
-    value = JSON.parse(text);
+    value = parseJsonExactly(text);
   } catch (error) {
     return refuse('AMP-1001', `The message is no JSON: ${(error as Error).message}.`);
   }

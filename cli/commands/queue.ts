@@ -5,7 +5,7 @@ import { type Command, Option } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
 import { type Queue, QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { taskStates } from '../../protocol/queue/requests.ts';
+import { scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
 import type { KeeperShown, QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
 import { describeKeeping } from '../../protocol/raft/redundancy.ts';
 import { exitCodes } from '../exit.ts';
@@ -81,6 +81,12 @@ export function addQueueCommand(program: Command): void {
     .option('--timeout <time>', 'an attempt fails after so long')
     .option('--cron <pattern>', 'add it at these times: "0 6 * * MON"')
     .option('--timezone <zone>', 'of the pattern', Intl.DateTimeFormat().resolvedOptions().timeZone)
+    .addOption(
+      new Option(
+        '--overlap <policy>',
+        'with --cron, while the previous task has not ended (default: allow)',
+      ).choices(scheduleOverlaps),
+    )
     .option('--wait', 'print the results instead of the ids')
     .option('--out <folder>', 'with --wait: where files of results go', 'ampmesh-out')
     .action(addTasks);
@@ -145,8 +151,10 @@ function listQueues(flags: QueueFlags): Promise<void> {
       table(['queue', 'waiting', 'oldest', 'working', 'done', 'a second', 'errors', 'dead', 'workers'], rows),
     );
     for (const { queue, schedules } of all)
-      for (const { name, cron, timezone, nextAt } of schedules)
-        print(`${queue}: schedule ${name}, "${cron}" in ${timezone}, next at ${showMoment(nextAt)}`);
+      for (const { name, cron, timezone, nextAt, skippedCount } of schedules)
+        print(
+          `${queue}: schedule ${name}, "${cron}" in ${timezone}, next at ${showMoment(nextAt)}${skippedCount ? `; skipped ${skippedCount} times` : ''}`,
+        );
   });
 }
 

@@ -7,6 +7,9 @@ import { saveResultFiles } from '../../agents/files/task-files.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import type { Queue } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { parseJsonExactly } from '../../protocol/json.ts';
+import type { ScheduleOverlap } from '../../protocol/queue/task-record.ts';
+import { decodeText } from '../../protocol/text/index.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
@@ -25,6 +28,7 @@ type Worded =
   | 'timezone';
 export interface AddFlags extends PersonFlags, Readonly<Partial<Record<Worded, string>>> {
   readonly attach?: readonly string[];
+  readonly overlap?: ScheduleOverlap;
   readonly files?: boolean;
   readonly parse?: boolean;
   readonly wait?: boolean;
@@ -39,13 +43,14 @@ const uploadedAtOnce = 4;
 const progressMs = 3_000;
 
 export async function addTasks(name: string, said: readonly string[], flags: AddFlags): Promise<void> {
-  const texts = [...said, ...(flags.from === undefined ? [] : await readLines(flags.from))];
-  const { id, key, cron, timezone } = flags;
+  const texts = [...said, ...(flags.from === undefined ? [] : await readTaskLines(flags.from))];
+  const { id, key, cron, timezone, overlap } = flags;
   if (texts.length === 0)
     throw new AmpError('AMP-1502', 'There is nothing to add: give values, or lines by --from FILE.');
   if (texts.length > 1 && (id ?? cron) !== undefined)
     throw new AmpError('AMP-1502', '--id and --cron take one value.');
   if (cron !== undefined && id === undefined) throw new AmpError('AMP-1502', 'Name the schedule with --id.');
+  if (overlap !== undefined && cron === undefined) throw new AmpError('AMP-1502', '--overlap needs --cron.');
   if (flags.files === true && (flags.parse ?? cron) !== undefined)
     throw new AmpError('AMP-1502', '--files goes with neither --parse nor --cron.');
   const ownFiles = flags.files === true ? checkTaskFiles(texts) : [];
@@ -68,7 +73,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     const files = await Promise.all(attached.map((file) => upload(agent, file)));
     if (cron !== undefined) {
       const { value, label } = tasks[0]!;
-      const set = await queue.schedule(id!, { cron, timezone }, value, { ...terms, files, label });
+      const set = await queue.schedule(id!, { cron, timezone, overlap }, value, { ...terms, files, label });
       return print(flags.json === true ? json(set) : `${set.name}: next at ${showMoment(set.nextAt)}`);
     }
     const awaited: string[] = [];
@@ -131,11 +136,13 @@ export async function printEnded(
   if (task.isDegraded === true) note(`${task.id} is degraded: a part of its result is missing.`);
 }
 
-async function readLines(file: string): Promise<readonly string[]> {
+export async function readTaskLines(file: string): Promise<readonly string[]> {
   try {
     const bytes = await buffer(file === '-' ? process.stdin : createReadStream(file));
-    const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)] ?? 'utf-8';
-    const lines = new TextDecoder(encoding, { fatal: true }).decode(bytes).split(/\r\n?|\n/);
+    const decoded = decodeText(bytes);
+    if (decoded === null) throw new Error('it holds binary data');
+    for (const guess of decoded.notes) note(`${file}: ${guess}`);
+    const lines = decoded.text.split(/\r\n?|\n/);
     return lines.filter((line) => line.trim() !== '');
   } catch (cause) {
     throw new AmpError(
@@ -149,7 +156,7 @@ async function readLines(file: string): Promise<readonly string[]> {
 
 function parse(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseJsonExactly(text);
   } catch (cause) {
     throw new AmpError('AMP-1502', `Nothing was added: ${text.slice(0, 80)} is no JSON.`, {}, cause);
   }

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { type Agent, connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import type { QueueInit } from '../../client/queue/index.ts';
+import { durationUnitsMs, parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { openPersonKey } from '../person-key.ts';
@@ -48,18 +49,16 @@ export function readWhole(flag: string, text: string | undefined): number | unde
   throw new AmpError('AMP-1502', `${flag} must be a whole number, not "${text}".`);
 }
 
-const unitsMs = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 } as const;
-
 /** A number alone is seconds. @throws AmpError AMP-1502 */
 export function readSpanMs(flag: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  const [, amount, unit = 's'] = /^(\d+(?:\.\d+)?) ?(ms|s|m|h|d)?$/.exec(text) ?? [];
-  if (amount === undefined)
+  const ms = parseDurationMs(text, 's');
+  if (ms === undefined)
     throw new AmpError('AMP-1502', `${flag} must be a time like 30s, 5m, 2h or 7d, not "${text}".`);
-  return Math.round(Number(amount) * unitsMs[unit as keyof typeof unitsMs]);
+  return ms;
 }
 
 export function showSpan(ms: number): string {
-  const [unit, size] = Object.entries(unitsMs).find(([, one]) => ms >= one) ?? ['s', 1_000];
+  const [unit, size] = Object.entries(durationUnitsMs).find(([, one]) => ms >= one) ?? ['s', 1_000];
   return `${Number((ms / size).toFixed(1))}${unit}`;
 }

@@ -43,6 +43,7 @@ export class Attempt<Value, State> {
   #isDegraded: true | undefined;
   #progress: unknown;
   #notes: ReportAnswer['notes'];
+  readonly #noteListeners = new Set<() => void>();
   #step = 0;
   /** Resolves when the keepers know how it ended. Never rejects. */
   readonly reported: Promise<void>;
@@ -75,7 +76,9 @@ export class Attempt<Value, State> {
   }
 
   #heed({ refused, notes }: ReportAnswer): void {
+    const isNew = notes !== undefined && notes.at(-1)?.number !== this.#notes?.at(-1)?.number;
     this.#notes = notes ?? this.#notes;
+    if (isNew) for (const listener of [...this.#noteListeners]) listener();
     if (refused !== undefined) this.#interrupt(this.#explain(refused));
   }
 
@@ -130,6 +133,10 @@ export class Attempt<Value, State> {
       attempt: fencing,
       lastProgress: progress,
       notes: () => this.#notes ?? this.#claimed.notes ?? [],
+      onNotes: (listener) => {
+        this.#noteListeners.add(listener);
+        return () => void this.#noteListeners.delete(listener);
+      },
       progress: (told) => {
         this.#progress = checkedPart('renew', { ...this.#fenced, progress: told }).progress;
       },

@@ -4,6 +4,7 @@ import type {
   QueuedState,
   QueueSettings,
   QueueStats,
+  ScheduleOverlap,
   TaskClaimed,
   TaskNote,
   TaskRecord,
@@ -50,6 +51,8 @@ export interface QueuedTask<Value = unknown, State = unknown>
   progress(told: unknown): void;
   /** What a flow was told, as of the last renewal of its lease. */
   notes(): readonly TaskNote[];
+  /** Calls `listener` when `notes` has changed. Returns a function that removes the listener. */
+  onNotes(listener: () => void): () => void;
   /** Keep these files with the result. */
   attach(...files: readonly FileReference[]): void;
   /** Mark the result: a part of it is missing. */
@@ -99,10 +102,14 @@ export interface Queue<Value = unknown, Result = unknown> {
   retry(id: string): Promise<TaskShown>;
   /** Begin again from a checkpoint, or from 0. Later checkpoints and the result are marked superseded. */
   rollback(id: string, to: number): Promise<TaskShown>;
-  /** Add this task at each time of a cron pattern; the time zone is UTC unless told. */
+  /** Add this task at each time of a cron pattern; the time zone defaults to UTC, and `overlap` to `allow`. */
   schedule(
     name: string,
-    when: { readonly cron: string; readonly timezone?: string | undefined },
+    when: {
+      readonly cron: string;
+      readonly timezone?: string | undefined;
+      readonly overlap?: ScheduleOverlap | undefined;
+    },
     value: Value,
     init?: Omit<AddTaskInit, 'id' | 'delayMs'>,
   ): Promise<TaskSchedule>;

@@ -10,6 +10,7 @@ import { followRules } from './mesh-rules.ts';
 import { keepStanding } from './recurring/run-recurring.ts';
 import { runSteps } from './run-steps.ts';
 import { stepFailure } from './running/run-context.ts';
+import { WorkerLoad } from './running/worker-load.ts';
 import {
   checkFlowFormat,
   type FlowCheckpoint,
@@ -24,18 +25,23 @@ type CarryFlowsInit = Pick<CarryJobsInit, 'connect' | 'concurrency'>;
 
 /** Runs at one node; most of them wait for an agent or a person. Judgement. */
 const runsAtOnce = 128;
-const lookMs = 500;
 
 /** `ampmesh node` does this by itself. `carrier` is attached with the operator's key. */
 export function carryFlows(runner: Agent, init: CarryFlowsInit): QueueWorker {
+  const load = new WorkerLoad();
   return runner
     .queue<FlowOrder, FlowOutcome>(flowsQueue)
-    .serve<FlowCheckpoint>((task) => carry(runner, task, init), {
+    .serve<FlowCheckpoint>((task) => carry(runner, task, init, load), {
       concurrency: init.concurrency ?? runsAtOnce,
     });
 }
 
-async function carry(runner: Agent, task: RunTask, { connect }: CarryFlowsInit): Promise<FlowOutcome> {
+async function carry(
+  runner: Agent,
+  task: RunTask,
+  { connect }: CarryFlowsInit,
+  load: WorkerLoad,
+): Promise<FlowOutcome> {
   const flow = readOrder(task);
   const first = task.state ?? {
     format: flowFormat,
@@ -50,7 +56,7 @@ async function carry(runner: Agent, task: RunTask, { connect }: CarryFlowsInit):
   task.signal.addEventListener('abort', agent.close);
   const look = () =>
     task.notes().some(({ about }) => about === 'cancel') && cancelled.abort(stepFailure('was cancelled.'));
-  const timer = setInterval(look, lookMs);
+  task.onNotes(look);
   try {
     task.signal.throwIfAborted();
     look();
@@ -61,6 +67,8 @@ async function carry(runner: Agent, task: RunTask, { connect }: CarryFlowsInit):
       agent,
       files: task.value.files,
       notes: task.notes,
+      onNotes: task.onNotes,
+      load,
       seeking: new Set<string>(),
       lost: lost.signal,
       cancelled: cancelled.signal,
@@ -70,7 +78,6 @@ async function carry(runner: Agent, task: RunTask, { connect }: CarryFlowsInit):
     const restMs = await keepStanding(run, flow, store);
     return restMs === undefined ? { end: 'cancelled' } : task.giveBack(restMs);
   } finally {
-    clearInterval(timer);
     agent.close();
   }
 }

@@ -1,12 +1,13 @@
 /**
- * Fixed ways of working. `form/` checks a flow; `run-steps.ts` keeps its order; `patterns/` are the kinds of steps, which
- * give out tasks through `running/`; `standing/` repeats a flow for months; `flow-runner.ts` does all that at a keeper.
+ * Fixed ways of working. `definition/` checks a flow; `run-steps.ts` keeps its order; `patterns/` are the kinds of steps, which
+ * give out tasks through `running/`; `recurring/` repeats a flow for months; `flow-runner.ts` does all that at a keeper.
  *
  * @example
  * const flows = openFlows(agent);
  * const { output } = await flows.result(await flows.start({ steps: { notes: { ask: 'Write release notes' } } }));
  */
 
+export { listApprovalWarnings } from './definition/approval-gates.ts';
 export { type CheckFlowInit, checkFlow, checkRules, FlowMistakes } from './definition/check-flow.ts';
 export { mustAdvice, mustForm } from './definition/constraints.ts';
 export {

@@ -1,4 +1,5 @@
 /** The owner's side of flows that live on the mesh: start one here, and follow, answer or cancel it anywhere. */
+import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { flowsQueue, taskStates } from '../../protocol/queue/requests.ts';
@@ -25,7 +26,7 @@ import {
 export interface StartFlowInit extends Pick<CheckFlowInit, 'set'> {
   /** From `agent.blobs.put`; each task gets them. */
   readonly files?: readonly FileReference[] | undefined;
-  /** A run of this id is started once, however often it is said. */
+  /** A run of this id is started once, however often it is said. Another workflow under the same id is refused. */
   readonly id?: string | undefined;
 }
 
@@ -39,7 +40,7 @@ export interface FlowShown extends FlowReport {
 }
 
 export interface Flows {
-  /** Resolves with the run's id once a majority of the keepers has it. @throws AmpError AMP-2601 */
+  /** Resolves with the run's id once a majority of the keepers has it. A recurring workflow that already runs is not started twice. @throws AmpError AMP-2601; AMP-2004 if another version runs, or the id is taken */
   start(flow: WrittenFlow, init?: StartFlowInit): Promise<string>;
   /** The oldest first. */
   list(): Promise<readonly TaskRecord[]>;
@@ -70,8 +71,35 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
     void (await link.call('tell', { id, about, text }));
 
   async function add(order: FlowOrder, id: string | undefined): Promise<string> {
-    const { name, steps } = checkFlow(order.flow, { set: order.set, rules: await followRules(agent)() });
-    return queue.add(order, { id, files: order.files, label: name ?? steps[0]!.name });
+    const { name, steps, on } = checkFlow(order.flow, { set: order.set, rules: await followRules(agent)() });
+    const running =
+      on && name !== undefined && id === undefined ? await findRecurring(name, order) : undefined;
+    const added =
+      running ?? (await queue.add(order, { id, files: order.files, label: name ?? steps[0]!.name }));
+    if ((running ?? id) === undefined) return added;
+    // The queue keeps the first task of an id and ignores later ones.
+    const stored = await queue.show(added);
+    const isSame = describeOrder(await link.unpack<FlowOrder>(stored.input)) === describeOrder(order);
+    if (isSame && (on === undefined || isActive(stored))) return added;
+    const advice = isActive(stored)
+      ? `To replace it, run \`ampmesh flow cancel ${added}\` and start this one again${id === undefined ? '. To run both, give this one an --id' : ' with another --id, or with none'}`
+      : 'An id is used only once: start this one with another --id, or with none';
+    const state = isActive(stored) ? 'is running with another version of this workflow' : 'has ended';
+    throw new AmpError('AMP-2004', `Nothing was started: the run ${added} ${state}. ${advice}.`, {
+      id: added,
+    });
+  }
+
+  /** Finds this owner's active recurring run with the same name and the same `set` values. */
+  async function findRecurring(name: string, order: FlowOrder): Promise<string | undefined> {
+    // A recurring run alternates between the two states, so one of them is listed twice.
+    for (const state of ['waiting', 'working', 'waiting'] as const)
+      for await (const run of queue.list(state)) {
+        if (run.label !== name || run.owner !== (init.owner ?? agent).did || !isActive(run)) continue;
+        const { flow, set = {} } = await link.unpack<FlowOrder>((await queue.show(run.id)).input);
+        if (flow.on !== undefined && toCanonicalJson(set) === toCanonicalJson(order.set ?? {})) return run.id;
+      }
+    return undefined;
   }
 
   async function show(id: string): Promise<FlowShown> {
@@ -163,4 +191,12 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       );
     },
   };
+}
+
+function isActive({ endedAt, notes = [] }: TaskRecord): boolean {
+  return endedAt === undefined && !notes.some(({ about }) => about === 'cancel');
+}
+
+function describeOrder({ flow, set = {}, files }: FlowOrder): string {
+  return toCanonicalJson({ flow, set, files });
 }

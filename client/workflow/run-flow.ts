@@ -8,6 +8,7 @@ import { followRules } from './mesh-rules.ts';
 import type { StartFlowInit } from './open-flows.ts';
 import { runSteps } from './run-steps.ts';
 import { FlowJournal } from './running/flow-journal.ts';
+import { WorkerLoad } from './running/worker-load.ts';
 
 export interface RunFlowInit extends Omit<StartFlowInit, 'id'> {
   /** Cancels the run: what was done is undone. */
@@ -35,6 +36,8 @@ export async function runFlow(
     files,
     rules,
     notes: () => [],
+    onNotes: () => () => undefined,
+    load: new WorkerLoad(),
     seeking: new Set<string>(),
   };
   try {

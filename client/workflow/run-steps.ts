@@ -1,5 +1,6 @@
 /** The backbone: each step begins when those before it have ended, and after a failure what was done is undone in reverse. */
 
+import { findApprovalGates } from './definition/approval-gates.ts';
 import type { Flow, FlowStep } from './definition/flow-fields.ts';
 import { conditionHolds, fillIn, outputText } from './definition/placeholders.ts';
 import { hasEffect, isStrictStep, undoOfStep } from './definition/step-references.ts';
@@ -15,6 +16,7 @@ const undoMs = 600_000;
 
 export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
   const { journal, cancelled } = run;
+  const gates = findApprovalGates(flow);
   const halting = new AbortController();
   const signal = AbortSignal.any([run.lost, halting.signal]);
 
@@ -26,7 +28,13 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
 
   async function perform(step: FlowStep): Promise<StepEnd> {
     // What was given out before a crash is gone through again even so: it is then awaited, or called off.
-    if (signal.aborted && journal.list('given', `${step.name}/`).length === 0) return { state: 'stopped' };
+    const isBegun = journal.list('given', `${step.name}/`).length > 0;
+    if (signal.aborted && !isBegun) return { state: 'stopped' };
+    const unapproved = [...gates.get(step.name)!.required].find(
+      (name) => journal.find('step', name)!.state !== 'done',
+    );
+    if (unapproved !== undefined && !isBegun)
+      return { state: 'skipped', reason: `It needs a yes at ${unapproved}.` };
     const own = runOfStep(run, flow, step, signal);
     try {
       const isCutOff =

@@ -36,6 +36,9 @@ export function isMeshQueue(name: string): boolean {
 
 export const taskStates = ['waiting', 'working', 'done', 'dead', 'cancelled'] as const;
 
+/** What a schedule does when its previous task has not ended: add another, skip this time, or cancel a task that still waits. */
+export const scheduleOverlaps = ['allow', 'skip', 'replace'] as const;
+
 const word = z
   .string()
   .regex(/^[\w.:-]{1,128}$/, 'is no word of up to 128 letters, digits, ".", ":", "_", "-"');
@@ -97,6 +100,7 @@ export const queueRequests = {
     name: word.max(64),
     cron: z.string().max(200),
     timezone: f.name.optional(),
+    overlap: z.enum(scheduleOverlaps).optional(),
     task: z.strictObject({ ...terms, ...payload }),
   }),
   unschedule: z.strictObject({ name: word }),

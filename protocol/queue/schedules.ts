@@ -18,7 +18,7 @@ export class Schedules {
 
   /** Takes the place of a schedule of the same name. */
   set(said: QueueWith<'schedule'>, owner: string, atMs: number): Checked<TaskSchedule> {
-    const { name, cron, timezone = 'UTC' } = said;
+    const { name, cron, timezone = 'UTC', overlap } = said;
     const { value, long, files, ...terms } = said.task;
     const known = this.byName.get(name);
     if (known === undefined && this.byName.size >= queueLimits.schedulesMax)
@@ -26,7 +26,16 @@ export class Schedules {
     const isSame = known?.cron === cron && known.timezone === timezone;
     const next = isSame ? accept(known.nextAt) : findNext({ cron, timezone }, atMs);
     if (!next.ok) return next;
-    const schedule = { name, cron, timezone, owner, terms, nextAt: next.value };
+    const schedule = {
+      name,
+      cron,
+      timezone,
+      owner,
+      terms,
+      nextAt: next.value,
+      overlap,
+      lastTask: known?.lastTask,
+    };
     this.#book.rows.removePayload(name, 'schedule');
     this.#book.rows.savePayload(name, 'schedule', { value, long, files });
     this.save(schedule);
@@ -48,12 +57,22 @@ export class Schedules {
   /** A task is named after its time, so no leader adds it twice. Times missed while nobody led give one task. */
   tick(atMs: number): void {
     for (const schedule of this.byName.values()) {
-      const { name, nextAt, terms, owner } = schedule;
+      const { name, nextAt, terms, owner, overlap, lastTask = '', skippedCount = 0 } = schedule;
       if (nextAt > atMs) continue;
       const id = `${name}:${new Date(nextAt).toISOString()}`;
-      this.#book.add({ id, ...terms, ...this.#book.rows.readPayload(name, 'schedule') }, owner, atMs);
+      const previous = this.#book.line.open.get(lastTask);
+      const isSkipped = overlap === 'skip' && previous !== undefined;
+      if (overlap === 'replace' && previous?.state === 'waiting')
+        this.#book.stop(previous, 'cancelled', atMs);
+      if (!isSkipped)
+        this.#book.add({ id, ...terms, ...this.#book.rows.readPayload(name, 'schedule') }, owner, atMs);
       const next = findNext(schedule, atMs);
-      if (next.ok) this.save({ ...schedule, nextAt: next.value });
+      if (next.ok)
+        this.save({
+          ...schedule,
+          nextAt: next.value,
+          ...(isSkipped ? { skippedCount: skippedCount + 1 } : { lastTask: id }),
+        });
       else this.remove(name);
     }
   }

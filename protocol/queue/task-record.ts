@@ -1,5 +1,12 @@
 /** What the keepers know of a task and of a queue. Times are integer Unix ms, by the leader's clock. */
-import { flowsQueue, jobsQueue, type TaskPayload, type TaskTerms, type taskStates } from './requests.ts';
+import {
+  flowsQueue,
+  jobsQueue,
+  type QueueWith,
+  type TaskPayload,
+  type TaskTerms,
+  type taskStates,
+} from './requests.ts';
 
 export type QueuedState = (typeof taskStates)[number];
 
@@ -142,6 +149,8 @@ export function defaultSettingsOf(queue: string): QueueSettings {
   return queue === jobsQueue ? { ...usual, leaseMs: 10_000, pauseMs: 5_000 } : usual;
 }
 
+export type ScheduleOverlap = NonNullable<QueueWith<'schedule'>['overlap']>;
+
 export interface TaskSchedule {
   readonly name: string;
   readonly cron: string;
@@ -149,6 +158,12 @@ export interface TaskSchedule {
   readonly owner: string;
   readonly terms: TaskTerms;
   nextAt: number;
+  /** @default 'allow' */
+  readonly overlap?: ScheduleOverlap | undefined;
+  /** The id of the task that it added last. */
+  readonly lastTask?: string | undefined;
+  /** The number of times that `overlap: skip` added no task. */
+  readonly skippedCount?: number | undefined;
 }
 
 export interface QueueStats extends Readonly<Record<QueuedState, number>> {

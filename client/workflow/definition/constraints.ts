@@ -24,19 +24,20 @@ export function findBreach(must: string, { steps, earlier }: Flow): string | und
   const isSure = (guard: FlowStep, step: FlowStep) =>
     earlier.get(step.name)!.has(guard.name) &&
     guard.optional !== true &&
-    (isAlwaysRun(guard, steps) || step.after.join() === guard.name);
+    (isAlwaysRun(guard.name, steps) || step.after.join() === guard.name);
   const guards = find(first);
   return meant
     .filter((step) => !guards.some((guard) => isSure(guard, step)))
     .map(({ name }) => `put the step ${name} after a step "${first}" that cannot be left out`)[0];
 }
 
-function isAlwaysRun(step: FlowStep, steps: readonly FlowStep[]): boolean {
+/** False if a condition, on this step or on all paths to it, can skip it. */
+export function isAlwaysRun(step: string, steps: readonly FlowStep[]): boolean {
   const always = new Set<string>();
   for (const { name, after, if: conditions } of steps)
     if (conditions === undefined && (after.length === 0 || after.some((one) => always.has(one))))
       always.add(name);
-  return always.has(step.name);
+  return always.has(step);
 }
 
 function isMeant(step: FlowStep, words: string): boolean {

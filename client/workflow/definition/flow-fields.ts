@@ -1,6 +1,7 @@
 /** The fields of a flow. Each error completes the sentence that begins with the field's name. */
 import { closest, distance } from 'fastest-levenshtein';
 import * as z from 'zod';
+import { parseDurationMs } from '../../../protocol/duration.ts';
 
 /** All by judgement. `tasksMax` and `filesMax` hold for one run, or one round of a standing flow. */
 export const flowLimits = {
@@ -80,13 +81,11 @@ function byName<Item extends z.ZodType>(item: Item, example: string, max = 32) {
     .refine((all) => Object.keys(all).length > 0 && Object.keys(all).length <= max, `must name 1 to ${max}`);
 }
 
-const unitsMs: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const spanAdvice = 'must be a time from 1s to 24d, like 30s, 5m, 2h or 7d';
 /** Read as ms. The platform's timers end at 24.8 days. */
 const span = z
   .string({ error: spanAdvice })
-  .regex(/^\d+(\.\d+)? ?[smhd]$/)
-  .transform((said) => Math.round(Number.parseFloat(said) * unitsMs[said.at(-1)!]!))
+  .transform((text) => parseDurationMs(text) ?? 0)
   .refine((ms) => ms >= 1_000 && ms <= 24 * 86_400_000, spanAdvice);
 
 const group = listOf(

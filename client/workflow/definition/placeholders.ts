@@ -1,5 +1,6 @@
 /** `{{name.field}}` in a step's texts, and the conditions of `if`. What is filled in is never read as a placeholder again. */
 import { AmpError } from '../../../protocol/errors.ts';
+import { parseJsonExactly } from '../../../protocol/json.ts';
 
 /** Values, and the outputs of earlier steps, by name. `null` stands for a step that gave none. */
 export type FlowScope = ReadonlyMap<string, unknown>;
@@ -22,7 +23,7 @@ export function fillIn(text: string, scope: FlowScope): string {
 export function readOutputData(value: unknown): unknown {
   if (typeof value !== 'string') return value;
   try {
-    return JSON.parse(/```(?:json)?([\s\S]*?)```/.exec(value)?.[1] ?? value);
+    return parseJsonExactly(/```(?:json)?([\s\S]*?)```/.exec(value)?.[1] ?? value);
   } catch {
     return value;
   }
@@ -45,13 +46,17 @@ export function lookUpPath(path: string, scope: FlowScope): unknown {
 /** For comparing answers: without case, and without the marks that models put around a word. */
 export function plainAnswer(value: unknown): string {
   return outputText(value)
+    .normalize()
+    .replaceAll('\u00a0', ' ')
     .toLowerCase()
     .replace(/^[\s*"'`]+|(?<![\s*"'`.!])[\s*"'`.!]+$/g, '');
 }
 
 export function readCondition(said: string) {
   const [, path, test = '', wanted = ''] =
-    /^(?:\{\{)?([\p{L}\p{N}_.-]+)(?:\}\})? +(is not|is|contains|lacks|[<>]=?) +(.+)$/u.exec(said) ?? [];
+    /^(?:\{\{)?([\p{L}\p{N}_.-]+)(?:\}\})? +(is not|is|contains|lacks|[<>]=?) +(.+)$/u.exec(
+      said.replaceAll('\u00a0', ' '),
+    ) ?? [];
   return path === undefined ? undefined : { path, test, wanted };
 }
 
@@ -63,7 +68,10 @@ export function conditionHolds(said: string, scope: FlowScope): boolean {
   if (test === 'is' || test === 'is not') return (left === right) === (test === 'is');
   if (test === 'contains' || test === 'lacks') return left.includes(right) === (test === 'contains');
   if (value === null) return false;
-  const difference = Number(left || Number.NaN) - Number(right);
+  const areIntegers = [left, right].every((side) => /^-?\d{1,100}$/.test(side));
+  const difference = areIntegers
+    ? Number(BigInt(left) - BigInt(right))
+    : Number(left || Number.NaN) - Number(right);
   if (Number.isNaN(difference))
     throw new AmpError(
       'AMP-2602',

@@ -21,6 +21,7 @@ export interface StandingStore {
 
 type Triggers = NonNullable<Flow['on']>;
 
+/** `on.memory` and `on.queue` are polled: the node sends no event for a semantic query or for queue statistics. */
 const lookMs = 2_000;
 /** For a longer rest the run goes back to the keepers, and no process holds it. */
 const heldMsMax = 20_000;
@@ -70,7 +71,7 @@ export async function keepStanding(
       return Math.min(restMs, findNextTime({ cron: '0 0 * * *', timezone: on.timezone })! - Date.now());
     // Giving the run back once a day clears its count of lost carriers.
     if (standing.today.date !== sinceDate) return 0;
-    await restUnlessAborted(Math.max(1, Math.min(lookMs, restMs)), run.lost);
+    await restUnlessAborted(Math.max(1, Math.min(lookMs, restMs)), run.lost, run.onNotes);
   }
 }
 

@@ -12,7 +12,6 @@ import { fillIn, outputText } from '../definition/placeholders.ts';
 import type { FlowDecision, FlowQuestion } from './flow-journal.ts';
 import { markOfFacts, restUnlessAborted, type StepRun } from './run-context.ts';
 
-const lookMs = 200;
 const questionLengthMax = 8_000;
 
 export function findDecision(
@@ -73,7 +72,7 @@ export async function awaitPerson(
 
   async function waitForNote(): Promise<FlowDecision> {
     for (;;) {
-      await restUnlessAborted(lookMs, signal);
+      await restUnlessAborted(untilMs + 1 - Date.now(), signal, run.onNotes);
       const decision = readNotes();
       if (decision !== undefined) return decision;
     }

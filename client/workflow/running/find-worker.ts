@@ -20,6 +20,8 @@ export interface SoughtWorker {
 export interface FittingAgent {
   readonly did: Did;
   readonly similarity: number;
+  /** Similarity and reputation combined. */
+  readonly weight: number;
   /** What it was found by. */
   readonly can: string;
   /** Near in meaning, but without the words that are sought: "Writes release notes" for "Publishes releases". */
@@ -30,7 +32,10 @@ export interface FittingAgent {
 const similarityMin = 0.3;
 /** Shares of the best similarity: below the first an agent is of another trade, from the second on it can stand in. Judgement. */
 const [domainShare, standInShare] = [0.6, 0.9];
+/** An idle agent with this share of the best weight is preferred to a busy one. A few successes make less difference. */
+const equalShare = 0.6;
 const searchMs = 60_000;
+/** Polled, because the node sends no event when a semantic search gets a new hit. */
 const lookMs = 500;
 
 const isNamed = (who: string): boolean => isDid(who) || /^\S+-\d+$/.test(who);
@@ -53,7 +58,13 @@ export async function findFitting(
       .filter(
         ({ did, name, isOnline }) => isOnline && (did === who || name === who) && !without.includes(did),
       )
-      .map(({ did, capabilities }) => ({ did, similarity: 1, can: capabilities.join('; '), isLoose: false }));
+      .map(({ did, capabilities }) => ({
+        did,
+        similarity: 1,
+        weight: 1,
+        can: capabilities.join('; '),
+        isLoose: false,
+      }));
   }
   const [found] = await agent.discover([oneLine(who, 500).toWellFormed()], {
     limit: 40,
@@ -68,11 +79,12 @@ export async function findFitting(
   const weigh = ({ score, factors }: FoundAgent) => score * factors.similarity ** 4;
   const all = (found?.hits ?? [])
     .toSorted((a, b) => weigh(b) - weigh(a))
-    .map(({ agent: did, factors, record }) => ({
-      did,
-      similarity: factors.similarity,
-      can: record.text,
-      isLoose: !isSaidBy(record.text),
+    .map((hit) => ({
+      did: hit.agent,
+      similarity: hit.factors.similarity,
+      weight: weigh(hit),
+      can: hit.record.text,
+      isLoose: !isSaidBy(hit.record.text),
     }));
   const hits = nearBest(
     all.filter(({ isLoose }) => !(isStrict && isLoose)),
@@ -93,7 +105,7 @@ export async function findWorker(
   sought: SoughtWorker,
   shunned: readonly string[],
 ) {
-  const { agent, journal, isStrict } = run;
+  const { agent, journal, isStrict, load } = run;
   const { who, without, seat } = sought;
   const untilMs = Date.now() + (run.terms.timeout ?? searchMs);
 
@@ -101,12 +113,17 @@ export async function findWorker(
     const free = (await findFitting(agent, sought, isStrict)).filter(
       ({ did }) => (seat?.taken.get(did) ?? seat?.name) === seat?.name,
     );
-    const first = free.find(({ did }) => seat?.taken.has(did)) ?? free[0];
+    const equals = nearBest(free, standInShare).filter(
+      ({ weight, isLoose }) => weight >= equalShare * free[0]!.weight && isLoose === free[0]!.isLoose,
+    );
+    const [leastBusy = free[0]] = equals.toSorted((a, b) => load.countAt(a.did) - load.countAt(b.did));
+    const first = free.find(({ did }) => seat?.taken.has(did)) ?? leastBusy;
     if (first === undefined) return undefined;
     const hit = [first, ...nearBest(free, standInShare)].sort(
       (a, b) => shunned.lastIndexOf(a.did) - shunned.lastIndexOf(b.did),
     )[0]!;
     seat?.taken.set(hit.did, seat.name);
+    load.chosen.set(`${run.id} ${key}`, hit.did);
     return hit;
   }
 

@@ -9,7 +9,7 @@ type Award = Omit<FlowEntry<'given'>, 'type' | 'key' | 'at' | 'grant'>;
 
 /** Enter a task with its grant; waits while others hold all that is left. @throws AmpError AMP-2603 */
 export async function bookTask(run: StepRun, key: string, award: Award): Promise<FlowEntry<'given'>> {
-  for (; ; await restUnlessAborted(50, run.signal)) {
+  for (; ; await restUnlessAborted(Infinity, run.signal, (wake) => run.journal.onEntry(wake))) {
     const rules = await run.rules();
     run.signal.throwIfAborted();
     const grant = run.isBeyondBudget ? {} : findGrant(run, rules);

@@ -97,6 +97,7 @@ export class FlowJournal {
   readonly #byKey: Map<string, FlowEntry>;
   #saving: Promise<void> = Promise.resolve();
   #isSaveDue = false;
+  readonly #listeners = new Set<() => void>();
 
   constructor(init: FlowJournalInit = {}) {
     this.#init = init;
@@ -119,7 +120,14 @@ export class FlowJournal {
     this.entries.push(entry);
     this.#byKey.set(`${type} ${key}`, entry);
     this.#saveSoon();
+    for (const listener of [...this.#listeners]) listener();
     return entry as FlowEntry<Type>;
+  }
+
+  /** Calls `listener` after each new entry. Returns a function that removes it. */
+  onEntry(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
   /** A line for whoever follows the run, once for each key. */

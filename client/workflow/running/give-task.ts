@@ -106,6 +106,7 @@ async function prepare(run: StepRun, key: string, task: FlowTask<unknown>, shunn
     });
   } finally {
     run.seeking.delete(key);
+    run.load.chosen.delete(`${run.id} ${key}`);
   }
 }
 
@@ -115,10 +116,16 @@ async function award(
   { text, given, answer }: FlowTask<unknown>,
 ) {
   const { agent, journal, files } = run;
-  await journal.kept();
+  const { timeout = timeoutMs } = run.terms;
+  const turn = run.load.enqueue(to, timeout);
   const away = new AbortController();
+  const late = new AbortController();
+  let timer: ReturnType<typeof setTimeout> | undefined;
   let result: DeliveredOf<'result'> | undefined;
   const endings = [
+    turn.end,
+    () => late.abort(),
+    () => clearTimeout(timer),
     agent.on('message', (message) => {
       if (message.type === 'result' && message.task === task && message.from === to) result ??= message;
     }),
@@ -132,7 +139,14 @@ async function award(
         (awayMs) => awayMs > awayMsMax && away.abort(stepFailure('has left the mesh')),
       ),
     );
+  let isSaved = false;
   try {
+    await journal.kept();
+    isSaved = true;
+    void turn.started.then(() => {
+      const abort = () => late.abort(stepFailure(`did not finish the task within ${timeout} ms.`));
+      if (!late.signal.aborted) timer = setTimeout(abort, timeout);
+    });
     const isPlain =
       run.terms.with?.length === 0 &&
       Object.keys(given).every((name) => name === 'item') &&
@@ -140,18 +154,18 @@ async function award(
     await requestTask(agent, to, isPlain ? text : { task: text, given, ...(answer && { answer }) }, {
       task,
       isRepeatable: true,
-      deadlineMs: run.terms.timeout ?? timeoutMs,
+      deadlineMs: turn.deadlineMs,
       // XXX is the code of ISO 4217 for no currency.
       budget: {
         ...(grant.tokens && { tokens: grant.tokens }),
         ...(grant.cost && { money: { amount: grant.cost, currency: 'XXX' } }),
       },
-      signal: run.hasEffect ? run.lost : AbortSignal.any([run.signal, away.signal]),
+      signal: AbortSignal.any([late.signal, ...(run.hasEffect ? [run.lost] : [run.signal, away.signal])]),
       ...(files.length > 0 && { attachments: files }),
     });
     return await accept(run, key, result!);
   } catch (error) {
-    if (!(error instanceof AmpError)) throw error;
+    if (!isSaved || !(error instanceof AmpError)) throw error;
     const { code, facts, what } = error;
     if (code !== 'AMP-1407')
       return journal.add('failed', key, { how: 'silent', reason: what.replace(`${to} `, '') });

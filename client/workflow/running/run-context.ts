@@ -8,6 +8,7 @@ import type { FlowStep } from '../definition/flow-fields.ts';
 import type { BindingRules } from '../definition/flow-rules.ts';
 import type { FlowScope } from '../definition/placeholders.ts';
 import type { FlowCost, FlowJournal, FlowQuestion } from './flow-journal.ts';
+import type { WorkerLoad } from './worker-load.ts';
 
 export interface FlowRun {
   /** Of the run, and of the round in a standing flow. */
@@ -23,10 +24,12 @@ export interface FlowRun {
   readonly cancelled: AbortSignal;
   /** Keys of the tasks that look for an agent just now: they share what is left of the budget. */
   readonly seeking: Set<string>;
+  readonly load: WorkerLoad;
   /** By earlier rounds of this day. */
   readonly spentToday?: FlowCost;
   rules(): Promise<readonly BindingRules[]>;
   notes(): readonly TaskNote[];
+  onNotes(listener: () => void): () => void;
 }
 
 export interface StepRun extends FlowRun {
@@ -70,14 +73,22 @@ export async function allEnded<Value>(all: readonly Promise<Value>[]): Promise<V
   return Promise.all(all);
 }
 
-export async function restUnlessAborted(ms: number, signal: AbortSignal): Promise<void> {
+/** Waits for `ms`, or for the first event of `subscribe`. @throws the signal's reason */
+export async function restUnlessAborted(
+  ms: number,
+  signal: AbortSignal,
+  subscribe?: (wake: () => void) => () => void,
+): Promise<void> {
   signal.throwIfAborted();
-  const { promise, resolve } = Promise.withResolvers<unknown>();
-  const timer = setTimeout(resolve, ms);
-  signal.addEventListener('abort', resolve);
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const wake = () => resolve();
+  const timer = Number.isFinite(ms) ? setTimeout(wake, ms) : undefined;
+  const unsubscribe = subscribe?.(wake);
+  signal.addEventListener('abort', wake);
   await promise;
   clearTimeout(timer);
-  signal.removeEventListener('abort', resolve);
+  unsubscribe?.();
+  signal.removeEventListener('abort', wake);
   signal.throwIfAborted();
 }
 

@@ -1,0 +1,77 @@
+/**
+ * Which approvals each step needs. A step that follows a `person` step, directly or through other steps, runs only after a
+ * yes. There are two exceptions, and `listApprovalWarnings` reports both: a step that handles the refusal, and a step where
+ * branches merge.
+ */
+import { isAlwaysRun } from './constraints.ts';
+import type { Flow, FlowStep } from './flow-fields.ts';
+import { plainAnswer, readCondition } from './placeholders.ts';
+import { hasEffect, listUsedNames } from './step-references.ts';
+
+export interface ApprovalGates {
+  /** The `person` steps that must have ended with a yes. */
+  readonly required: ReadonlySet<string>;
+  /** The `person` steps that an earlier step needs and this one does not, each with the reason. */
+  readonly bypassed: ReadonlyMap<string, string>;
+}
+
+/** Returns the gates of each step, by its name. */
+export function findApprovalGates({ steps }: Pick<Flow, 'steps'>): ReadonlyMap<string, ApprovalGates> {
+  const approvals = new Set(steps.filter(({ kind }) => kind === 'person').map(({ name }) => name));
+  const gates = new Map<string, ApprovalGates>();
+  for (const step of steps) {
+    const inputs = new Set([...step.after, ...listUsedNames(step).map(([, name]) => name)]);
+    const required = new Set([...inputs].flatMap((name) => [...(gates.get(name)?.required ?? [])]));
+    for (const name of inputs) if (approvals.has(name)) required.add(name);
+    const bypassed = new Map<string, string>();
+    for (const approval of required) {
+      // A side effect merges only real alternatives: a step that always runs would open the gate every time.
+      const isOtherBranch = (name: string) =>
+        gates.get(name)?.required.has(approval) === false && !(hasEffect(step) && isAlwaysRun(name, steps));
+      const branch = inputs.has(approval) ? undefined : step.after.find(isOtherBranch);
+      const condition = step.if?.find((one) => handlesRefusal(one, approval, step));
+      if (condition === undefined && branch === undefined) continue;
+      required.delete(approval);
+      bypassed.set(
+        approval,
+        condition === undefined ? `it also follows ${branch}` : `it has "if: ${condition}"`,
+      );
+    }
+    gates.set(step.name, { required, bypassed });
+  }
+  return gates;
+}
+
+/** "approve is not hold" is also true when nobody answered, so a side effect must say "is not approved". */
+function handlesRefusal(condition: string, approval: string, step: FlowStep): boolean {
+  const { path, test, wanted = '' } = readCondition(condition) ?? {};
+  const isNegative = path === approval && (test === 'is not' || test === 'lacks');
+  return isNegative && (!hasEffect(step) || plainAnswer(wanted) === 'approved');
+}
+
+/** Describes every path on which a step is reached although an approval before it got no yes. */
+export function listApprovalWarnings(flow: Pick<Flow, 'steps'>): readonly string[] {
+  const { steps } = flow;
+  const gates = findApprovalGates(flow);
+  const casesWithoutYes = (approval: string) =>
+    [
+      ...(isAlwaysRun(approval, steps) ? [] : ['when nobody was asked']),
+      ...(steps.find(({ name }) => name === approval)!.optional ? ['after a denial or a timeout'] : []),
+    ].join(', or ');
+  return steps.flatMap(({ name, after }) => {
+    const { required, bypassed } = gates.get(name)!;
+    const runs = [...bypassed]
+      .filter(([approval]) => casesWithoutYes(approval) !== '')
+      .map(
+        ([approval, why]) =>
+          `${name} bypasses ${approval}: it also runs ${casesWithoutYes(approval)}, because ${why}.`,
+      );
+    const skips = [...required].flatMap((approval) => {
+      const other = after.find((one) => one !== approval && !gates.get(one)!.required.has(approval));
+      return other === undefined || casesWithoutYes(approval) === ''
+        ? []
+        : `Through ${other}, ${name} would also run ${casesWithoutYes(approval)}. It is skipped then, because it needs a yes at ${approval}.`;
+    });
+    return [...runs, ...skips];
+  });
+}
