@@ -1,20 +1,25 @@
 /** A file of the served folder: an agent with a model, or a command; either may say how it is to be supplied. */
 import { createHash } from 'node:crypto';
 import { parse as parsePath } from 'node:path';
-import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import { readGpuMemory } from '../../node/llm-scheduler/model-settings.ts';
 import { matchSchema } from '../../protocol/decode.ts';
+import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { agentFields } from '../yaml/agent-fields.ts';
-import { readAgentFile } from '../yaml/read-agent-file.ts';
+import { parseAgentYaml, readAgentFile } from '../yaml/read-agent-file.ts';
 
 const serveFields = z
   .strictObject({
     min: z.int().min(0).max(1_000).default(0),
     max: z.int().min(0).max(1_000).optional(),
     /** Seconds. */
-    idle: z.number().positive().default(300),
+    idle: z
+      .preprocess(
+        (given) => (parseDurationMs(String(given), 's') ?? Number.NaN) / 1_000,
+        z.number({ error: 'must be a time like 90s or 5m' }).positive(),
+      )
+      .default(300),
     /** Open tasks for each agent, before another is started. */
     backlog: z.int().min(1).default(4),
     cpu: z.number().min(0).default(0),
@@ -54,10 +59,10 @@ export interface ScalingFile extends z.infer<typeof commandFields> {
 
 /** @throws AmpError AMP-1501 */
 export function readScalingFile(path: string, text: string): ScalingFile {
-  const document = parseDocument(text, { merge: true });
-  const isCommand = document.errors.length === 0 && document.has('run');
+  const { document, toJson } = parseAgentYaml(path, text);
+  const isCommand = document.has('run');
   if (!isCommand) readAgentFile(path, text);
-  const read = matchSchema(isCommand ? commandFields : z.object(commandFields.shape), document.toJS());
+  const read = matchSchema(isCommand ? commandFields : z.object(commandFields.shape), toJson());
   if (!read.ok)
     throw new AmpError('AMP-1501', `${path}: ${read.refusal.path}: ${read.refusal.message}`, { file: path });
   const version = createHash('sha256').update(text).digest('hex').slice(0, 8);

@@ -1,9 +1,10 @@
 /** Reads the YAML file of a node's settings. Each value is the text that was written: YAML's guesses at numbers are not taken. */
 import { readFileSync } from 'node:fs';
-import { isMap, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import { isMap, isScalar, isSeq } from 'yaml';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
+import { describeYamlProblem, parseYamlFile } from '../../protocol/text/yaml-file.ts';
 
 export interface FileValue {
   readonly value: unknown;
@@ -13,23 +14,19 @@ export interface FileValue {
 
 /** @throws AmpError AMP-1501 with file, line and column. */
 export function readSettingsFile(file: string, names: readonly string[]): ReadonlyMap<string, FileValue> {
-  const text = readSavedText(file);
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines });
-  const placeOf = (offset: number): string => {
-    const { line, col } = lines.linePos(offset);
-    return `${file}:${line}:${col}`;
-  };
-  const [problem] = document.errors;
-  if (problem !== undefined)
-    throw new AmpError('AMP-1501', `${placeOf(problem.pos[0])}: ${problem.message.split('\n')[0]}`, { file });
+  const { document, text, positionOf } = parseYamlFile(readSavedText(file), {
+    fail(problem) {
+      throw new AmpError('AMP-1501', describeYamlProblem(file, problem), { file });
+    },
+  });
   const values = new Map<string, FileValue>();
   if (document.contents === null) return values;
   if (!isMap(document.contents))
     throw new AmpError('AMP-1501', `${file}:1:1: The file must be a list of "name: value" lines.`, { file });
   for (const { key, value } of document.contents.items) {
     const name = isScalar(key) ? String(key.value) : '';
-    const place = placeOf(key.range[0]);
+    const { line, col } = positionOf(key.range[0]);
+    const place = `${file}:${line}:${col}`;
     const fail = (what: string): never => {
       throw new AmpError('AMP-1501', `${place}: ${what}`, { file, name });
     };
@@ -52,6 +49,11 @@ export function readSettingsFile(file: string, names: readonly string[]): Readon
         return fail(
           `mesh ${node.source} reads as the number ${node.value}: write "${node.source}" in quotes, or "${node.value}" if nodes have already run with this line.`,
         );
+      if (name === 'mesh' && written !== written.normalize())
+        return fail(
+          'mesh has decomposed accents, so it differs from the same name as typed on other machines. Type it again, or write the accents as "\\u0308" escapes if nodes have already run with this line.',
+        );
+      if (name === 'name' && typeof node.value === 'string') return node.value.normalize();
       return typeof node.value === 'number' ? node.source : node.value;
     };
     if (!names.includes(name)) fail(`"${name}" is no setting.${suggest(name, names)}`);

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { readGpuMemory } from '../../node/llm-scheduler/model-settings.ts';
 import { didPattern } from '../../protocol/did.ts';
+import { parseDurationMs } from '../../protocol/duration.ts';
 import { callPriorities } from '../../protocol/model-slots.ts';
 import { suggest } from '../../protocol/suggest.ts';
 
@@ -20,7 +21,10 @@ const whole = (min: number, max: number) =>
     .min(min)
     .max(max);
 const amount = z.number({ error: 'must be an amount without a currency, such as 2.50' }).min(0).max(1e6);
-const seconds = z.number({ error: 'must be a number of seconds, at most 86400' }).positive().max(86_400);
+const seconds = z.preprocess(
+  (given) => (typeof given === 'string' ? (parseDurationMs(given, 's') ?? Number.NaN) / 1_000 : given),
+  z.number({ error: 'must be a time up to one day, like 90s or 5m' }).positive().max(86_400),
+);
 const oneOf = <const Words extends readonly string[]>(words: Words) =>
   z.enum(words, { error: `must be one of ${words.join(', ')}` });
 /** One item may stand without its list. */
@@ -45,6 +49,12 @@ export const providerUrls = {
   google: 'https://generativelanguage.googleapis.com/v1beta',
 } as const;
 
+const headers = z
+  .record(z.string().regex(/^[\w!#$%&'*+.^`|~-]+$/), z.coerce.string(), {
+    error: 'must map HTTP header names to values: { X-Team: billing, X-Key: env:MY_KEY }',
+  })
+  .optional();
+
 const addressAdvice = 'must be the address of a model server, such as http://127.0.0.1:11434/v1';
 const modelAdvice = 'must have url and name: { url: http://127.0.0.1:11434/v1, name: qwen3 }';
 const modelShape = {
@@ -68,11 +78,7 @@ const modelShape = {
   temperature: z.number({ error: 'must be a number from 0 to 2' }).min(0).max(2).optional(),
   maxTokens: whole(1, 10_000_000).optional(),
   seed: z.int({ error: 'must be a whole number' }).optional(),
-  headers: z
-    .record(z.string().regex(/^[\w!#$%&'*+.^`|~-]+$/), z.coerce.string(), {
-      error: 'must map HTTP header names to values: { X-Team: billing, X-Key: env:MY_KEY }',
-    })
-    .optional(),
+  headers,
   providerOptions: z
     .record(z.string(), z.json(), { error: 'must map options of the provider to values: { top_p: 0.9 }' })
     .optional(),
@@ -101,6 +107,7 @@ const toolEntry = fields(
     env: z
       .record(z.string(), z.coerce.string(), { error: 'must name variables: { TOKEN: env:MY_TOKEN }' })
       .optional(),
+    headers,
     only: toolNames.optional(),
     may: oneOf(['read', 'write']).default('write'),
     reads: toolNames.optional(),
@@ -118,7 +125,7 @@ const toolEntry = fields(
       ])
       .default(false),
   },
-  'must be like "- mcp: COMMAND"',
+  'must be like "- mcp: COMMAND", or the path of an .mcp.json',
 )
   .refine((one) => (one.mcp === undefined) !== (one.agent === undefined), {
     error: 'must have either mcp or agent',

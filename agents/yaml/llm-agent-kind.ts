@@ -23,7 +23,7 @@ export async function openModelKind(
   tell: (line: string) => void,
   text = readSaved(path, 'The agent’s file'),
 ): Promise<AgentKind> {
-  const file = readAgentFile(path, text);
+  const file = readAgentFile(path, text, tell);
   const { name, can, requires = [], priority = 'normal' } = file;
   const warn = (line: string) => tell(`${name}: ${line}`);
   const secrets = openSecrets(path);

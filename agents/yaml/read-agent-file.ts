@@ -1,39 +1,57 @@
 /** Reads an agent's file, and the keys that it points to. */
 import { readFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
 import type * as z from 'zod';
 import { errorTextOf } from '../../client/job/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
+import {
+  describeYamlProblem,
+  parseYamlFile,
+  type YamlFile,
+  type YamlProblem,
+} from '../../protocol/text/yaml-file.ts';
+import { importMcpJson } from '../tools/import-mcp-json.ts';
 import { type AgentFile, agentFields, type ModelChoice, secretForm } from './agent-fields.ts';
 
-/** @throws AmpError AMP-1501 with file, line, column and what to write instead */
-export function readAgentFile(path: string, text = readSaved(path, 'The agent’s file')): AgentFile {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, merge: true, prettyErrors: false });
-  const fail = (offset: number, what: string): never => {
-    const { line, col } = lines.linePos(offset);
-    throw new AmpError('AMP-1501', `${path}:${Math.max(1, line)}:${Math.max(1, col)}: ${what}.`, {
-      file: path,
+function failAt(path: string, problem: YamlProblem): never {
+  throw new AmpError('AMP-1501', describeYamlProblem(path, problem), { file: path });
+}
+
+/** @throws AmpError AMP-1501 for invalid YAML */
+export function parseAgentYaml(path: string, text: string): YamlFile {
+  const textKeys = ['name', 'env', 'mcp', 'headers', 'run'];
+  return parseYamlFile(text.normalize(), { fail: (problem) => failAt(path, problem), textKeys });
+}
+
+/** `warn` gets what is read differently than its author may expect. @throws AmpError AMP-1501 with file, line, column and advice */
+export function readAgentFile(
+  path: string,
+  text = readSaved(path, 'The agent’s file'),
+  warn: (line: string) => void = () => undefined,
+): AgentFile {
+  const yaml = parseAgentYaml(path, text);
+  const fields = yaml.toJson() as { tools?: unknown } | null;
+  if (typeof fields !== 'object' || fields === null || Array.isArray(fields))
+    failAt(path, {
+      line: 1,
+      col: 1,
+      what: 'An agent’s file is a list of "field: value" lines; it needs can and model.',
     });
-  };
-  const [broken] = document.errors;
-  if (broken?.code === 'BLOCK_AS_IMPLICIT_KEY')
-    fail(
-      broken.pos[0],
-      'Put a text that holds ": " between quotes, and begin fields of one level in the same column',
-    );
-  if (broken !== undefined) fail(broken.pos[0], broken.message);
-  if (!isMap(document.contents))
-    fail(0, 'An agent’s file is a list of "field: value" lines; it needs can and model');
-  const read = agentFields.safeParse(document.toJS());
+  for (const warning of yaml.warnings) warn(describeYamlProblem(path, warning));
+  if (fields.tools !== undefined)
+    fields.tools = [fields.tools].flat().flatMap((entry) => {
+      if (typeof entry !== 'string' || !/\.jsonc?$/i.test(entry)) return [entry];
+      const listed = resolve(dirname(path), entry);
+      return importMcpJson(listed, readSaved(listed, `${path}: the list of MCP servers`), warn);
+    });
+  const read = agentFields.safeParse(fields);
   if (read.success) return { ...read.data, name: read.data.name ?? basename(path).replace(/\.[^.]*$/, '') };
   const issue = chooseIssue(read.error.issues);
   const isUnknown = issue.code === 'unrecognized_keys';
   const place = isUnknown ? [...issue.path, issue.keys[0]!] : issue.path;
   const field = place.filter((step) => typeof step === 'string').join('.');
-  return fail(offsetOf(document.contents, place), `${isUnknown ? `"${field}"` : field} ${issue.message}`);
+  return failAt(path, yaml.locate(place, `${isUnknown ? `"${field}"` : field} ${issue.message}.`));
 }
 
 function chooseIssue(issues: readonly z.core.$ZodIssue[]): z.core.$ZodIssue {
@@ -42,16 +60,6 @@ function chooseIssue(issues: readonly z.core.$ZodIssue[]): z.core.$ZodIssue {
   if (issue.code !== 'invalid_union') return issue;
   const inner = chooseIssue(issue.errors.flat());
   return { ...inner, path: [...issue.path, ...inner.path] };
-}
-
-/** Where a field stands; for a missing one, what it is missing from. */
-export function offsetOf(node: unknown, [step, ...rest]: readonly PropertyKey[]): number {
-  if (typeof step === 'number') return offsetOf(isSeq(node) ? node.items[step] : node, rest);
-  const pair = isMap(node)
-    ? node.items.find(({ key }) => isScalar(key) && String(key.value) === step)
-    : undefined;
-  if (pair !== undefined) return offsetOf(rest.length === 0 ? pair.key : pair.value, rest);
-  return isNode(node) ? (node.range?.[0] ?? 0) : 0;
 }
 
 /** @throws AmpError AMP-1501, which begins with `what` */

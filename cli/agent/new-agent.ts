@@ -8,8 +8,7 @@ import { readAgentFile, readModelKey } from '../../agents/yaml/read-agent-file.t
 import { AmpError } from '../../protocol/errors.ts';
 import { command, note, print } from '../screen.ts';
 
-export interface NewAgentFlags {
-  readonly can: readonly string[];
+export interface ModelFlags {
   readonly url?: string;
   readonly model?: string;
   readonly key?: string;
@@ -26,7 +25,7 @@ const more = `# instructions: Short sentences. Say when something is unclear.
 #     only: [list_directory, read_text_file, write_file]              # each tool costs tokens in each call
 `;
 
-export async function writeNewAgents(given: readonly string[], flags: NewAgentFlags): Promise<void> {
+export function openPrompt(): { readonly ask: Ask; close(): void } {
   const input = createInterface({ input: process.stdin });
   const answers = input[Symbol.asyncIterator]();
   const ask: Ask = async (question, instead, usual) => {
@@ -37,6 +36,14 @@ export async function writeNewAgents(given: readonly string[], flags: NewAgentFl
       throw new AmpError('AMP-1502', `No answer came. Give ${instead}.`);
     return answer ?? ask(question, instead);
   };
+  return { ask, close: () => input.close() };
+}
+
+export async function writeNewAgents(
+  given: readonly string[],
+  flags: ModelFlags & { readonly can: readonly string[] },
+): Promise<void> {
+  const { ask, close } = openPrompt();
   try {
     const said =
       given.length > 0
@@ -61,7 +68,7 @@ export async function writeNewAgents(given: readonly string[], flags: NewAgentFl
       command('ampmesh', 'agent', 'run', ...paths),
     );
   } finally {
-    input.close();
+    close();
   }
 }
 
@@ -72,7 +79,7 @@ function checkName(name: string): void {
     throw new AmpError('AMP-1502', `${name}.yaml is there already: choose another name.`);
 }
 
-async function chooseModel(flags: NewAgentFlags, ask: Ask): Promise<{ url: string; name: string }> {
+export async function chooseModel(flags: ModelFlags, ask: Ask): Promise<{ url: string; name: string }> {
   const named = flags.url === undefined ? listNamedServers(process.env) : [flags.url];
   if (named.length === 0)
     named.push(await ask('Where is the model server? Ollama is usually at http://127.0.0.1:11434', '--url'));

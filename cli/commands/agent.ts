@@ -8,6 +8,7 @@ import { type AgentsReport, runBehaviourAgents } from '../../agents/host/run-age
 import { runKind } from '../../agents/host/run-kind.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import type { Heard, Said } from '../../protocol/behaviour.ts';
+import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import { addCareCommands } from '../agent/index.ts';
@@ -27,6 +28,9 @@ interface RunFlags {
   readonly first?: string;
   readonly of?: string;
   readonly set: readonly string[];
+  readonly url?: string;
+  readonly model?: string;
+  readonly key?: string;
   readonly for?: string;
   readonly json?: boolean;
 }
@@ -51,7 +55,7 @@ export function addAgentCommand(program: Command): void {
     .command('run')
     .argument(
       '[file...]',
-      'agents with a model (YAML, see docs/agents.md), or a behaviour as `ampmesh sim new` writes it',
+      'agents with a model (YAML, a CrewAI agents.yaml or a Claude Code subagent file; see docs/agents.md), or a behaviour as `ampmesh sim new` writes it',
     )
     .summary('run agents from a file: with a language model, or the behaviour of a simulation')
     .addHelpText(
@@ -73,8 +77,11 @@ export function addAgentCommand(program: Command): void {
     .option('--count <n>', 'how many agents to run here', '1')
     .option('--first <n>', 'number of the first agent here (default: 0, or the first that does not run yet)')
     .option('--of <n>', 'how many agents there are on all machines (default: those here)')
-    .option('--set <name=value>', 'a setting of the behaviour (repeat)', collect, [])
-    .option('--for <seconds>', 'stop after this time (default: at Ctrl-C)')
+    .option('--set <name=value>', 'a setting of the behaviour, or a CrewAI placeholder (repeat)', collect, [])
+    .option('--url <url>', 'for a CrewAI or Claude Code file: the model server')
+    .option('--model <name>', 'the model there')
+    .option('--key <place>', 'where its key is: env:NAME or file:PATH')
+    .option('--for <time>', 'stop after this time, like 30s or 2h (default: at Ctrl-C)')
     .option('--json', 'one line of JSON at the end instead of the timeline')
     .action(runCommand);
   for (const way of ways) way.addFlags(run);
@@ -87,9 +94,9 @@ async function runCommand(words: readonly string[], flags: RunFlags): Promise<vo
   const count = readWhole('--count', flags.count, 1, countMax);
   const first = readWhole('--first', flags.first ?? '0', 0, Number.MAX_SAFE_INTEGER - countMax);
   const of = flags.of === undefined ? first + count : readWhole('--of', flags.of, first + count);
-  const seconds = flags.for === undefined ? undefined : Number(flags.for);
+  const seconds = flags.for === undefined ? undefined : (parseDurationMs(flags.for, 's') ?? 0) / 1_000;
   if (seconds !== undefined && !(seconds > 0))
-    throw new AmpError('AMP-1502', `--for must be a number of seconds, not "${flags.for}".`);
+    throw new AmpError('AMP-1502', `--for must be a time like 30s or 2h, not "${flags.for}".`);
   const isJson = flags.json === true;
   const kinds = await openKinds(words, flags);
   if (kinds.length > 0) return runAgentsOf(kinds, flags, { first, count, seconds });
@@ -129,7 +136,7 @@ async function openKinds(paths: readonly string[], flags: RunFlags): Promise<rea
   }
   if (paths.length === 0)
     throw new AmpError('AMP-1502', 'Name the agent’s file; `ampmesh agent new` writes one.');
-  const behaviour = paths.find((path) => !/\.ya?ml$/i.test(path));
+  const behaviour = paths.find((path) => !/\.(ya?ml|md)$/i.test(path));
   if (paths.length > 1 && (behaviour ?? flags.name) !== undefined)
     throw new AmpError(
       'AMP-1502',
@@ -137,10 +144,13 @@ async function openKinds(paths: readonly string[], flags: RunFlags): Promise<rea
     );
   if (behaviour !== undefined) return [];
   const { openModelKind } = await import('../../agents/yaml/llm-agent-kind.ts');
+  const sources = await (await import('../agent/agent-sources.ts')).readAgentSources(paths, flags);
+  if (sources.length > 1 && flags.name !== undefined)
+    throw new AmpError('AMP-1502', `--name cannot go with ${paths[0]}, which has several agents.`);
   const kinds: AgentKind[] = [];
   try {
-    for (const path of paths) {
-      kinds.push(await openModelKind(path, note));
+    for (const { path, text } of sources) {
+      kinds.push(await openModelKind(path, note, text));
       if (new Set(kinds.map(({ name }) => name)).size < kinds.length)
         throw new AmpError('AMP-1502', `${path} has the name of an earlier file: give it another \`name\`.`);
     }

@@ -61,7 +61,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--token <token>', 'its token (AMPMESH_TOKEN)')
     .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
     .option(
-      '--timeout <seconds>',
+      '--timeout <time>',
       'when to stop with what there is; a job ends by itself when nobody is at work any more (default: 900; a day with --detach)',
     )
     .option('--detach', 'leave the job to the mesh and print its id; see ampmesh jobs')
@@ -85,9 +85,9 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
 }
 
 async function runCommand(said: string | undefined, flags: AskFlags): Promise<void> {
-  const seconds = Number(flags.timeout ?? (flags.detach === true ? 86_400 : 900));
+  const seconds = readSpanMs('--timeout', flags.timeout ?? (flags.detach === true ? '1d' : '15m'))! / 1_000;
   if (!(seconds > 0))
-    throw new AmpError('AMP-1502', `--timeout must be a number of seconds, not "${flags.timeout}".`);
+    throw new AmpError('AMP-1502', `--timeout must be a time like 120s or 5m, not "${flags.timeout}".`);
   const { intent: typed, attach } = await readIntent(said, flags.attach ?? []);
   const sameAs = chooseWording(typed, flags);
   const intent = sameAs ?? typed;
@@ -153,10 +153,7 @@ function readMaxAge(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const name = '--max-age (AMPMESH_MAX_AGE)';
   if (/^[\d.]+$/.test(text)) throw new AmpError('AMP-1502', `${name} needs a unit: ${text}h or ${text}d.`);
-  const ms = readSpanMs(
-    name,
-    text.replace(/^(\d+)w$/, (_, weeks) => `${7 * weeks}d`),
-  )!;
+  const ms = readSpanMs(name, text)!;
   if (ms > answersKeptMs) throw new AmpError('AMP-1502', `${name} is at most 30d: no answer is kept longer.`);
   return ms;
 }

@@ -15,6 +15,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';
+import { readSpanMs } from '../jobs/as-person.ts';
 import { json, note, print } from '../screen.ts';
 
 interface AskFlags extends NodeChoice {
@@ -65,7 +66,10 @@ export function addDecideAskCommand(decisions: Command): void {
 async function runCommand(question: string, flags: AskFlags): Promise<void> {
   const tier = tiers.find((one) => one === flags.tier);
   if (tier === undefined) throw new AmpError('AMP-1502', `--tier must be one of ${tiers.join(', ')}.`);
-  const [ballotSeconds, phaseSeconds] = [Number(flags.ballotSeconds), Number(flags.phaseSeconds)];
+  const [ballotSeconds, phaseSeconds] = [
+    readSpanMs('--ballot-seconds', flags.ballotSeconds)! / 1_000,
+    readSpanMs('--phase-seconds', flags.phaseSeconds)! / 1_000,
+  ];
   if (!(ballotSeconds > 0 && phaseSeconds > 0))
     throw new AmpError('AMP-1502', '--ballot-seconds and --phase-seconds must be above zero.');
   const count = readCount('--count', flags.count);

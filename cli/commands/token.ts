@@ -1,6 +1,7 @@
 /** `ampmesh token`: tokens for people, programs and groups, each with its rights and its end. */
 import type { Command } from 'commander';
 import type { RevokedToken, ShownToken } from '../../node/operator/index.ts';
+import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
 import {
@@ -87,13 +88,10 @@ async function revoke(name: string, flags: TokenFlags): Promise<void> {
   printUnheard(unheard);
 }
 
-const unitsMs = { m: 60_000, h: 3_600_000, d: 24 * 3_600_000 } as const;
-
 /** `12h` from now, or a date: Unix ms. @throws AmpError AMP-1502 for neither, and for the past. */
 export function readEnd(text: string, nowMs: number): number {
-  const [, count, unit] = /^(\d{1,6})([mhd])$/.exec(text) ?? [];
-  const end =
-    unit === undefined ? Date.parse(text) : nowMs + Number(count) * unitsMs[unit as keyof typeof unitsMs];
+  const durationMs = parseDurationMs(text);
+  const end = durationMs === undefined ? Date.parse(text) : nowMs + durationMs;
   if (end > nowMs) return end;
   throw new AmpError(
     'AMP-1502',

@@ -7,6 +7,7 @@ import {
   checkFlow,
   checkRules,
   followRules,
+  listApprovalWarnings,
   mustAdvice,
   mustForm,
   openFlows,
@@ -38,6 +39,7 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
   const file = readFlowFile(path);
   const set = readSetFlags(flags.set);
   const flow = file.located((written) => checkFlow(written, { set }));
+  for (const warning of [...file.warnings, ...listApprovalWarnings(flow)]) note(`Warning: ${warning}`);
   const attached = checkAttachments(flags.attach ?? []);
   await asPerson(flags, async (agent, init) => {
     const flows = openFlows(agent, init);
@@ -84,7 +86,8 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
     agents: staff.flatMap(({ step, found }) => (step === name ? found : [])),
   }));
   const lacks = staff.flatMap(({ lack }) => lack ?? []);
-  if (flags.json === true) return print(json({ steps, lacks }));
+  const warnings = [...file.warnings, ...listApprovalWarnings(flow)];
+  if (flags.json === true) return print(json({ steps, lacks, warnings }));
   for (const { name } of flow.steps.filter((step) => 'each' in step))
     note(
       `${name} gives its items out at once; an agent with a model works on \`budget.callsAtOnce\` of them at a time, by default 1.`,
@@ -97,7 +100,7 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
   ]);
   print(
     table(['step', 'kind', 'after', 'would go to'], rows),
-    `${path} has no mistakes.`,
+    ...(warnings.length === 0 ? [`${path} has no mistakes.`] : warnings.map((one) => `Warning: ${one}`)),
     ...lacks.map((lack) => `So far, ${lack}`),
   );
 }

@@ -1,20 +1,20 @@
 /** A flow or its rules as YAML: each mistake is told with file, line and column. */
 import { statSync } from 'node:fs';
-import { isMap, isScalar, LineCounter, parseDocument, visit, type YAMLError } from 'yaml';
-import { offsetOf, readSaved } from '../../agents/yaml/read-agent-file.ts';
-import { reasonOf } from '../../client/connection/index.ts';
+import { readSaved } from '../../agents/yaml/read-agent-file.ts';
 import { FlowMistakes, flowNameForm, type WrittenFlow } from '../../client/workflow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { describeYamlProblem, parseYamlFile, type YamlProblem } from '../../protocol/text/yaml-file.ts';
 
 export interface FlowFile<Written = WrittenFlow> {
   readonly written: Written;
+  /** Values that a `#` cuts short, each with its place. */
+  readonly warnings: readonly string[];
   /** What `check` answers. @throws AmpError AMP-2601 with the places of the mistakes that it finds. */
   located<Value>(check: (written: Written) => Value): Value;
 }
 
 const bytesMax = 2 ** 20;
 const toldMax = 20;
-const quoteAdvice = 'Put a text that holds {{…}}, ": ", "#" or a comma between quotes';
 
 export function readFlowFile<Written = WrittenFlow>(path: string): FlowFile<Written> {
   if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) > bytesMax)
@@ -23,63 +23,26 @@ export function readFlowFile<Written = WrittenFlow>(path: string): FlowFile<Writ
 }
 
 export function parseFlowText<Written = WrittenFlow>(text: string, path: string): FlowFile<Written> {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, merge: true, prettyErrors: false });
-  function fail(all: readonly (readonly [offset: number, what: string])[]): never {
-    const mistakes = all
-      .toSorted(([a], [b]) => a - b)
-      .map(([offset, what]) => ({ ...lines.linePos(offset), what }));
-    const told = mistakes
-      .slice(0, toldMax)
-      .map(({ line, col, what }) => `\n${path}:${line || 1}:${col || 1}: ${what}`);
-    const count = all.length === 1 ? 'A mistake' : `${all.length} mistakes`;
+  function fail(...problems: readonly YamlProblem[]): never {
+    const mistakes = problems.toSorted((a, b) => a.line - b.line || a.col - b.col);
+    const told = mistakes.slice(0, toldMax).map((one) => `\n${describeYamlProblem(path, one)}`);
+    const count = mistakes.length === 1 ? 'A mistake' : `${mistakes.length} mistakes`;
     throw new AmpError('AMP-2601', `${count}:${told.join('')}\n`, { file: path, mistakes });
   }
-  const [broken] = document.errors;
-  if (broken !== undefined) fail([[broken.pos[0], describeBroken(broken)]]);
-  visit(document, {
-    Pair(_, { key }) {
-      if (isMap(key)) fail([[key.range?.[0] ?? 0, `${quoteAdvice}.`]]);
-    },
-    // Version 1.10 is not version 1.1, nor is ticket 007 ticket 7.
-    Scalar(_, node, above) {
-      const isData = above.some(
-        (one) =>
-          'key' in one && isScalar(one.key) && ['set', 'each', 'options'].includes(String(one.key.value)),
-      );
-      if (isData && typeof node.value === 'number' && String(node.value) !== node.source)
-        node.value = node.source;
-    },
-  });
-  let written: Written;
-  try {
-    written = JSON.parse(JSON.stringify(document.toJS()));
-  } catch (error) {
-    fail([
-      [
-        0,
-        `${reasonOf(error).split('\n')[0]}. Write the value itself, and a text that begins with "*" between quotes.`,
-      ],
-    ]);
-  }
+  const yaml = parseYamlFile(text.normalize(), { fail, textKeys: ['set', 'each', 'options'] });
+  const written = yaml.toJson() as Written;
   return {
     written,
+    warnings: yaml.warnings.map((one) => describeYamlProblem(path, one)),
     located(check) {
       try {
         return check(written);
       } catch (error) {
         if (!(error instanceof FlowMistakes)) throw error;
-        return fail(error.mistakes.map((one) => [offsetOf(document.contents, one.path), one.what]));
+        return fail(...error.mistakes.map((one) => yaml.locate(one.path, one.what)));
       }
     },
   };
-}
-
-function describeBroken({ code, message }: YAMLError): string {
-  if (code === 'DUPLICATE_KEY') return 'This name stands here twice: rename or remove one.';
-  if (code === 'TAB_AS_INDENT') return 'Indent with spaces, not with tabs.';
-  if (code === 'MULTIPLE_DOCS') return 'A file holds one flow: remove the "---".';
-  return `${message}. ${quoteAdvice}; close each bracket; begin the fields of one level in one column.`;
 }
 
 /** `--set name=value`; a value is always a text. @throws AmpError AMP-1502 */

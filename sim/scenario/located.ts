@@ -1,6 +1,7 @@
 /** A YAML file as a tree in which every value knows its file, line and column, so that an error can point at it. */
-import { isAlias, isMap, isScalar, isSeq, LineCounter, type Node, parseDocument } from 'yaml';
+import { isAlias, isMap, isScalar, isSeq, type Node } from 'yaml';
 import { AmpError } from '../../protocol/errors.ts';
+import { parseYamlFile } from '../../protocol/text/yaml-file.ts';
 
 export interface Position {
   readonly file: string;
@@ -34,14 +35,15 @@ export function parseLocated(text: string, file: string): LocatedMap {
   const start = { file, line: 1, column: 1 };
   if (text.length > fileCharactersMax)
     throw scenarioError(start, `the file is over ${fileCharactersMax} characters`);
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, uniqueKeys: true });
-  const [problem] = document.errors;
+  const { document, ...yaml } = parseYamlFile(text, {
+    fail({ line, col, what }) {
+      throw scenarioError({ file, line, column: col }, what.replace(/\.$/, ''));
+    },
+  });
   const positionOf = (offset: number): Position => {
-    const { line, col } = lines.linePos(offset);
-    return { file, line: Math.max(1, line), column: Math.max(1, col) };
+    const { line, col } = yaml.positionOf(offset);
+    return { file, line, column: col };
   };
-  if (problem !== undefined) throw scenarioError(positionOf(problem.pos[0]), problem.message);
   if (!isMap(document.contents))
     throw scenarioError(start, 'a scenario is a map of keys, such as `name: my-swarm`');
   return locate(document.contents, positionOf) as LocatedMap;
