@@ -1,12 +1,12 @@
 /**
- * Whose judgement counts: trust that flows from a set that is trusted beforehand along good outcomes. A rater
- * that nobody in that flow ever rated well has no weight, so invented raters cannot praise anybody.
+ * EigenTrust: computes how much each rater counts, by propagating trust from a pre-trusted set along good outcomes. A
+ * rater that no trusted agent rated well gets no trust, which defeats Sybil raters.
  *
  * @see Kamvar, Schlosser, Garcia-Molina 2003, The EigenTrust Algorithm, section 4.5 (basic algorithm with p)
  */
 import { compareText } from '../../protocol/bytes.ts';
 
-/** `from` had work done by `to`: how much of it went well, minus how much did not, never below 0. */
+/** The local trust of `from` in `to`: its good outcomes minus its bad ones, and at least 0. */
 export interface TrustEdge {
   readonly from: string;
   readonly to: string;
@@ -15,9 +15,9 @@ export interface TrustEdge {
 
 export const trustDefaults = {
   /**
-   * The share of trust that returns to the trusted set at each step (`a` of EigenTrust). A small share does where
-   * everybody rates everybody; here a ring of liars that one lucky success let in would keep what flows into it, so
-   * half goes back. Measured (`bench/reputation.ts`, false praise): 0.5 picks 0.93 capable agents, 0.15 picks 0.69.
+   * The share of trust that returns to the trusted set at each step (EigenTrust's `a`). Ratings are sparse here, so
+   * with a small share a colluding ring with one lucky success would trap the trust that flows in. Measured
+   * (`bench/reputation.ts`, false praise): the share of capable picks is 0.93 with 0.5, and 0.69 with 0.15.
    */
   returnShare: 0.5,
   /** Steps until the change is below `changeMin`; 0.5⁵⁰ is 10⁻¹⁵. */
@@ -47,7 +47,7 @@ export function computeTrust(
 
 type Flows = readonly (readonly [from: string, to: readonly (readonly [string, number])[]])[];
 
-/** Each rater gives away exactly what it has, in proportion to its edges. */
+/** Normalizes each rater's outgoing edges to sum to 1. */
 function normalise(edges: readonly TrustEdge[]): Flows {
   const byRater = new Map<string, Map<string, number>>();
   for (const { from, to, weight } of edges) {
@@ -76,7 +76,7 @@ function spread(
     for (const [agent, share] of to)
       next.set(agent, (next.get(agent) ?? 0) + (1 - returnShare) * has * share);
   }
-  // What agents without edges hold goes back to the trusted set, like the return share.
+  // The trust of agents without outgoing edges returns to the trusted set, like the return share.
   const total = [...trust.values()].reduce((sum, value) => sum + value, 0);
   const back = returnShare * given + (total - given);
   for (const [agent, share] of base) next.set(agent, (next.get(agent) ?? 0) + back * share);
