@@ -201,7 +201,7 @@ function readMessage(
   const decoded = decodeConsensusMessage(JSON.parse(text));
   if (!decoded.ok) throw new Error(decoded.refusal.message);
   const message = decoded.value;
-  if (!machine.isNews(from, message, 0)) return undefined;
+  if (!machine.isRelevant(from, message, 0)) return undefined;
   const claims = listConsensusSignatures(instance, message);
   if (!claims.ok) throw new Error(claims.refusal.message);
   for (const claim of claims.value) {

@@ -1,6 +1,6 @@
 /** Two askers for `bench experience`: one on a full peer, and a hundred times faster one that has only the peer's playbook. */
 import { keepProven } from '../client/job/index.ts';
-import { createPlaybook } from '../discovery/learning/index.ts';
+import { createTeamHistory } from '../discovery/learning/index.ts';
 import type { VectorSource } from '../discovery/vector-source.ts';
 import { createMeshPeer } from '../node/runtime/mesh-peer.ts';
 import type { Did } from '../protocol/brand.ts';
@@ -98,7 +98,7 @@ export function createPeerAsker(vectors: VectorSource, workerCount: number, seed
 }
 
 export function createBookAsker(workerCount: number): LearningAsker {
-  const book = createPlaybook({ isOwn: () => true });
+  const book = createTeamHistory({ isOwn: () => true });
   const offers = Array.from({ length: workerCount }, (_, at) => ({
     agent: `worker-${at}` as Did,
     at,

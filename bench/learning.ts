@@ -12,11 +12,11 @@
  */
 
 import {
-  createPlaybook,
-  type Play,
-  type Playbook,
+  createTeamHistory,
   rankWorkers,
-  type SealedPlay,
+  type SealedTeamRecord,
+  type TeamHistory,
+  type TeamRecord,
 } from '../discovery/learning/index.ts';
 import type { Did } from '../protocol/brand.ts';
 import { nothing } from '../protocol/budget/index.ts';
@@ -156,7 +156,7 @@ function runSelection(seed: number, policy: Policy): Run {
     luck: draw.unit(),
   }));
   const asker = 'did:key:asker' as Did;
-  const book = createPlaybook({ isOwn: (one) => one === asker });
+  const book = createTeamHistory({ isOwn: (one) => one === asker });
   const tallies = kinds.map(() => field.map(() => ({ good: 0, count: 0 })));
   const log = tasks.map(({ kind, luck }, task) => {
     const nowMs = task * minuteMs;
@@ -225,10 +225,10 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
   const claims = quality.map((row, i) =>
     row.map((truth) => clamp(truth + 0.25 * draw.normal() + (i % 4 === 0 ? 0.4 : 0))),
   );
-  const shared: Play[] = [];
+  const shared: TeamRecord[] = [];
   for (let veteran = 0; veteran < 5; veteran++) {
     const asker = `did:key:veteran${veteran}` as Did;
-    const own = createPlaybook({ isOwn: (one) => one === asker });
+    const own = createTeamHistory({ isOwn: (one) => one === asker });
     for (let job = 0; job < 40; job++) {
       const nowMs = job * minuteMs;
       for (const [skill, agent] of pickTeam(pickField(), own, nowMs)) {
@@ -242,7 +242,7 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
     }
   }
   const nowMs = 41 * minuteMs;
-  const [reader, blank] = [createPlaybook(), createPlaybook()];
+  const [reader, blank] = [createTeamHistory(), createTeamHistory()];
   for (const one of shared) reader.step({ type: 'play-received', atMs: nowMs, play: sealedOf(one) });
   const totals = { withBook: 0, without: 0 };
   for (let job = 0; job < 10; job++) {
@@ -251,7 +251,7 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
       (sum, _, skill) => sum + Math.max(...field.map((agent) => quality[agent]![skill]!)),
       0,
     );
-    const worth = (book: Playbook) =>
+    const worth = (book: TeamHistory) =>
       pickTeam(field, book, nowMs).reduce((sum, [skill, agent]) => sum + quality[agent]![skill]!, 0) / best;
     totals.withBook += worth(reader) / 10;
     totals.without += worth(blank) / 10;
@@ -267,7 +267,7 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
 
   function pickTeam(
     field: readonly number[],
-    book: Playbook,
+    book: TeamHistory,
     nowMs: number,
   ): [skill: number, agent: number][] {
     const candidates = field.map((i) => ({
@@ -287,13 +287,13 @@ function runFirstTeams(seed: number): { withBook: number; without: number } {
 }
 
 export function enterPlay(
-  book: Playbook,
-  facts: Pick<Play, 'asker' | 'coalition' | 'kind' | 'score' | 'at'> & {
+  book: TeamHistory,
+  facts: Pick<TeamRecord, 'asker' | 'coalition' | 'kind' | 'score' | 'at'> & {
     members: { agent: Did; skills: string[] }[];
   },
   atMs: number,
-): Play {
-  const made: Play = {
+): TeamRecord {
+  const made: TeamRecord = {
     record: 'play',
     mesh: 'bench',
     talk: 'direct',
@@ -307,9 +307,9 @@ export function enterPlay(
 }
 
 /** Its signature is not what is measured. */
-function sealedOf(body: Play): Verified<SealedPlay> {
+function sealedOf(body: TeamRecord): Verified<SealedTeamRecord> {
   const id = `${body.asker} ${body.coalition}`;
-  return { body, id, bytes: new Uint8Array() } as Verified<SealedPlay>;
+  return { body, id, bytes: new Uint8Array() } as Verified<SealedTeamRecord>;
 }
 
 /** The median of three uniform draws is Beta(2, 2). */

@@ -1,7 +1,7 @@
 /** What the commands `token`, `mesh`, `space` and `quotas` share. */
 import type { Command } from 'commander';
 import { readView } from '../node/local/node-client.ts';
-import type { UnheardNode } from '../node/operator/index.ts';
+import type { UnconfirmedNode } from '../node/operator/index.ts';
 import type { NodeChoice } from './find-nodes.ts';
 import { findNodes } from './find-nodes.ts';
 import { addNodeFlags } from './node-flags.ts';
@@ -26,7 +26,7 @@ const reasons = {
   refuses: 'does not follow this node: its setting `operators` does not name it',
 } as const;
 
-export function printUnheard(unheard: readonly UnheardNode[]): void {
+export function printUnheard(unheard: readonly UnconfirmedNode[]): void {
   if (unheard.length === 0) return print('Every node that it concerns has confirmed it.');
   print(
     'Not confirmed by:',

@@ -7,7 +7,7 @@ import { type Queue, QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
 import type { KeeperShown, QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
-import { describeKeeping } from '../../protocol/raft/redundancy.ts';
+import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import { exitCodes } from '../exit.ts';
 import { addTasks, fetchEnded, printEnded } from '../jobs/add-tasks.ts';
 import {
@@ -302,7 +302,7 @@ function listKeepers(flags: QueueFlags): Promise<void> {
       ),
     );
     const silentCount = items.filter(({ isHeard }) => !isHeard).length;
-    note(describeKeeping({ keeperCount: items.length, silentCount }));
+    note(describeRedundancy({ keeperCount: items.length, silentCount }));
     if (silentCount > 0) note('A node that joins takes the place of one that has been silent for a minute.');
   });
 }

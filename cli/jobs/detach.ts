@@ -2,7 +2,7 @@
 
 import { checkAttachments, upload } from '../../agents/files/attachments.ts';
 import { openJobs, type StartJobInit } from '../../client/detached/index.ts';
-import { describeKeeping } from '../../protocol/raft/redundancy.ts';
+import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { RecallChoice } from '../answer-cache/cached-ask.ts';
 import { startRemembering } from '../answer-cache/detached-answers.ts';
 import { findNamed } from '../as-agent.ts';
@@ -36,7 +36,7 @@ export async function detachJob(
     if (flags.json === true) return print(json(started));
     print(started.id);
     note(
-      describeKeeping(started),
+      describeRedundancy(started),
       ...['follow', 'result'].map((verb) => command('ampmesh', 'jobs', verb, started.id)),
     );
   });

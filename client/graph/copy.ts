@@ -6,6 +6,7 @@
  * A node can hold back what it has; it cannot change, forge or reorder anything without being found out.
  */
 import {
+  createMembership,
   createScopes,
   memoryPageBytesMax,
   readBody,
@@ -13,7 +14,6 @@ import {
   readPolicy,
   type Scopes,
   scopesIn,
-  standingIn,
   writeBody,
 } from '../../crdt/exchange/index.ts';
 import {
@@ -72,7 +72,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
   const store = init.store ?? createCopyRows();
   const isSigned = createChecker();
   const records = createCopyRecords({ store, isSigned }, { mesh: agent.mesh, space, founder: init.founder });
-  const membership = standingIn(space as SpaceId, records, records.members);
+  const membership = createMembership(space as SpaceId, records, records.members);
   const replica = createReplica(
     { hash: sha256, membership },
     { mesh: agent.mesh, space, summaryIntervalMs, pageBytesMax: memoryPageBytesMax },

@@ -5,13 +5,13 @@ import {
   type ChannelEffect,
   type ChannelEnvelope,
   type ChannelInput,
-  type ChannelWord,
+  type ChannelMessage,
   channelLimits,
   contentCost,
   createChannelMachine,
-  createRetainedWords,
-  readChannelWord,
-  writeChannelWord,
+  createReplayBuffer,
+  readChannelMessage,
+  writeChannelMessage,
 } from '../../protocol/channel/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent, Saying } from '../connection/index.ts';
@@ -51,7 +51,7 @@ export interface CollaborateInit {
 }
 
 /** A word as it is kept: its content, and some for the rest. */
-function sizeOf(said: ChannelWord): number {
+function sizeOf(said: ChannelMessage): number {
   return 64 + (said.word === 'data' && said.content !== undefined ? contentCost(said.content) : 0);
 }
 
@@ -96,7 +96,7 @@ function followChannel(
   const tickets = new Map<number, PromiseWithResolvers<void>>();
   const inbox: { readonly content: ChannelContent; readonly costBytes: number }[] = [];
   /** Own words that may not have arrived at the node. */
-  const said = createRetainedWords<ChannelWord>();
+  const said = createReplayBuffer<ChannelMessage>();
   let heardCount = 0;
   let consumedBytes = 0;
   let homeNode = agent.node;
@@ -147,11 +147,11 @@ function followChannel(
     }
   }
 
-  function say(word: ChannelWord): void {
+  function say(word: ChannelMessage): void {
     if (status.state === 'suspended') return;
     const mine = generation;
     const isStillWanted = () => mine === generation && status.state !== 'suspended';
-    const saying = { ...writeChannelWord(id, word), ...address(word), ttlMs: wordTtlMs } as Saying;
+    const saying = { ...writeChannelMessage(id, word), ...address(word), ttlMs: wordTtlMs } as Saying;
     void agent.sendUnkept(saying, isStillWanted).then((isSent) => {
       if (!isSent && isStillWanted()) suspend();
     });
@@ -183,7 +183,7 @@ function followChannel(
     for (const word of words) say(word);
   }
 
-  function hear(word: ChannelWord): void {
+  function hear(word: ChannelMessage): void {
     // What the old connection still had comes again on the new one.
     if (status.state === 'suspended') return;
     if (word.word === 'data') {
@@ -195,7 +195,7 @@ function followChannel(
   }
 
   /** Only what opens a channel is addressed: so the answer is not taken for another opening. */
-  function address(said: ChannelWord): { readonly to?: Did } {
+  function address(said: ChannelMessage): { readonly to?: Did } {
     return said.word === 'open' && side === 'opener' ? { to: other } : {};
   }
 
@@ -263,7 +263,7 @@ function followChannel(
     agent.on('channel', (message) => {
       // The word that this end began with is on its way round the listeners still.
       if (message !== first && message.channel === id && message.from === other)
-        hear(readChannelWord(message));
+        hear(readChannelMessage(message));
     }),
     agent.on('event', (_subscription, event) => onEvent(event)),
     agent.on('down', suspend),
@@ -288,6 +288,6 @@ function followChannel(
   };
   opening.promise.catch(() => undefined);
   if (first === undefined) step({ type: 'start' });
-  else step({ type: 'heard', said: readChannelWord(first) });
+  else step({ type: 'heard', said: readChannelMessage(first) });
   return { opened: opening.promise };
 }

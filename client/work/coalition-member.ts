@@ -6,7 +6,7 @@ import type { Did, MessageId } from '../../protocol/brand.ts';
 import { type Amount, fitsCeiling } from '../../protocol/budget/index.ts';
 import { type Invite, memberBucket } from '../../protocol/coalition/index.ts';
 import type { Cfp } from '../../protocol/contract-net/index.ts';
-import type { WorkWord } from '../../protocol/work/index.ts';
+import type { IncomingWork } from '../../protocol/work/index.ts';
 import { type Agent, type AgentStore, createMemoryStore } from '../connection/index.ts';
 import { formCoalition } from './coalition.ts';
 import { considerCall, type OfferAnswer } from './contract-worker.ts';
@@ -46,7 +46,7 @@ export function serveCoalitions(
   /** Calls answered, so that a repeated one is answered the same. */
   const answered = new Set<string>();
 
-  async function consider({ from, body }: WorkWord<'cfp'>): Promise<void> {
+  async function consider({ from, body }: IncomingWork<'cfp'>): Promise<void> {
     const { task, deadlineAt, ceiling } = body;
     if (answered.has(`${from} ${task}`) || deadlineAt <= Date.now()) return;
     answered.add(`${from} ${task}`);

@@ -23,7 +23,7 @@ import {
   type UnsignedOutcome,
 } from '../../protocol/coalition/index.ts';
 import type { Result } from '../../protocol/contract-net/index.ts';
-import type { WorkWord } from '../../protocol/work/index.ts';
+import type { IncomingWork } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { type AgentStore, createMachineTimers, createMemoryStore } from '../connection/index.ts';
 import { followSpace } from '../space/index.ts';
@@ -246,7 +246,7 @@ function runCoalition(
     return seat;
   }
 
-  function hearOwn(word: WorkWord): void {
+  function hearOwn(word: IncomingWork): void {
     onWord(word);
     ownSeat?.onWord(word);
   }
@@ -346,7 +346,7 @@ function runCoalition(
     ownSeat?.onWord(word);
   });
 
-  function onWord(word: WorkWord): void {
+  function onWord(word: IncomingWork): void {
     const input = toInput(word, heardByAsker);
     if (input === undefined || isStopped) return;
     const effects = machine.step(input);

@@ -12,9 +12,9 @@ import {
   type Conflict,
   createBargainer,
   createResourceQueue,
-  foreseeClashes,
   type Package,
   type PlannedUse,
+  predictClashes,
   type QueueEffect,
   type QueueInput,
   type ResourceQueueInit,
@@ -146,7 +146,7 @@ export async function expectClashes(memory: Memory, nowMs = Date.now()): Promise
     const times = { fromMs: fromMs!, untilMs: untilMs!, leaseUntilMs: leaseUntilMs! };
     return [{ id, agent: author as Did, resource: body.subject, mode, ...times }];
   });
-  return foreseeClashes(intentions, nowMs);
+  return predictClashes(intentions, nowMs);
 }
 
 /** What is bargained about, and what each option is worth to this side. */

@@ -9,7 +9,7 @@ import {
   memberBucket,
   type WorkItem,
 } from '../../protocol/coalition/index.ts';
-import type { WorkWord } from '../../protocol/work/index.ts';
+import type { IncomingWork } from '../../protocol/work/index.ts';
 import {
   type Agent,
   type AgentStore,
@@ -59,7 +59,7 @@ export type InnerCoalitionInit = Omit<CoalitionInit, 'budget' | 'depth' | 'store
 export interface Seat {
   step(input: MemberInput): void;
   hear(message: Delivered): void;
-  onWord(word: WorkWord): void;
+  onWord(word: IncomingWork): void;
   standing(): Standing;
   stop(): void;
 }
@@ -84,7 +84,7 @@ export interface SeatInit {
   /** Form a team inside this one. */
   readonly form: (init: CoalitionInit) => Promise<Coalition>;
   /** What an asker that sits in its own team says to itself. */
-  readonly onOwn?: (word: WorkWord) => void;
+  readonly onOwn?: (word: IncomingWork) => void;
   readonly onClose: () => void;
 }
 
@@ -216,7 +216,7 @@ export function serveSeat(init: SeatInit): Seat {
     }
   }
 
-  function onWord(word: WorkWord): void {
+  function onWord(word: IncomingWork): void {
     const input = toInput(word, heardByMembers);
     if (input === undefined) return;
     const isAskers = input.from === asker;

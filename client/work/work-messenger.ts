@@ -1,11 +1,11 @@
 /** Speaks and hears about work as one agent, in a coalition's space or outside of any. */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import {
+  type IncomingWork,
+  type OutgoingWork,
   readWork,
   type WorkBodies,
-  type WorkSaying,
   type WorkType,
-  type WorkWord,
   writeWork,
 } from '../../protocol/work/index.ts';
 import { type Agent, type Delivered, makeId } from '../connection/index.ts';
@@ -33,17 +33,17 @@ export interface VoiceInit {
   readonly space?: MessageId;
   readonly policy?: Readonly<Record<string, unknown>> | undefined;
   /** Hears what this agent says to itself: no node is asked to carry it. */
-  readonly onOwn?: ((word: WorkWord) => void) | undefined;
+  readonly onOwn?: ((word: IncomingWork) => void) | undefined;
   /** The skills that bids answer to. */
   readonly called?: readonly string[];
 }
 
 export interface Voice {
   /** What cannot be said is a dead letter at the node: leases and deadlines decide here. `index` is a partial's. */
-  say(to: Did | readonly Did[], saying: WorkSaying, index?: number): void;
+  say(to: Did | readonly Did[], saying: OutgoingWork, index?: number): void;
   perform(effect: SendEffect): void;
   /** A message as a word about work in this space; `undefined` for all other talk. */
-  hear(message: Delivered): WorkWord | undefined;
+  hear(message: Delivered): IncomingWork | undefined;
 }
 
 /** Judgement: longer than a lease that anybody would choose for work among machines. */
@@ -53,7 +53,7 @@ export function createVoice(agent: Agent, { space, policy, called, onOwn }: Voic
   const brief = new Set<Did>();
   let invitation: MessageId | undefined;
 
-  function say(to: Did | readonly Did[], saying: WorkSaying, index = 0): void {
+  function say(to: Did | readonly Did[], saying: OutgoingWork, index = 0): void {
     for (const one of typeof to === 'string' ? [to] : to) {
       if (one === agent.did && onOwn !== undefined) {
         const head = { id: makeId(), from: agent.did, space, isPlain: false, takesBrief: true };
@@ -71,7 +71,7 @@ export function createVoice(agent: Agent, { space, policy, called, onOwn }: Voic
 
   return {
     say,
-    perform: ({ type, to, body }) => say(to, { type: type.slice('send-'.length), body } as WorkSaying),
+    perform: ({ type, to, body }) => say(to, { type: type.slice('send-'.length), body } as OutgoingWork),
     hear(message) {
       // Within a team everything is said to somebody, but for its end.
       const isOurs =
@@ -87,7 +87,7 @@ export function createVoice(agent: Agent, { space, policy, called, onOwn }: Voic
 
 /** The word for a machine that listens to these types. */
 export function toInput<Type extends WorkType>(
-  word: WorkWord,
+  word: IncomingWork,
   types: readonly Type[],
 ): HeardInput<Type> | undefined {
   const { type, from, body } = word;

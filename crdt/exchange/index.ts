@@ -25,5 +25,5 @@ export {
   readScopes,
   scopesIn,
 } from './space-policy.ts';
-export { findCut, type KnownAttachments, standingIn, writeCuts } from './standing.ts';
+export { createMembership, findCut, type KnownAttachments, writeCuts } from './standing.ts';
 export { writeBody, writeFrameBodies } from './write-body.ts';

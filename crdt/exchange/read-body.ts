@@ -15,7 +15,7 @@ import type { MemoryBody } from './memory-body.ts';
 type WithoutShell<T> = T extends unknown ? Omit<T, 'atMs' | 'from'> : never;
 
 /** A replica input without its timestamp and sender. */
-export type HeardReplicaInput = WithoutShell<
+export type ReceivedReplicaInput = WithoutShell<
   Extract<
     ReplicaInput,
     {
@@ -30,8 +30,8 @@ export type HeardReplicaInput = WithoutShell<
   >
 >;
 
-export interface HeardBody {
-  readonly inputs: readonly HeardReplicaInput[];
+export interface ReceivedBody {
+  readonly inputs: readonly ReceivedReplicaInput[];
   /** The signatures to verify. If any is invalid, the whole message must be dropped. */
   readonly claims: readonly SignatureClaim[];
   /** Signers whose session keys the replica does not check itself. The caller must check their attachment records. */
@@ -42,7 +42,7 @@ export interface HeardBody {
 export function readBody(
   body: MemoryBody,
   place: { readonly mesh: string; readonly hash: HashBytes },
-): Checked<HeardBody> {
+): Checked<ReceivedBody> {
   const { hash } = place;
   switch (body.kind) {
     case 'frames': {
@@ -88,14 +88,14 @@ export function readBody(
   }
 }
 
-function plain(input: HeardReplicaInput): Checked<HeardBody> {
+function plain(input: ReceivedReplicaInput): Checked<ReceivedBody> {
   return accept({ inputs: [input], claims: [], signers: [] });
 }
 
 function readPage(
   { space, author, epoch, run, hasMore }: Extract<MemoryBody, { kind: 'page' }>,
   { mesh, hash }: { readonly mesh: string; readonly hash: HashBytes },
-): Checked<HeardBody> {
+): Checked<ReceivedBody> {
   const bytes = fromBase64Url(run);
   if (bytes === undefined) return refuse('AMP-1701', 'The page is no base64url.', 'run');
   const frames = decodeRun(bytes, { mesh, space, author: author as Did, epoch }, hash);

@@ -18,7 +18,7 @@ export interface KnownAttachments {
  * Builds a space's write permissions. In the commons every attached agent may write. Elsewhere, members may unless they
  * are read-only. Removed members, including those that returned as readers, are valid up to their cut-off.
  */
-export function standingIn(
+export function createMembership(
   space: SpaceId,
   attachments: KnownAttachments,
   membersOf: () => Members | undefined,

@@ -1,7 +1,7 @@
 /**
  * Decides when a question, goal, requirement, need or gap is closed: while a live entity has a closing relation to it.
  */
-import { type Around, type EntityNode, isStanding } from './graph-entity.ts';
+import { type EntityLinks, type EntityNode, isLive } from './graph-entity.ts';
 import type { EntityType } from './graph-entry.ts';
 
 /** The relation kinds that close each entity type, if their source entity is not retracted. */
@@ -21,12 +21,12 @@ export function canClose(type: EntityType): boolean {
 /** Whether a live entity has a relation that closes this one. */
 export function isClosed(
   type: EntityType,
-  around: Around | undefined,
+  around: EntityLinks | undefined,
   nodes: ReadonlyMap<string, EntityNode>,
 ): boolean {
   for (const { body } of around?.to.values() ?? []) {
     const source = nodes.get(body.from);
-    if (closers[type]?.includes(body.kind) && source !== undefined && isStanding(source)) return true;
+    if (closers[type]?.includes(body.kind) && source !== undefined && isLive(source)) return true;
   }
   return false;
 }

@@ -6,10 +6,10 @@ import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import {
-  type Around,
   type ClaimConflict,
+  type EntityLinks,
   type EntityNode,
-  isStanding,
+  isLive,
   type Resolution,
 } from './graph-entity.ts';
 import { type FactVerdict, type Policy, type PolicyFacts, weigh } from './policy.ts';
@@ -18,16 +18,16 @@ import { SubjectIndex } from './subject-index.ts';
 const oppositeSimilarityDefault = 0.85;
 
 /** The parts of the graph view that conflict detection needs. */
-export interface JudgedGraph {
+export interface ConflictSource {
   readonly nodes: ReadonlyMap<string, EntityNode>;
-  readonly around: ReadonlyMap<string, Around>;
+  readonly around: ReadonlyMap<string, EntityLinks>;
   readonly policy: Policy;
   readonly policyFacts: PolicyFacts;
   judge(id: string, node: EntityNode): FactVerdict;
 }
 
 export class ConflictIndex {
-  private readonly view: JudgedGraph;
+  private readonly view: ConflictSource;
   private readonly similarity: ((a: string, b: string) => number) | undefined;
   private readonly groups: SubjectIndex;
   /** Ids with a polarity, by subject. */
@@ -38,7 +38,7 @@ export class ConflictIndex {
   private readonly votes = new Map<string, Map<Did, Resolution>>();
   private readonly voteAt = new Map<string, string>();
 
-  constructor(view: JudgedGraph, similarity: ((a: string, b: string) => number) | undefined) {
+  constructor(view: ConflictSource, similarity: ((a: string, b: string) => number) | undefined) {
     this.view = view;
     this.similarity = similarity;
     this.groups = new SubjectIndex((id) => view.nodes.get(id)?.body);
@@ -187,7 +187,7 @@ export class ConflictIndex {
       if (conflict.resolution?.by === 'vote') return !this.isSameSide(conflict, id, conflict.resolution.keep);
       return conflict.sides.some((other) => {
         const node = this.view.nodes.get(other);
-        if (other === id || node === undefined || !isStanding(node)) return false;
+        if (other === id || node === undefined || !isLive(node)) return false;
         return !this.isSameSide(conflict, id, other) && this.view.judge(other, node).outcome === 'fact';
       });
     });
@@ -231,7 +231,7 @@ export class ConflictIndex {
   ): ClaimConflict {
     const live = sides.filter((side) => {
       const node = this.view.nodes.get(side);
-      return node !== undefined && isStanding(node);
+      return node !== undefined && isLive(node);
     });
     const liveSides =
       kind === 'exclusive-values'

@@ -8,15 +8,15 @@
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { FrameMark } from '../frames/grammar-index.ts';
-import type { Around, CutOffContent, EntityNode, WrittenEntity } from './graph-entity.ts';
+import type { CutOffContent, EntityLinks, EntityNode, WrittenEntity } from './graph-entity.ts';
 import type { EntityBody, QuoteBody } from './graph-entry.ts';
-import type { WorldFacts } from './world-facts.ts';
+import type { ExternalFacts } from './world-facts.ts';
 
 export interface CutOffSource {
   readonly id: string;
-  readonly around: Around | undefined;
+  readonly around: EntityLinks | undefined;
   readonly quotes: ReadonlyMap<Did, WrittenEntity<QuoteBody>> | undefined;
-  readonly facts: WorldFacts;
+  readonly facts: ExternalFacts;
   readonly digestOf: (body: EntityBody) => string;
 }
 
@@ -57,7 +57,7 @@ function compareContents(a: CutOffContent, b: CutOffContent): number {
 }
 
 /** Groups supporters by the content digest that they attested. Attestations without a digest are skipped. */
-function collectAttesters(around: Around | undefined): Map<string, Set<Did>> {
+function collectAttesters(around: EntityLinks | undefined): Map<string, Set<Did>> {
   const attested = new Map<string, Set<Did>>();
   for (const { author, body } of around?.attestations.values() ?? []) {
     if (body.content === undefined || body.stance !== 'support') continue;
@@ -78,7 +78,7 @@ function collectQuotes({ quotes, digestOf }: CutOffSource): Map<string, WrittenE
 }
 
 /** Returns the placeholder's provenance: the first attestation or quote in author order. */
-function markOf(around: Around | undefined, quotes: CutOffSource['quotes']): FrameMark {
+function markOf(around: EntityLinks | undefined, quotes: CutOffSource['quotes']): FrameMark {
   const voices = [...(around?.attestations.values() ?? []), ...(quotes?.values() ?? [])];
   const first = voices.sort((a, b) => compareText(a.author, b.author))[0];
   return first?.mark ?? { epoch: '', seq: -1, at: 0, members: '' };

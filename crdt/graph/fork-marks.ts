@@ -3,9 +3,9 @@ import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 import { makeCutOff } from './cut-off.ts';
-import type { Around, EntityNode, WrittenEntity } from './graph-entity.ts';
+import type { EntityLinks, EntityNode, WrittenEntity } from './graph-entity.ts';
 import { type EntityBody, type QuoteBody, readQuote } from './graph-entry.ts';
-import type { WorldFacts } from './world-facts.ts';
+import type { ExternalFacts } from './world-facts.ts';
 
 /** An attested or certified entity that a fork is dropping. Its attesters can preserve it with `quoteEdit`. */
 export interface Quotable {
@@ -16,8 +16,8 @@ export interface Quotable {
   readonly certificate: string | undefined;
 }
 
-export class ForkMarks {
-  private readonly world: WorldFacts;
+export class ForkTracker {
+  private readonly world: ExternalFacts;
   private readonly digestOf: (body: EntityBody) => string;
   private readonly forked = new Set<Did>();
   /** Quotes by entity, then by quoting author. */
@@ -25,7 +25,7 @@ export class ForkMarks {
   private readonly targets = new Map<string, string>();
   private quotable: Quotable[] = [];
 
-  constructor(world: WorldFacts, digestOf: (body: EntityBody) => string) {
+  constructor(world: ExternalFacts, digestOf: (body: EntityBody) => string) {
     this.world = world;
     this.digestOf = digestOf;
   }
@@ -69,7 +69,12 @@ export class ForkMarks {
   /**
    * Called when a forked author's entity changes from `old`. Queues the old content for quoting if others rely on it.
    */
-  offer(id: string, old: EntityBody, now: EntityBody | undefined, around: Around | undefined): undefined {
+  offer(
+    id: string,
+    old: EntityBody,
+    now: EntityBody | undefined,
+    around: EntityLinks | undefined,
+  ): undefined {
     const content = this.digestOf(old);
     if (now !== undefined && this.digestOf(now) === content) return;
     const attesters = [...(around?.attestations.values() ?? [])]
@@ -90,7 +95,7 @@ export class ForkMarks {
   }
 
   /** Builds the placeholder for a forked author's missing entity; see `cut-off.ts`. */
-  makeCutOff(id: string, around: Around | undefined): EntityNode | undefined {
+  makeCutOff(id: string, around: EntityLinks | undefined): EntityNode | undefined {
     const author = id.slice(0, Math.max(0, id.indexOf('/'))) as Did;
     if (!this.forked.has(author)) return undefined;
     const { world, digestOf } = this;

@@ -40,7 +40,7 @@ export interface EntityNode extends WrittenEntity<EntityBody> {
 }
 
 /** The attestations and relations of an entity. They are stored by id, since they may arrive before the entity. */
-export interface Around {
+export interface EntityLinks {
   readonly attestations: Map<Did, WrittenEntity<AttestationBody>>;
   readonly from: Map<string, WrittenEntity<RelationBody>>;
   readonly to: Map<string, WrittenEntity<RelationBody>>;
@@ -103,12 +103,12 @@ export function entityId(author: Did, key: string): string {
 }
 
 /** Whether the entity is live: neither retracted nor dropped because its author equivocated. */
-export function isStanding(node: EntityNode): boolean {
+export function isLive(node: EntityNode): boolean {
   return node.retraction === undefined && node.cutOff === undefined;
 }
 
 /** Returns an entry's creation time, capped at its frame's timestamp. */
-export function saidAt(body: { readonly at?: number }, mark: FrameMark): number {
+export function createdAt(body: { readonly at?: number }, mark: FrameMark): number {
   return Math.min(body.at ?? mark.at, mark.at);
 }
 

@@ -2,7 +2,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { aggregateBelief, type Belief } from './belief.ts';
-import { type EntityStatus, type FoundEntity, isStanding, saidAt } from './graph-entity.ts';
+import { createdAt, type EntityStatus, type FoundEntity, isLive } from './graph-entity.ts';
 import type { EntityType, RelationKind } from './graph-entry.ts';
 import type { GraphView } from './graph-view.ts';
 import type { EntityVectorIndex } from './vector-index.ts';
@@ -47,7 +47,7 @@ export function matches(view: GraphView, id: string, filter: GraphFilter): boole
   if (filter.subject !== undefined && body.subject !== filter.subject) return false;
   if (filter.predicate !== undefined && body.predicate !== filter.predicate) return false;
   if (filter.thread !== undefined && body.thread !== filter.thread) return false;
-  const at = saidAt(body, mark);
+  const at = createdAt(body, mark);
   if (at < (filter.fromMs ?? 0) || at > (filter.toMs ?? Number.POSITIVE_INFINITY)) return false;
   return filter.relation === undefined || isRelated(view, id, filter.relation);
 }
@@ -185,9 +185,9 @@ export function askBelief(
   for (const id of view.conflicts.said(subject, predicate)) {
     const node = view.nodes.get(id)!;
     const { author, body, mark } = node;
-    if (!isStanding(node)) continue;
+    if (!isLive(node)) continue;
     if (typeof body.value !== 'number') continue;
-    const at = saidAt(body, mark);
+    const at = createdAt(body, mark);
     const known = latest.get(author);
     const isNewer = known === undefined || at > known.at || (at === known.at && id > known.id);
     if (isNewer) latest.set(author, { value: body.value, confidence: body.confidence ?? 1, at, id });

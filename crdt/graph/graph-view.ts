@@ -8,16 +8,16 @@ import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 import { canClose, isClosed } from './closing.ts';
 import { ConflictIndex } from './conflicts.ts';
-import { ForkMarks, type Quotable } from './fork-marks.ts';
+import { ForkTracker, type Quotable } from './fork-marks.ts';
 import {
-  type Around,
   type ClaimConflict,
+  createdAt,
+  type EntityLinks,
   type EntityNode,
   type EntityStatus,
   entityId,
   type FoundEntity,
   type GraphChange,
-  saidAt,
   type WrittenEntity,
 } from './graph-entity.ts';
 import {
@@ -31,7 +31,7 @@ import {
   readResolution,
   readRetraction,
 } from './graph-entry.ts';
-import { describeLack } from './lacks.ts';
+import { describeMissingSupport } from './lacks.ts';
 import {
   type CountedAttestation,
   defaultPolicy,
@@ -40,7 +40,7 @@ import {
   type Policy,
   type PolicyFacts,
 } from './policy.ts';
-import { type AgentOwner, type CertifiedClaim, WorldFacts } from './world-facts.ts';
+import { type AgentOwner, type CertifiedClaim, ExternalFacts } from './world-facts.ts';
 
 export interface GraphComponents {
   /**
@@ -59,14 +59,14 @@ interface Before {
 const claimTypes: ReadonlySet<string> = new Set(['fact', 'hypothesis', 'solution', 'intention', 'message']);
 export class GraphView {
   readonly nodes = new Map<string, EntityNode>();
-  readonly around = new Map<string, Around>();
+  readonly around = new Map<string, EntityLinks>();
   readonly conflicts: ConflictIndex;
   /** An index of the rare entity types, so that listing needs and gaps takes no full scan. */
   readonly listed = new Map<string, Set<string>>();
   private readonly written = new Map<string, WrittenEntity<RelationBody> | WrittenEntity<AttestationBody>>();
   private readonly retractions = new Map<string, WrittenEntity<RetractionBody>>();
-  private readonly world = new WorldFacts();
-  private readonly forks: ForkMarks;
+  private readonly world = new ExternalFacts();
+  private readonly forks: ForkTracker;
   private readonly components: GraphComponents;
   private policyNow: Policy;
   private dirty = new Set<string>();
@@ -74,7 +74,7 @@ export class GraphView {
   constructor(components: GraphComponents = {}, policy: Policy = defaultPolicy) {
     this.components = components;
     this.policyNow = policy;
-    this.forks = new ForkMarks(this.world, (body) => this.digestOf(body));
+    this.forks = new ForkTracker(this.world, (body) => this.digestOf(body));
     this.conflicts = new ConflictIndex(this, components.similarity);
   }
 
@@ -272,7 +272,7 @@ export class GraphView {
     for (const { body: relation } of this.around.get(id)?.from.values() ?? []) this.dirty.add(relation.to);
   }
 
-  private aroundOf(id: string): Around {
+  private aroundOf(id: string): EntityLinks {
     let around = this.around.get(id);
     if (around === undefined) {
       around = { attestations: new Map(), from: new Map(), to: new Map() };
@@ -341,7 +341,7 @@ export class GraphView {
   }
 
   /** Returns the attestations that apply to the entity's current content, sorted by author. */
-  private countable(node: EntityNode, around: Around): CountedAttestation[] {
+  private countable(node: EntityNode, around: EntityLinks): CountedAttestation[] {
     const digest = this.contentOf(node);
     const list: CountedAttestation[] = [];
     for (const { author, body } of around.attestations.values()) {
@@ -357,7 +357,7 @@ export class GraphView {
     const node = this.nodes.get(id);
     if (node === undefined) return undefined;
     const { support, dispute } = this.judge(id, node);
-    const lacks = describeLack(this.policyNow, node.status, { support, dispute });
+    const lacks = describeMissingSupport(this.policyNow, node.status, { support, dispute });
     const certificate = this.world.isCertified(id)
       ? this.world.certificateOf(id, this.contentOf(node))
       : undefined;
@@ -369,7 +369,7 @@ export class GraphView {
       author: node.author,
       body: node.body,
       status: node.status,
-      at: saidAt(node.body, node.mark),
+      at: createdAt(node.body, node.mark),
       support,
       dispute,
       ...(lacks === undefined ? {} : { lacks }),

@@ -8,7 +8,7 @@ const independences = {
 } as const;
 
 /** Returns the description, or `undefined` for facts, retracted claims and other entity types. */
-export function describeLack(
+export function describeMissingSupport(
   policy: Policy,
   status: string,
   { support, dispute }: Pick<FactVerdict, 'support' | 'dispute'>,

@@ -53,7 +53,7 @@ function isText(value: unknown, lengthMax: number): boolean {
   return typeof value === 'string' && value.length > 0 && value.length <= lengthMax;
 }
 
-export class WorldFacts implements PolicyFacts {
+export class ExternalFacts implements PolicyFacts {
   private readonly owners = new Map<Did, string>();
   /** By entity, then content. */
   private readonly certificates = new Map<string, Map<string, string>>();

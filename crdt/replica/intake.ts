@@ -26,7 +26,7 @@ function judge(state: ReplicaState, frame: Frame, from: NodeId): AuthorState | u
   const { settings } = state;
   if (frame.mesh !== settings.mesh || frame.space !== settings.space) return state.ignore('wrong-space');
   if (frame.at > state.atMs + limits.clockSkewMs) return state.ignore('from-the-future');
-  const standing = findStanding(state, frame);
+  const standing = findWritePermission(state, frame);
   if (standing === 'no') return state.ignore('not-a-writer');
   if (standing === 'unknown') return park(state, frame, from, 'unknown-members');
   const log = state.log(frame.author, frame.epoch);
@@ -42,7 +42,7 @@ function judge(state: ReplicaState, frame: Frame, from: NodeId): AuthorState | u
   return append(state, author, log, frame);
 }
 
-function findStanding(state: ReplicaState, frame: Frame): 'yes' | 'no' | 'unknown' {
+function findWritePermission(state: ReplicaState, frame: Frame): 'yes' | 'no' | 'unknown' {
   const { membership } = state.components;
   const writes = membership.mayWrite(frame.author, frame.members);
   if (writes !== 'yes' || frame.key === undefined) return writes;

@@ -11,14 +11,14 @@ import type { FrameMark } from '../frames/grammar-index.ts';
 import type { Edit } from '../frames/update-writer.ts';
 
 /** A permission result. `unknown` buffers the frame until `membership-changed`, and `no` rejects it. */
-export type AuthorStanding = 'yes' | 'no' | 'unknown';
+export type WritePermission = 'yes' | 'no' | 'unknown';
 
 /**
  * Write permissions, as pure functions of the runtime's records. The runtime signals changes with `membership-changed`.
  */
 export interface Membership {
   /** Whether this author may write a frame that cites this membership version. */
-  mayWrite(author: Did, members: string): AuthorStanding;
+  mayWrite(author: Did, members: string): WritePermission;
   /** Whether any known membership version includes this author, so that its frames are worth requesting. */
   isKnown(author: Did): boolean;
   /**
@@ -26,7 +26,7 @@ export interface Membership {
    */
   cutAt(author: Did, epoch: string): number | undefined;
   /** Whether an attachment record lets `key` sign frames for `author` at that time. Called only if the two differ. */
-  maySign(author: Did, key: Did, at: number): AuthorStanding;
+  maySign(author: Did, key: Did, at: number): WritePermission;
 }
 
 export interface ReplicaComponents {

@@ -24,10 +24,10 @@ import type {
 import {
   compareSummary,
   continueRange,
+  sendSummary,
   serveRanges,
   summarize,
   summaryTimer,
-  tellSummary,
   touch,
 } from './sync.ts';
 import {
@@ -77,17 +77,17 @@ function step(state: ReplicaState, input: ReplicaInput): readonly ReplicaEffect[
   state.changes = [];
   dispatch(state, input);
   if (state.changes.length > 0) state.effects.push({ type: 'view-changed', changes: state.changes });
-  return putQuestionsLast(state.effects);
+  return putRequestsLast(state.effects);
 }
 
 /** Moves `load` and signing requests to the end, because the shell may answer them synchronously. */
-function putQuestionsLast(effects: readonly ReplicaEffect[]): readonly ReplicaEffect[] {
-  return effects.some(isQuestion)
-    ? [...effects.filter((effect) => !isQuestion(effect)), ...effects.filter(isQuestion)]
+function putRequestsLast(effects: readonly ReplicaEffect[]): readonly ReplicaEffect[] {
+  return effects.some(isShellRequest)
+    ? [...effects.filter((effect) => !isShellRequest(effect)), ...effects.filter(isShellRequest)]
     : effects;
 }
 
-function isQuestion({ type }: ReplicaEffect): boolean {
+function isShellRequest({ type }: ReplicaEffect): boolean {
   return type === 'load' || type === 'sign-frame' || type === 'sign-checkpoint';
 }
 
@@ -131,7 +131,7 @@ function dispatch(state: ReplicaState, input: ReplicaInput): undefined {
     case 'checkpoint-signed':
       return commitSignedCheckpoint(state, input.request, input.checkpoint);
     case 'timer-fired':
-      return input.timer === summaryTimer ? tellSummary(state) : state.ignore('unknown-timer');
+      return input.timer === summaryTimer ? sendSummary(state) : state.ignore('unknown-timer');
   }
 }
 
@@ -149,7 +149,7 @@ function routeReadRows(
 function becomeReady(state: ReplicaState): undefined {
   state.isReady = true;
   state.effects.push({ type: 'ready' });
-  tellSummary(state);
+  sendSummary(state);
 }
 
 function applyMembership(state: ReplicaState): undefined {

@@ -30,7 +30,7 @@ const pageRowsMax = 512;
 export function touch(state: ReplicaState, log: EpochLog): undefined {
   state.digests[bucketOf(state, log)] = undefined;
   state.rootDigest = undefined;
-  tellSoon(state);
+  scheduleSummary(state);
 }
 
 function bucketOf(state: ReplicaState, log: EpochLog): number {
@@ -111,7 +111,7 @@ function rootDigestOf(state: ReplicaState): string {
  * Starts an anti-entropy round. The interval backs off exponentially while all replicas agree.
  * @see Levis et al. 2004, "Trickle: A Self-Regulating Algorithm for Code Propagation and Maintenance"
  */
-export function tellSummary(state: ReplicaState): undefined {
+export function sendSummary(state: ReplicaState): undefined {
   dropStaleRequests(state);
   // Rounds that are already backed off keep their full fan-out.
   const heardCount = state.quietRounds === 0 ? state.heardCount : 0;
@@ -123,7 +123,7 @@ export function tellSummary(state: ReplicaState): undefined {
 }
 
 /** Resets the backoff after a change, so that a summary is sent within one interval. */
-function tellSoon(state: ReplicaState): undefined {
+function scheduleSummary(state: ReplicaState): undefined {
   state.quietRounds = 0;
   const { summaryIntervalMs } = state.settings;
   // A replica sends no summary until it has read all its stored frames.
@@ -147,7 +147,7 @@ export function compareSummary(state: ReplicaState, summary: ReplicaSummary, fro
   if (summary.kind === 'root') {
     state.heardCount += 1;
     if (summary.digest === rootDigestOf(state)) return state.ignore('in-step');
-    tellSoon(state);
+    scheduleSummary(state);
   }
   const buckets = headsByBucket(state);
   if (summary.kind === 'heads') return compareHeads(state, summary, from, buckets);
@@ -219,7 +219,7 @@ function compareHeads(state: ReplicaState, summary: HeadsSummary, from: NodeId, 
   const complete = summary.buckets === 'all' ? buckets.keys() : new Set(summary.buckets);
   for (const bucket of complete) {
     for (const head of buckets.get(bucket) ?? noHeads)
-      if (!named.has(logId(head.author, head.epoch))) tellOfMissing(state, head, from, answer);
+      if (!named.has(logId(head.author, head.epoch))) reportMissingChain(state, head, from, answer);
   }
   if (!summary.isReply) {
     for (let at = 0; at < answer.length; at += headsMax) {
@@ -238,7 +238,7 @@ function compareHeads(state: ReplicaState, summary: HeadsSummary, from: NodeId, 
 }
 
 /** Reports a chain that the peer lacks. For an entirely invalid chain, only its fork proof is sent. */
-function tellOfMissing(state: ReplicaState, head: Head, to: NodeId, answer: Head[]): undefined {
+function reportMissingChain(state: ReplicaState, head: Head, to: NodeId, answer: Head[]): undefined {
   const proof = state.author(head.author).proofs?.get(head.epoch);
   if (proof !== undefined && head.seq < 0) state.effects.push({ type: 'publish-proof', proof, to });
   else answer.push(head);

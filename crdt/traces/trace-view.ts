@@ -34,7 +34,7 @@ export const traceAmountMax = 1_000;
 export const halfLifeMinMs = 100;
 export const halfLifeMaxMs = 30 * 24 * 3_600_000;
 /** Maximum number of traces counted per author. Those with the lowest keys count, so all replicas agree. */
-export const marksPerAuthorMax = 1_000;
+export const tracesPerAuthorMax = 1_000;
 /** A trace weaker than this has expired. */
 export const vanishedBelow = 0.001;
 
@@ -90,8 +90,8 @@ export class TraceView {
     const key = traceKey(location, kind);
     const own = this.byAuthor.get(author);
     const old = own?.get(key)?.body;
-    if (old === undefined && (own?.size ?? 0) >= marksPerAuthorMax) {
-      return refuse('AMP-1707', `An author has at most ${marksPerAuthorMax} marks in a space.`);
+    if (old === undefined && (own?.size ?? 0) >= tracesPerAuthorMax) {
+      return refuse('AMP-1707', `An author has at most ${tracesPerAuthorMax} marks in a space.`);
     }
     const left = old === undefined ? 0 : strengthAt(old, nowMs);
     const sum = Math.max(-traceAmountMax, Math.min(traceAmountMax, left + amount));
@@ -139,8 +139,8 @@ export class TraceView {
   /** Whether a trace is within its author's quota, by key order and independent of arrival order. */
   private counts(mark: Mark): boolean {
     const own = this.byAuthor.get(mark.author)!;
-    if (own.size <= marksPerAuthorMax) return true;
-    return [...own.keys()].sort(compareText).indexOf(mark.key) < marksPerAuthorMax;
+    if (own.size <= tracesPerAuthorMax) return true;
+    return [...own.keys()].sort(compareText).indexOf(mark.key) < tracesPerAuthorMax;
   }
 
   /** Strength of a kind after one step of diffusion: each location gives `share` of its own to its neighbours. */

@@ -1,7 +1,7 @@
 /** The message and byte budget of one DHT query, which determines how many records each holder is asked for. */
 import { builtinDimensions } from '../embed/index.ts';
 import type { VectorSource } from '../vector-source.ts';
-import { type Ask, poolSize, type Skill } from './ask-state.ts';
+import { type DhtQuery, poolSize, type Skill } from './ask-state.ts';
 import type { DhtSettings } from './dht-settings.ts';
 
 /** Typical encoded sizes of a record with its attachment record, and of an annex with the embedding model's vector. */
@@ -16,7 +16,7 @@ function estimateLookup(ring: number, ringSize: number) {
 }
 
 /** Estimates a query's total cost after one more ring of holders, with `openCount` searches still running. */
-export function estimateCost(ask: Ask, ring: number, ringSize: number, openCount: number) {
+export function estimateCost(ask: DhtQuery, ring: number, ringSize: number, openCount: number) {
   const lookup = estimateLookup(ring, ringSize);
   // Measured with the first embedding layer. Further layers are sent to each holder and returned with the records.
   const ringBytes = 6 * 1_024 + 8 * Math.max(0, (ask.skills[0]?.vector.length ?? 0) - builtinDimensions);
@@ -27,8 +27,8 @@ export function estimateCost(ask: Ask, ring: number, ringSize: number, openCount
 }
 
 /** Returns how many candidates the skill needs, and how many records to request from each of these holders. */
-export function planAsking(
-  ask: Ask,
+export function planHolderRequests(
+  ask: DhtQuery,
   skill: Skill,
   holderCount: number,
   { settings, vectors }: { readonly settings: DhtSettings; readonly vectors: VectorSource },
@@ -57,7 +57,11 @@ interface Asking {
  * Returns how many records to request from each of these holders. It reserves budget for pending replies, running
  * lookups and one record from each holder not yet asked.
  */
-function countAffordable(ask: Ask, { vector }: Skill, { holderCount, ringSize, hasModel }: Asking): number {
+function countAffordable(
+  ask: DhtQuery,
+  { vector }: Skill,
+  { holderCount, ringSize, hasModel }: Asking,
+): number {
   const recordBytes = usualBytes.record + (hasModel ? usualBytes.annex : 0);
   const queryBytes = 400 + (4 * vector.length) / 3;
   let leftBytes = ceilingBytes * Math.max(1, (ask.limit * ask.skills.length) / 10) - ask.byteCount;

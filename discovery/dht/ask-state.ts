@@ -56,7 +56,7 @@ export interface Skill {
   readonly candidates: Map<string, { capability: SealedCapability; similarity: number }>;
 }
 
-export interface Ask {
+export interface DhtQuery {
   readonly request: string;
   readonly query: SearchQuery;
   readonly limit: number;
@@ -91,11 +91,11 @@ export function newSearch(bucket: string): Search {
 }
 
 /** Returns how many candidates to collect: twice the limit, because ranking uses more than similarity. */
-export function poolSize(ask: Ask): number {
+export function poolSize(ask: DhtQuery): number {
   return Math.min(100, 2 * ask.limit);
 }
 
-export function similarityMinOf(ask: Ask): number {
+export function similarityMinOf(ask: DhtQuery): number {
   return ask.query.similarityMin ?? queryDefaults.similarityMin;
 }
 

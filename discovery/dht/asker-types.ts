@@ -10,7 +10,7 @@ import type { BucketKeys } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 import type { OwnLoads } from './live-candidates.ts';
 
-export interface AskerComponents extends OwnLoads {
+export interface QueryRunnerComponents extends OwnLoads {
   readonly settings: DhtSettings;
   readonly vectors: VectorSource;
   readonly buckets: BucketKeys;
@@ -25,4 +25,4 @@ export interface AskerComponents extends OwnLoads {
   isFullHere(bucket: string): boolean;
 }
 
-export type DhtAskerEffect = FindClosest | SendIndexMessage | DhtFound;
+export type QueryRunnerEffect = FindClosest | SendIndexMessage | DhtFound;

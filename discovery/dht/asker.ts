@@ -17,10 +17,10 @@ import {
 import { embedLayers, embedRecord } from '../layered-vector.ts';
 import { passesFilter, queryDefaults, type SearchQuery, skillsOf } from '../query.ts';
 import type { FindClosest } from './announcer.ts';
-import { estimateCost, planAsking } from './ask-budget.ts';
+import { estimateCost, planHolderRequests } from './ask-budget.ts';
 import {
-  type Ask,
   type DhtFound,
+  type DhtQuery,
   newSearch,
   poolSize,
   type Search,
@@ -28,18 +28,18 @@ import {
   similarityMinOf,
   sortCandidates,
 } from './ask-state.ts';
-import type { AskerComponents, DhtAskerEffect } from './asker-types.ts';
+import type { QueryRunnerComponents, QueryRunnerEffect } from './asker-types.ts';
 import { domainMark } from './bucket-keys.ts';
-import { chooseProbes, concludeAsk } from './live-candidates.ts';
+import { chooseProbes, concludeQuery } from './live-candidates.ts';
 import { writeQueryVector } from './query-vector.ts';
 
-export class Asker {
-  readonly #components: AskerComponents;
-  readonly #asks = new CompactMap<string, Ask>();
-  readonly #searches = new CompactMap<string, { ask: Ask; skill: Skill; search: Search }>();
-  readonly #probes = new CompactMap<string, Ask>();
+export class QueryRunner {
+  readonly #components: QueryRunnerComponents;
+  readonly #asks = new CompactMap<string, DhtQuery>();
+  readonly #searches = new CompactMap<string, { ask: DhtQuery; skill: Skill; search: Search }>();
+  readonly #probes = new CompactMap<string, DhtQuery>();
 
-  constructor(components: AskerComponents) {
+  constructor(components: QueryRunnerComponents) {
     this.#components = components;
   }
 
@@ -64,7 +64,7 @@ export class Asker {
     query: SearchQuery,
     nowMs: number,
     sentences?: readonly Int8Array[],
-  ): readonly DhtAskerEffect[] {
+  ): readonly QueryRunnerEffect[] {
     const { settings, vectors, buckets } = this.#components;
     const texts = skillsOf(query);
     const skillTexts = texts.ok ? texts.value : [];
@@ -94,7 +94,7 @@ export class Asker {
         spare: probes.slice(probeCount, 2 * probeCount),
       };
     });
-    const ask: Ask = {
+    const ask: DhtQuery = {
       request,
       query,
       limit: query.limit ?? queryDefaults.limit,
@@ -129,7 +129,7 @@ export class Asker {
     nodes: readonly NodeId[],
     cost: { readonly messageCount: number; readonly byteCount: number },
     nowMs: number,
-  ): readonly DhtAskerEffect[] {
+  ): readonly QueryRunnerEffect[] {
     const found = this.#searches.get(request);
     if (found === undefined || found.search.state !== 'looking') return [];
     const { ask, search } = found;
@@ -158,7 +158,7 @@ export class Asker {
     entries: readonly OpenedEntry[],
     received: { readonly refusedCount: number; readonly byteCount: number },
     nowMs: number,
-  ): readonly DhtAskerEffect[] {
+  ): readonly QueryRunnerEffect[] {
     const found = this.#searches.get(message.request);
     if (found === undefined || !found.search.waiting.delete(from)) return [];
     const { ask, skill, search } = found;
@@ -180,7 +180,7 @@ export class Asker {
     message: IndexMessageOf<'alive'>,
     byteCount: number,
     nowMs: number,
-  ): readonly DhtAskerEffect[] {
+  ): readonly QueryRunnerEffect[] {
     const ask = this.#probes.get(message.request);
     const probe = ask?.probes.get(message.request);
     if (ask === undefined || probe?.node !== from) return [];
@@ -194,8 +194,8 @@ export class Asker {
   }
 
   /** Handles a failed send by treating the node as timed out immediately. */
-  lost(node: NodeId, nowMs: number): readonly DhtAskerEffect[] {
-    const effects: DhtAskerEffect[] = [];
+  lost(node: NodeId, nowMs: number): readonly QueryRunnerEffect[] {
+    const effects: QueryRunnerEffect[] = [];
     for (const found of [...this.#searches.values()])
       if (found.search.waiting.delete(node) && found.search.waiting.size === 0)
         effects.push(...this.#afterHolders(found, nowMs));
@@ -208,8 +208,8 @@ export class Asker {
     return effects;
   }
 
-  wake(nowMs: number): readonly DhtAskerEffect[] {
-    const effects: DhtAskerEffect[] = [];
+  wake(nowMs: number): readonly QueryRunnerEffect[] {
+    const effects: QueryRunnerEffect[] = [];
     for (const ask of [...this.#asks.values()]) {
       if (ask.deadlineMs <= nowMs) {
         ask.reasons.add('deadline');
@@ -235,17 +235,17 @@ export class Asker {
     return effects;
   }
 
-  #start(ask: Ask, skill: Skill, search: Search, nowMs: number): FindClosest {
+  #start(ask: DhtQuery, skill: Skill, search: Search, nowMs: number): FindClosest {
     for (const entry of this.#components.ownRecords(search.bucket, skill.vector, ask.query, nowMs))
       this.#addCandidate(ask, skill, entry);
     return this.#look(ask, skill, search, 0, nowMs);
   }
 
   #askEverybody(
-    found: { ask: Ask; skill: Skill; search: Search },
+    found: { ask: DhtQuery; skill: Skill; search: Search },
     nodes: readonly NodeId[],
     nowMs: number,
-  ): readonly DhtAskerEffect[] {
+  ): readonly QueryRunnerEffect[] {
     const { ask, skill, search } = found;
     for (const entry of this.#components.ownRecords(search.bucket, skill.vector, ask.query, nowMs))
       this.#addCandidate(ask, skill, entry);
@@ -254,7 +254,7 @@ export class Asker {
     return this.#askHolders(found, nodes, nowMs);
   }
 
-  #look(ask: Ask, skill: Skill, search: Search, ring: number, nowMs: number): FindClosest {
+  #look(ask: DhtQuery, skill: Skill, search: Search, ring: number, nowMs: number): FindClosest {
     const { ringSize, deadlineMs } = this.#components.settings;
     this.#searches.delete(search.request);
     Object.assign(search, {
@@ -271,14 +271,14 @@ export class Asker {
   }
 
   #askHolders(
-    { ask, skill, search }: { ask: Ask; skill: Skill; search: Search },
+    { ask, skill, search }: { ask: DhtQuery; skill: Skill; search: Search },
     holders: readonly NodeId[],
     nowMs: number,
-  ): readonly DhtAskerEffect[] {
+  ): readonly QueryRunnerEffect[] {
     const { settings, vectors } = this.#components;
     search.dueAtMs = nowMs + settings.answerMs;
     const known = sortCandidates(skill).slice(0, poolSize(ask));
-    const { enoughCount, wantedCount } = planAsking(ask, skill, holders.length, this.#components);
+    const { enoughCount, wantedCount } = planHolderRequests(ask, skill, holders.length, this.#components);
     search.wantedCount = wantedCount;
     const message: IndexMessageOf<'query'> = {
       kind: 'query',
@@ -302,7 +302,10 @@ export class Asker {
   /**
    * Continues once all queried holders have replied or timed out: with the rest of the ring, the next ring, or the end.
    */
-  #afterHolders(found: { ask: Ask; skill: Skill; search: Search }, nowMs: number): readonly DhtAskerEffect[] {
+  #afterHolders(
+    found: { ask: DhtQuery; skill: Skill; search: Search },
+    nowMs: number,
+  ): readonly QueryRunnerEffect[] {
     const { ask, skill, search } = found;
     const { ringsMax, ringSize, messagesMax, bytesMax } = this.#components.settings;
     if (search.state === 'asking' && search.next.length > 0)
@@ -325,7 +328,7 @@ export class Asker {
   }
 
   /** Once all searches are done: probe, as long as too few of the best are known to be alive; then finish. */
-  #proceed(ask: Ask, nowMs: number): readonly DhtAskerEffect[] {
+  #proceed(ask: DhtQuery, nowMs: number): readonly QueryRunnerEffect[] {
     if (!this.#asks.has(ask.request) || ask.probes.size > 0) return [];
     if (ask.skills.some((skill) => skill.searches.some((search) => search.state !== 'done'))) return [];
     const wider = ask.isProbing ? [] : this.#widen(ask, nowMs);
@@ -335,9 +338,9 @@ export class Asker {
   }
 
   /** Searches one more bucket for each skill with too few candidates, as far as the budget allows. */
-  #widen(ask: Ask, nowMs: number): readonly DhtAskerEffect[] {
+  #widen(ask: DhtQuery, nowMs: number): readonly QueryRunnerEffect[] {
     const { messagesMax, bytesMax, ringSize } = this.#components.settings;
-    const effects: DhtAskerEffect[] = [];
+    const effects: QueryRunnerEffect[] = [];
     for (const skill of ask.skills) {
       if (sortCandidates(skill).length >= poolSize(ask) || skill.spare.length === 0) continue;
       const { messages, bytes } = estimateCost(ask, 0, ringSize, effects.length);
@@ -349,11 +352,11 @@ export class Asker {
     return effects;
   }
 
-  #probeNext(ask: Ask, nowMs: number): readonly DhtAskerEffect[] {
+  #probeNext(ask: DhtQuery, nowMs: number): readonly QueryRunnerEffect[] {
     const { answerMs, messagesMax, spareCount } = this.#components.settings;
     const wanted = chooseProbes(ask, spareCount, this.#components);
     ask.isProbing = true;
-    const effects: DhtAskerEffect[] = [];
+    const effects: QueryRunnerEffect[] = [];
     for (const [to, agents] of wanted) {
       if (ask.messageCount + 2 > messagesMax) {
         ask.reasons.add('message-limit');
@@ -371,16 +374,16 @@ export class Asker {
     return effects;
   }
 
-  #finish(ask: Ask): DhtFound {
+  #finish(ask: DhtQuery): DhtFound {
     this.#asks.delete(ask.request);
     for (const request of ask.probes.keys()) this.#probes.delete(request);
     for (const skill of ask.skills)
       for (const search of skill.searches) this.#searches.delete(search.request);
-    return concludeAsk(ask, this.#components);
+    return concludeQuery(ask, this.#components);
   }
 
   /** Adds a candidate. Its similarity is always recomputed locally from the signed text, never taken from a holder. */
-  #addCandidate(ask: Ask, skill: Skill, { capability, annex }: OpenedEntry): void {
+  #addCandidate(ask: DhtQuery, skill: Skill, { capability, annex }: OpenedEntry): void {
     const { vectors } = this.#components;
     const { body } = capability;
     const key = capabilityKey(body);

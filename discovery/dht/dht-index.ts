@@ -19,8 +19,8 @@ import type { SearchQuery } from '../query.ts';
 import { commonOf, type VectorSource } from '../vector-source.ts';
 import { Announcer, type AnnouncerComponents, type FindClosest } from './announcer.ts';
 import type { DhtFound } from './ask-state.ts';
-import { Asker } from './asker.ts';
-import type { AskerComponents } from './asker-types.ts';
+import { QueryRunner } from './asker.ts';
+import type { QueryRunnerComponents } from './asker-types.ts';
 import { type BucketKeys, bucketKey } from './bucket-keys.ts';
 import { type DhtSettings, dhtDefaults } from './dht-settings.ts';
 import { HolderStore } from './holder-store.ts';
@@ -132,7 +132,7 @@ const none: ReadonlyMap<string, number> = new Map();
 
 /** Also serves as the components of its announcer and its asker, which saves each peer two objects. */
 export class DhtIndex
-  implements Machine<DhtIndexInput, DhtIndexEffect>, AnnouncerComponents, AskerComponents
+  implements Machine<DhtIndexInput, DhtIndexEffect>, AnnouncerComponents, QueryRunnerComponents
 {
   readonly #components: DhtIndexComponents;
   readonly settings: DhtSettings;
@@ -142,7 +142,7 @@ export class DhtIndex
   /** This node's own records in all buckets, which answer a query without any message. */
   readonly #own: HolderStore;
   readonly #announcer: Announcer;
-  readonly #asker: Asker;
+  readonly #asker: QueryRunner;
   #attached: ReadonlyMap<string, number> = none;
   #requestCount = 0;
   #announcedAtNodeCount = 1;
@@ -160,7 +160,7 @@ export class DhtIndex
       init.settings === undefined ? ownDefaults : { ...this.settings, ...unlimited },
     );
     this.#announcer = new Announcer(this);
-    this.#asker = new Asker(this);
+    this.#asker = new QueryRunner(this);
   }
 
   step(input: DhtIndexInput): readonly DhtIndexEffect[] {

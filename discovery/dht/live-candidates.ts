@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { passesFilter } from '../query.ts';
-import { type Ask, type DhtFound, type SkillCandidates, sortCandidates } from './ask-state.ts';
+import { type DhtFound, type DhtQuery, type SkillCandidates, sortCandidates } from './ask-state.ts';
 
 /** Rounds of probing end when this many candidates beyond the limit turned out dead. */
 const probesPerSkillMax = 24;
@@ -12,7 +12,7 @@ export interface OwnLoads {
 }
 
 /** The best candidates not yet known to be alive, by node. They are marked as probed. */
-export function chooseProbes(ask: Ask, spareCount: number, here: OwnLoads): Map<NodeId, Set<string>> {
+export function chooseProbes(ask: DhtQuery, spareCount: number, here: OwnLoads): Map<NodeId, Set<string>> {
   const wanted = new Map<NodeId, Set<string>>();
   for (const skill of ask.skills) {
     const sorted = sortCandidates(skill);
@@ -40,7 +40,7 @@ export function chooseProbes(ask: Ask, spareCount: number, here: OwnLoads): Map<
   return wanted;
 }
 
-export function concludeAsk(ask: Ask, here: OwnLoads): DhtFound {
+export function concludeQuery(ask: DhtQuery, here: OwnLoads): DhtFound {
   const skills = ask.skills.map((skill): SkillCandidates => {
     const candidates = sortCandidates(skill)
       .map(({ capability, similarity }) => {

@@ -11,7 +11,7 @@ import type { Expectation } from './team-history.ts';
  * The exploration bonus in standard deviations. Measured over 200 tasks: 0.2 commits too early, and above 1 gains
  * nothing.
  */
-export const curiosity = 1;
+export const explorationBonus = 1;
 
 export interface WorkerOption {
   readonly agent: Did;
@@ -23,7 +23,10 @@ export interface WorkerOption {
 }
 
 /** Best first. */
-export function rankWorkers(options: readonly WorkerOption[], optimism = curiosity): readonly WorkerOption[] {
+export function rankWorkers(
+  options: readonly WorkerOption[],
+  optimism = explorationBonus,
+): readonly WorkerOption[] {
   const score = ({ expectation, cost, rankFactor }: WorkerOption) =>
     (expectation.mean + optimism * expectation.deviation) * (rankFactor ?? 1) - cost;
   return [...options].sort((a, b) => score(b) - score(a) || compareText(a.agent, b.agent));

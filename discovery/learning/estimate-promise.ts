@@ -26,7 +26,7 @@ const doubt = { first: 0.63, last: 0, halfCount: 36 } as const;
 const overdueCount = 30;
 
 /** Returns a selection score from 0 to 1 for each agent, from its history at this kind of task and at all kinds. */
-export function estimatePromise(
+export function scoreCandidates(
   rivals: readonly { readonly here: Scores; readonly anywhere: Scores }[],
 ): readonly number[] {
   const sum = (pick: (rival: (typeof rivals)[number]) => number) =>

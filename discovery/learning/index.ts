@@ -2,7 +2,7 @@
  * Learning from past work: role detection, team history, drift detection for individual agents, and group monitoring.
  *
  * @example
- * const history = createPlaybook();
+ * const history = createTeamHistory();
  * history.step({ type: 'play-received', atMs, play }); // persist
  * history.expect('diagnose', agent, claimedQuality, nowMs); // { mean, deviation, evidence }
  */
@@ -10,20 +10,20 @@ export { rankWorkers } from './choose-worker.ts';
 export { detectRoles, type ObservedConduct, type RoleFinding } from './detect-roles.ts';
 export {
   askerWeightMax,
-  createPlaybook,
+  createTeamHistory,
   type Expectation,
-  type Playbook,
-  type PlaybookInput,
-  playbookBucket,
-  playHalfLifeMs,
+  type TeamHistory,
+  type TeamHistoryInput,
+  teamRecordBucket,
+  teamRecordHalfLifeMs,
 } from './team-history.ts';
 export {
-  decodePlay,
-  type Play,
-  type PlayContext,
-  type PlayDraft,
-  type SealedPlay,
-  sealPlay,
+  decodeTeamRecord,
+  type SealedTeamRecord,
+  sealTeamRecord,
+  type TeamRecord,
+  type TeamRecordContext,
+  type TeamRecordDraft,
 } from './team-record.ts';
 export { baselineCount, createDriftWatch, type DriftEffect } from './watch-drift.ts';
 export {

@@ -2,22 +2,22 @@ import { describe, expect, it } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
-import { estimatePromise } from './estimate-promise.ts';
+import { scoreCandidates } from './estimate-promise.ts';
 import {
   type Action,
   askerWeightMax,
   baselineCount,
   createDriftWatch,
   createGroupWatch,
-  createPlaybook,
+  createTeamHistory,
   type DriftEffect,
   detectRoles,
   measureGroup,
   type ObservedConduct,
-  type Play,
-  playHalfLifeMs,
   rankWorkers,
-  type SealedPlay,
+  type SealedTeamRecord,
+  type TeamRecord,
+  teamRecordHalfLifeMs,
 } from './index.ts';
 
 const [ann, bob, cid] = ['did:ann' as Did, 'did:bob' as Did, 'did:cid' as Did];
@@ -37,7 +37,7 @@ describe('roles', () => {
 
 describe('the playbook', () => {
   let count = 0;
-  const play = (change: Partial<Play>): Verified<SealedPlay> =>
+  const play = (change: Partial<TeamRecord>): Verified<SealedTeamRecord> =>
     sealedOf({
       ...{ record: 'play', mesh: 'm', asker: 'did:x', coalition: `${count++}`, kind: 'k', talk: 'direct' },
       ...{
@@ -49,35 +49,34 @@ describe('the playbook', () => {
         sig: '',
         ...change,
       },
-    } as Play);
-  const sealedOf = (body: Play) =>
-    ({ body, id: `${count}`, bytes: new Uint8Array() }) as unknown as Verified<SealedPlay>;
-  const read = (plays: readonly Verified<SealedPlay>[], atMs = 0) => {
-    const book = createPlaybook();
+    } as TeamRecord);
+  const sealedOf = (body: TeamRecord) =>
+    ({ body, id: `${count}`, bytes: new Uint8Array() }) as unknown as Verified<SealedTeamRecord>;
+  const read = (plays: readonly Verified<SealedTeamRecord>[], atMs = 0) => {
+    const book = createTeamHistory();
     for (const one of plays) book.step({ type: 'play-received', atMs, play: one });
     return book;
   };
 
   it('counts a play once and in any order', () => {
     const one = play({ at: 5 });
-    const plays = [one, one, play({ score: 0, at: playHalfLifeMs })];
-    const expected = read(plays, playHalfLifeMs).expect('k', ann, 0.5, playHalfLifeMs);
+    const plays = [one, one, play({ score: 0, at: teamRecordHalfLifeMs })];
+    const expected = read(plays, teamRecordHalfLifeMs).expect('k', ann, 0.5, teamRecordHalfLifeMs);
     expect(expected.evidence).toBeCloseTo(1.5, 5);
-    expect(read([...plays].reverse(), playHalfLifeMs).expect('k', ann, 0.5, playHalfLifeMs).mean).toBeCloseTo(
-      expected.mean,
-      9,
-    );
+    expect(
+      read([...plays].reverse(), teamRecordHalfLifeMs).expect('k', ann, 0.5, teamRecordHalfLifeMs).mean,
+    ).toBeCloseTo(expected.mean, 9);
   });
   it('one asker cannot write alone, but believes its own eyes', () => {
     const many = Array.from({ length: 500 }, () => play({ asker: 'did:liar' as Did }));
     expect(read(many).expect('k', ann, 0.5, 0).evidence).toBeLessThanOrEqual(askerWeightMax);
-    const own = createPlaybook({ isOwn: (asker) => asker === 'did:liar' });
+    const own = createTeamHistory({ isOwn: (asker) => asker === 'did:liar' });
     for (const one of many) own.step({ type: 'play-received', atMs: 0, play: one });
     expect(own.expect('k', ann, 0.5, 0).evidence).toBe(500);
   });
   it('forgets: what stopped being true stops being recommended, and is pruned in the end', () => {
     const book = read(Array.from({ length: 20 }, () => play({})));
-    const later = 4 * playHalfLifeMs;
+    const later = 4 * teamRecordHalfLifeMs;
     for (let i = 0; i < 6; i++)
       book.step({ type: 'play-received', atMs: later, play: play({ score: 0, at: later }) });
     const options = [ann, bob].map((agent) => ({
@@ -87,7 +86,7 @@ describe('the playbook', () => {
     }));
     expect(rankWorkers(options)[0]!.agent).toBe(bob);
     expect(book.step({ type: 'prune', atMs: later })).toMatchObject([{ reason: 'nothing-to-prune' }]);
-    const pruned = book.step({ type: 'prune', atMs: 30 * playHalfLifeMs });
+    const pruned = book.step({ type: 'prune', atMs: 30 * teamRecordHalfLifeMs });
     expect(pruned.filter((effect) => effect.type === 'persist' && effect.value === null)).toHaveLength(26);
     expect(pruned.at(-1)).toMatchObject({ type: 'note-pruned', count: 4 });
     expect([book.kinds(), book.playCount]).toEqual([[], 0]);
@@ -207,7 +206,7 @@ describe('the group watch', () => {
 it('stays with a middling agent only where others do no better, and gives a newcomer its turn', () => {
   const none = { good: 0, bad: 0 };
   const stays = (here: typeof none, anywhere: typeof none) => {
-    const [known, stranger] = estimatePromise([
+    const [known, stranger] = scoreCandidates([
       { here, anywhere },
       { here: none, anywhere: none },
     ]);
@@ -221,6 +220,6 @@ it('stays with a middling agent only where others do no better, and gives a newc
 it('of two rivals with the score that it expects, takes the less known', () => {
   // After 10 team records the prior equals the usual score, 0.62.
   const scores = [9, 1].map((count) => ({ good: 0.62 * count, bad: 0.38 * count }));
-  const [known, lessKnown] = estimatePromise(scores.map((here) => ({ here, anywhere: here })));
+  const [known, lessKnown] = scoreCandidates(scores.map((here) => ({ here, anywhere: here })));
   expect(lessKnown).toBeGreaterThan(known! + 0.01);
 });

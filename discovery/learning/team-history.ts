@@ -9,11 +9,11 @@ import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { type Ignored, ignore, type Machine, type Persist } from '../../protocol/machine.ts';
 import type { Verified } from '../../protocol/signing.ts';
-import { estimatePromise } from './estimate-promise.ts';
-import { type Play, playAgeMaxMs, type SealedPlay } from './team-record.ts';
+import { scoreCandidates } from './estimate-promise.ts';
+import { type SealedTeamRecord, type TeamRecord, teamRecordAgeMaxMs } from './team-record.ts';
 
 /** The half-life of a team record's weight. It is the same as for reputation. */
-export const playHalfLifeMs = 7 * 24 * 3_600_000;
+export const teamRecordHalfLifeMs = 7 * 24 * 3_600_000;
 /** The weight of an unknown agent's self-reported quality, in team records. A heuristic value. */
 export const claimStrength = 2;
 /**
@@ -22,19 +22,19 @@ export const claimStrength = 2;
 export const strangerStrength = 2;
 /** Maximum total weight of one requester's records. Heuristic: about two weeks of one busy requester. */
 export const askerWeightMax = 40;
-export const playsMax = 20_000;
+export const teamRecordsMax = 20_000;
 /** Estimates with less evidence than this are pruned. */
 export const evidenceMin = 0.05;
 /** The largest magnitude of a pair's synergy, in either direction. */
 export const synergyMax = 0.2;
 
-export type PlaybookInput =
-  | { readonly type: 'play-received'; readonly atMs: number; readonly play: Verified<SealedPlay> }
+export type TeamHistoryInput =
+  | { readonly type: 'play-received'; readonly atMs: number; readonly play: Verified<SealedTeamRecord> }
   /** A record loaded from disk, which is not persisted again. */
-  | { readonly type: 'play-loaded'; readonly atMs: number; readonly play: Verified<SealedPlay> }
+  | { readonly type: 'play-loaded'; readonly atMs: number; readonly play: Verified<SealedTeamRecord> }
   | { readonly type: 'prune'; readonly atMs: number };
 
-export type PlaybookEffect = Persist | Ignored | { readonly type: 'note-pruned'; readonly count: number };
+export type TeamHistoryEffect = Persist | Ignored | { readonly type: 'note-pruned'; readonly count: number };
 
 export interface Expectation {
   /** Expected score, 0 to 1. */
@@ -45,10 +45,10 @@ export interface Expectation {
   readonly evidence: number;
 }
 
-export interface Playbook extends Machine<PlaybookInput, PlaybookEffect> {
+export interface TeamHistory extends Machine<TeamHistoryInput, TeamHistoryEffect> {
   /** Returns the kinds of task that have any history. */
   kinds(): readonly string[];
-  playOf(asker: Did, coalition: string): PlayFacts | undefined;
+  playOf(asker: Did, coalition: string): TeamRecordFacts | undefined;
   /** Number of stored team records. */
   readonly playCount: number;
   /** Returns an agent's expected score at a kind of task, given its self-reported quality (0 to 1). */
@@ -61,10 +61,10 @@ export interface Playbook extends Machine<PlaybookInput, PlaybookEffect> {
   bestForm(
     kind: string,
     nowMs: number,
-  ): { readonly talk?: Play['talk']; readonly proposals?: Play['proposals'] };
+  ): { readonly talk?: TeamRecord['talk']; readonly proposals?: TeamRecord['proposals'] };
 }
 
-type PlayFacts = Pick<Play, 'kind' | 'members' | 'talk' | 'proposals' | 'score' | 'at'>;
+type TeamRecordFacts = Pick<TeamRecord, 'kind' | 'members' | 'talk' | 'proposals' | 'score' | 'at'>;
 
 interface Tally {
   good: number;
@@ -72,13 +72,16 @@ interface Tally {
   atMs: number;
 }
 
-export interface PlaybookInit {
+export interface TeamHistoryInit {
   /** Identifies local requesters, whose records count with full weight. */
   readonly isOwn?: (asker: Did) => boolean;
 }
 
-export function createPlaybook(init: PlaybookInit = {}): Playbook {
-  const seen = new Map<string, { readonly id: string; readonly play: PlayFacts; readonly weight: number }>();
+export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
+  const seen = new Map<
+    string,
+    { readonly id: string; readonly play: TeamRecordFacts; readonly weight: number }
+  >();
   const tallies = new Map<string, Tally>();
   const askers = new Map<string, Tally>();
   const kindCounts = new Map<string, number>();
@@ -86,7 +89,7 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
     step,
     expect,
     promise: (kind, rivals, nowMs) =>
-      estimatePromise(
+      scoreCandidates(
         rivals.map((agent) => ({
           here: faded(tallies.get(agentKey(kind, agent)), nowMs),
           anywhere: faded(tallies.get(agent), nowMs),
@@ -107,7 +110,7 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
     else kindCounts.delete(kind);
   }
 
-  function step(input: PlaybookInput): readonly PlaybookEffect[] {
+  function step(input: TeamHistoryInput): readonly TeamHistoryEffect[] {
     switch (input.type) {
       case 'play-received':
         return admitPlay(input.play, input.atMs);
@@ -118,26 +121,26 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
     }
   }
 
-  function admitPlay(sealed: Verified<SealedPlay>, atMs: number): readonly PlaybookEffect[] {
+  function admitPlay(sealed: Verified<SealedTeamRecord>, atMs: number): readonly TeamHistoryEffect[] {
     const { body: play, bytes, id } = sealed;
     const key = `${play.asker} ${play.coalition}`;
     const earlier = seen.get(key);
     if (earlier !== undefined && earlier.play.at >= play.at) return ignore('duplicate');
     if (play.at > atMs) return ignore('from-the-future');
-    if (play.at + playAgeMaxMs <= atMs) return ignore('old');
-    if (earlier === undefined && seen.size >= playsMax) return ignore('book-full');
+    if (play.at + teamRecordAgeMaxMs <= atMs) return ignore('old');
+    if (earlier === undefined && seen.size >= teamRecordsMax) return ignore('book-full');
     const weight = earlier?.weight ?? weighAsker(play.asker as Did, play.at, atMs);
     const { kind, members, talk, proposals, score, at } = play;
     seen.set(key, { id, play: { kind, members, talk, proposals, score, at }, weight });
     countPlay(play, weight, 1);
-    const kept: Persist = { type: 'persist', bucket: playbookBucket, key: id, value: bytes };
+    const kept: Persist = { type: 'persist', bucket: teamRecordBucket, key: id, value: bytes };
     if (earlier === undefined) return [kept];
     // The requester has rated the work since, so its later record replaces the earlier one.
     countPlay(earlier.play, weight, -1);
     return [{ ...kept, key: earlier.id, value: null }, kept];
   }
 
-  function countPlay(play: PlayFacts, weight: number, sign: 1 | -1): void {
+  function countPlay(play: TeamRecordFacts, weight: number, sign: 1 | -1): void {
     countKind(play.kind, sign);
     for (const tally of weight === 0 ? [] : listKeys(play))
       add(tallies, tally, play.score, sign * weight, play.at);
@@ -193,7 +196,7 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
     return known.reduce((a, b) => (mean(b.tally) > mean(a.tally) ? b : a)).form;
   }
 
-  function prune(atMs: number): readonly PlaybookEffect[] {
+  function prune(atMs: number): readonly TeamHistoryEffect[] {
     const before = tallies.size;
     for (const [key, tally] of tallies) {
       const { good, bad } = faded(tally, atMs);
@@ -201,10 +204,10 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
     }
     const gone: Persist[] = [];
     for (const [key, { id, play }] of seen) {
-      if (play.at + playAgeMaxMs > atMs) continue;
+      if (play.at + teamRecordAgeMaxMs > atMs) continue;
       seen.delete(key);
       countKind(play.kind, -1);
-      gone.push({ type: 'persist', bucket: playbookBucket, key: id, value: null });
+      gone.push({ type: 'persist', bucket: teamRecordBucket, key: id, value: null });
     }
     const count = before - tallies.size;
     if (count === 0 && gone.length === 0) return ignore('nothing-to-prune');
@@ -212,9 +215,9 @@ export function createPlaybook(init: PlaybookInit = {}): Playbook {
   }
 }
 
-export const playbookBucket = 'discovery/playbook';
+export const teamRecordBucket = 'discovery/playbook';
 
-function listKeys(play: PlayFacts): readonly string[] {
+function listKeys(play: TeamRecordFacts): readonly string[] {
   const agents = play.members.map((member) => member.agent as Did);
   const pairs = agents.flatMap((a, i) => agents.slice(i + 1).map((b) => pairKey(play.kind, a, b)));
   return [
@@ -244,12 +247,12 @@ function add(tallies: Map<string, Tally>, key: string, score: number, weight: nu
   const old = tallies.get(key);
   const laterMs = Math.max(old?.atMs ?? atMs, atMs);
   const base = faded(old, laterMs);
-  const fresh = weight * 0.5 ** ((laterMs - atMs) / playHalfLifeMs);
+  const fresh = weight * 0.5 ** ((laterMs - atMs) / teamRecordHalfLifeMs);
   tallies.set(key, { good: base.good + fresh * score, bad: base.bad + fresh * (1 - score), atMs: laterMs });
 }
 
 function faded(tally: Tally | undefined, nowMs: number): Tally {
   if (!tally) return { good: 0, bad: 0, atMs: nowMs };
-  const share = 0.5 ** (Math.max(0, nowMs - tally.atMs) / playHalfLifeMs);
+  const share = 0.5 ** (Math.max(0, nowMs - tally.atMs) / teamRecordHalfLifeMs);
   return { good: tally.good * share, bad: tally.bad * share, atMs: nowMs };
 }

@@ -13,9 +13,9 @@ import type { SealedBytes } from '../sealed.ts';
 import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord } from '../signed-record.ts';
 
 /** Older records are ignored. With a half-life of 7 days, their weight has fallen to 1/20. */
-export const playAgeMaxMs = 30 * 24 * 3_600_000;
+export const teamRecordAgeMaxMs = 30 * 24 * 3_600_000;
 
-export const playSchema = z.strictObject({
+export const teamRecordSchema = z.strictObject({
   record: z.literal('play'),
   mesh: f.name,
   /** The agent that requested and rated the work. */
@@ -41,42 +41,53 @@ export const playSchema = z.strictObject({
   attachment: attachmentSchema.optional(),
   sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
 });
-export type Play = Readonly<z.infer<typeof playSchema>>;
+export type TeamRecord = Readonly<z.infer<typeof teamRecordSchema>>;
 
-export type PlayDraft = Omit<Play, 'sig'>;
-export type SealedPlay = SealedBytes<Play>;
+export type TeamRecordDraft = Omit<TeamRecord, 'sig'>;
+export type SealedTeamRecord = SealedBytes<TeamRecord>;
 
-export const playForm: RecordForm<Play> = {
+export const teamRecordForm: RecordForm<TeamRecord> = {
   domain: 'amp/1/play',
-  schema: playSchema,
+  schema: teamRecordSchema,
   bytesMax: discoveryLimits.playBytesMax,
 };
 
-export interface PlayContext extends CheckContext {
+export interface TeamRecordContext extends CheckContext {
   /** Returns the key that must have signed for the requester, or `undefined` if none is authorized. */
-  checkAuthority(record: Play): Did | undefined;
+  checkAuthority(record: TeamRecord): Did | undefined;
 }
 
 /** Decodes and verifies a team record from untrusted bytes. Never throws. */
-export function decodePlay(bytes: Uint8Array, context: PlayContext): Checked<Verified<SealedPlay>> {
-  const sealed = readSigned(playForm, bytes, context.keys.hash);
+export function decodeTeamRecord(
+  bytes: Uint8Array,
+  context: TeamRecordContext,
+): Checked<Verified<SealedTeamRecord>> {
+  const sealed = readSigned(teamRecordForm, bytes, context.keys.hash);
   if (!sealed.ok) return sealed;
   const { body } = sealed.value;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The play is for mesh ${body.mesh}.`, 'mesh');
   if (body.at > context.nowMs + limits.clockSkewMs)
     return refuse('AMP-1012', 'The play is from the future.', 'at');
-  if (body.at + playAgeMaxMs <= context.nowMs)
+  if (body.at + teamRecordAgeMaxMs <= context.nowMs)
     return refuse('AMP-1602', 'The play is older than 30 days.', 'at');
   if (body.members.some((member) => member.agent === body.asker))
     return refuse('AMP-1603', 'Nobody judges its own work.', 'members');
   const signer = context.checkAuthority(body);
   if (signer === undefined) return refuse('AMP-1603', 'The key in `key` may not sign for this asker.', 'key');
-  if (!isSignedBy(context, signer, playForm.domain, body))
+  if (!isSignedBy(context, signer, teamRecordForm.domain, body))
     return refuse('AMP-1101', 'The signature of the play is wrong.', 'sig');
-  return accept(sealed.value as Verified<SealedPlay>);
+  return accept(sealed.value as Verified<SealedTeamRecord>);
 }
 
 /** @throws AmpError AMP-1102 when the signing key is not here. */
-export function sealPlay(draft: PlayDraft, keys: Pick<Keys, 'sign' | 'hash'>): Verified<SealedPlay> {
-  return sealRecord(playForm, draft, keys, (draft.key ?? draft.asker) as Did) as Verified<SealedPlay>;
+export function sealTeamRecord(
+  draft: TeamRecordDraft,
+  keys: Pick<Keys, 'sign' | 'hash'>,
+): Verified<SealedTeamRecord> {
+  return sealRecord(
+    teamRecordForm,
+    draft,
+    keys,
+    (draft.key ?? draft.asker) as Did,
+  ) as Verified<SealedTeamRecord>;
 }

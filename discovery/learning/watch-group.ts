@@ -13,9 +13,9 @@ export const sampleMin = 5;
 export const repeatedShareMax = 0.3;
 export const failedHandoffShareMax = 0.5;
 /** Heuristic: a concern that persists for this many consecutive checks needs a decision. */
-export const looksBeforeDecision = 3;
+export const checksBeforeDecision = 3;
 /** Number of checks without progress that count as a standstill. */
-export const standstillLooks = 3;
+export const standstillChecks = 3;
 /** The window size. Older actions are dropped. */
 export const actionsMax = 200;
 
@@ -99,7 +99,7 @@ export function createGroupWatch(): Machine<WatcherInput, WatcherEffect> {
       ...weigh('concentration', concentration, concentration >= concentrationMax, topWorker),
       ...weigh('repeated-work', repeatedShare, repeatedShare > repeatedShareMax),
       ...weigh('failed-handoffs', failedHandoffShare, failedHandoffShare > failedHandoffShareMax),
-      ...weigh('standstill', 1 - metShare, stillCount >= standstillLooks),
+      ...weigh('standstill', 1 - metShare, stillCount >= standstillChecks),
     ];
     return effects.length > 0 ? effects : ignore('all-well');
   }
@@ -110,6 +110,6 @@ export function createGroupWatch(): Machine<WatcherInput, WatcherEffect> {
     standing.set(kind, looks);
     const named = about === undefined ? {} : { about };
     if (looks === 1) return [{ type: 'raise-concern', kind, measure, ...named }];
-    return looks === looksBeforeDecision ? [{ type: 'ask-decision', kind, measure, ...named }] : [];
+    return looks === checksBeforeDecision ? [{ type: 'ask-decision', kind, measure, ...named }] : [];
   }
 }

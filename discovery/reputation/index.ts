@@ -18,5 +18,5 @@ export {
   type SealedOutcome,
   sealOutcome,
 } from './outcome-record.ts';
-export { outcomeBucket, ReputationTable, type StandingInput } from './reputation-table.ts';
+export { outcomeBucket, type ReputationInput, ReputationTable } from './reputation-table.ts';
 export { computeTrust, type TrustEdge } from './trust.ts';

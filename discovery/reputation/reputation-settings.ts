@@ -1,7 +1,7 @@
 /** The parameters of the reputation table, and its options. */
 import type { Did } from '../../protocol/brand.ts';
 
-export const standingDefaults = {
+export const reputationDefaults = {
   /** The half-life of an outcome's weight. Heuristic: a week lets an agent that has improved recover its ranking. */
   halfLifeMs: 7 * 24 * 3_600_000,
   /**
@@ -34,7 +34,7 @@ export const standingDefaults = {
   affinityRate: 0.2,
 } as const;
 
-export interface StandingInit {
+export interface ReputationInit {
   /** Agents whose ratings have full weight: this node's own, and those that the operator lists. */
   readonly trusted: readonly Did[];
   readonly halfLifeMs?: number;

@@ -4,8 +4,8 @@ import type { Did } from '../../protocol/brand.ts';
 import { createStandInKeys, fakeMesh, fakeNowMs, standInDid } from '../../test/discovery/fakes.ts';
 import { ConfidenceCalibration } from './calibration.ts';
 import { decodeOutcome, type OutcomeDraft, outcomeAgeMaxMs, sealOutcome } from './outcome-record.ts';
-import { standingDefaults } from './reputation-settings.ts';
-import { ReputationTable, type StandingInput, trustTimer } from './reputation-table.ts';
+import { reputationDefaults } from './reputation-settings.ts';
+import { type ReputationInput, ReputationTable, trustTimer } from './reputation-table.ts';
 import { computeTrust } from './trust.ts';
 
 const keys = createStandInKeys();
@@ -65,7 +65,7 @@ describe('an outcome', () => {
   test('of one task counts once', () => {
     const book = new ReputationTable({ trusted: [me] });
     const outcome = sealOutcome(draft(me, standInDid(2), 1), keys);
-    const input: StandingInput = { type: 'outcome-received', atMs: fakeNowMs, outcome };
+    const input: ReputationInput = { type: 'outcome-received', atMs: fakeNowMs, outcome };
     expect(book.step(input)[0]).toMatchObject({ type: 'persist' });
     expect(book.step(input)).toEqual([{ type: 'ignored', reason: 'duplicate' }]);
   });
@@ -74,7 +74,7 @@ describe('an outcome', () => {
 describe('reputation', () => {
   test('of a newcomer is the documented prior, and moves with each outcome', () => {
     const book = new ReputationTable({ trusted: [me] });
-    expect(meanOf(book, standInDid(2))).toBe(standingDefaults.priorMean);
+    expect(meanOf(book, standInDid(2))).toBe(reputationDefaults.priorMean);
     take(book, me, standInDid(2), 1);
     expect(meanOf(book, standInDid(2))).toBeCloseTo(2 / 3, 12);
     take(book, me, standInDid(2), 0);
@@ -262,7 +262,7 @@ describe('affinity', () => {
 
 test('a store with more outcomes of a pair than are kept opens whole; then each new one replaces the oldest', () => {
   const book = new ReputationTable({ trusted: [me] });
-  const count = standingDefaults.outcomesPerPairMax + 10;
+  const count = reputationDefaults.outcomesPerPairMax + 10;
   const outcomes = Array.from({ length: count }, (_, n) =>
     sealOutcome(draft(me, standInDid(2), 1, { at: fakeNowMs - count + n }), keys),
   );

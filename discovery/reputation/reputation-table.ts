@@ -19,20 +19,20 @@ import type { AgentStanding } from '../search.ts';
 import { type BrierScores, ConfidenceCalibration } from './calibration.ts';
 import { addOutcome, evidenceAt, noEvidence, type ReputationEvidence } from './evidence.ts';
 import { outcomeAgeMaxMs, type SealedOutcome } from './outcome-record.ts';
-import { type StandingInit, standingDefaults } from './reputation-settings.ts';
+import { type ReputationInit, reputationDefaults } from './reputation-settings.ts';
 import { computeTrust } from './trust.ts';
 
 export const outcomeBucket = 'discovery/outcome';
 export const trustTimer = 'standing/trust';
 
-export type StandingInput =
+export type ReputationInput =
   /** Outcomes that a former run persisted, decoded and checked again by the runtime. */
   | (MachineInput & { readonly type: 'load'; readonly outcomes: readonly Verified<SealedOutcome>[] })
   | (MachineInput & { readonly type: 'outcome-received'; readonly outcome: Verified<SealedOutcome> })
   | (MachineInput & { readonly type: 'trusted-changed'; readonly trusted: readonly Did[] })
   | (MachineInput & { readonly type: 'timer-fired'; readonly timer: string });
 
-export type StandingEffect =
+export type ReputationEffect =
   | { readonly type: 'standing-changed'; readonly agent: Did; readonly capability: string }
   | Persist
   | SetTimer
@@ -50,7 +50,7 @@ export interface Reputation {
 /** One rater's outcomes about one capability of one agent. */
 type ByRater = Map<string, ReputationEvidence>;
 
-export class ReputationTable implements Machine<StandingInput, StandingEffect> {
+export class ReputationTable implements Machine<ReputationInput, ReputationEffect> {
   readonly #halfLifeMs: number;
   readonly #outcomes = new Map<string, { id: string; atMs: number }>();
   /** Keys of the outcomes of one rater about one agent, the oldest first. */
@@ -67,13 +67,13 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
   #credibility: ReadonlyMap<string, number> = new Map();
   #isTrustDue = false;
 
-  constructor(init: StandingInit) {
+  constructor(init: ReputationInit) {
     this.#trusted = new Set(init.trusted);
-    this.#halfLifeMs = init.halfLifeMs ?? standingDefaults.halfLifeMs;
+    this.#halfLifeMs = init.halfLifeMs ?? reputationDefaults.halfLifeMs;
     this.#computeTrust(0);
   }
 
-  step(input: StandingInput): readonly StandingEffect[] {
+  step(input: ReputationInput): readonly ReputationEffect[] {
     switch (input.type) {
       case 'load':
         return this.#load(input.outcomes, input.atMs);
@@ -95,10 +95,10 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
     for (const [name, raters] of byCapability ?? []) {
       if (name === capability) continue;
       const { good, bad } = this.#sum(raters, nowMs);
-      overall.good += good * standingDefaults.transferShare;
-      overall.bad += bad * standingDefaults.transferShare;
+      overall.good += good * reputationDefaults.transferShare;
+      overall.bad += bad * reputationDefaults.transferShare;
     }
-    const { priorMean, priorStrength } = standingDefaults;
+    const { priorMean, priorStrength } = reputationDefaults;
     const prior = (overall.good + priorMean * priorStrength) / (overall.good + overall.bad + priorStrength);
     const { good, bad, raterCount } = this.#sum(byCapability?.get(capability) ?? new Map(), nowMs);
     return {
@@ -168,7 +168,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
 
   /** Sums the evidence: local outcomes in full, trusted raters' by their trust, and untrusted raters' up to a cap. */
   #sum(raters: ByRater, nowMs: number): { good: number; bad: number; raterCount: number } {
-    const { raterWeightMax, crowdWeightMax, crowdShare } = standingDefaults;
+    const { raterWeightMax, crowdWeightMax, crowdShare } = reputationDefaults;
     const sum = { good: 0, bad: 0, raterCount: 0 };
     const crowd = { good: 0, bad: 0 };
     for (const [rater, evidence] of raters) {
@@ -190,23 +190,23 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
     };
   }
 
-  #admitOutcome(outcome: Verified<SealedOutcome>, atMs: number): readonly StandingEffect[] {
+  #admitOutcome(outcome: Verified<SealedOutcome>, atMs: number): readonly ReputationEffect[] {
     const { body, id, bytes } = outcome;
     if (body.at + outcomeAgeMaxMs <= atMs) return ignore('old');
     if (this.#outcomes.has(outcomeKey(body))) return ignore('duplicate');
     const ofPair = this.#ofPair.get(`${body.rater} ${body.agent}`) ?? [];
     const oldest =
-      ofPair.length < standingDefaults.outcomesPerPairMax ? undefined : this.#outcomes.get(ofPair[0]!);
+      ofPair.length < reputationDefaults.outcomesPerPairMax ? undefined : this.#outcomes.get(ofPair[0]!);
     // An evicted outcome must not count again when anti-entropy redelivers it.
     if (oldest !== undefined && body.at <= oldest.atMs) return ignore('old');
     if (oldest !== undefined) this.#outcomes.delete(ofPair.shift()!);
-    if (this.#outcomes.size >= standingDefaults.outcomesMax) return ignore('full');
+    if (this.#outcomes.size >= reputationDefaults.outcomesMax) return ignore('full');
     this.#learn(outcome);
     this.#learnCalibration(outcome);
     const timer: SetTimer = {
       type: 'set-timer',
       timer: trustTimer,
-      dueAtMs: atMs + standingDefaults.trustIntervalMs,
+      dueAtMs: atMs + reputationDefaults.trustIntervalMs,
     };
     const isFirst = !this.#isTrustDue;
     this.#isTrustDue = true;
@@ -248,11 +248,11 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
   #strengthen(a: string, b: string, outcome: { score: number; atMs: number }): void {
     const share = this.affinityOf(a, b, outcome.atMs);
     const atMs = Math.max(outcome.atMs, this.#affinities.get(`${a} ${b}`)?.atMs ?? 0);
-    const moved = share + standingDefaults.affinityRate * (outcome.score - share);
+    const moved = share + reputationDefaults.affinityRate * (outcome.score - share);
     this.#affinities.set(`${a} ${b}`, { share: moved, atMs });
   }
 
-  #refresh(nowMs: number): readonly StandingEffect[] {
+  #refresh(nowMs: number): readonly ReputationEffect[] {
     this.#isTrustDue = false;
     const gone: Persist[] = [];
     for (const [key, { id, atMs }] of this.#outcomes) {
@@ -304,7 +304,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
     this.#credibility = this.#judgeRaters(nowMs);
     const lasting = [...edges.values()].map((edge) => ({
       ...edge,
-      weight: edge.weight - standingDefaults.luck,
+      weight: edge.weight - reputationDefaults.luck,
     }));
     this.#trust = computeTrust(lasting, [...this.#trusted]);
     this.#trustMax = Math.max(1e-9, ...[...this.#trusted].map((agent) => this.#trust.get(agent) ?? 0));
@@ -330,7 +330,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
         }
       }
     }
-    const { raterPriorStrength } = standingDefaults;
+    const { raterPriorStrength } = reputationDefaults;
     const judge = ({ error, weight }: { error: number; weight: number }) =>
       1 - (error + 0.125 * raterPriorStrength) / (weight + raterPriorStrength) / 0.25;
     return new Map([...errors].map(([rater, entry]) => [rater, Math.max(0, judge(entry))]));
@@ -348,7 +348,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
     return seen;
   }
 
-  #load(outcomes: readonly Verified<SealedOutcome>[], nowMs: number): readonly StandingEffect[] {
+  #load(outcomes: readonly Verified<SealedOutcome>[], nowMs: number): readonly ReputationEffect[] {
     const sorted = [...outcomes].sort((a, b) => a.body.at - b.body.at || compareText(a.id, b.id));
     const fresh = sorted.filter(({ body }) => body.at + outcomeAgeMaxMs > nowMs);
     const unknown = fresh.filter(({ body }) => !this.#outcomes.has(outcomeKey(body)));
@@ -361,7 +361,7 @@ export class ReputationTable implements Machine<StandingInput, StandingEffect> {
 
 /** Raters with less trust than this do not move calibrations. */
 const calibrationTrustMin = 0.05;
-const newcomer = new ConfidenceCalibration(standingDefaults.halfLifeMs);
+const newcomer = new ConfidenceCalibration(reputationDefaults.halfLifeMs);
 
 function outcomeKey(body: SealedOutcome['body']): string {
   return `${body.rater} ${body.task} ${body.agent}`;

@@ -22,7 +22,7 @@ const writeBytesWanted = 64 * 1024;
 const idleMs = 120_000;
 /** A frame must arrive completely within this time of its first byte. That allows 1 MiB at 28 kbit/s. */
 const frameMs = 300_000;
-const standingFailures = 3;
+const persistentFailureCount = 3;
 const sweepMs = 10_000;
 /** Total buffer limit for incomplete frames from all peers. The stream that exceeds it is closed. */
 const incompleteBytesMax = 32 * 1024 * 1024;
@@ -330,7 +330,7 @@ export function createDirectLanes(components: DirectLanesComponents, init: Direc
     send,
     accept,
     counts,
-    isFailing: (node) => (lanes.get(node)?.failureCount ?? 0) >= standingFailures,
+    isFailing: (node) => (lanes.get(node)?.failureCount ?? 0) >= persistentFailureCount,
     waitedFor: () => [...lanes.values()].filter(({ queue }) => queue.length > 0).map(({ to }) => to),
     wake(node) {
       const lane = lanes.get(node);

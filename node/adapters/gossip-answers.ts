@@ -18,12 +18,12 @@ interface IdList {
 }
 
 /** A message in gossipsub's cache. */
-interface KeptMessage {
+interface CachedMessage {
   readonly data?: Uint8Array | undefined;
 }
 
 /** Internals of the gossipsub class that its public interface omits. */
-interface GossipAnswering<Message extends KeptMessage> {
+interface GossipAnswering<Message extends CachedMessage> {
   readonly heartbeatTicks: number;
   msgIdToStrFn(id: Uint8Array): string;
   handleIWant(peer: string, wanted: unknown): readonly Message[];
@@ -34,7 +34,7 @@ interface GossipAnswering<Message extends KeptMessage> {
 
 /** Patches a gossipsub instance so that its replies stay within the packet limits that receivers enforce. */
 export function limitGossipAnswers(pubsub: unknown): void {
-  const inside = pubsub as GossipAnswering<KeptMessage>;
+  const inside = pubsub as GossipAnswering<CachedMessage>;
   const answerAll = inside.handleIWant.bind(inside);
   inside.handleIWant = (peer, wanted) => {
     const [first = [], ...rest] = cutByBytes(answerAll(peer, wanted), answerBytesMax);
@@ -73,7 +73,7 @@ function cutList(list: IdList): readonly IdList[] {
 }
 
 /** Splits messages into batches of at most `bytesMax`. A larger message gets a batch of its own. */
-export function cutByBytes<Message extends KeptMessage>(
+export function cutByBytes<Message extends CachedMessage>(
   messages: readonly Message[],
   bytesMax: number,
 ): readonly (readonly Message[])[] {

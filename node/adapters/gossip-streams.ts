@@ -5,7 +5,7 @@
 import type { Connection, PeerId, Stream } from '@libp2p/interface';
 
 /** After this many consecutive checks without streams in both directions, the neighbour is reported as broken. */
-const standingLooks = 15;
+const brokenChecksMax = 15;
 
 /** Internals of the gossipsub class that its public interface omits. */
 export interface GossipStreams {
@@ -16,16 +16,16 @@ export interface GossipStreams {
   createOutboundStream(peer: PeerId, connection: Connection): Promise<void>;
 }
 
-export interface GossipKeeper {
+export interface GossipStreamMonitor {
   /** Checks and repairs the streams to these neighbours. Call it every second. */
   look(peers: readonly PeerId[]): void;
   isBroken(peer: PeerId): boolean;
 }
 
-export function keepGossipStreams(
+export function monitorGossipStreams(
   pubsub: GossipStreams,
   connectionsOf: (peer: PeerId) => readonly Connection[],
-): GossipKeeper {
+): GossipStreamMonitor {
   let brokenLooks = new Map<string, number>();
   openSideBySide(pubsub);
 
@@ -52,7 +52,7 @@ export function keepGossipStreams(
       const broken = peers.filter((peer) => !repair(peer)).map(String);
       brokenLooks = new Map(broken.map((id) => [id, (brokenLooks.get(id) ?? 0) + 1]));
     },
-    isBroken: (peer) => (brokenLooks.get(peer.toString()) ?? 0) >= standingLooks,
+    isBroken: (peer) => (brokenLooks.get(peer.toString()) ?? 0) >= brokenChecksMax,
   };
 }
 

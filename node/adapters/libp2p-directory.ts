@@ -12,8 +12,8 @@ import type { Clock, Directory, DirectoryEvent, RecordValidator } from '../../pr
 import { findClosest as lookUp } from './closest-lookup.ts';
 import type { Libp2pTransport } from './libp2p-transport-types.ts';
 import { toNodeId } from './node-id.ts';
-import { answerAsker, askHolder, recordKeyBytes } from './record-protocol.ts';
-import { createRecordShelf, recordBytesMax } from './record-shelf.ts';
+import { askHolder, recordKeyBytes, serveRecordRequest } from './record-protocol.ts';
+import { createRecordStore, recordBytesMax } from './record-shelf.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** Kademlia's k. */
@@ -59,7 +59,7 @@ export function createLibp2pDirectory(
   const { transport, clock, validateRecord } = components;
   const { holderCount = holderCountDefault } = init;
   const protocol = `/amp/${init.meshId}/record/1`;
-  const shelf = createRecordShelf(validateRecord);
+  const shelf = createRecordStore(validateRecord);
   const askers = new Map<NodeId, TokenBucket>();
   const counts = { asked: 0, answered: 0, refused: 0 };
   const stopped = new AbortController();
@@ -80,7 +80,7 @@ export function createLibp2pDirectory(
       put: (key: Uint8Array, record: Uint8Array) => shelf.put(key, record, clock.nowMs()),
       get: (key: Uint8Array) => shelf.get(key, clock.nowMs()),
     };
-    answerAsker(stream, handler, AbortSignal.timeout(holderTimeoutMs)).then(
+    serveRecordRequest(stream, handler, AbortSignal.timeout(holderTimeoutMs)).then(
       () => counts.answered++,
       () => counts.refused++,
     );

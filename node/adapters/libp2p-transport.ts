@@ -16,7 +16,7 @@ import { limitGossipAnswers } from './gossip-answers.ts';
 import { limitGossipArrivals } from './gossip-arrivals.ts';
 import { createGossipGate } from './gossip-gate.ts';
 import { publishBytesMax, relayedScore } from './gossip-settings.ts';
-import { type GossipStreams, keepGossipStreams } from './gossip-streams.ts';
+import { type GossipStreams, monitorGossipStreams } from './gossip-streams.ts';
 import { planLags } from './lags.ts';
 import { gossipLazily } from './lazy-gossip.ts';
 import { createNode } from './libp2p-node.ts';
@@ -28,7 +28,7 @@ import type {
   Libp2pTransportInit,
 } from './libp2p-transport-types.ts';
 import { toNodeId } from './node-id.ts';
-import { keepLinks } from './peers/index.ts';
+import { createLinkManager } from './peers/index.ts';
 import { createPublishQueue } from './publish-queue.ts';
 
 const dialTimeoutMsDefault = 15_000;
@@ -117,7 +117,7 @@ export async function createLibp2pTransport(
     },
     { dialTimeoutMs },
   );
-  const gossipStreams = keepGossipStreams(pubsubInside, (peer) => libp2p.getConnections(peer));
+  const gossipStreams = monitorGossipStreams(pubsubInside, (peer) => libp2p.getConnections(peer));
   const queue = createPublishQueue(
     {
       clock,
@@ -137,7 +137,7 @@ export async function createLibp2pTransport(
     },
     { waitMs: init.publishWaitMs ?? publishWaitMsDefault, beaconTopic: init.beaconTopic },
   );
-  const links = keepLinks(
+  const links = createLinkManager(
     {
       ...components,
       libp2p,

@@ -40,7 +40,7 @@ export async function askHolder(
 }
 
 /** Serves one request. Rejects and resets the stream if the request is malformed. */
-export async function answerAsker(
+export async function serveRecordRequest(
   stream: Stream,
   handler: RecordHandler,
   signal: AbortSignal,

@@ -6,7 +6,7 @@ import type { RecordFacts, RecordValidator } from '../../protocol/ports.ts';
 export const recordBytesMax = 4 * 1024;
 /** Maximum number of records per key. A bucket of similar capabilities exceeds it only above 10⁵ agents. */
 export const recordsPerKeyMax = 64;
-const shelfBytesMax = 16 * 1024 * 1024;
+const storeBytesMax = 16 * 1024 * 1024;
 /** Estimated memory overhead per entry. */
 const entryBytes = 256;
 /** Maximum lifetime regardless of the record's own expiry. Authors must republish at least daily. */
@@ -16,7 +16,7 @@ interface Held extends RecordFacts {
   readonly bytes: Uint8Array;
 }
 
-export interface RecordShelf {
+export interface RecordStore {
   /** Stores a record. Returns false if it is invalid, older than the stored one, or over a limit. */
   put(key: Uint8Array, record: Uint8Array, nowMs: number): boolean;
   /** Returns the records stored under the key, sorted by their bytes. */
@@ -24,7 +24,7 @@ export interface RecordShelf {
   readonly bytes: number;
 }
 
-export function createRecordShelf(validate: RecordValidator): RecordShelf {
+export function createRecordStore(validate: RecordValidator): RecordStore {
   const keys = new Map<string, Map<string, Held>>();
   let bytes = 0;
 
@@ -53,7 +53,7 @@ export function createRecordShelf(validate: RecordValidator): RecordShelf {
   ): boolean {
     const isFull = () =>
       (old === undefined && slots.size >= recordsPerKeyMax) ||
-      bytes + record.length + entryBytes > shelfBytesMax;
+      bytes + record.length + entryBytes > storeBytesMax;
     if (isFull()) dropExpired(nowMs);
     return !isFull();
   }

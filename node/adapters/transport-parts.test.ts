@@ -15,7 +15,7 @@ import { createGossipGate } from './gossip-gate.ts';
 import { toNodeId, toPeerId } from './node-id.ts';
 import { createKnownPeers } from './peers/known-peers.ts';
 import { createPublishQueue } from './publish-queue.ts';
-import { createRecordShelf, recordBytesMax, recordsPerKeyMax } from './record-shelf.ts';
+import { createRecordStore, recordBytesMax, recordsPerKeyMax } from './record-shelf.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 const nodeOf = (byte: number) => `did:key:z6Mk${byte}` as NodeId;
@@ -249,7 +249,7 @@ describe('RecordShelf', () => {
   const facts = { slot: 'anna', seq: 1, expiresAtMs: 1_000 };
 
   it('keeps so many records under one key, and makes room when some expire', () => {
-    const shelf = createRecordShelf((_, record) => ({
+    const shelf = createRecordStore((_, record) => ({
       ...facts,
       slot: `${record[0]}`,
       expiresAtMs: record[1]!,
@@ -265,7 +265,7 @@ describe('RecordShelf', () => {
   });
 
   it('bounds all keys together in bytes', () => {
-    const shelf = createRecordShelf(() => facts);
+    const shelf = createRecordStore(() => facts);
     const record = new Uint8Array(recordBytesMax);
     let keptCount = 0;
     for (let i = 0; i < 5_000; i++) {
@@ -283,14 +283,14 @@ describe('RecordShelf', () => {
       [low, high],
       [high, low],
     ]) {
-      const shelf = createRecordShelf(() => facts);
+      const shelf = createRecordStore(() => facts);
       for (const record of order) shelf.put(key, record, 0);
       expect(shelf.get(key, 0)).toEqual([high]);
     }
   });
 
   it('keeps nothing longer than a day, whatever the record says', () => {
-    const shelf = createRecordShelf(() => ({ ...facts, expiresAtMs: Number.MAX_SAFE_INTEGER }));
+    const shelf = createRecordStore(() => ({ ...facts, expiresAtMs: Number.MAX_SAFE_INTEGER }));
     shelf.put(key, Uint8Array.of(1), 0);
     expect(shelf.get(key, 86_399_999).length).toBe(1);
     expect(shelf.get(key, 86_400_000)).toEqual([]);

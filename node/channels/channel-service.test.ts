@@ -192,7 +192,7 @@ test('words that were consumed are not kept, and one that asks for them anyway i
 test('what is kept for an agent that is away is bounded, in words too', async () => {
   const world = await openWorld();
   world.lose(a);
-  for (let seq = 0; seq <= channelLimits.retainedWordsMax; seq += 1)
+  for (let seq = 0; seq <= channelLimits.retainedMessagesMax; seq += 1)
     world.hear(b, { type: 'channel_data', seq, creditBytes: 1 });
   expect(world.sent.at(-1)).toBe('{"ended":"away-too-long"}');
   expect(world.service.channelCount).toBe(0);

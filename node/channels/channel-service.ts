@@ -7,14 +7,14 @@ import type { Did, NodeId } from '../../protocol/brand.ts';
 import {
   type ChannelEnvelope,
   type ChannelGuard,
-  type ChannelWord,
+  type ChannelMessage,
   channelLimits,
   checkPair,
   createChannelGuard,
-  createRetainedWords,
+  createReplayBuffer,
   isChannelEnvelope,
-  type RetainedWords,
-  readChannelWord,
+  type ReplayBuffer,
+  readChannelMessage,
 } from '../../protocol/channel/index.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import { type JsonObject, readJsonObject } from '../../protocol/json.ts';
@@ -70,7 +70,7 @@ interface Channel {
 }
 
 interface LocalEnd {
-  readonly words: RetainedWords<string>;
+  readonly words: ReplayBuffer<string>;
   /** Set while waiting for the agent to reconnect. Cancels that timeout. */
   stopWaiting: (() => void) | undefined;
 }
@@ -145,7 +145,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     const ends = new Map(
       local.map((agent): [Did, LocalEnd] => [
         agent,
-        { words: createRetainedWords<string>(), stopWaiting: undefined },
+        { words: createReplayBuffer<string>(), stopWaiting: undefined },
       ]),
     );
     const channel: Channel = {
@@ -186,7 +186,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     if (!isOpener && from !== channel.acceptor) return tellEnded(from, channel.id, 'not-yours');
     if (channel.closedReason !== undefined) return;
     const { opener, acceptor } = channel.guards;
-    const said = readChannelWord(envelope);
+    const said = readChannelMessage(envelope);
     const fault = checkPair(isOpener ? opener : acceptor, isOpener ? acceptor : opener, said);
     if (fault !== undefined) return end(channel, fault);
     const receiver = isOpener ? channel.acceptor : channel.opener;
@@ -206,7 +206,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
   }
 
   /** Delivers or buffers a message for a local agent. Returns false if a full buffer ended the channel. */
-  function handTo(channel: Channel, receiver: Did, said: ChannelWord, text: string): boolean {
+  function handTo(channel: Channel, receiver: Did, said: ChannelMessage, text: string): boolean {
     const local = channel.ends.get(receiver);
     if (local === undefined) return true;
     const isAway = local.stopWaiting !== undefined;

@@ -22,7 +22,7 @@ const tokenPrefix = 'amp.token.';
 const tooBig = 1009;
 
 /** A WebSocket that sends an error message before closing on an oversized message. `ws` itself sends only the code. */
-class TellingSocket extends WebSocket {
+class ReportingSocket extends WebSocket {
   override close(code?: number, reason?: string | Buffer): void {
     if (code === tooBig) this.send(renderError(tooLong, undefined));
     super.close(code, reason);
@@ -76,7 +76,7 @@ export function createGateway(
   let isStopping = false;
   const sockets = new WebSocketServer({
     noServer: true,
-    WebSocket: TellingSocket,
+    WebSocket: ReportingSocket,
     // Messages over `messageBytesMax` get an error. Only messages over this limit also close the connection.
     maxPayload: socketBytesMax,
     perMessageDeflate: false,

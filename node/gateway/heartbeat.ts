@@ -9,7 +9,7 @@ import type { WebSocket } from 'ws';
 /** Idle time before TCP keep-alive starts. Node.js then sends ten probes, one second apart. */
 const probeAfterMs = 10_000;
 /** The idle timeout is counted in checks, so that pauses of this process do not count. */
-const looksMax = 8;
+const silentChecksMax = 8;
 /**
  * Timeout multiplier on loopback, where an exiting program closes its socket and only tunnels or frozen programs hang.
  */
@@ -24,10 +24,10 @@ export function watchHeartbeat(socket: WebSocket, wire: Socket, silenceMs = 120_
     () => {
       silentLooks = wire.bytesRead > bytesRead || socket.isPaused ? 0 : silentLooks + 1;
       bytesRead = wire.bytesRead;
-      if (silentLooks >= looksMax) socket.terminate();
-      else if (silentLooks === looksMax / 2) socket.ping();
+      if (silentLooks >= silentChecksMax) socket.terminate();
+      else if (silentLooks === silentChecksMax / 2) socket.ping();
     },
-    Math.min(2 ** 30, ((isLocal ? loopbackFactor : 1) * silenceMs) / looksMax),
+    Math.min(2 ** 30, ((isLocal ? loopbackFactor : 1) * silenceMs) / silentChecksMax),
   );
   socket.on('close', () => clearInterval(timer));
 }

@@ -6,7 +6,7 @@ import { createReadBudget, type ReadBudgetInit } from './read-budget.ts';
 
 export interface PacedReaderInit extends ReadBudgetInit {
   readonly onMessage: (data: Buffer, isBinary: boolean) => void;
-  /** @see SlowLanes.turnOf */
+  /** @see TokenThrottle.turnOf */
   readonly turn: () => Promise<void> | undefined;
   readonly onTooFast: () => void;
 }

@@ -15,7 +15,7 @@ import { longFeature } from '../../protocol/long-content/index.ts';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
 import type { Attachment } from '../../protocol/records.ts';
 import type { BlobPorts } from '../blobs/blob-port.ts';
-import { type Access, hasRight, judgeJoin, noAccess } from '../permissions/index.ts';
+import { type Access, authorizeJoin, hasRight, noAccess } from '../permissions/index.ts';
 import { type Quota, type QuotaWatch, quotaOf } from '../quotas/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { AgentLink, Attached, LocalAgent } from '../runtime/presence/index.ts';
@@ -258,7 +258,7 @@ export function runSession(
     const found = given ?? guard.accessOf(message.token, address);
     if (found === undefined)
       return refuse({ code: 'AMP-1202', message: 'The token is missing or wrong.', path: 'token' }, 1008);
-    const allowed = judgeJoin(found, message.name, Boolean(message.capabilities?.length));
+    const allowed = authorizeJoin(found, message.name, Boolean(message.capabilities?.length));
     if (!allowed.ok) return refuse(allowed.refusal, 1008);
     access = found;
     reader.inTurn(() => attach(message));

@@ -18,8 +18,8 @@ import type { BlobStore } from '../blobs/blob-store.ts';
 import { countPassed } from '../blobs/collect-buffers.ts';
 import { addressOf, type Guard, tooManyWrong } from '../gateway/guards.ts';
 import { choreSchema, type Maintenance, streamEvents } from '../maintenance/index.ts';
-import { type Offices, serveOffices } from '../operator/index.ts';
-import { type Access, judge, maySeeEvent, noAccess, type Route } from '../permissions/index.ts';
+import { type AdminServices, serveAdminRoutes } from '../operator/index.ts';
+import { type Access, authorize, maySeeEvent, noAccess, type Route } from '../permissions/index.ts';
 import { integrationRoutes } from '../permissions/integration-operations.ts';
 import type { BlobShares } from '../quotas/index.ts';
 import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
@@ -54,7 +54,7 @@ export interface HttpComponents {
   readonly guard: Guard;
   readonly blobs: BlobStore;
   readonly blobShares: BlobShares;
-  readonly offices: Offices;
+  readonly offices: AdminServices;
   readonly exchange: BlobExchange;
   /** The node's status views. Each returns one JSON response. */
   readonly views: Readonly<
@@ -174,7 +174,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   serve('POST /page/links', express.json({ limit: '1kb' }), sessions.makeLink);
   serve('POST /page/session', express.json({ limit: '1kb' }), sessions.enter);
   serve('DELETE /page/session', sessions.leave);
-  serveOffices(components.offices, serve, answer);
+  serveAdminRoutes(components.offices, serve, answer);
   for (const [route, { integration }] of Object.entries(integrationRoutes))
     serve(route as Route, components.integration(integration));
   app.use('/blobs', allowPageFiles);
@@ -289,10 +289,10 @@ function identify(guard: Guard, request: Request, response: Response): Access | 
 }
 
 function allow(guard: Guard, route: Route, request: Request, response: Response, next: NextFunction): void {
-  if (judge(noAccess, route).ok) return next();
+  if (authorize(noAccess, route).ok) return next();
   const access = identify(guard, request, response);
   if (access === undefined) return;
-  const allowed = judge(access, route);
+  const allowed = authorize(access, route);
   if (!allowed.ok)
     return void response.status(403).json({ code: allowed.refusal.code, error: allowed.refusal.message });
   response.locals.access = access;

@@ -1,5 +1,5 @@
 /** Reports unreachable Raft voters (keepers). The level is `fault` once the group cannot tolerate another failure. */
-import { countSpareKeepers, describeKeeping } from '../../protocol/raft/redundancy.ts';
+import { countSpareKeepers, describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { Problem } from '../adapters/peers/index.ts';
 import type { ReplicationModule } from '../runtime/replication/index.ts';
 
@@ -15,7 +15,7 @@ export function findKeeperProblems(keeping: ReplicationModule): readonly Problem
     {
       kind: 'keepers',
       level: spare > 0 ? 'note' : 'fault',
-      what: `${describeKeeping(counts)} Silent: ${silent.join(', ')}.`,
+      what: `${describeRedundancy(counts)} Silent: ${silent.join(', ')}.`,
       todo: `Start what is down. If it is gone for good, ${otherwise}.`,
     },
   ];

@@ -5,11 +5,11 @@ import type { Clock } from '../../protocol/ports.ts';
 import { type Links, type Problem, problemKinds } from '../adapters/peers/index.ts';
 import type { EventLog } from '../runtime/core/index.ts';
 
-const lookEveryMs = 1_000;
+const checkEveryMs = 1_000;
 /** Low-disk threshold. Heuristic: twice the space that uploads leave free for the node's store. */
 const freeBytesMin = 512 * 2 ** 20;
 /** A problem ends after this many consecutive checks without it, because each redial hides it briefly. */
-const overLooks = 4;
+const resolvedChecks = 4;
 
 const removed: Problem = {
   kind: 'alone',
@@ -56,15 +56,15 @@ export function watchProblems(
     }
     // While the node is isolated, do not report its other problems as resolved.
     for (const [key, one] of problems.some(({ kind }) => kind === 'alone') ? [] : told) {
-      if (one.unseenLooks++ < overLooks) continue;
+      if (one.unseenLooks++ < resolvedChecks) continue;
       told.delete(key);
       events.note({ kind: 'problem-over', problem: one.kind, peer: one.peer, what: one.what });
     }
     for (const kind of problemKinds) gauge.set({ kind }, problems.filter((one) => one.kind === kind).length);
-    clock.setTimer(clock.nowMs() + lookEveryMs, look);
+    clock.setTimer(clock.nowMs() + checkEveryMs, look);
   }
 
-  clock.setTimer(clock.nowMs() + lookEveryMs, look);
+  clock.setTimer(clock.nowMs() + checkEveryMs, look);
   return list;
 }
 

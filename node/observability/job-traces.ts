@@ -21,7 +21,7 @@ interface ModelCallEvent extends SlotUsage {
 }
 
 /** The time span of one local agent's work on a job, from its first step to its last. */
-interface Stint {
+interface AgentSpan {
   readonly name: string;
   readonly fromMs: number;
   toMs: number;
@@ -42,18 +42,18 @@ function placeOf({ id, trace }: { readonly id: string; readonly trace?: string |
 }
 
 export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: FinishedSpan) => void) {
-  const stints = new Map<JobHead, Map<string, Stint>>();
+  const stints = new Map<JobHead, Map<string, AgentSpan>>();
   /** For jobs requested on this node: the facts that already have a span. */
   const facts = new Map<JobHead, Set<string>>();
   const rootOf = (job: JobHead) => spanIdOf(job.id, 'job');
-  const stintId = (job: JobHead, agent: string, { fromMs }: Stint) =>
+  const stintId = (job: JobHead, agent: string, { fromMs }: AgentSpan) =>
     spanIdOf(job.id, peer.self, agent, String(fromMs));
 
   /** Returns the trace id and parent span for one step of an agent. */
-  function under(job: JobHead, agent: string, step: Stint) {
+  function under(job: JobHead, agent: string, step: AgentSpan) {
     const { traceId } = placeOf(job);
     if (agent === job.asker || job.end !== undefined) return { traceId, parentId: rootOf(job) };
-    const open = stints.get(job) ?? new Map<string, Stint>();
+    const open = stints.get(job) ?? new Map<string, AgentSpan>();
     const stint = open.get(agent) ?? step;
     stint.toMs = step.toMs;
     stints.set(job, open.set(agent, stint));

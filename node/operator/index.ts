@@ -4,8 +4,8 @@ export {
   type MeshChanged,
   type MeshMember,
   type MeshMembers,
-  type UnheardNode,
+  type UnconfirmedNode,
 } from './membership-admin.ts';
-export { type Offices, serveOffices } from './routes.ts';
+export { type AdminServices, serveAdminRoutes } from './routes.ts';
 export { createSpaceAdmin, type ShownSpace, type SpaceChanged } from './space-admin.ts';
 export { createTokenAdmin, type RevokedToken, type ShownToken } from './token-admin.ts';

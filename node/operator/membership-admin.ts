@@ -10,7 +10,7 @@ import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import {
   type AdmissionChange,
   type Confirmations,
-  type OperatorNews,
+  type OperatorUpdate,
   otherNodes,
 } from '../runtime/tokens/index.ts';
 import { findByNameOrDid } from './find-named.ts';
@@ -35,7 +35,7 @@ export interface MeshMembers {
   readonly nodes: readonly MeshMember[];
 }
 
-export interface UnheardNode {
+export interface UnconfirmedNode {
   readonly did: string;
   readonly name?: string | undefined;
   /** `refuses` means that the node's `operators` setting does not include this node. */
@@ -45,7 +45,7 @@ export interface UnheardNode {
 export interface MeshChanged extends MeshMembers {
   /** The node that was invited or removed. */
   readonly node?: string | undefined;
-  readonly unheard: readonly UnheardNode[];
+  readonly unheard: readonly UnconfirmedNode[];
 }
 
 interface SeenNode {
@@ -119,7 +119,7 @@ export class MembershipAdmin {
   }
 
   /** Sends an update to every member, and returns the nodes that did not confirm it. */
-  async tell(news: OperatorNews): Promise<readonly UnheardNode[]> {
+  async tell(news: OperatorUpdate): Promise<readonly UnconfirmedNode[]> {
     const members = this.#members();
     const answers = await this.#call(members, news);
     return members
@@ -172,7 +172,7 @@ export class MembershipAdmin {
     return findByNameOrDid(this.#show([]).nodes, said, 'AMP-1220');
   }
 
-  #show(unheard: readonly UnheardNode[]): MeshMembers {
+  #show(unheard: readonly UnconfirmedNode[]): MeshMembers {
     const { admissions } = this.#peer.tokens;
     const silent = new Set(unheard.filter(({ why }) => why === 'silent').map(({ did }) => did));
     const knocking = [...this.#knocking].filter((did) => !admissions.admits(did));
@@ -215,7 +215,7 @@ export class MembershipAdmin {
     );
   }
 
-  #call(nodes: readonly NodeId[], news: OperatorNews): Promise<Confirmations> {
+  #call(nodes: readonly NodeId[], news: OperatorUpdate): Promise<Confirmations> {
     return new Promise((resolve) =>
       this.#peer.tokens.confirm(nodes, news, (answers) => {
         this.#remember([...answers.keys()], answers);

@@ -7,15 +7,15 @@ import type { QuotaWatch } from '../quotas/index.ts';
 import { type MembershipAdmin, meshChangeSchema } from './membership-admin.ts';
 import { type SpaceAdmin, spaceChangeSchema } from './space-admin.ts';
 
-export interface Offices {
+export interface AdminServices {
   readonly mesh: MembershipAdmin;
   readonly spaces: SpaceAdmin;
   readonly quotas: QuotaWatch;
 }
 
 /** Registers the admin routes. `serve` checks the permission table before each request. */
-export function serveOffices(
-  { mesh, spaces, quotas }: Offices,
+export function serveAdminRoutes(
+  { mesh, spaces, quotas }: AdminServices,
   serve: (route: Route, ...handlers: RequestHandler<Record<string, string>>[]) => void,
   answer: (answered: Checked<unknown>, response: Response) => void,
 ): void {

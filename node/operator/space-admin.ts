@@ -6,7 +6,7 @@ import type { Members } from '../../protocol/records.ts';
 import { type Moderated, type Quarantined, removedIn } from '../../protocol/space/moderation.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { findByNameOrDid } from './find-named.ts';
-import type { MembershipAdmin, UnheardNode } from './membership-admin.ts';
+import type { MembershipAdmin, UnconfirmedNode } from './membership-admin.ts';
 
 export const spaceChangeSchema = z.strictObject({
   remove: z.string().min(1).max(128).optional(),
@@ -30,7 +30,7 @@ export interface ShownSpace {
 
 export interface SpaceChanged {
   readonly version: number;
-  readonly unheard: readonly UnheardNode[];
+  readonly unheard: readonly UnconfirmedNode[];
 }
 
 export type SpaceAdmin = ReturnType<typeof createSpaceAdmin>;

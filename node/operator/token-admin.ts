@@ -6,7 +6,7 @@ import type { TokenRecord } from '../../protocol/token-record.ts';
 import { hashToken } from '../gateway/guards.ts';
 import { readRights, rightNames } from '../permissions/index.ts';
 import type { TokenService } from '../runtime/tokens/index.ts';
-import type { MembershipAdmin, UnheardNode } from './membership-admin.ts';
+import type { MembershipAdmin, UnconfirmedNode } from './membership-admin.ts';
 
 export interface TokenAdmin {
   list(): readonly ShownToken[];
@@ -19,7 +19,7 @@ export interface TokenAdmin {
 
 export type ShownToken = Pick<TokenRecord, 'name' | 'may' | 'at' | 'expiresAt' | 'revoked' | 'signer'>;
 
-export type RevokedToken = ShownToken & { readonly unheard: readonly UnheardNode[] };
+export type RevokedToken = ShownToken & { readonly unheard: readonly UnconfirmedNode[] };
 
 export function createTokenAdmin(service: TokenService, mesh: Pick<MembershipAdmin, 'tell'>): TokenAdmin {
   return {

@@ -4,17 +4,17 @@ import { type Access, agentAccess, hasRight, noAccess, operatorAccess } from './
 import { type Operation, operations, type Rule } from './operations.ts';
 
 /** An agent's role in the space that an operation concerns. */
-export type Standing = 'stranger' | 'member' | 'owner';
+export type SpaceRole = 'stranger' | 'member' | 'owner';
 
 /**
  * Authorizes an operation. Operations missing from the permission table are denied. `standing` returns the caller's
  * role in the space and is called only if the rule needs it. Outside spaces and in the commons, callers count as
  * members.
  */
-export function judge(
+export function authorize(
   access: Access,
   operation: string,
-  standing: () => Standing = () => 'member',
+  standing: () => SpaceRole = () => 'member',
 ): Checked<undefined> {
   const rule: Rule | undefined = Object.hasOwn(operations, operation)
     ? operations[operation as Operation]
@@ -50,8 +50,8 @@ export const operatorName = 'operator';
  * Checks whether an agent may join under this name. Offering capabilities without permission fails here, not silently
  * later.
  */
-export function judgeJoin(access: Access, name: string | undefined, offers = false): Checked<undefined> {
-  const allowed = judge(access, offers ? 'say announce' : 'say join');
+export function authorizeJoin(access: Access, name: string | undefined, offers = false): Checked<undefined> {
+  const allowed = authorize(access, offers ? 'say announce' : 'say join');
   if (!allowed.ok || name !== operatorName || hasRight(access, 'operate')) return allowed;
   return refuse('AMP-1212', `The name "${operatorName}" is for whoever runs the node.`, 'name');
 }
@@ -66,10 +66,10 @@ export const roles = {
   owner: { access: agentAccess, standing: 'owner' },
   /** The operator's agents become members of a space only by invitation, like any other agent. */
   operator: { access: operatorAccess, standing: 'stranger' },
-} as const satisfies Record<string, { readonly access: Access; readonly standing: Standing }>;
+} as const satisfies Record<string, { readonly access: Access; readonly standing: SpaceRole }>;
 export type Role = keyof typeof roles;
 
 export function mayRole(role: Role, operation: Operation): boolean {
   const { access, standing } = roles[role];
-  return judge(access, operation, () => standing).ok;
+  return authorize(access, operation, () => standing).ok;
 }

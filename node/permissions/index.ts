@@ -18,7 +18,15 @@ export {
   rightNames,
   rights,
 } from './access.ts';
-export { judge, judgeJoin, mayRole, operatorName, type Role, roles, type Standing } from './authorize.ts';
+export {
+  authorize,
+  authorizeJoin,
+  mayRole,
+  operatorName,
+  type Role,
+  roles,
+  type SpaceRole,
+} from './authorize.ts';
 export {
   commands,
   type Operation,
@@ -33,8 +41,8 @@ export {
 export {
   type EventKind,
   eventKinds,
-  mayHearAsks,
   maySeeEvent,
   maySeeMessage,
+  maySeeRequests,
   type Viewer,
 } from './visible.ts';

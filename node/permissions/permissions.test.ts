@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
 import {
   agentAccess,
-  judge,
+  authorize,
   maySeeEvent,
   maySeeMessage,
   operatorAccess,
@@ -26,15 +26,15 @@ test('the table in the docs is what the node asks; run "npm run schema" after a 
 
 describe('whoever asks for something', () => {
   test('that the table does not have is refused, whatever its token', () => {
-    expect(judge(operatorAccess, 'GET /secrets').ok).toBe(false);
-    expect(judge(operatorAccess, 'toString').ok).toBe(false);
-    expect(judge(operatorAccess, 'say welcome').ok).toBe(false);
+    expect(authorize(operatorAccess, 'GET /secrets').ok).toBe(false);
+    expect(authorize(operatorAccess, 'toString').ok).toBe(false);
+    expect(authorize(operatorAccess, 'say welcome').ok).toBe(false);
   });
 
   test('gets from a right what the table says, and nothing of the others', () => {
     const opened = (may: Right) =>
       ['GET /agents', 'GET /status', 'POST /approvals/:id', 'GET /mail', 'say bid'].filter(
-        (one) => judge({ name: may, may: [may] }, one).ok,
+        (one) => authorize({ name: may, may: [may] }, one).ok,
       );
     expect(opened('ask')).toEqual(['GET /agents']);
     expect(opened('join')).toEqual(['GET /agents', 'say bid']);
@@ -44,11 +44,13 @@ describe('whoever asks for something', () => {
   });
 
   test('hears whether the token or the space is what it lacks', () => {
-    expect(judge(agentAccess, 'GET /mail')).toMatchObject({ refusal: { code: 'AMP-1212' } });
-    expect(judge(agentAccess, 'say claim', () => 'stranger')).toMatchObject({
+    expect(authorize(agentAccess, 'GET /mail')).toMatchObject({ refusal: { code: 'AMP-1212' } });
+    expect(authorize(agentAccess, 'say claim', () => 'stranger')).toMatchObject({
       refusal: { code: 'AMP-1401' },
     });
-    expect(judge(agentAccess, 'say scope', () => 'member')).toMatchObject({ refusal: { code: 'AMP-1404' } });
+    expect(authorize(agentAccess, 'say scope', () => 'member')).toMatchObject({
+      refusal: { code: 'AMP-1404' },
+    });
   });
 });
 

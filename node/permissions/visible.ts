@@ -98,7 +98,7 @@ export function maySeeEvent(viewer: Viewer, event: EventFacts): boolean {
     case 'everybody':
       return true;
     case 'workers':
-      return isNamed || mayHearAsks(viewer.access);
+      return isNamed || maySeeRequests(viewer.access);
     case 'space':
       return typeof event.space === 'string' && isInSpace(viewer, event.space);
     case 'named':
@@ -111,7 +111,7 @@ export function maySeeEvent(viewer: Viewer, event: EventFacts): boolean {
 }
 
 /** Only agents that may take work see mesh-wide requests, so that `ask`-only clients cannot read each other's. */
-export function mayHearAsks(access: Access): boolean {
+export function maySeeRequests(access: Access): boolean {
   return hasRight(access, 'join');
 }
 
@@ -144,5 +144,7 @@ export function maySeeMessage(
   const named = typeof to === 'object' && to !== null && 'space' in to ? to.space : undefined;
   if (to !== undefined && named === undefined) return false;
   const place = String(space ?? named ?? 'commons');
-  return type === 'broadcast' && place === 'commons' ? mayHearAsks(viewer.access) : isInSpace(viewer, place);
+  return type === 'broadcast' && place === 'commons'
+    ? maySeeRequests(viewer.access)
+    : isInSpace(viewer, place);
 }

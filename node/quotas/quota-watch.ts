@@ -3,7 +3,7 @@
 import { TokenBucket } from '../adapters/token-bucket.ts';
 import type { Access } from '../permissions/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
-import { SlowLanes } from './slow-lane.ts';
+import { TokenThrottle } from './slow-lane.ts';
 
 export type Quota =
   | 'mail'
@@ -44,7 +44,7 @@ interface Tally {
 }
 
 export class QuotaWatch {
-  readonly lanes = new SlowLanes(() => this.#peer.nowMs());
+  readonly lanes = new TokenThrottle(() => this.#peer.nowMs());
   readonly #peer: Pick<MeshPeer, 'events' | 'nowMs'>;
   /** Keyed by quota, token and address, since agent names are free to create. Ordered from least to most recent. */
   readonly #tallies = new Map<string, Tally>();

@@ -24,7 +24,7 @@ interface Lane {
   last: Promise<void>;
 }
 
-export class SlowLanes {
+export class TokenThrottle {
   readonly #nowMs: () => number;
   /** By the token's hash. */
   readonly #lanes = new Map<string | undefined, Lane>();

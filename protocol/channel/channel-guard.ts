@@ -2,7 +2,7 @@
  * Validates one direction of a channel: messages must be in sequence and within the credit that the other end granted.
  * Nodes run it on the traffic they relay, so an agent that ignores flow control cannot flood another's connection.
  */
-import { type ChannelWord, channelLimits, contentCost } from './channel-messages.ts';
+import { type ChannelMessage, channelLimits, contentCost } from './channel-messages.ts';
 
 /** Why a channel message is rejected. The values are stable identifiers. */
 export type ChannelFault =
@@ -16,7 +16,7 @@ export type ChannelFault =
 
 export interface ChannelGuard {
   /** Validates and applies a message from this end. Returns the fault, if any, in which case the state is unchanged. */
-  check(said: ChannelWord): ChannelFault | undefined;
+  check(said: ChannelMessage): ChannelFault | undefined;
   /** Total credit in bytes that this end has granted to the other. */
   readonly grantedBytes: number;
   /** Sets the total credit that the other end has granted to this one. */
@@ -37,7 +37,7 @@ export function createChannelGuard(): ChannelGuard {
   let grantedBytes = 0;
   let firstAllowedBytes: number | undefined;
 
-  function check(said: ChannelWord): ChannelFault | undefined {
+  function check(said: ChannelMessage): ChannelFault | undefined {
     if (said.word === 'open') return open(said.windowBytes);
     if (said.word === 'close') return said.seq === nextSeq ? undefined : 'cut-short';
     if (!isOpen) return 'not-open';
@@ -83,7 +83,11 @@ export function createChannelGuard(): ChannelGuard {
 }
 
 /** Validates a message from one end and applies the credit it grants to the other end. */
-export function checkPair(from: ChannelGuard, to: ChannelGuard, said: ChannelWord): ChannelFault | undefined {
+export function checkPair(
+  from: ChannelGuard,
+  to: ChannelGuard,
+  said: ChannelMessage,
+): ChannelFault | undefined {
   const fault = from.check(said);
   if (fault === undefined) to.allow(from.grantedBytes);
   return fault;

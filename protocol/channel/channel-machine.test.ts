@@ -4,7 +4,7 @@ import {
   type ChannelEffect,
   type ChannelInput,
   type ChannelMachine,
-  type ChannelWord,
+  type ChannelMessage,
   channelLimits,
   checkPair,
   createChannelGuard,
@@ -19,7 +19,7 @@ function createPair() {
     opener: createChannelMachine({ side: 'opener', windowBytes }),
     acceptor: createChannelMachine({ side: 'acceptor', windowBytes }),
   };
-  const onWay: Record<Side, ChannelWord[]> = { opener: [], acceptor: [] };
+  const onWay: Record<Side, ChannelMessage[]> = { opener: [], acceptor: [] };
   const unread: Record<Side, { content: unknown; costBytes: number }[]> = { opener: [], acceptor: [] };
   const got: Record<Side, unknown[]> = { opener: [], acceptor: [] };
   const ended: Partial<Record<Side, { reason: string; isClean: boolean }>> = {};
@@ -154,17 +154,17 @@ test.each([
   ['too-large', [open(10), { word: 'data', seq: 0, content: 'x'.repeat(channelLimits.contentBytesMax + 1) }]],
   ['too-much-credit', [open(channelLimits.windowBytesMax + 1)]],
   ['cut-short', [open(10), { word: 'close', seq: 4, reason: 'done' }]],
-] as [string, ChannelWord[]][])('a word that breaks a rule ends the channel: %s', (fault, said) => {
+] as [string, ChannelMessage[]][])('a word that breaks a rule ends the channel: %s', (fault, said) => {
   const end = createChannelMachine({ side: 'acceptor' });
   const last = said.flatMap((one) => end.step({ type: 'heard', said: one, atMs: 0 })).at(-1);
   expect(last).toEqual({ type: 'ended', reason: fault, isClean: false });
 });
 
-function chunk(seq: number): ChannelWord {
+function chunk(seq: number): ChannelMessage {
   return { word: 'data', seq, content: 'x'.repeat(64 * kib) };
 }
 
-function open(windowBytes: number): ChannelWord {
+function open(windowBytes: number): ChannelMessage {
   return { word: 'open', windowBytes };
 }
 

@@ -5,7 +5,7 @@
  */
 import { type CancelTimer, type Ignored, ignore, type MachineInput, type SetTimer } from '../machine.ts';
 import { type ChannelFault, type ChannelGuard, checkPair, createChannelGuard } from './channel-guard.ts';
-import { type ChannelContent, type ChannelWord, channelLimits, contentCost } from './channel-messages.ts';
+import { type ChannelContent, type ChannelMessage, channelLimits, contentCost } from './channel-messages.ts';
 
 export type ChannelInput =
   /** Starts the handshake. The opener sends `open`, and the acceptor replies with its own. */
@@ -13,14 +13,14 @@ export type ChannelInput =
   | (MachineInput & { readonly type: 'send'; readonly ticket: number; readonly content: ChannelContent })
   /** The application has consumed one delivered item. */
   | (MachineInput & { readonly type: 'consumed'; readonly costBytes: number })
-  | (MachineInput & { readonly type: 'heard'; readonly said: ChannelWord })
+  | (MachineInput & { readonly type: 'heard'; readonly said: ChannelMessage })
   | (MachineInput & { readonly type: 'close'; readonly reason: string })
   /** The underlying transport has failed. */
   | (MachineInput & { readonly type: 'broken'; readonly reason: string })
   | (MachineInput & { readonly type: 'timer-fired'; readonly timer: string });
 
 export type ChannelEffect =
-  | { readonly type: 'say'; readonly said: ChannelWord }
+  | { readonly type: 'say'; readonly said: ChannelMessage }
   | { readonly type: 'opened' }
   | { readonly type: 'deliver'; readonly content: ChannelContent; readonly costBytes: number }
   /** Completes a send: successfully if `reason` is absent, and otherwise as a permanent failure. */
@@ -130,7 +130,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
     return say({ word: 'data', seq: nextSeq++, creditBytes });
   }
 
-  function hear(said: ChannelWord): readonly ChannelEffect[] {
+  function hear(said: ChannelMessage): readonly ChannelEffect[] {
     const fault = checkPair(theirs, ours, said);
     if (fault !== undefined) return breakOff(fault);
     switch (said.word) {
@@ -158,7 +158,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
   }
 
   /** Sends a message. It is valid by construction, and passes the guard only to record the credit it grants. */
-  function say(said: ChannelWord): readonly ChannelEffect[] {
+  function say(said: ChannelMessage): readonly ChannelEffect[] {
     checkPair(ours, theirs, said);
     return [{ type: 'say', said }];
   }

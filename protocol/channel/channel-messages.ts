@@ -5,7 +5,7 @@ import type { Envelope, EnvelopeOf } from '../messages.ts';
 
 export type ChannelContent = string | Readonly<Record<string, unknown>>;
 
-export type ChannelWord =
+export type ChannelMessage =
   | { readonly word: 'open'; readonly windowBytes: number }
   /** `seq` numbers one direction's `data` messages from 0. A message without `content` only grants credit. */
   | {
@@ -39,7 +39,7 @@ export const channelLimits = {
   /** Size of one end's replay buffer, in bytes of signed messages. Heuristic: a full window plus signatures. */
   retainedBytesMax: 2 * 1024 * 1024,
   /** Maximum number of messages in a replay buffer. More credit-only messages are never in flight at once. */
-  retainedWordsMax: 4_096,
+  retainedMessagesMax: 4_096,
   /** Channels of one agent. */
   channelsPerAgentMax: 64,
   /** Channels through one node. */
@@ -65,7 +65,7 @@ export function isChannelType(type: string): boolean {
   return type === 'channel_open' || type === 'channel_data' || type === 'channel_close';
 }
 
-export function readChannelWord(envelope: ChannelEnvelope): ChannelWord {
+export function readChannelMessage(envelope: ChannelEnvelope): ChannelMessage {
   switch (envelope.type) {
     case 'channel_open':
       return { word: 'open', windowBytes: envelope.windowBytes ?? 0 };
@@ -82,7 +82,7 @@ export function readChannelWord(envelope: ChannelEnvelope): ChannelWord {
 }
 
 /** Builds the envelope body for a channel message. */
-export function writeChannelWord(channel: string, said: ChannelWord) {
+export function writeChannelMessage(channel: string, said: ChannelMessage) {
   switch (said.word) {
     case 'open':
       return { type: 'channel_open', channel, windowBytes: said.windowBytes } as const;

@@ -15,12 +15,12 @@ export {
 export {
   type ChannelContent,
   type ChannelEnvelope,
-  type ChannelWord,
+  type ChannelMessage,
   channelLimits,
   contentCost,
   isChannelEnvelope,
   isChannelType,
-  readChannelWord,
-  writeChannelWord,
+  readChannelMessage,
+  writeChannelMessage,
 } from './channel-messages.ts';
-export { createRetainedWords, type RetainedWords } from './retained-messages.ts';
+export { createReplayBuffer, type ReplayBuffer } from './retained-messages.ts';

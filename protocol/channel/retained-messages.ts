@@ -2,11 +2,11 @@
  * The replay buffer of one direction of a channel. After reconnecting, an end reports the next sequence number that it
  * expects and receives the rest. Messages that it has consumed are dropped.
  */
-import { type ChannelWord, channelLimits, contentCost } from './channel-messages.ts';
+import { type ChannelMessage, channelLimits, contentCost } from './channel-messages.ts';
 
-export interface RetainedWords<Carried> {
+export interface ReplayBuffer<Carried> {
   /** Buffers a message whose size is `bytes`. `open` is skipped, since a resuming end has already received it. */
-  keep(said: ChannelWord, carried: Carried, bytes: number): void;
+  keep(said: ChannelMessage, carried: Carried, bytes: number): void;
   /** Drops buffered messages, given the total content bytes that the other end has consumed. */
   consumed(contentBytes: number): void;
   /** Returns the messages from `seq` on, oldest first, or `undefined` if one of them was already dropped. */
@@ -18,9 +18,9 @@ export interface RetainedWords<Carried> {
   clear(): void;
 }
 
-export function createRetainedWords<Carried>(
+export function createReplayBuffer<Carried>(
   bytesMax: number = channelLimits.retainedBytesMax,
-): RetainedWords<Carried> {
+): ReplayBuffer<Carried> {
   const kept: {
     readonly seq: number;
     readonly carried: Carried;
@@ -50,7 +50,7 @@ export function createRetainedWords<Carried>(
         endBytes: content === undefined ? undefined : contentBytes,
       });
       bytesKept += bytes;
-      while (bytesKept > bytesMax || kept.length > channelLimits.retainedWordsMax) letGo();
+      while (bytesKept > bytesMax || kept.length > channelLimits.retainedMessagesMax) letGo();
     },
     consumed(consumedBytes) {
       const last = kept.findLastIndex((one) => one.endBytes !== undefined && one.endBytes <= consumedBytes);
@@ -62,7 +62,7 @@ export function createRetainedWords<Carried>(
     get bytes() {
       return bytesKept;
     },
-    isFull: (bytes) => bytesKept + bytes > bytesMax || kept.length >= channelLimits.retainedWordsMax,
+    isFull: (bytes) => bytesKept + bytes > bytesMax || kept.length >= channelLimits.retainedMessagesMax,
     clear() {
       while (kept.length > 0) letGo();
     },

@@ -9,7 +9,7 @@ import { Intake } from './intake.ts';
 import type { ConsensusComponents, ConsensusEffect, ConsensusInit, ConsensusInput } from './machine-types.ts';
 import { Member } from './member.ts';
 import { type LogRow, restorePlace } from './memory.ts';
-import { isNews, type NewsView } from './news.ts';
+import { isRelevant, type RelevanceView } from './news.ts';
 import { OwnDecision } from './own-decision.ts';
 import type { ConsensusMessage, Proposal, Undecided, Vote } from './records.ts';
 import { Rounds } from './rounds.ts';
@@ -17,7 +17,7 @@ import { UndecidedLog } from './undecided-log.ts';
 
 export interface ConsensusMachine extends Machine<ConsensusInput, ConsensusEffect> {
   /** Whether a message could change the state. Call it first to skip needless signature checks. Has no side effects. */
-  isNews(from: Did, message: ConsensusMessage, atMs: number): boolean;
+  isRelevant(from: Did, message: ConsensusMessage, atMs: number): boolean;
 }
 
 /** Creates one member's state machine for one instance. Its first input must be `start`. */
@@ -35,7 +35,7 @@ class Tendermint implements ConsensusMachine {
   readonly #outcome: OwnDecision;
   readonly #undecided: UndecidedLog;
 
-  readonly #view: NewsView;
+  readonly #view: RelevanceView;
 
   constructor(components: ConsensusComponents, init: ConsensusInit) {
     this.#member = new Member(components, init);
@@ -62,8 +62,8 @@ class Tendermint implements ConsensusMachine {
     };
   }
 
-  isNews(from: Did, message: ConsensusMessage, atMs: number): boolean {
-    return isNews(this.#view, from, message, atMs);
+  isRelevant(from: Did, message: ConsensusMessage, atMs: number): boolean {
+    return isRelevant(this.#view, from, message, atMs);
   }
 
   step(input: ConsensusInput): readonly ConsensusEffect[] {

@@ -24,11 +24,11 @@ export type {
   UndecidedLevel,
 } from './machine-types.ts';
 export {
-  type ConsensusMemory,
   consensusBucket,
   type Decision,
   type LogRow,
-  readMemory,
+  type RecoveredLog,
+  recoverLog,
   rowRange,
 } from './memory.ts';
 export { bitCount, faultMax, quorum, rosterMax, rosterMin } from './quorum.ts';

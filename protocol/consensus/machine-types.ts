@@ -3,7 +3,7 @@ import type { Did, Sha256 } from '../brand.ts';
 import type { CancelTimer, Ignored, MachineInput, Persist, SetTimer, TimerFired } from '../machine.ts';
 import type { Verified } from '../signing.ts';
 import type { ConsensusInstance } from './instance.ts';
-import type { ConsensusMemory, Decision } from './memory.ts';
+import type { Decision, RecoveredLog } from './memory.ts';
 import type {
   Certificate,
   ConsensusMessage,
@@ -92,5 +92,5 @@ export interface ConsensusInit {
   /** The value that this member proposes when it is the proposer, or undefined if it has none. */
   readonly candidate: unknown;
   readonly limits: ConsensusLimits;
-  readonly memory: ConsensusMemory;
+  readonly memory: RecoveredLog;
 }

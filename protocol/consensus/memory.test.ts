@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readMemory, restorePlace, rowKey, rowRange } from './memory.ts';
+import { recoverLog, restorePlace, rowKey, rowRange } from './memory.ts';
 import type { Vote } from './records.ts';
 
 const opened = JSON.stringify({ type: 'opened', abstains: false });
@@ -14,23 +14,23 @@ function vote(type: Vote['type'], round: number, value: string | null) {
 }
 
 test('no rows in a store that is older than the instance: never took part', () => {
-  expect(readMemory({ ...at, rows: [] })).toEqual({ type: 'fresh' });
+  expect(recoverLog({ ...at, rows: [] })).toEqual({ type: 'fresh' });
 });
 
 test('no rows in a store that is younger than the instance: may have voted, so it abstains', () => {
-  expect(readMemory({ ...at, storeCreatedAtMs: 1_001, rows: [] })).toEqual({ type: 'lost' });
+  expect(recoverLog({ ...at, storeCreatedAtMs: 1_001, rows: [] })).toEqual({ type: 'lost' });
 });
 
 test('rows in order are restored', () => {
-  expect(readMemory({ ...at, rows: rows([opened, opened]) })).toMatchObject({ type: 'restored' });
+  expect(recoverLog({ ...at, rows: rows([opened, opened]) })).toMatchObject({ type: 'restored' });
 });
 
 test('a hole, a missing head, a torn or a binary row means that the log is lost', () => {
   const good = rows([opened, opened, opened]);
-  expect(readMemory({ ...at, rows: [good[0]!, good[2]!] })).toEqual({ type: 'lost' });
-  expect(readMemory({ ...at, rows: good.slice(1) })).toEqual({ type: 'lost' });
-  expect(readMemory({ ...at, rows: rows([opened, '{"type":"vo']) })).toEqual({ type: 'lost' });
-  expect(readMemory({ ...at, rows: [{ key: rowKey('i', 0), value: new Uint8Array(3) }] })).toEqual({
+  expect(recoverLog({ ...at, rows: [good[0]!, good[2]!] })).toEqual({ type: 'lost' });
+  expect(recoverLog({ ...at, rows: good.slice(1) })).toEqual({ type: 'lost' });
+  expect(recoverLog({ ...at, rows: rows([opened, '{"type":"vo']) })).toEqual({ type: 'lost' });
+  expect(recoverLog({ ...at, rows: [{ key: rowKey('i', 0), value: new Uint8Array(3) }] })).toEqual({
     type: 'lost',
   });
 });

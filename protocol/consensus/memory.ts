@@ -30,7 +30,7 @@ export interface Decision {
 }
 
 /** `fresh`: never participated. `restored`: the log was found. `lost`: may have participated, but the log is gone. */
-export type ConsensusMemory =
+export type RecoveredLog =
   | { readonly type: 'fresh' }
   | { readonly type: 'restored'; readonly rows: readonly LogRow[] }
   | { readonly type: 'lost' };
@@ -45,7 +45,7 @@ export function rowRange(instance: string): { readonly fromKey: string; readonly
   return { fromKey: `${instance}/`, toKey: `${instance}0` };
 }
 
-export interface MemoryFacts {
+export interface StoredLogFacts {
   readonly instance: string;
   readonly rows: readonly { readonly key: string; readonly value: string | Uint8Array }[];
   /** When the requester opened the instance, in integer Unix ms. */
@@ -55,7 +55,7 @@ export interface MemoryFacts {
 }
 
 /** Classifies the stored log. A gap, an unreadable row or a store newer than the instance means `lost`. */
-export function readMemory(facts: MemoryFacts): ConsensusMemory {
+export function recoverLog(facts: StoredLogFacts): RecoveredLog {
   if (facts.rows.length === 0) {
     return facts.storeCreatedAtMs > facts.openedAtMs ? { type: 'lost' } : { type: 'fresh' };
   }

@@ -14,7 +14,7 @@ import type { UndecidedLog } from './undecided-log.ts';
 import { isSameVote, type VoteLog } from './vote-log.ts';
 
 /** The parts of the machine's state that incoming messages are compared with. */
-export interface NewsView {
+export interface RelevanceView {
   readonly instance: ConsensusInstance;
   readonly log: VoteLog;
   readonly proposals: ProposalLog;
@@ -24,13 +24,13 @@ export interface NewsView {
   readonly intake: Pick<Intake, 'isAccused'>;
 }
 
-export function isNews(view: NewsView, from: Did, message: ConsensusMessage, atMs: number): boolean {
+export function isRelevant(view: RelevanceView, from: Did, message: ConsensusMessage, atMs: number): boolean {
   if (message.type === 'evidence') return !view.intake.isAccused(culpritOf(message.evidence));
   const { settled } = view.outcome;
   if (settled !== undefined) {
     if (message.type === 'certificate' && message.certificate.kind === 'decision')
       return message.certificate.value !== settled.certificate.value;
-    return isLie(view, message) || view.outcome.mayAnswer(indexOf(view, from), atMs);
+    return isEquivocation(view, message) || view.outcome.mayAnswer(indexOf(view, from), atMs);
   }
   if ('polkas' in message && message.polkas?.some((polka) => !view.log.hasPolka(polka.round, polka.value)))
     return true;
@@ -40,13 +40,13 @@ export function isNews(view: NewsView, from: Did, message: ConsensusMessage, atM
     case 'proposal':
       return !isSameProposal(view.proposals.ofRound(message.proposal.round)?.proposal, message.proposal);
     case 'certificate':
-      return isNewsCertificate(view, message.certificate);
+      return isRelevantCertificate(view, message.certificate);
     case 'undecided':
       return view.undecided.of(indexOf(view, message.undecided.member)) === undefined;
   }
 }
 
-function isNewsVote(view: NewsView, vote: Vote): boolean {
+function isNewsVote(view: RelevanceView, vote: Vote): boolean {
   const index = indexOf(view, vote.voter);
   if (index < 0) return true;
   if (view.log.holds(index, vote)) return false;
@@ -58,7 +58,7 @@ function isNewsVote(view: NewsView, vote: Vote): boolean {
   return !(vote.type === 'prevote' && isPast && view.log.polkaValue(vote.round) !== undefined);
 }
 
-function isNewsCertificate(view: NewsView, certificate: Certificate): boolean {
+function isRelevantCertificate(view: RelevanceView, certificate: Certificate): boolean {
   const { kind, round, value, votes } = certificate;
   if (kind === 'polka')
     return value !== null && !(view.log.hasPolka(round, value) && view.proposals.value(value) !== undefined);
@@ -67,13 +67,13 @@ function isNewsCertificate(view: NewsView, certificate: Certificate): boolean {
 }
 
 /** Whether a vote differs from the same member's first vote of that round and type (equivocation). */
-function isLie(view: NewsView, message: ConsensusMessage): boolean {
+function isEquivocation(view: RelevanceView, message: ConsensusMessage): boolean {
   if (message.type !== 'vote') return false;
   const { voter, type, round } = message.vote;
   const first = view.log.firstVote(indexOf(view, voter), type, round);
   return first !== undefined && !isSameVote(first, message.vote);
 }
 
-function indexOf(view: NewsView, did: string): number {
+function indexOf(view: RelevanceView, did: string): number {
   return view.instance.indexes.get(did) ?? -1;
 }

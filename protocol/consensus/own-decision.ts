@@ -78,7 +78,7 @@ export class OwnDecision {
   /** L6 d, L7: sends the decision to a member that is still voting. */
   answerLaggard(from: Did, message: ConsensusMessage): void {
     const index = this.#member.init.instance.indexes.get(from) ?? -1;
-    if (!isOpenTalk(message) || !this.mayAnswer(index, this.#member.atMs)) return;
+    if (!isFromUndecidedMember(message) || !this.mayAnswer(index, this.#member.atMs)) return;
     this.#answeredAtMs[index] = this.#member.atMs;
     this.#member.emit({
       type: 'send-to',
@@ -108,7 +108,7 @@ export class OwnDecision {
 }
 
 /** Whether the message shows that its sender has not decided yet. */
-function isOpenTalk(message: ConsensusMessage): boolean {
+function isFromUndecidedMember(message: ConsensusMessage): boolean {
   if (message.type === 'evidence') return false;
   return message.type !== 'certificate' || message.certificate.kind !== 'decision';
 }

@@ -3,7 +3,7 @@ import { CompactMap } from '../compact-map.ts';
 import { type DeadLetter, eraseDead, saveDead } from './saved-mail.ts';
 import type { DeliveryEffect, Mail } from './types.ts';
 
-export interface RaisedMessage {
+export interface RequeuedMessage {
   readonly mail: Mail;
   readonly effects: readonly DeliveryEffect[];
 }
@@ -27,13 +27,13 @@ export class DeadLetters {
     return this.#messages.size;
   }
 
-  bury(key: string, message: DeadLetter): readonly DeliveryEffect[] {
+  add(key: string, message: DeadLetter): readonly DeliveryEffect[] {
     this.restore(key, message);
     return [...this.#dropOldest(), saveDead(key, message)];
   }
 
   /** Removes a dead letter for resending, with the TTL that it had left when it failed. */
-  raise(key: string, atMs: number): RaisedMessage | undefined {
+  requeue(key: string, atMs: number): RequeuedMessage | undefined {
     const message = this.#messages.get(key);
     if (message === undefined) return undefined;
     this.#delete(key);

@@ -83,7 +83,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
       case 'submitted':
         return this.#submit(input.mail, input.node, input.atMs);
       case 'undeliverable':
-        return this.#bury(input.mail, input.reason, input.atMs);
+        return this.#add(input.mail, input.reason, input.atMs);
       case 'arrived':
         return this.#arrive(input.mail, input.senderNode, input.isKnown, input.atMs);
       case 'receipts-arrived':
@@ -124,7 +124,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     const level = this.#recent.levelOf(mail);
     if (level !== undefined) return [tell(mail, 'accepted'), tell(mail, level)];
     const accepted = tell(mail, 'accepted');
-    if (!this.#outbox.hasCapacityFor(mail)) return [...this.#bury(mail, 'refused', atMs)];
+    if (!this.#outbox.hasCapacityFor(mail)) return [...this.#add(mail, 'refused', atMs)];
     const entry = this.#addEntry(mail, { isOutgoing: true, node, senderNode: this.#self });
     if (node === this.#self)
       return [
@@ -362,16 +362,16 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     this.#remove(entry);
     this.#recent.forgetUnprocessed(entry.mail);
     if (entry.isOutgoing && entry.senderNode === this.#self)
-      return [eraseMail(entry.key), ...this.#bury(entry.mail, reason, atMs)];
+      return [eraseMail(entry.key), ...this.#add(entry.mail, reason, atMs)];
     return [eraseMail(entry.key), receiptTo(entry.senderNode, entry.mail, 'dead', reason)];
   }
 
-  #bury(mail: Mail, reason: string, atMs: number): readonly DeliveryEffect[] {
-    return [...this.#dead.bury(keyOf(mail), { mail, reason, atMs }), tell(mail, 'dead', reason)];
+  #add(mail: Mail, reason: string, atMs: number): readonly DeliveryEffect[] {
+    return [...this.#dead.add(keyOf(mail), { mail, reason, atMs }), tell(mail, 'dead', reason)];
   }
 
   #resend(key: string, atMs: number): readonly DeliveryEffect[] {
-    const raised = this.#dead.raise(key, atMs);
+    const raised = this.#dead.requeue(key, atMs);
     if (raised === undefined) return ignore('unknown-message');
     return [...raised.effects, ...this.#submit(raised.mail, undefined, atMs)];
   }

@@ -26,7 +26,7 @@ export interface Clash {
 export const clashesMax = 1_024;
 
 /** Pairs of live intentions of different agents that overlap and exclude each other, soonest first. */
-export function foreseeClashes(intentions: readonly PlannedUse[], nowMs: number): readonly Clash[] {
+export function predictClashes(intentions: readonly PlannedUse[], nowMs: number): readonly Clash[] {
   const live = intentions.filter((intention) => intention.leaseUntilMs > nowMs && intention.untilMs > nowMs);
   live.sort((a, b) => compareText(a.resource, b.resource) || a.fromMs - b.fromMs || compareText(a.id, b.id));
   const clashes: Clash[] = [];

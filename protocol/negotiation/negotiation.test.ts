@@ -8,9 +8,9 @@ import {
   type ConflictOpinion,
   createBargainer,
   createResourceQueue,
-  foreseeClashes,
   type Package,
   type PlannedUse,
+  predictClashes,
   type QueueEffect,
   settleConflict,
   shareResource,
@@ -125,7 +125,7 @@ describe('clashes', () => {
       intention('b', 2, 'read', 50, 150),
       intention('c', 3, 'read', 90, 95),
     ];
-    const pairs = (nowMs: number) => foreseeClashes(list, nowMs).map((c) => c.first.id + c.second.id);
+    const pairs = (nowMs: number) => predictClashes(list, nowMs).map((c) => c.first.id + c.second.id);
     expect(pairs(0)).toEqual(['ab', 'ac']);
     expect(pairs(98)).toEqual(['ab']);
     expect(pairs(1_000)).toEqual([]);

@@ -10,7 +10,7 @@ export function countSpareKeepers({ keeperCount, silentCount }: KeeperCounts): n
   return Math.floor((keeperCount - 1) / 2) - silentCount;
 }
 
-export function describeKeeping(counts: KeeperCounts): string {
+export function describeRedundancy(counts: KeeperCounts): string {
   const { keeperCount, silentCount } = counts;
   const spare = countSpareKeepers(counts);
   if (keeperCount === 1)

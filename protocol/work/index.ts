@@ -8,5 +8,5 @@
 
 export { Breakers } from './breaker.ts';
 export { readWork, toAmount, toCeiling } from './read-work.ts';
-export { type WorkBodies, type WorkSaying, type WorkType, type WorkWord, workMark } from './words.ts';
+export { type IncomingWork, type OutgoingWork, type WorkBodies, type WorkType, workMark } from './words.ts';
 export { writeWork } from './write-work.ts';

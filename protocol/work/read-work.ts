@@ -10,7 +10,7 @@ import { type Bid, bidsPerCallMax, type Cfp, noBid } from '../contract-net/bodie
 import type { Handoff } from '../handoff/bodies.ts';
 import * as f from '../message-fields.ts';
 import type { Budget, Envelope, EnvelopeOf } from '../messages.ts';
-import { microsPerUnit, type WorkSaying, type WorkWord, workMark } from './words.ts';
+import { type IncomingWork, microsPerUnit, type OutgoingWork, workMark } from './words.ts';
 
 /** Default lease and overall deadline (`plainWorkMs`) for a call without `terms`, in ms. Heuristic values. */
 const plainLeaseMs = 60_000;
@@ -29,8 +29,8 @@ const restSchema = z.object({
  * Parses a validated envelope, or returns `undefined` if it is not about work. A bid without skills gets the `called`
  * ones.
  */
-export function readWork(message: Envelope, called: readonly string[] = []): WorkWord | undefined {
-  const said = readSaying(message, called);
+export function readWork(message: Envelope, called: readonly string[] = []): IncomingWork | undefined {
+  const said = readWorkBody(message, called);
   if (said === undefined) return undefined;
   const takesBrief = restSchema.safeParse(message.ext?.[workMark]).success;
   return {
@@ -43,7 +43,7 @@ export function readWork(message: Envelope, called: readonly string[] = []): Wor
   };
 }
 
-function readSaying(message: Envelope, called: readonly string[]): WorkSaying | undefined {
+function readWorkBody(message: Envelope, called: readonly string[]): OutgoingWork | undefined {
   const task = 'task' in message ? (message.task as MessageId) : undefined;
   switch (message.type) {
     case 'cfp':
@@ -89,7 +89,7 @@ function readSaying(message: Envelope, called: readonly string[]): WorkSaying | 
   }
 }
 
-function readTeamSaying(message: Envelope): WorkSaying | undefined {
+function readTeamSaying(message: Envelope): OutgoingWork | undefined {
   const coalition = message.space as MessageId | undefined;
   switch (message.type) {
     case 'invite':

@@ -37,12 +37,12 @@ export interface WorkBodies {
 export type WorkType = keyof WorkBodies;
 
 /** An outgoing work message. */
-export type WorkSaying<Type extends WorkType = WorkType> = {
+export type OutgoingWork<Type extends WorkType = WorkType> = {
   [One in Type]: { readonly type: One; readonly body: WorkBodies[One] };
 }[Type];
 
 /** An incoming work message with its sender. */
-export type WorkWord<Type extends WorkType = WorkType> = WorkSaying<Type> & {
+export type IncomingWork<Type extends WorkType = WorkType> = OutgoingWork<Type> & {
   readonly id: MessageId;
   readonly from: Did;
   /** The coalition's space, if the work belongs to one. */

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Did, MessageId, Sha256 } from '../brand.ts';
 import { nothing } from '../budget/amount.ts';
 import { type Draft, draftSchemas, type Envelope } from '../messages.ts';
-import { readWork, type WorkSaying, writeWork } from './index.ts';
+import { type OutgoingWork, readWork, writeWork } from './index.ts';
 
 const id = (digit: number) => `0190d3c0-0000-7000-8000-00000000000${digit}` as MessageId;
 const did = `did:key:z6Mk${'a'.repeat(44)}` as Did;
@@ -13,7 +13,7 @@ const spent = { tokens: 5, moneyMicros: 2_000_000, timeMs: 7 };
 const fenced = { task, fencing: 3 };
 const at = 1_700_000_000_000;
 
-const sayings: readonly WorkSaying[] = [
+const sayings: readonly OutgoingWork[] = [
   {
     type: 'cfp',
     body: {

@@ -1,7 +1,7 @@
 /** Converts a work message into a draft, with top-level fields for simple agents and the full form in `terms`. */
 import type { BidOffer } from '../contract-net/bodies.ts';
 import type { Draft, DraftOf } from '../messages.ts';
-import { microsPerUnit, type WorkSaying, workMark } from './words.ts';
+import { microsPerUnit, type OutgoingWork, workMark } from './words.ts';
 
 export interface WriteFacts {
   /** True if the receiver accepts brief reports, which avoid sending the content twice. */
@@ -17,7 +17,7 @@ export interface WriteFacts {
 const mark = { ext: { [workMark]: {} } };
 
 /** Builds the draft. The caller adds the receiver and the space. */
-export function writeWork(said: WorkSaying, facts: WriteFacts = {}): Draft {
+export function writeWork(said: OutgoingWork, facts: WriteFacts = {}): Draft {
   switch (said.type) {
     case 'refuse':
       return { type: 'refuse', ...said.body };

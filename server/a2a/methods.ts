@@ -21,7 +21,7 @@ import {
   UnsupportedOperationError,
 } from '@a2a-js/sdk/errors';
 import type { A2ARequestHandler } from '@a2a-js/sdk/server';
-import { type Access, judge } from '../../node/permissions/index.ts';
+import { type Access, authorize } from '../../node/permissions/index.ts';
 import type { A2aMethodName } from '../../node/permissions/integration-operations.ts';
 import type { CallerTasks } from './caller-tasks.ts';
 import { type BookedTask, hasEnded } from './task-store.ts';
@@ -51,7 +51,7 @@ export function createA2aMethods({
   const { book } = tasks;
 
   function allow(method: A2aMethodName): void {
-    const allowed = judge(access, `a2a ${method}`);
+    const allowed = authorize(access, `a2a ${method}`);
     if (!allowed.ok)
       throw new UnsupportedOperationError(`${allowed.refusal.code} ${allowed.refusal.message}`);
     if (method.includes('Push') && webhookHosts.length === 0)

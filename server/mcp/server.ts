@@ -4,7 +4,7 @@ import { McpServer, ResourceTemplate, type ServerContext } from '@modelcontextpr
 import { readSmallFile } from '../../agents/files/fetch-file.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
-import { type Access, judge } from '../../node/permissions/index.ts';
+import { type Access, authorize } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { fenceRule } from '../../protocol/fence.ts';
 import type { FileReference } from '../../protocol/messages.ts';
@@ -50,7 +50,7 @@ export function createAssistantServer(init: McpServerInit): McpServer {
   for (const [name, { description, input, isReadOnly = false, run }] of Object.entries(mcpTools)) {
     const annotations = { readOnlyHint: isReadOnly, destructiveHint: false };
     server.registerTool(name, { description, inputSchema: input, annotations }, async (given, context) => {
-      const allowed = access === undefined ? undefined : judge(access, `tool ${name}`);
+      const allowed = access === undefined ? undefined : authorize(access, `tool ${name}`);
       if (allowed?.ok === false) throw new AmpError(allowed.refusal.code, allowed.refusal.message);
       const lines = await run(given, await openCall(init, context));
       const text = [...lines, ...notices.splice(0), ...describeWaiting(assistant)].join('\n');

@@ -1,6 +1,6 @@
 /** Agents with what they announce to the whole mesh, their record and their costs. */
 import { type Observability, type Spent, sumSpent } from '../../node/observability/index.ts';
-import { judge } from '../../node/permissions/index.ts';
+import { authorize } from '../../node/permissions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { AgentDetail, ShownAgents } from '../../web/api-types.ts';
 import { type JobViews, maySeeMessages } from './jobs.ts';
@@ -40,7 +40,7 @@ export function showAgents(
     };
   });
   const places = new Map<string | undefined, number>(agents.map(({ did }, at) => [did, at]));
-  const pairs = judge(viewer.access, 'GET /trail').ok ? traffic.pairs() : [];
+  const pairs = authorize(viewer.access, 'GET /trail').ok ? traffic.pairs() : [];
   const talk = pairs
     .filter((pair) => pair.every((did) => places.has(did)))
     .map(([a, b]) => [places.get(a)!, places.get(b)!] as const);
@@ -63,7 +63,7 @@ export function showAgent(
         record: peer.outcomes.book.reputationOf(did as Did, capability, peer.nowMs()),
       })),
     rankFactor: peer.learning.rankFactorOf(did as Did),
-    modelUse: judge(viewer.access, 'GET /metrics').ok ? modelUse.get(did) : undefined,
+    modelUse: authorize(viewer.access, 'GET /metrics').ok ? modelUse.get(did) : undefined,
     jobs: jobs
       .list(viewer)
       .filter((head) => jobs.membersOf(head).some(({ agent }) => agent === did))

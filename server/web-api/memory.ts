@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { Known } from '../../client/graph/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
-import { judge } from '../../node/permissions/index.ts';
+import { authorize } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import * as f from '../../protocol/message-fields.ts';
@@ -23,7 +23,7 @@ const relationsMax = 100_000;
 export function listMemories({ peer, journal }: Observability, viewer: PageViewer) {
   const spaces = peer.spaces.machine
     .spaces()
-    .filter((id) => judge(viewer.access, 'POST /memory').ok || viewer.isMember(id));
+    .filter((id) => authorize(viewer.access, 'POST /memory').ok || viewer.isMember(id));
   return spaces
     .toSorted()
     .reverse()
@@ -37,7 +37,7 @@ export async function lookIntoMemory(
 ): Promise<readonly unknown[]> {
   const { peer } = observability;
   const { space, entity = '' } = asked.filter;
-  const isOperator = judge(viewer.access, 'POST /memory').ok;
+  const isOperator = authorize(viewer.access, 'POST /memory').ok;
 
   async function readAll(what: string, filter: JsonObject, text?: string, limit = itemsMax) {
     await new Promise<void>((resolve) => peer.memory.prepare(what, filter, text, resolve));

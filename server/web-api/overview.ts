@@ -1,7 +1,7 @@
 /** The state of the mesh in one answer, with what needs attention first. */
 import { QueueLink } from '../../client/queue/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
-import { hasRight, judge, maySeeEvent, type Route, rightNames } from '../../node/permissions/index.ts';
+import { authorize, hasRight, maySeeEvent, type Route, rightNames } from '../../node/permissions/index.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { QueueStats } from '../../protocol/queue/index.ts';
 import type { Attention, ShownJob, ShownNode, ShownNow } from '../../web/api-types.ts';
@@ -134,7 +134,7 @@ export function openNow(
 
   return (viewer: PageViewer): ShownNow => {
     const { access, person, name } = viewer;
-    const may = (route: Route) => judge(access, route).ok;
+    const may = (route: Route) => authorize(access, route).ok;
     const nowMs = peer.nowMs();
     const nodes = may('GET /peers') || may('GET /agents') ? listNodes(observability, viewer) : [];
     if (

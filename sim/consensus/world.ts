@@ -10,10 +10,10 @@ import type {
   ConsensusInstance,
   ConsensusLimits,
   ConsensusMachine,
-  ConsensusMemory,
   ConsensusMessage,
   LogRow,
   Proposal,
+  RecoveredLog,
   Undecided,
   Vote,
 } from '../../protocol/consensus/index.ts';
@@ -99,7 +99,7 @@ export class World {
 
   addHost(
     member: number,
-    options: { isHonest?: boolean; candidate?: unknown; memory?: ConsensusMemory } = {},
+    options: { isHonest?: boolean; candidate?: unknown; memory?: RecoveredLog } = {},
   ): Host {
     const candidate = 'candidate' in options ? options.candidate : `v${member}`;
     const host: Host = {
@@ -137,7 +137,7 @@ export class World {
   }
 
   /** Come back with the rows of the store, with some of them, or with none. */
-  restart(host: Host, memory: ConsensusMemory = { type: 'restored', rows: this.storedRows(host) }): void {
+  restart(host: Host, memory: RecoveredLog = { type: 'restored', rows: this.storedRows(host) }): void {
     host.timers.clear();
     if (host.isHonest) this.#cover('restart');
     host.machine = this.#createMachine(host.member, host.candidate, memory);
@@ -148,7 +148,7 @@ export class World {
     return host.rows.map((row) => JSON.parse(row) as LogRow);
   }
 
-  #createMachine(member: number, candidate: unknown, memory: ConsensusMemory): ConsensusMachine {
+  #createMachine(member: number, candidate: unknown, memory: RecoveredLog): ConsensusMachine {
     return this.engine.createConsensusMachine(
       { valueIdOf: this.valueIdOf, isValid: (value) => !String(value).startsWith('bad') },
       {
@@ -218,7 +218,7 @@ export class World {
 
   /** As the runtime does it: is it news, are all signatures good, then the machine. */
   #deliver(host: Host, from: Did, message: ConsensusMessage): void {
-    if (!host.machine.isNews(from, message, this.nowMs)) {
+    if (!host.machine.isRelevant(from, message, this.nowMs)) {
       this.counts.skippedAsOld += 1;
       return;
     }

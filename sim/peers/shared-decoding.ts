@@ -6,7 +6,7 @@
 import { beaconForm } from '../../discovery/presence.ts';
 import { freezeDeep, RecordMemo } from '../../discovery/record-memo.ts';
 import type { Packet } from '../../node/runtime/core/index.ts';
-import { AttachmentMemo, createDecoding, type Decoding } from '../../node/runtime/core/index.ts';
+import { AttachmentCache, createDecoding, type Decoding } from '../../node/runtime/core/index.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { Envelope } from '../../protocol/messages.ts';
@@ -80,7 +80,7 @@ export function createSharedDecoding(): Decoding {
 }
 
 /** What a thousand peers tell a thousand others of one attachment is one text. */
-class SharedAttachments extends AttachmentMemo {
+class SharedAttachments extends AttachmentCache {
   /** Two generations, since an attachment is held as long as its agent: half a kilobyte for each of 10,000. */
   #young = new WeakMap<Attachment, string>();
   #old = new WeakMap<Attachment, string>();

@@ -1,5 +1,5 @@
 /** What one asker learns from the work that it judged: a play for each piece, sealed as a node seals it. */
-import { createPlaybook, sealPlay } from '../../discovery/learning/index.ts';
+import { createTeamHistory, sealTeamRecord } from '../../discovery/learning/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { hashBytes } from '../shell/sim-keys.ts';
 import type { SmallWorld } from './small-world.ts';
@@ -9,7 +9,11 @@ export interface OwnBook {
   /** `agent` did work of this kind, 0 to 1 well. */
   learn(agent: number, kind: string, score: number): void;
   /** What to expect of it, given what it claims. */
-  expect(kind: string, agent: number, claim: number): ReturnType<ReturnType<typeof createPlaybook>['expect']>;
+  expect(
+    kind: string,
+    agent: number,
+    claim: number,
+  ): ReturnType<ReturnType<typeof createTeamHistory>['expect']>;
 }
 
 /** Nobody forges plays here: a hash stands for the signature. */
@@ -23,12 +27,12 @@ const keys = {
 
 export function createOwnBook(world: SmallWorld, asker: number): OwnBook {
   const self = world.dids[asker]!;
-  const book = createPlaybook({ isOwn: (did) => did === self });
+  const book = createTeamHistory({ isOwn: (did) => did === self });
   let count = 0;
   return {
     learn(agent, kind, score) {
       const members = [{ agent: world.dids[agent]!, skills: [kind] }];
-      const play = sealPlay(
+      const play = sealTeamRecord(
         {
           record: 'play',
           mesh: 'sim',

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type Agent, connectAgent, createAgentKey, type Delivered } from '../../client/index.ts';
-import { answerAsker } from '../../node/adapters/record-protocol.ts';
+import { serveRecordRequest } from '../../node/adapters/record-protocol.ts';
 import { encodePacket, topicsOf } from '../../node/runtime/core/index.ts';
 import type { VoteFault } from '../../node/runtime/decisions/index.ts';
 import { encodeAttachmentBytes } from '../../node/runtime/presence/attachment-bytes.ts';
@@ -74,7 +74,9 @@ test('a directory of liars makes an agent unknown, never misplaced; its mail wai
     await transport.handleStream(
       protocol,
       (stream) =>
-        void answerAsker(stream, { put: () => true, get }, AbortSignal.timeout(5_000)).catch(() => undefined),
+        void serveRecordRequest(stream, { put: () => true, get }, AbortSignal.timeout(5_000)).catch(
+          () => undefined,
+        ),
     );
   }
   const misled = await mesh.start({

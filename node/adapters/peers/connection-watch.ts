@@ -15,16 +15,16 @@ import { gossipPartnersOf, insideOf } from './libp2p-inside.ts';
  * Idle timeout, counted in one-second checks so that pauses of this process do not count. Heuristic: half of the 30 s
  * within which routes through a failed relay should be replaced.
  */
-const silentLooksMax = 15;
+const silentChecksMax = 15;
 /** A connection is pinged after this many checks without traffic in one direction. */
-const quietLooksMax = 5;
+const quietChecksMax = 5;
 /**
  * Shorter idle timeout for suspect connections: an older one after the same node connects again, and a new relayed one,
  * which occasionally carries no data after its handshake.
  */
-const doubtedLooksMax = 6;
+const suspectChecksMax = 6;
 /** Grace period, in checks, for traffic on a relayed connection once a direct one exists. */
-const replacedLooksMax = 5;
+const replacedChecksMax = 5;
 
 export interface ConnectionWatchComponents {
   readonly libp2p: MeshLibp2p;
@@ -54,16 +54,16 @@ export function watchConnections(
     if (node === undefined) return;
     for (const [older, watch] of watched) {
       if (watch.node !== node) continue;
-      watch.looksLeft = Math.min(watch.looksLeft, doubtedLooksMax);
+      watch.looksLeft = Math.min(watch.looksLeft, suspectChecksMax);
       void ping(older);
     }
     if (watched.size >= connectionsMax) freeCapacity();
-    const looksLeft = connection.direct ? silentLooksMax : doubtedLooksMax;
+    const looksLeft = connection.direct ? silentChecksMax : suspectChecksMax;
     const watch = { node, looksLeft, quietLooks: 0, replacedLooks: 0 };
     watched.set(connection, watch);
     const { maConn } = insideOf(connection);
     maConn.addEventListener('message', () => {
-      watch.looksLeft = silentLooksMax;
+      watch.looksLeft = silentChecksMax;
     });
     // `idle` fires when all pending writes have been flushed.
     maConn.addEventListener('idle', () => {
@@ -88,13 +88,13 @@ export function watchConnections(
   }
 
   async function ping(connection: Connection): Promise<void> {
-    const options = { signal: AbortSignal.timeout(silentLooksMax * 1_000), runOnLimitedConnection: true };
+    const options = { signal: AbortSignal.timeout(silentChecksMax * 1_000), runOnLimitedConnection: true };
     try {
       // Protocol negotiation is already a full round trip.
       const stream = await connection.newStream(PING_PROTOCOL, options);
       // WebRTC has no socket on which the reply's bytes could be observed.
       const watch = watched.get(connection);
-      if (watch !== undefined) watch.looksLeft = silentLooksMax;
+      if (watch !== undefined) watch.looksLeft = silentChecksMax;
       stream.abort(new Error('answered'));
     } catch {
       // The reply may be queued behind large messages. Only the idle timeout closes a connection.
@@ -102,7 +102,7 @@ export function watchConnections(
   }
 
   function tend(connection: Connection, watch: Watch): void {
-    if (++watch.quietLooks > quietLooksMax || watch.looksLeft === silentLooksMax - quietLooksMax - 1) {
+    if (++watch.quietLooks > quietChecksMax || watch.looksLeft === silentChecksMax - quietChecksMax - 1) {
       watch.quietLooks = 0;
       void ping(connection);
     }
@@ -119,7 +119,7 @@ export function watchConnections(
         !connection.direct && libp2p.getConnections(connection.remotePeer).some(({ direct }) => direct);
       watch.replacedLooks = isReplaced ? watch.replacedLooks + 1 : 0;
       if (!mayConnect(watch.node)) end(connection, 'not let in');
-      else if (watch.replacedLooks > doubtedLooksMax + replacedLooksMax)
+      else if (watch.replacedLooks > suspectChecksMax + replacedChecksMax)
         end(connection, 'replaced by a direct connection');
       else if (--watch.looksLeft < 0) {
         onSilent(watch.node);

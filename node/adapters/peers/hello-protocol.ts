@@ -10,7 +10,7 @@ import { encodeFrames } from '../frame-reader.ts';
 import { readFrames, whileOpen } from '../record-protocol.ts';
 import { addressesMax, ipOf, isRelayed } from './addresses.ts';
 
-export const neighboursToldMax = 32;
+export const neighboursListedMax = 32;
 const helloBytesMax = 256 * 1024;
 const callBackMs = 4_000;
 
@@ -38,7 +38,7 @@ const answer = z.object({
   nowMs: z.number(),
   addresses,
   /** Nodes with a direct connection. */
-  neighbours: z.array(z.object({ node: z.string().max(64), addresses })).max(neighboursToldMax),
+  neighbours: z.array(z.object({ node: z.string().max(64), addresses })).max(neighboursListedMax),
   call: z.object({ seenAs: z.string().max(64), result: z.string().max(32) }).optional(),
 });
 export type HelloAnswer = z.infer<typeof answer>;

@@ -11,9 +11,9 @@ import { findLinkProblems, type Problem } from './link-problems.ts';
 import { type NeighbourFacts, Neighbours, type NodeCard } from './neighbours.ts';
 import { createPeerDialer, type PeerDialerInit, type WantedPeer } from './peer-dialer.ts';
 
-const lookEveryMs = 1_000;
+const checkEveryMs = 1_000;
 /** Number of checks before an unconnected node counts as missing. Allows for a handshake over a slow link. */
-const missingLooks = 6;
+const missingChecks = 6;
 /** Number of disconnected nodes whose names are retained for diagnostics. */
 const namesMax = 256;
 
@@ -45,7 +45,7 @@ export interface Links {
   setBootstrap(addresses: readonly string[]): void;
 }
 
-export interface KeptLinks extends Links {
+export interface LinkManager extends Links {
   /** Registers the protocol handlers. Call it before libp2p starts. */
   serve(): Promise<void>;
   start(): void;
@@ -57,7 +57,7 @@ export interface KeptLinks extends Links {
   stop(): void;
 }
 
-export function keepLinks(components: LinksComponents, init: LinksInit): KeptLinks {
+export function createLinkManager(components: LinksComponents, init: LinksInit): LinkManager {
   const { clock, libp2p, brokenWith } = components;
   const knownPeers = createKnownPeers(components);
   const dialer = createPeerDialer(
@@ -75,7 +75,7 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
   let cancelTimer: (() => void) | undefined;
 
   function look(): void {
-    cancelTimer = clock.setTimer(clock.nowMs() + lookEveryMs, look);
+    cancelTimer = clock.setTimer(clock.nowMs() + checkEveryMs, look);
     lookCount++;
     lookAtConnections();
     dialer.plan();
@@ -85,7 +85,7 @@ export function keepLinks(components: LinksComponents, init: LinksInit): KeptLin
 
   /** A connected peer can be overdue too, if the identify exchange has not finished. */
   const isOverdue = ({ node, isConnected, isConfigured }: WantedPeer) =>
-    lookCount - (left.get(node)?.atLook ?? 0) > missingLooks && (isConfigured || !isConnected);
+    lookCount - (left.get(node)?.atLook ?? 0) > missingChecks && (isConfigured || !isConnected);
 
   function nameOf(node: NodeId | undefined): string {
     const name = neighbours.list().find((one) => one.node === node)?.name;

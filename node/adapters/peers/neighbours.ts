@@ -17,7 +17,7 @@ import {
   callBack,
   type HelloAnswer,
   type HelloQuestion,
-  neighboursToldMax,
+  neighboursListedMax,
 } from './hello-protocol.ts';
 import { componentsOf } from './libp2p-inside.ts';
 import type { PeerDialer } from './peer-dialer.ts';
@@ -151,7 +151,7 @@ export class Neighbours {
     const relays = this.#shuffled().filter((one) => one.facts.node !== node && this.#isRelay(one));
     const informed = relays.filter(({ connectedTo }) => connectedTo.has(node));
     const unsure = relays.filter(
-      (one) => !one.protocols.includes(this.#protocol) || one.connectedTo.size >= neighboursToldMax,
+      (one) => !one.protocols.includes(this.#protocol) || one.connectedTo.size >= neighboursListedMax,
     );
     return [...new Set([...informed, ...unsure])]
       .slice(0, relaysMax)
@@ -243,8 +243,8 @@ export class Neighbours {
     const call = asked.wantsCall === true ? await callBack(connection, asked) : undefined;
     const neighbours = this.#shuffled()
       .filter((one) => one !== asker && this.#isDirect(one))
-      .slice(0, neighboursToldMax)
-      .map(({ facts: { node } }) => ({ node, addresses: toTell(dialer.addressesOf(node)) }));
+      .slice(0, neighboursListedMax)
+      .map(({ facts: { node } }) => ({ node, addresses: limitAddresses(dialer.addressesOf(node)) }));
     return {
       ...this.#card,
       heardAtMs,
@@ -294,7 +294,9 @@ export class Neighbours {
   }
 
   #addresses(): string[] {
-    return toTell(this.#parts.libp2p.getMultiaddrs().map((address) => withoutName(address.toString())));
+    return limitAddresses(
+      this.#parts.libp2p.getMultiaddrs().map((address) => withoutName(address.toString())),
+    );
   }
 }
 
@@ -303,7 +305,7 @@ export function isClockOff({ clockAheadMs = 0 }: NeighbourFacts): boolean {
 }
 
 /** Truncates an address list to the limits of the receiver's schema. */
-function toTell(addresses: readonly string[]): string[] {
+function limitAddresses(addresses: readonly string[]): string[] {
   return addresses.filter(({ length }) => length <= 400).slice(0, addressesMax);
 }
 

@@ -7,7 +7,7 @@ import type { Attachment } from '../../../protocol/records.ts';
 /** Cache capacity; the oldest entry is evicted first. Heuristic: twice the agent count of a gossip-indexed mesh. */
 const attachmentsMaxDefault = 20_000;
 
-export class AttachmentMemo {
+export class AttachmentCache {
   readonly #bySignature = new Map<string, Attachment>();
   readonly #attachmentsMax: number;
 

@@ -11,7 +11,7 @@ import type { Envelope } from '../../../protocol/messages.ts';
 import type { Keys } from '../../../protocol/ports.ts';
 import { type Attachment, attachmentSignature } from '../../../protocol/records.ts';
 import { checkSignature } from '../../../protocol/signing.ts';
-import { AttachmentMemo } from './attachment-memo.ts';
+import { AttachmentCache } from './attachment-memo.ts';
 import { type Packet, readPacket } from './packets.ts';
 
 export interface Decoding {
@@ -36,10 +36,10 @@ export interface Decoding {
   ): Checked<Body>;
   readonly records: RecordMemo;
   /** Cache of verified attachment records. */
-  readonly attachments: AttachmentMemo;
+  readonly attachments: AttachmentCache;
 }
 
-export function createDecoding(attachments = new AttachmentMemo()): Decoding {
+export function createDecoding(attachments = new AttachmentCache()): Decoding {
   const recall = (value: unknown) => attachments.recall(value);
 
   return {

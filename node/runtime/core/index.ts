@@ -1,5 +1,5 @@
 /** The base of all peer modules: I/O ports, group commit, timers, the event log, packets and signed envelopes. */
-export { AttachmentMemo } from './attachment-memo.ts';
+export { AttachmentCache } from './attachment-memo.ts';
 export { createDecoding, type Decoding } from './decoding.ts';
 export { describeMessage } from './describe-message.ts';
 export {
@@ -26,4 +26,4 @@ export { judgeBundle } from './publication-service.ts';
 export type { TimerOwner } from './timers.ts';
 export { meshIdOf, spaceTopicOf, topicsOf } from './topics.ts';
 export { Turn } from './turn.ts';
-export { Turns } from './turns.ts';
+export { RoundRobin } from './turns.ts';

@@ -4,7 +4,7 @@ import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { Rng } from '../../../protocol/ports.ts';
 
 /** Selects `fanOut` items per call. The starting offset is random, so nodes do not all select the same peer first. */
-export class Turns {
+export class RoundRobin {
   readonly #rng: Rng;
   readonly #fanOut: number;
   readonly #turnOf = new CompactMap<SpaceId, number>();

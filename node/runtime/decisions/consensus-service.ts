@@ -22,7 +22,7 @@ import {
   listConsensusSignatures,
   openInstance,
   type Roster,
-  readMemory,
+  recoverLog,
   rowRange,
   signRecord,
   timeoutsForDelay,
@@ -125,7 +125,7 @@ export class ConsensusService {
         self: agreement.self,
         candidate: agreement.candidate,
         limits: limitsFor(this.#delayMs, agreement.deadlineAtMs),
-        memory: readMemory({
+        memory: recoverLog({
           instance: name,
           rows,
           openedAtMs: agreement.openedAtMs,
@@ -244,7 +244,7 @@ export class ConsensusService {
     if (!message.ok) return this.#core.countIgnored('consensus', message.refusal.code);
     const atMs = this.#core.clock.nowMs();
     const sender = member.did as Did;
-    if (!one.machine.isNews(sender, message.value, atMs))
+    if (!one.machine.isRelevant(sender, message.value, atMs))
       return this.#core.countIgnored('consensus', 'no-news');
     const claims = listConsensusSignatures(one.instance, message.value);
     if (!claims.ok) return this.#core.countIgnored('consensus', claims.refusal.code);

@@ -16,7 +16,7 @@ import { ConsensusService, type ConsensusServiceInit } from './consensus-service
 import { createDecisionService, type DecisionService, type DecisionServiceInit } from './decision-service.ts';
 import { type DecisionOutcome, decisionBucket } from './decision-store.ts';
 
-export interface DecidingComponents {
+export interface DecisionsComponents {
   readonly core: PeerCore;
   readonly presence: PresenceModule;
   readonly spaces: SpaceService;
@@ -24,16 +24,16 @@ export interface DecidingComponents {
   readonly heldListener: HeldListener;
 }
 
-export type DecidingInit = ApprovalServiceInit & ConsensusServiceInit & Pick<DecisionServiceInit, 'ownerOf'>;
+export type DecisionsInit = ApprovalServiceInit & ConsensusServiceInit & Pick<DecisionServiceInit, 'ownerOf'>;
 
 export class DecisionsModule {
-  readonly #parts: DecidingComponents;
-  readonly #init: DecidingInit;
+  readonly #parts: DecisionsComponents;
+  readonly #init: DecisionsInit;
   readonly consensus: ConsensusService;
   #approvals: ApprovalService | undefined;
   #decisions: DecisionService | undefined;
 
-  constructor(parts: DecidingComponents, init: DecidingInit) {
+  constructor(parts: DecisionsComponents, init: DecisionsInit) {
     this.#parts = parts;
     this.#init = init;
     this.consensus = new ConsensusService(parts.core, init);

@@ -34,18 +34,18 @@ const bodySchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('kept'), id: f.messageId, receiver: f.did, from: f.did }),
 ]);
 
-export interface DeadLetterDeskComponents {
+export interface DeadLetterServiceComponents {
   readonly core: PeerCore;
   readonly presence: PresenceModule;
 }
 
-export class DeadLetterDesk {
-  readonly #parts: DeadLetterDeskComponents;
+export class DeadLetterService {
+  readonly #parts: DeadLetterServiceComponents;
   readonly #core: PeerCore;
   readonly #delivery: DeliveryService;
   #waitMs = firstMs;
 
-  constructor(parts: DeadLetterDeskComponents, delivery: DeliveryService) {
+  constructor(parts: DeadLetterServiceComponents, delivery: DeliveryService) {
     this.#parts = parts;
     this.#core = parts.core;
     this.#delivery = delivery;

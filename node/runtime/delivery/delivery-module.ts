@@ -1,5 +1,5 @@
 /** Wires up the delivery services: direct messages, dead letters and gossip. */
-import { DeadLetterDesk } from './dead-letter-service.ts';
+import { DeadLetterService } from './dead-letter-service.ts';
 import { DeliveryService, type DeliveryServiceComponents } from './delivery-service.ts';
 import { GossipService, type GossipServiceComponents } from './gossip-service.ts';
 
@@ -7,12 +7,12 @@ export type DeliveryComponents = DeliveryServiceComponents & Pick<GossipServiceC
 
 export class DeliveryModule {
   readonly mail: DeliveryService;
-  readonly deadLetters: DeadLetterDesk;
+  readonly deadLetters: DeadLetterService;
   readonly gossip: GossipService;
 
   constructor(parts: DeliveryComponents) {
     this.mail = new DeliveryService(parts);
-    this.deadLetters = new DeadLetterDesk(parts, this.mail);
+    this.deadLetters = new DeadLetterService(parts, this.mail);
     this.gossip = new GossipService(parts);
   }
 }

@@ -19,9 +19,9 @@ import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodeMail, encodePacket, expiryOf, type SealedEnvelope } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
 import { AgentReceipts, type MessageFact } from './agent-receipts.ts';
-import { ExpressBound } from './express-bound.ts';
+import { ExpressWatermark } from './express-bound.ts';
 import { MailLog } from './mail-log.ts';
-import { MailPace, receiptsGatherMs } from './mail-pace.ts';
+import { receiptsGatherMs, TrafficMeter } from './mail-pace.ts';
 
 export interface DeliveryServiceComponents {
   readonly core: PeerCore;
@@ -54,8 +54,8 @@ export class DeliveryService implements TimerOwner {
   readonly #mailLog: MailLog;
   readonly #waiting = new CompactMap<NodeId, Waiting>();
   readonly #told = new AgentReceipts();
-  readonly #pace = new MailPace();
-  readonly #express: ExpressBound;
+  readonly #pace = new TrafficMeter();
+  readonly #express: ExpressWatermark;
   /** True while an express message is being processed. */
   #isExpress = false;
   #isEarlyDue = false;
@@ -68,7 +68,7 @@ export class DeliveryService implements TimerOwner {
     this.#core = parts.core;
     this.machine = new DeliveryMachine({ self: this.#core.self, deadLettersMax: parts.deadLettersMax });
     this.#mailLog = new MailLog(this.#core);
-    this.#express = new ExpressBound(this.#core);
+    this.#express = new ExpressWatermark(this.#core);
   }
 
   /**

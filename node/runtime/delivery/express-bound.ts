@@ -11,7 +11,7 @@ const bucket = 'express';
 const key = 'until';
 const stepMs = 1_000;
 
-export class ExpressBound {
+export class ExpressWatermark {
   readonly #turn: PeerCore['turn'];
   /** The watermark left by the previous run. */
   readonly #earlierAtMs: number;

@@ -8,9 +8,9 @@
 export const receiptsGatherMs = 100;
 const spanMs = 250;
 /** Traffic is heavy when this many distinct milliseconds of one span had messages, in each direction. */
-const briskCount = 8;
+const heavyTrafficCount = 8;
 
-export class MailPace {
+export class TrafficMeter {
   #spanEndMs = 0;
   #briskUntilMs = 0;
   #sentCount = 0;
@@ -27,7 +27,8 @@ export class MailPace {
     }
     if (way === 'sent') this.#sentCount += 1;
     else this.#arrivedCount += 1;
-    if (Math.min(this.#sentCount, this.#arrivedCount) >= briskCount) this.#briskUntilMs = atMs + spanMs;
+    if (Math.min(this.#sentCount, this.#arrivedCount) >= heavyTrafficCount)
+      this.#briskUntilMs = atMs + spanMs;
   }
 
   isBrisk(atMs: number): boolean {

@@ -16,11 +16,11 @@ export const compactionFramesMin = 1_024;
  */
 export const liveShareMax = 0.25;
 /** Compaction is considered once per this many frames, because counting live entries scans the whole replica. */
-const lookEvery = 256;
+const checkEveryFrames = 256;
 
 /** Returns whether to consider compaction after writing the frame with this sequence number. */
-export function isTimeToLook(seq: number): boolean {
-  return seq >= 0 && (seq + 1) % lookEvery === 0;
+export function isCompactionCheckDue(seq: number): boolean {
+  return seq >= 0 && (seq + 1) % checkEveryFrames === 0;
 }
 
 /**

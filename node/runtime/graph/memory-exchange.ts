@@ -8,7 +8,7 @@ import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { checkSignature } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
-import { encodePacket, Turns } from '../core/index.ts';
+import { encodePacket, RoundRobin } from '../core/index.ts';
 import type { AgentLink } from '../presence/index.ts';
 import type { MemorySpace, Outgoing } from './memory-space.ts';
 import type { Vouchers } from './memory-standing.ts';
@@ -46,7 +46,7 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
   const { core, vouchers, holders, linkOf } = components;
   /** Frames written locally in this turn, by space. They are sent as a batch. */
   const leaving = new Map<SpaceId, Frame[]>();
-  const turns = new Turns(core.rng, fanOut);
+  const turns = new RoundRobin(core.rng, fanOut);
   const copies = new Map<SpaceId, Set<Did>>();
   /** Authors whose logs grew in this turn, by space. */
   const grown = new Map<SpaceId, Set<Did>>();

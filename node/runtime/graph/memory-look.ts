@@ -6,17 +6,17 @@ import type { JsonObject } from '../../../protocol/json.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import { isAbout, replayChanges } from './memory-history.ts';
-import { answerQuestion, type MeaningComponents, prepareAnswer } from './memory-nearest.ts';
+import { answerQuestion, prepareAnswer, type SemanticSearchComponents } from './memory-nearest.ts';
 import { isMemoryKind, type MemoryAnswer, spaceOfFilter } from './memory-queries.ts';
 import type { MemorySpace } from './memory-space.ts';
 
-export interface MemoryLookComponents extends MeaningComponents {
+export interface MemoryInspectorComponents extends SemanticSearchComponents {
   readonly core: PeerCore;
   readonly membersOf: (space: SpaceId) => Members | undefined;
   readonly find: (space: SpaceId) => MemorySpace | undefined;
 }
 
-export interface MemoryLook {
+export interface MemoryInspector {
   /** Calls `done` once the embeddings for a semantic `look` are ready, or immediately for other queries. */
   prepare(what: string, filter: JsonObject, text: string | undefined, done: () => void): void;
   /** Queries any open space as the operator. Returns an error value for an unknown or malformed query. */
@@ -31,7 +31,7 @@ export interface MemoryLook {
 /** Maximum number of changes in one history result. */
 const changesMax = 1_000;
 
-export function createMemoryLook(parts: MemoryLookComponents): MemoryLook {
+export function createMemoryInspector(parts: MemoryInspectorComponents): MemoryInspector {
   const { core, membersOf, find } = parts;
 
   function historySpace(filter: JsonObject): Checked<string> {

@@ -5,10 +5,10 @@ import type { EdgeMessage } from '../../../protocol/messages.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import type { HandoverService, SpaceService } from '../spaces/index.ts';
-import type { MeaningComponents } from './memory-nearest.ts';
+import type { SemanticSearchComponents } from './memory-nearest.ts';
 import { createMemoryService, type MemoryService, type MemoryServiceInit } from './memory-service.ts';
 
-export interface MemoryComponents extends MeaningComponents {
+export interface MemoryComponents extends SemanticSearchComponents {
   readonly core: PeerCore;
   readonly presence: PresenceModule;
   readonly spaces: SpaceService;

@@ -10,7 +10,7 @@ import type { DenseService } from '../discovery/index.ts';
 import { askMemory, isSemantic, type MemoryAnswer, type MemoryQuestion } from './memory-queries.ts';
 import type { MemorySpace } from './memory-space.ts';
 
-export interface MeaningComponents {
+export interface SemanticSearchComponents {
   readonly vectors: VectorSource;
   readonly dense?: DenseService | undefined;
 }
@@ -20,7 +20,7 @@ const rerankedMax = 8;
 
 /** Calls `done` once a query's embeddings are ready or the model has timed out, or immediately if none are needed. */
 export function prepareAnswer(
-  parts: MeaningComponents,
+  parts: SemanticSearchComponents,
   space: MemorySpace,
   question: MemoryQuestion,
   done: () => void,
@@ -35,7 +35,7 @@ export function prepareAnswer(
 }
 
 export function answerQuestion(
-  parts: MeaningComponents,
+  parts: SemanticSearchComponents,
   space: MemorySpace,
   question: MemoryQuestion,
 ): MemoryAnswer {
@@ -55,7 +55,7 @@ export function answerQuestion(
 }
 
 /** A query with a minimum similarity is not reranked, so that every node returns the same result without delay. */
-function isReranked({ dense }: MeaningComponents, question: MemoryQuestion): boolean {
+function isReranked({ dense }: SemanticSearchComponents, question: MemoryQuestion): boolean {
   return (
     dense?.space === sentenceSpace &&
     question.what === 'graph' &&

@@ -4,11 +4,11 @@
  */
 
 import {
+  createMembership,
   readMemoryBody,
   readPolicy,
   type Scopes,
   scopesIn,
-  standingIn,
   writeCuts,
 } from '../../../crdt/exchange/index.ts';
 import { type CertifiedClaim, choosePolicy, type Independence, type Policy } from '../../../crdt/index.ts';
@@ -23,15 +23,15 @@ import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import { readCertified } from './memory-certificates.ts';
 import { createMemoryExchange } from './memory-exchange.ts';
 import { listStoredSpaces } from './memory-history.ts';
-import { createMemoryLook, type MemoryLook } from './memory-look.ts';
-import type { MeaningComponents } from './memory-nearest.ts';
+import { createMemoryInspector, type MemoryInspector } from './memory-look.ts';
+import type { SemanticSearchComponents } from './memory-nearest.ts';
 import type { ChangeMembers } from './memory-scopes.ts';
 import { createMemorySpace, type MemorySpace } from './memory-space.ts';
 import { createVouchers, readOwners } from './memory-standing.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { serveMemory } from './serve-memory.ts';
 
-export interface MemoryServiceComponents extends MeaningComponents {
+export interface MemoryServiceComponents extends SemanticSearchComponents {
   readonly core: PeerCore;
   readonly presence: PresenceModule;
   readonly membersOf: (space: SpaceId) => Members | undefined;
@@ -50,7 +50,7 @@ export interface MemoryServiceInit {
 }
 
 /** Handles agents' knowledge-graph messages. It handles `query` only for the kinds in `memoryKinds`. */
-export interface MemoryService extends MemoryLook {
+export interface MemoryService extends MemoryInspector {
   /** Handles a local agent's message. Returns false if the message is not for the knowledge graph. */
   serve(agent: LocalAgent, message: EdgeMessage): boolean;
   /** Ends the subscriptions of an agent that disconnected. */
@@ -115,7 +115,7 @@ export function createMemoryService(
     closeLater(id);
     const known = spaces.get(id);
     if (known !== undefined) return known;
-    const membership = standingIn(id, vouchers, () => membersOf(id));
+    const membership = createMembership(id, vouchers, () => membersOf(id));
     const space = createMemorySpace(
       {
         core,
@@ -252,7 +252,7 @@ export function createMemoryService(
       spaces.get(outcome.space)?.tellGraph({ type: 'claims-certified', claims: [claim] });
     },
     // The mesh-wide `commons` space always exists, even before its first write.
-    ...createMemoryLook({
+    ...createMemoryInspector({
       ...components,
       find: (id) => (id === 'commons' || (isOver(id) && isOurs(id)) ? open(id) : spaces.get(id)),
     }),

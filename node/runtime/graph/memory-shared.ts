@@ -98,14 +98,14 @@ export interface DocumentUpdate {
 }
 
 /** A document update in the form sent to agents. */
-export interface SaidUpdate {
+export interface EncodedUpdate {
   readonly author: Did;
   readonly id: string;
   /** Base64url. */
   readonly update: string;
 }
 
-export function sayUpdate({ author, id, update }: DocumentUpdate): SaidUpdate {
+export function encodeUpdate({ author, id, update }: DocumentUpdate): EncodedUpdate {
   return { author, id, update: toBase64Url(update) };
 }
 
@@ -115,7 +115,7 @@ const documentBytesMax = 16 * 1024 * 1024;
 const pageBytesMax = 96 * 1024;
 
 /** The Yjs updates of a space's documents. An author can delete its own updates by writing one that replaces them. */
-export class DocumentShelf {
+export class DocumentStore {
   private readonly documents = new Map<string, Map<string, DocumentUpdate>>();
   private readonly bytes = new Map<string, number>();
 
@@ -144,16 +144,16 @@ export class DocumentShelf {
   }
 
   /** Returns one page of updates in name order, starting after the cursor `after`. */
-  page(document: string, after: string): { items: readonly SaidUpdate[]; next: string | undefined } {
+  page(document: string, after: string): { items: readonly EncodedUpdate[]; next: string | undefined } {
     const updates = this.documents.get(document) ?? new Map<string, DocumentUpdate>();
     const names = [...updates.keys()].filter((name) => name > after).sort(compareText);
-    const items: SaidUpdate[] = [];
+    const items: EncodedUpdate[] = [];
     let bytes = 0;
     for (const name of names) {
       const update = updates.get(name)!;
       bytes += update.update.length;
       if (items.length > 0 && bytes > pageBytesMax) break;
-      items.push(sayUpdate(update));
+      items.push(encodeUpdate(update));
     }
     return { items, next: items.length < names.length ? names[items.length - 1] : undefined };
   }

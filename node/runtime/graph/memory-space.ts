@@ -30,8 +30,8 @@ import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
-import { findAuthorsAhead, isTimeToLook, isWorthCompacting } from './memory-compaction.ts';
-import { DocumentShelf, type DocumentUpdate } from './memory-shared.ts';
+import { findAuthorsAhead, isCompactionCheckDue, isWorthCompacting } from './memory-compaction.ts';
+import { DocumentStore, type DocumentUpdate } from './memory-shared.ts';
 import { createMemoryVectors } from './memory-vectors.ts';
 
 /** The replica effects that send data to other nodes. */
@@ -74,7 +74,7 @@ export interface MemorySpace {
   readonly graph: Graph;
   readonly traces: TraceView;
   readonly classic: ClassicView;
-  readonly documents: DocumentShelf;
+  readonly documents: DocumentStore;
   /** True once another replica has responded, so the local state may be complete. */
   isHeard: boolean;
   isReady(): boolean;
@@ -136,7 +136,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
   );
   const traces = new TraceView();
   const classic = new ClassicView();
-  const documents = new DocumentShelf();
+  const documents = new DocumentStore();
   const waiting = new Map<string, (outcome: EditOutcome) => void>();
   const writers = new Map<Did, Did | undefined>();
   /** The membership version that each writer last referenced. */
@@ -300,7 +300,8 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
       const request = `e${requestNumber}`;
       waiting.set(request, (outcome) => {
         done(outcome);
-        if (outcome.ok && isTimeToLook(outcome.seq)) core.turn.beforeCommit(() => compact(author, members));
+        if (outcome.ok && isCompactionCheckDue(outcome.seq))
+          core.turn.beforeCommit(() => compact(author, members));
       });
       give({ type: 'local-edit', author, request, members, edits });
     },

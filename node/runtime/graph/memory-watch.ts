@@ -4,7 +4,7 @@ import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgents, Speaker } from '../presence/index.ts';
 import { isEntityReadable } from './memory-reading.ts';
-import { type DocumentUpdate, sayUpdate } from './memory-shared.ts';
+import { type DocumentUpdate, encodeUpdate } from './memory-shared.ts';
 import type { MemorySpace } from './memory-space.ts';
 
 export interface MemoryWatchComponents {
@@ -84,7 +84,7 @@ export function createMemoryWatch({
       const [did, subscription] = name.split(' ') as [Did, string];
       if (!mayRead(id, did, [`document/${document}`])) continue;
       for (let at = 0; at < updates.length; at += updatesPerEventMax) {
-        const said = updates.slice(at, at + updatesPerEventMax).map(sayUpdate);
+        const said = updates.slice(at, at + updatesPerEventMax).map(encodeUpdate);
         const event = { kind: 'document', space: id, document, updates: said };
         const text = JSON.stringify({ type: 'event', subscription, event });
         core.turn.afterCommit(() => agents.get(did)?.link?.send(text));

@@ -13,7 +13,7 @@ import type { LocalAgent } from '../presence/index.ts';
 import { renderError } from '../presence/index.ts';
 import { type EditMessage, prepareEdit } from './memory-edits.ts';
 import type { createMemoryExchange } from './memory-exchange.ts';
-import { answerQuestion, type MeaningComponents, prepareAnswer } from './memory-nearest.ts';
+import { answerQuestion, prepareAnswer, type SemanticSearchComponents } from './memory-nearest.ts';
 import {
   documentSubscriptionSchema,
   graphSubscriptionSchema,
@@ -28,7 +28,7 @@ import type { EditOutcome, MemorySpace } from './memory-space.ts';
 import type { createVouchers } from './memory-standing.ts';
 import type { createMemoryWatch } from './memory-watch.ts';
 
-interface MemoryParts extends MeaningComponents {
+interface MemoryParts extends SemanticSearchComponents {
   readonly core: PeerCore;
   readonly spaces: ReadonlyMap<SpaceId, MemorySpace>;
   readonly vouchers: ReturnType<typeof createVouchers>;

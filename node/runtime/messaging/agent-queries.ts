@@ -17,7 +17,7 @@ import type { PermissionService } from './permission-service.ts';
 import type { ThreadService } from './thread-service.ts';
 
 /** The services that hold recent messages and control access to them. */
-export interface SaidLately {
+export interface RecentMessageSources {
   readonly permissions: PermissionService;
   readonly threads: ThreadService;
   readonly commons: CommonsService;
@@ -32,7 +32,7 @@ type Query = EdgeMessageOf<'query'>;
 
 export function answerQuery(
   components: MessagingComponents,
-  { permissions, threads, commons }: SaidLately,
+  { permissions, threads, commons }: RecentMessageSources,
   agent: LocalAgent,
   query: Query,
 ): Checked<Found> {
@@ -64,7 +64,7 @@ export function answerQuery(
         items: commons.openAsks.list(query.text ?? '', components.core.clock.nowMs()),
       });
     case 'experience':
-      return tellExperience(components, query);
+      return answerExperience(components, query);
     default:
       return refuse('AMP-1005', `Nothing here answers "${query.what}".`, 'what');
   }
@@ -76,7 +76,7 @@ function isNamed(agents: unknown): (one: Record<string, unknown>) => boolean {
 }
 
 /** Returns the team history of the candidates in `filter.agents` for a task. */
-function tellExperience({ experience }: MessagingComponents, { text, filter }: Query): Checked<Found> {
+function answerExperience({ experience }: MessagingComponents, { text, filter }: Query): Checked<Found> {
   const agents = z.array(f.did).max(1_000).safeParse(filter?.agents);
   if (!agents.success)
     return refuse('AMP-1005', 'Name the agents to be told of as a list of DIDs.', 'filter.agents');

@@ -3,7 +3,7 @@
  */
 import type { Did } from '../../../protocol/brand.ts';
 import { longReferenceOf } from '../../../protocol/long-content/index.ts';
-import { agentAccess, mayHearAsks } from '../../permissions/index.ts';
+import { agentAccess, maySeeRequests } from '../../permissions/index.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import type { MembershipService } from './membership-service.ts';
 import type { MessagingComponents, MessagingInit } from './messaging-components.ts';
@@ -61,7 +61,7 @@ export class ArrivalService {
     }
     for (const earlier of this.#beside.threads.hear(message, receiver)) {
       const access = this.#parts.presence.local.get(receiver)?.link?.access ?? agentAccess;
-      if (earlier.envelope.type === 'broadcast' && !mayHearAsks(access)) continue;
+      if (earlier.envelope.type === 'broadcast' && !maySeeRequests(access)) continue;
       if (this.#isNewTo(earlier, receiver))
         this.#parts.delivery.mail.arrive(earlier, [receiver], this.#core.self, {
           isKnown: false,

@@ -4,7 +4,7 @@ import { passesFilter } from '../../../discovery/query.ts';
 import { listSubrequests } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
-import { agentAccess, mayHearAsks } from '../../permissions/index.ts';
+import { agentAccess, maySeeRequests } from '../../permissions/index.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
@@ -29,7 +29,7 @@ export interface CommonsServiceNeighbours {
 }
 
 /** Threshold multiplier for sub-requests, since each is another chance of an accidental match. A heuristic value. */
-const wishFactor = 1.5;
+const subrequestFactor = 1.5;
 
 export class CommonsService {
   readonly #parts: MessagingComponents;
@@ -66,7 +66,7 @@ export class CommonsService {
     const others = this.#parts.presence.local
       .list()
       .filter((agent) => agent.did !== envelope.from && agent.link !== undefined)
-      .filter((agent) => mayHearAsks(agent.link?.access ?? agentAccess))
+      .filter((agent) => maySeeRequests(agent.link?.access ?? agentAccess))
       .filter((agent) => this.#hasWhatItNeeds(agent.did, message));
     const dids = others.map((agent) => agent.did);
     const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);
@@ -85,7 +85,7 @@ export class CommonsService {
     for (const [at, { agent: did, similarity: exact }] of match(envelope.query).entries()) {
       const { name, threshold = usual } = this.#parts.presence.local.get(did)!;
       const similarity = Math.round(exact * 1_000) / 1_000;
-      if (exact < threshold && byWish.every((one) => one[at]!.similarity < threshold * wishFactor)) {
+      if (exact < threshold && byWish.every((one) => one[at]!.similarity < threshold * subrequestFactor)) {
         silent.push({ agent: did, name, similarity });
         continue;
       }

@@ -10,10 +10,10 @@ import { isOwnTopic } from '../../../protocol/own-marks.ts';
 import {
   type Access,
   agentAccess,
-  judge,
+  authorize,
   type Operation,
   operatorAccess,
-  type Standing,
+  type SpaceRole,
   type Viewer,
 } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
@@ -32,21 +32,21 @@ export class PermissionService {
   judge(agent: LocalAgent, message: EdgeMessage | Draft, bytes: number): Checked<undefined> {
     const access = accessOf(agent);
     const standing = () => this.#standing(agent.did, spaceOf(message));
-    const said = judge(access, `say ${message.type}`, standing);
+    const said = authorize(access, `say ${message.type}`, standing);
     if (!said.ok) return said;
-    if (message.type === 'query') return judge(access, `query ${message.what}`, standing);
+    if (message.type === 'query') return authorize(access, `query ${message.what}`, standing);
     if (message.type !== 'subscribe')
       return this.#budget.spend(agent, { type: message.type, bytes }, this.#parts.core.clock.nowMs());
     const { topic = 'messages' } = message.filter;
-    return judge(access, `hear ${isOwnTopic(topic) ? 'messages' : String(topic)}`, standing);
+    return authorize(access, `hear ${isOwnTopic(topic) ? 'messages' : String(topic)}`, standing);
   }
 
   /** Checks whether the agent may perform an operation, in the given space if there is one. */
   may(agent: LocalAgent, operation: Operation, space?: SpaceId): Checked<undefined> {
-    return judge(accessOf(agent), operation, () => this.#standing(agent.did, space));
+    return authorize(accessOf(agent), operation, () => this.#standing(agent.did, space));
   }
 
-  #standing(agent: Did, space: unknown): Standing {
+  #standing(agent: Did, space: unknown): SpaceRole {
     if (typeof space !== 'string' || space === 'commons') return 'member';
     const { machine } = this.#parts.spaces;
     if (machine.members(space as SpaceId)?.owners.includes(agent) === true) return 'owner';

@@ -22,7 +22,7 @@ function readThread(id: string, text: string): string {
   return text.includes('thread":') ? threadOf(JSON.parse(text) as Envelope) : id;
 }
 
-export class ThreadMemory {
+export class ThreadCache {
   chars = 0;
   /** Signed message texts by id. They are parsed again on each lookup. */
   readonly #messages = new LongCompactMap<string, string>();

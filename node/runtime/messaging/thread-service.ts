@@ -6,14 +6,14 @@ import type { Envelope } from '../../../protocol/messages.ts';
 import { maySeeMessage, type Viewer } from '../../permissions/index.ts';
 import type { SealedEnvelope } from '../core/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
-import { ThreadMemory, threadOf } from './thread-memory.ts';
+import { ThreadCache, threadOf } from './thread-memory.ts';
 
 /** Maximum number of threads tracked per agent. */
 const agentThreadsMax = 1_024;
 
 export class ThreadService {
   readonly #spaces: SpaceService;
-  readonly memory: ThreadMemory = new ThreadMemory();
+  readonly memory: ThreadCache = new ThreadCache();
   /** The threads that each local agent takes part in. The agent has already received their history. */
   readonly #agentThreads = new CompactMap<Did, Set<string>>();
   readonly #lastBroadcasts = new CompactMap<Did, Envelope>();

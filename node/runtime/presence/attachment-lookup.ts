@@ -22,7 +22,7 @@ export interface AttachmentLookupComponents {
 }
 
 /** Maximum number of local agents announced to a neighbour, which only needs a few as candidate BFT witnesses. */
-const toldMax = 64;
+const announcedMax = 64;
 /** Initial delay before retrying a failed lookup. It doubles with each attempt. */
 const retryMs = 2_000;
 const attemptsMax = 6;
@@ -122,7 +122,7 @@ export class AttachmentLookup {
 
   /** Sends a new neighbour the attachment records of local agents. */
   greet(node: NodeId): void {
-    const here = this.#parts.local.list().slice(0, toldMax);
+    const here = this.#parts.local.list().slice(0, announcedMax);
     if (here.length === 0) return;
     this.#ownPacket ??= encodePacket({
       packet: 'attachments',

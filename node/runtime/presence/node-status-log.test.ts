@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../protocol/brand.ts';
 import type { PeerCore } from '../core/peer-core.ts';
-import { NodeRoll } from './node-status-log.ts';
+import { NodeStatusLog } from './node-status-log.ts';
 
 test('nodes that come up within a second are one line, and one alone is a line of its own', () => {
   const notes: unknown[] = [];
@@ -17,7 +17,7 @@ test('nodes that come up within a second are one line, and one alone is a line o
       },
     },
   } as unknown as PeerCore;
-  const roll = new NodeRoll(core);
+  const roll = new NodeStatusLog(core);
   for (let i = 0; i < 20; i++) roll.noteUp(`n${i}` as NodeId);
   roll.noteDown('m' as NodeId);
   expect(timerCount).toBe(1);

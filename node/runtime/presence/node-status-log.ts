@@ -7,7 +7,7 @@ const gatherMs = 1_000;
 /** Maximum number of nodes named in one event. */
 const namedMax = 16;
 
-export class NodeRoll {
+export class NodeStatusLog {
   readonly #core: PeerCore;
   /** Allocated on demand, since it is usually empty. */
   #waiting: { readonly up: NodeId[]; readonly down: NodeId[] } | undefined;

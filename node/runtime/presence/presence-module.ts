@@ -5,7 +5,7 @@ import type { Directory } from '../../../protocol/ports.ts';
 import { EnvelopeService, type PeerCore } from '../core/index.ts';
 import { AttachmentService } from './attachment-service.ts';
 import { LocalAgents, type LocalAgentsInit } from './local-agents.ts';
-import { NodeRoll } from './node-status-log.ts';
+import { NodeStatusLog } from './node-status-log.ts';
 
 /** Receives changes of agent locations. */
 export interface LocationListener {
@@ -29,14 +29,14 @@ export class PresenceModule {
   /** Records which node each agent is attached to. */
   readonly registry = new AttachmentRegistry();
   readonly local: LocalAgents;
-  readonly roll: NodeRoll;
+  readonly roll: NodeStatusLog;
   readonly envelopes: EnvelopeService;
   readonly attachments: AttachmentService;
 
   constructor({ core, directory, listener }: PresenceComponents, init: PresenceInit) {
     const { registry } = this;
     this.local = new LocalAgents(core, registry, init);
-    this.roll = new NodeRoll(core);
+    this.roll = new NodeStatusLog(core);
     this.envelopes = new EnvelopeService(core, registry);
     this.attachments = new AttachmentService(
       { core, registry, local: this.local, directory, listener },

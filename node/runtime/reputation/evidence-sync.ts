@@ -7,7 +7,7 @@
  */
 
 import * as z from 'zod';
-import { playbookBucket } from '../../../discovery/learning/index.ts';
+import { teamRecordBucket } from '../../../discovery/learning/index.ts';
 import { outcomeBucket } from '../../../discovery/reputation/index.ts';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../../protocol/bytes.ts';
@@ -19,11 +19,11 @@ import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 
 /** The storage bucket of each record type. Keys are the records' SHA-256 in hex. */
-const evidenceBuckets = { outcome: outcomeBucket, play: playbookBucket } as const;
+const evidenceBuckets = { outcome: outcomeBucket, play: teamRecordBucket } as const;
 export type EvidenceSource = keyof typeof evidenceBuckets;
 
 /** Validates and stores a record from another node. Duplicates are accepted. */
-export interface EvidenceKeeper {
+export interface EvidenceStore {
   keepEvidence(source: EvidenceSource, bytes: Uint8Array): Checked<unknown>;
 }
 
@@ -108,7 +108,7 @@ export class EvidenceSync implements TimerOwner {
     }
   }
 
-  onPacket(from: NodeId, object: JsonObject, keeper: EvidenceKeeper): void {
+  onPacket(from: NodeId, object: JsonObject, keeper: EvidenceStore): void {
     const read = matchReceived(bodySchema, object);
     if (!read.ok) return this.#core.countIgnored('evidence', read.refusal.code);
     const body = read.value;

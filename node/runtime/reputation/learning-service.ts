@@ -5,19 +5,19 @@
  */
 import {
   createDriftWatch,
-  createPlaybook,
+  createTeamHistory,
   type DriftEffect,
-  decodePlay,
+  decodeTeamRecord,
   detectRoles,
   type Expectation,
   type ObservedConduct,
-  type Playbook,
-  type PlaybookInput,
-  type PlayContext,
-  type PlayDraft,
-  playbookBucket,
   type RoleFinding,
-  sealPlay,
+  sealTeamRecord,
+  type TeamHistory,
+  type TeamHistoryInput,
+  type TeamRecordContext,
+  type TeamRecordDraft,
+  teamRecordBucket,
 } from '../../../discovery/learning/index.ts';
 import { findSigner } from '../../../discovery/record-authority.ts';
 import { cosine } from '../../../discovery/vector-index.ts';
@@ -34,7 +34,13 @@ import type { GossipVerdict } from '../../../protocol/ports.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, LocalAgents, Speaker } from '../presence/index.ts';
-import { playOfJob, playOfTeam, playTextOf, rescuersOf, type SeenPlay } from './team-record.ts';
+import {
+  contentText,
+  type ObservedTeamRecord,
+  rescuersOf,
+  teamRecordOfCoalition,
+  teamRecordOfJob,
+} from './team-record.ts';
 
 export interface LearningServiceComponents {
   readonly core: PeerCore;
@@ -49,7 +55,7 @@ export interface LearningServiceComponents {
 }
 
 export interface LearningService {
-  readonly book: Playbook;
+  readonly book: TeamHistory;
   /** Records the team's result when a requester closes a job's space. */
   dissolved(envelope: EnvelopeOf<'dissolve'>): void;
   /** Records a local requester's rating of a job, which replaces the score computed from met requirements. */
@@ -78,7 +84,7 @@ export interface Experience {
   }[];
   /** How much better or worse each known pair performs than its members alone, from −0.2 to 0.2. */
   readonly pairs: readonly { readonly a: Did; readonly b: Did; readonly synergy: number }[];
-  readonly form: ReturnType<Playbook['bestForm']>;
+  readonly form: ReturnType<TeamHistory['bestForm']>;
 }
 
 /** Minimum cosine similarity for two tasks to be of the same kind. Heuristic: typical of paraphrases. */
@@ -91,13 +97,13 @@ const excerptLength = 600;
 
 export function createLearningService(components: LearningServiceComponents): LearningService {
   const { core, agents, vectors } = components;
-  const book = createPlaybook({ isOwn: (asker) => agents.get(asker) !== undefined });
+  const book = createTeamHistory({ isOwn: (asker) => agents.get(asker) !== undefined });
   const drift = createDriftWatch();
   const rankFactors = new Map<Did, number>();
   const behaviours = new Map<Did, Mutable<ObservedConduct>>();
   const kindVectors = new Map<string, Int8Array>();
 
-  function context(): PlayContext {
+  function context(): TeamRecordContext {
     const { mesh, keys } = core;
     return {
       mesh,
@@ -112,7 +118,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     };
   }
 
-  function step(input: PlaybookInput): boolean {
+  function step(input: TeamHistoryInput): boolean {
     let isNew = false;
     for (const effect of book.step(input)) {
       if (effect.type === 'persist') {
@@ -131,15 +137,18 @@ export function createLearningService(components: LearningServiceComponents): Le
     const by = agents.get(asker);
     if (by === undefined || space === undefined) return;
     const team = teamOutcomeSchema.safeParse(outcome);
-    if (team.success) return notePlay(by, space, playOfTeam(team.data as UnsignedOutcome));
+    if (team.success) return notePlay(by, space, teamRecordOfCoalition(team.data as UnsignedOutcome));
     const entries = components.entriesOf(space as SpaceId);
     const view = viewJob(entries);
     if (view.asker !== asker) return;
     noteBehaviours(view);
     for (const contribution of view.contributions)
       if (contribution.author !== asker)
-        answered(asker, contribution.author, { id: contribution.id, text: playTextOf(contribution.content) });
-    notePlay(by, space, playOfJob(view, entries, components.claims.claimCountOf(space as SpaceId)));
+        answered(asker, contribution.author, {
+          id: contribution.id,
+          text: contentText(contribution.content),
+        });
+    notePlay(by, space, teamRecordOfJob(view, entries, components.claims.claimCountOf(space as SpaceId)));
   }
 
   function rated(by: LocalAgent, space: string, score: number): void {
@@ -152,12 +161,12 @@ export function createLearningService(components: LearningServiceComponents): Le
     else core.timers.apply('rating', { type: 'set-timer', timer: space, dueAtMs: at + 2 }, note);
   }
 
-  function notePlay(by: LocalAgent, space: string, { goal, ...seen }: SeenPlay): void {
+  function notePlay(by: LocalAgent, space: string, { goal, ...seen }: ObservedTeamRecord): void {
     if (seen.members.length === 0) return;
     const asker = by.did;
     if (!by.isHosted && !by.attachment.scopes.includes('records'))
       return core.countIgnored('playbook', 'no-scope');
-    const draft: PlayDraft = {
+    const draft: TeamRecordDraft = {
       record: 'play',
       mesh: core.mesh,
       asker,
@@ -168,7 +177,7 @@ export function createLearningService(components: LearningServiceComponents): Le
       at: core.clock.nowMs(),
       ...(by.isHosted ? {} : { key: by.attachment.sessionKey, attachment: by.attachment }),
     };
-    const play = sealPlay(draft, core.keys);
+    const play = sealTeamRecord(draft, core.keys);
     if (!step({ type: 'play-received', atMs: core.clock.nowMs(), play })) return;
     const { kind, score, members } = play.body;
     core.note({
@@ -196,7 +205,7 @@ export function createLearningService(components: LearningServiceComponents): Le
   }
 
   function admitRecord(bytes: Uint8Array): Checked<unknown> {
-    const play = decodePlay(bytes, context());
+    const play = decodeTeamRecord(bytes, context());
     if (play.ok) step({ type: 'play-received', atMs: core.clock.nowMs(), play: play.value });
     return play;
   }
@@ -350,8 +359,8 @@ export function createLearningService(components: LearningServiceComponents): Le
   }
 
   function start(): void {
-    for (const { value } of core.store.scan(playbookBucket, '', '', Number.MAX_SAFE_INTEGER)) {
-      const play = decodePlay(value as Uint8Array, context());
+    for (const { value } of core.store.scan(teamRecordBucket, '', '', Number.MAX_SAFE_INTEGER)) {
+      const play = decodeTeamRecord(value as Uint8Array, context());
       if (play.ok) step({ type: 'play-loaded', atMs: core.clock.nowMs(), play: play.value });
       else core.countIgnored('playbook', play.refusal.code);
     }

@@ -11,9 +11,9 @@ import {
   type OutcomeContext,
   type OutcomeDraft,
   outcomeBucket,
+  type ReputationInput,
   ReputationTable,
   type SealedOutcome,
-  type StandingInput,
   sealOutcome,
 } from '../../../discovery/reputation/index.ts';
 import type { AgentStanding } from '../../../discovery/search.ts';
@@ -134,7 +134,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     };
   }
 
-  function step(input: StandingInput): boolean {
+  function step(input: ReputationInput): boolean {
     let isNew = false;
     for (const effect of book.step(input)) {
       if (effect.type === 'persist') {

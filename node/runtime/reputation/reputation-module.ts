@@ -2,7 +2,7 @@
  * Wires up the reputation services. The outcome and learning services are created only when data or a query needs them.
  */
 
-import { playbookBucket } from '../../../discovery/learning/index.ts';
+import { teamRecordBucket } from '../../../discovery/learning/index.ts';
 import { outcomeBucket } from '../../../discovery/reputation/index.ts';
 import type { AgentStanding } from '../../../discovery/search.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
@@ -14,12 +14,12 @@ import type { CapabilityService } from '../discovery/index.ts';
 import type { PresenceModule, Speaker } from '../presence/index.ts';
 import { findOperatorAgent } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
-import { type EvidenceKeeper, type EvidenceSource, EvidenceSync } from './evidence-sync.ts';
+import { type EvidenceSource, type EvidenceStore, EvidenceSync } from './evidence-sync.ts';
 import { createLearningService, type LearningService } from './learning-service.ts';
 import { LoadService } from './load-service.ts';
 import { createOutcomeService, type OutcomeService } from './outcome-service.ts';
 
-export interface ExperienceComponents {
+export interface ReputationComponents {
   readonly core: PeerCore;
   readonly vectors: VectorSource;
   readonly presence: PresenceModule;
@@ -32,14 +32,14 @@ export interface ExperienceComponents {
   };
 }
 
-export class ReputationModule implements EvidenceKeeper {
-  readonly #parts: ExperienceComponents;
+export class ReputationModule implements EvidenceStore {
+  readonly #parts: ReputationComponents;
   readonly load: LoadService;
   readonly evidence: EvidenceSync;
   #outcomes: OutcomeService | undefined;
   #learning: LearningService | undefined;
 
-  constructor(parts: ExperienceComponents) {
+  constructor(parts: ReputationComponents) {
     this.#parts = parts;
     this.load = new LoadService(parts);
     this.evidence = new EvidenceSync(parts.core);
@@ -102,7 +102,7 @@ export class ReputationModule implements EvidenceKeeper {
   start(): void {
     const { store } = this.#parts.core;
     if (hasRows(store, outcomeBucket)) void this.outcomes;
-    if (hasRows(store, playbookBucket)) void this.learning;
+    if (hasRows(store, teamRecordBucket)) void this.learning;
     this.evidence.start();
     this.load.update();
   }

@@ -1,5 +1,5 @@
 /** Derives a team record from a finished job or coalition: who did what, how they collaborated, and the score. */
-import type { PlayDraft } from '../../../discovery/learning/index.ts';
+import type { TeamRecordDraft } from '../../../discovery/learning/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { UnsignedOutcome } from '../../../protocol/coalition/index.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
@@ -9,12 +9,12 @@ const membersMax = 31;
 const skillsMax = 16;
 
 /** The observed part of a team record. The signer and the kind of task are added later. */
-export type SeenPlay = Pick<PlayDraft, 'members' | 'talk' | 'proposals' | 'score'> & {
+export type ObservedTeamRecord = Pick<TeamRecordDraft, 'members' | 'talk' | 'proposals' | 'score'> & {
   readonly goal: string;
 };
 
 /** Builds a coalition's team record. The score is the fraction of completed items, weighted by any quality ratings. */
-export function playOfTeam({ goal, members, items }: UnsignedOutcome): SeenPlay {
+export function teamRecordOfCoalition({ goal, members, items }: UnsignedOutcome): ObservedTeamRecord {
   const done = items.filter((item) => item.agent !== undefined);
   return {
     goal,
@@ -29,12 +29,16 @@ export function playOfTeam({ goal, members, items }: UnsignedOutcome): SeenPlay 
 }
 
 /** Builds a job's team record. A team that wrote more claims than messages counts as using shared memory. */
-export function playOfJob(view: JobView, entries: readonly Envelope[], claimCount: number): SeenPlay {
+export function teamRecordOfJob(
+  view: JobView,
+  entries: readonly Envelope[],
+  claimCount: number,
+): ObservedTeamRecord {
   return {
     goal: view.goal,
     members: membersOf(view),
     score: scoreOf(view),
-    talk: claimCount > entries.length ? 'shared-memory' : talkOf(entries),
+    talk: claimCount > entries.length ? 'shared-memory' : communicationStyleOf(entries),
     proposals: haveRivals(view) ? 'rival' : 'shared',
   };
 }
@@ -90,11 +94,11 @@ function haveRivals(view: JobView): boolean {
   );
 }
 
-function talkOf(entries: readonly Envelope[]): 'direct' | 'broadcast' {
+function communicationStyleOf(entries: readonly Envelope[]): 'direct' | 'broadcast' {
   const direct = entries.filter((entry) => typeof entry.to === 'string').length;
   return direct * 2 > entries.length ? 'direct' : 'broadcast';
 }
 
-export function playTextOf(content: string | Readonly<Record<string, unknown>>): string {
+export function contentText(content: string | Readonly<Record<string, unknown>>): string {
   return typeof content === 'string' ? content : JSON.stringify(content);
 }

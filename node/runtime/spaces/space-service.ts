@@ -29,9 +29,9 @@ import {
   type SpacePacket,
 } from '../../../protocol/space/space-machine.ts';
 import type { PeerCore, SealedEnvelope, TimerOwner } from '../core/index.ts';
-import { encodeEntries, encodePacket, type PacketOf, Turns } from '../core/index.ts';
+import { encodeEntries, encodePacket, type PacketOf, RoundRobin } from '../core/index.ts';
 import type { LocalAgent, PresenceModule } from '../presence/index.ts';
-import { RollCall } from '../tokens/index.ts';
+import { ConfirmedSender } from '../tokens/index.ts';
 import { listQuarantined } from './entry-gate.ts';
 
 export interface SpaceServiceComponents {
@@ -51,14 +51,14 @@ export class SpaceService implements TimerOwner {
   /** Parsed envelopes of the entries that the state machine is still processing. */
   readonly #opened = new CompactMap<string, SealedEnvelope>();
   readonly #holdersOf = new CompactMap<SpaceId, Holders>();
-  readonly #turns: Turns;
-  readonly rollCall: RollCall;
+  readonly #turns: RoundRobin;
+  readonly rollCall: ConfirmedSender;
 
   constructor(parts: SpaceServiceComponents) {
     this.#parts = parts;
     this.#core = parts.core;
-    this.#turns = new Turns(parts.core.rng, fanOut);
-    this.rollCall = new RollCall(parts.core, 'moderation');
+    this.#turns = new RoundRobin(parts.core.rng, fanOut);
+    this.rollCall = new ConfirmedSender(parts.core, 'moderation');
     this.#load();
   }
 

@@ -9,7 +9,7 @@ import type { JsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { encodePacket, type PeerCore } from '../core/index.ts';
 
-export interface RollCallResult {
+export interface NodeConfirmation {
   /** Whether the node applied the update. */
   readonly follows: boolean;
   /** The node's display name. */
@@ -17,11 +17,11 @@ export interface RollCallResult {
 }
 
 /** Acknowledgements by node. Nodes that did not reply in time are absent. */
-export type Confirmations = ReadonlyMap<NodeId, RollCallResult>;
+export type Confirmations = ReadonlyMap<NodeId, NodeConfirmation>;
 
 interface OpenCall {
   readonly silent: Set<NodeId>;
-  readonly answers: Map<NodeId, RollCallResult>;
+  readonly answers: Map<NodeId, NodeConfirmation>;
   readonly done: (answers: Confirmations) => void;
 }
 
@@ -29,7 +29,7 @@ interface OpenCall {
 const tryCount = 3;
 const tryMs = 1_000;
 
-export class RollCall {
+export class ConfirmedSender {
   readonly #core: PeerCore;
   readonly #machine: string;
   readonly #open = new CompactMap<string, OpenCall>();
@@ -62,7 +62,11 @@ export class RollCall {
   }
 
   /** Replies to a request packet with the result of `confirm`, or records a reply packet. */
-  onPacket(from: NodeId, { call, answers, follows, name }: JsonObject, confirm: () => RollCallResult): void {
+  onPacket(
+    from: NodeId,
+    { call, answers, follows, name }: JsonObject,
+    confirm: () => NodeConfirmation,
+  ): void {
     if (typeof call === 'string') return this.send(from, { ...confirm(), answers: call.slice(0, 16) });
     if (typeof answers !== 'string') return;
     const open = this.#open.get(answers);

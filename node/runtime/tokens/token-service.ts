@@ -20,7 +20,7 @@ import {
 import { type Access, readRights } from '../../permissions/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { type AdmissionChange, Admissions, type NodeAdmission } from './admissions.ts';
-import { type Confirmations, RollCall } from './roll-call.ts';
+import { type Confirmations, ConfirmedSender } from './roll-call.ts';
 
 export const tokenBucket = 'tokens';
 /** Heuristic: more tokens than people can manage. */
@@ -28,7 +28,7 @@ const tokensMax = 1_000;
 /** A record has about 500 bytes, and a packet holds up to 64 KiB. */
 const recordsPerPacket = 50;
 
-export interface OperatorNews {
+export interface OperatorUpdate {
   readonly records?: readonly TokenRecord[];
   readonly admissions?: readonly NodeAdmission[];
 }
@@ -42,7 +42,7 @@ export interface TokenServiceInit {
 export class TokenService {
   readonly #core: PeerCore;
   readonly admissions: Admissions;
-  readonly #rollCall: RollCall;
+  readonly #rollCall: ConfirmedSender;
   readonly #nodeName: string;
   /** Token records, keyed by the hash of their secret. */
   readonly #tokens = new CompactMap<string, TokenRecord>();
@@ -51,7 +51,7 @@ export class TokenService {
   constructor(core: PeerCore, { operators = [], nodeName }: TokenServiceInit) {
     this.#core = core;
     this.admissions = new Admissions(core, operators);
-    this.#rollCall = new RollCall(core, 'tokens');
+    this.#rollCall = new ConfirmedSender(core, 'tokens');
     this.#nodeName = nodeName;
     for (const { key, value } of core.store.scan(tokenBucket, '', '', Number.MAX_SAFE_INTEGER))
       this.#tokens.set(key, JSON.parse(value as string) as TokenRecord);
@@ -131,11 +131,11 @@ export class TokenService {
     this.#tell(node, 'admissions', this.admissions.list());
   }
 
-  #spread(kind: keyof OperatorNews, records: readonly object[], from?: NodeId): void {
+  #spread(kind: keyof OperatorUpdate, records: readonly object[], from?: NodeId): void {
     for (const node of this.#core.transport.peers()) if (node !== from) this.#tell(node, kind, records);
   }
 
-  #tell(node: NodeId, kind: keyof OperatorNews, records: readonly object[]): void {
+  #tell(node: NodeId, kind: keyof OperatorUpdate, records: readonly object[]): void {
     for (let at = 0; at < records.length; at += recordsPerPacket)
       this.#rollCall.send(node, { [kind]: records.slice(at, at + recordsPerPacket) });
   }
@@ -150,7 +150,7 @@ export class TokenService {
   /** Sends an update directly to these nodes, neighbours or not, and reports which of them applied it. */
   confirm(
     nodes: readonly NodeId[],
-    { records = [], admissions = [] }: OperatorNews,
+    { records = [], admissions = [] }: OperatorUpdate,
     done: (answers: Confirmations) => void,
   ): void {
     for (const node of nodes) this.#tell(node, 'admissions', admissions.slice(0, -recordsPerPacket));

@@ -7,10 +7,10 @@ import type {
   ConsensusInstance,
   ConsensusLimits,
   ConsensusMachine,
-  ConsensusMemory,
   ConsensusMessage,
   LogRow,
   ProposedValue,
+  RecoveredLog,
   Undecided,
   Vote,
 } from '../../../protocol/consensus/index.ts';
@@ -25,7 +25,7 @@ export interface LoneOptions {
   /** The member under test proposes first in this round. Default n - 1: the others come before. */
   readonly proposesIn?: number;
   readonly candidate?: unknown;
-  readonly memory?: ConsensusMemory;
+  readonly memory?: RecoveredLog;
   readonly limits?: Partial<ConsensusLimits>;
   /** Keep `sign` effects waiting until `signAll`, as a sovereign agent does. */
   readonly signsLate?: boolean;
@@ -100,7 +100,8 @@ export class Lone {
   /** As the runtime: only news get through. */
   receive(message: ConsensusMessage, from = this.others()[0]!): readonly ConsensusEffect[] {
     const sender = this.instance.members[from]!;
-    if (!this.machine.isNews(sender, message, this.nowMs)) return [{ type: 'ignored', reason: 'no-news' }];
+    if (!this.machine.isRelevant(sender, message, this.nowMs))
+      return [{ type: 'ignored', reason: 'no-news' }];
     return this.feed({
       type: 'message-received',
       atMs: this.nowMs,
