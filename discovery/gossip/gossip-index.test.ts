@@ -5,7 +5,8 @@ import { capabilityForm, capabilityKey, sealCapability, withdrawalOf } from '../
 import { discoveryLimits } from '../limits.ts';
 import { readSigned } from '../signed-record.ts';
 import { sealAnnex, writeVector } from '../vector-annex.ts';
-import { beaconBucket, GossipIndex, recordBucket, sequenceBucket } from './gossip-index.ts';
+import { GossipIndex, recordBucket, sequenceBucket } from './gossip-index.ts';
+import { beaconBucket } from './own-beacons.ts';
 
 function announce(network: GossipNetwork, node: NetworkNode, agent: number, text: string, fields = {}) {
   const capability = sealedOf(agent, text, { node: node.id, nowMs: network.nowMs, ...fields });

@@ -11,14 +11,7 @@ import type { Verified } from '../../protocol/signing.ts';
 import { type CapabilityRecord, capabilityKey, type SealedCapability } from '../capability-record.ts';
 import { type OpenedBeacon, type OpenedEntry, packEntry } from '../index-messages.ts';
 import { discoveryLimits } from '../limits.ts';
-import {
-  type BeaconDraft,
-  beaconIntervalMaxMs,
-  beaconIntervalMinMs,
-  beaconIntervalMs,
-  neighbourBeaconIntervalMs,
-  type SealedBeacon,
-} from '../presence.ts';
+import type { SealedBeacon } from '../presence.ts';
 import type { SearchAnswer } from '../query.ts';
 import { type SearchRequest, searchRecords } from '../search.ts';
 import { SequenceMemory } from '../sequence-memory.ts';
@@ -32,6 +25,7 @@ import type {
   GossipIndexInput,
 } from './gossip-index-io.ts';
 import { type HeldRecord, KnownNodes } from './known-nodes.ts';
+import { beaconTimer, OwnBeacons } from './own-beacons.ts';
 import { leaseTimer, type PresenceEffect, type PresenceInput, PresenceLeases } from './presence-leases.ts';
 import { isPublic, RecordTable, sequenceOf } from './record-table.ts';
 import { RecordVectors } from './record-vectors.ts';
@@ -39,21 +33,12 @@ import { RecordVectors } from './record-vectors.ts';
 export const recordBucket = 'discovery/capability';
 export const annexBucket = 'discovery/annex';
 export const sequenceBucket = 'discovery/sequence';
-export const beaconBucket = 'discovery/beacon';
 
 const timers = {
-  beacon: 'gossip-index/beacon',
   repair: 'gossip-index/repair',
   expiry: 'gossip-index/expiry',
   antiEntropy: 'gossip-index/anti-entropy',
 } as const;
-
-/**
- * Heartbeat sequence numbers follow the clock in ms and are reserved on disk in advance, so one write covers a minute.
- */
-const beaconSeqStep = 60_000;
-
-const none: ReadonlyMap<string, number> = new Map();
 
 export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect> {
   readonly #components: GossipIndexComponents;
@@ -65,12 +50,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   readonly #antiEntropy: AntiEntropy;
   readonly #vectors: RecordVectors;
   readonly #neighbours: NodeId[] = [];
-  #busy: ReadonlyMap<string, number> = none;
-  #away: ReadonlySet<string> = new Set();
-  #beaconSeq = 0;
-  #beaconSeqReserved = 0;
-  /** When the first heartbeat was signed, until a second one follows. The first states no interval. */
-  #arrivedAtMs: number | undefined;
+  readonly #beacons: OwnBeacons;
   #expiryDueAtMs = Number.POSITIVE_INFINITY;
   #repairDueAtMs = Number.POSITIVE_INFINITY;
   #isStopped = false;
@@ -84,6 +64,10 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     this.#table = new RecordTable(
       components.hashText ?? ((text) => toHex(components.hash(utf8(text)))),
       nodes,
+    );
+    this.#beacons = new OwnBeacons(
+      { table: this.#table, leases: this.#leases, neighbours: this.#neighbours },
+      this.#init,
     );
     this.#sequences = new SequenceMemory(sequenceBucket, this.#table);
     this.#vectors = new RecordVectors(
@@ -118,7 +102,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     const { atMs } = input;
     switch (input.type) {
       case 'start':
-        return [...this.#arrive(atMs), ...this.#setAntiEntropyTimer(atMs), ...this.#expire(atMs)];
+        return [...this.#beacons.start(atMs), ...this.#setAntiEntropyTimer(atMs), ...this.#expire(atMs)];
       case 'load':
         return this.#load(input);
       case 'announce':
@@ -128,11 +112,10 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       case 'presence-received':
         return this.#admitBeacon(input.beacon, atMs);
       case 'beacon-unheard':
-        this.#arrivedAtMs = undefined;
+        this.#beacons.onUnheard();
         return [];
       case 'load-changed':
-        this.#busy = input.busy;
-        this.#away = input.away;
+        this.#beacons.setLoad(input.busy, input.away);
         return [];
       case 'peer-up':
         return this.#peerUp(input.node, atMs);
@@ -153,7 +136,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       case 'timer-fired':
         return this.#timerFired(input.timer, atMs);
       case 'stop':
-        return this.#signBeacon(atMs, this.#intervalMs(), true);
+        return this.#beacons.leave(atMs);
     }
   }
 
@@ -180,7 +163,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   /** How busy an agent is, 0 to 1; `undefined` when it is away or its node is gone. */
   loadOf(agent: string, node: string, nowMs: number): number | undefined {
     if (node !== this.#init.self) return this.#leases.loadOf(agent, node as NodeId, nowMs, this.#neighbours);
-    return this.#away.has(agent) ? undefined : (this.#busy.get(agent) ?? 0);
+    return this.#beacons.loadOf(agent);
   }
 
   nodesUp(): readonly NodeId[] {
@@ -247,7 +230,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     };
   }
 
-  // Own records and beacons.
+  // Own records.
 
   #announce(entry: OpenedEntry, atMs: number): readonly GossipIndexEffect[] {
     const { body } = entry.capability;
@@ -259,63 +242,6 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
         ? { type: 'publish-record', entry }
         : { type: 'send-private', entry, audience: body.audience };
     return [...taken, spread];
-  }
-
-  /** Sends the first heartbeat. A new node does not know the mesh size, so receivers choose the interval. */
-  #arrive(atMs: number): readonly GossipIndexEffect[] {
-    if (!this.#holdsAll()) return this.#signNext(atMs);
-    this.#arrivedAtMs = atMs;
-    return [...this.#signBeacon(atMs, beaconIntervalMaxMs), setBeaconTimer(atMs + beaconIntervalMinMs)];
-  }
-
-  /**
-   * Sends a due heartbeat. The second one waits for the interval of the current mesh size, unless the node's records
-   * have changed. That interval is rechecked repeatedly, because the mesh may shrink.
-   */
-  #beaconDue(atMs: number): readonly GossipIndexEffect[] {
-    const arrivedAtMs = this.#arrivedAtMs;
-    const { self } = this.#init;
-    const told = this.#leases.beaconOf(self)?.body.records.hash;
-    if (arrivedAtMs !== undefined && told === this.#table.digestOf(self).hash) {
-      const dueAtMs = arrivedAtMs + beaconIntervalMs(this.#leases.upCount);
-      if (dueAtMs > atMs) return [setBeaconTimer(Math.min(dueAtMs, 2 * atMs - arrivedAtMs))];
-    }
-    this.#arrivedAtMs = undefined;
-    return this.#signNext(atMs);
-  }
-
-  #signNext(atMs: number): readonly GossipIndexEffect[] {
-    const intervalMs = this.#intervalMs();
-    return [...this.#signBeacon(atMs, intervalMs), setBeaconTimer(atMs + intervalMs)];
-  }
-
-  #intervalMs(): number {
-    return this.#holdsAll()
-      ? beaconIntervalMs(this.#leases.upCount)
-      : neighbourBeaconIntervalMs(this.#neighbours.length);
-  }
-
-  #signBeacon(atMs: number, intervalMs: number, isLeaving = false): readonly GossipIndexEffect[] {
-    this.#beaconSeq = Math.max(this.#beaconSeq + 1, atMs);
-    const draft: BeaconDraft = {
-      record: 'presence',
-      mesh: this.#init.mesh,
-      node: this.#init.self,
-      seq: this.#beaconSeq,
-      at: atMs,
-      intervalMs,
-      records: this.#table.digestOf(this.#init.self),
-      ...(isLeaving ? { leaving: true } : {}),
-      ...describeLoad(this.#busy, this.#away),
-    };
-    return [...this.#reserveSeq(), { type: 'sign-beacon', draft }];
-  }
-
-  #reserveSeq(): readonly Persist[] {
-    if (this.#beaconSeq < this.#beaconSeqReserved) return [];
-    this.#beaconSeqReserved = this.#beaconSeq + beaconSeqStep;
-    const value = String(this.#beaconSeqReserved);
-    return [{ type: 'persist', bucket: beaconBucket, key: 'seq', value }];
   }
 
   // Records and heartbeats from other nodes.
@@ -443,8 +369,8 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
 
   #timerFired(timer: string, atMs: number): readonly GossipIndexEffect[] {
     switch (timer) {
-      case timers.beacon:
-        return this.#beaconDue(atMs);
+      case beaconTimer:
+        return this.#beacons.onTimer(atMs);
       case timers.expiry:
         return this.#expire(atMs);
       case timers.repair:
@@ -481,8 +407,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
 
   #load(input: Extract<GossipIndexInput, { type: 'load' }>): readonly GossipIndexEffect[] {
     this.#sequences.load(input.sequenceRows);
-    const reserved = Number(input.beaconRows.find((row) => row.key === 'seq')?.value ?? 0);
-    if (Number.isSafeInteger(reserved)) this.#beaconSeq = this.#beaconSeqReserved = Math.max(0, reserved);
+    this.#beacons.load(input.beaconRows);
     const remembered: Persist[] = [];
     let nextAtMs = Number.POSITIVE_INFINITY;
     for (const record of input.records) {
@@ -549,29 +474,9 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   }
 }
 
-function setBeaconTimer(dueAtMs: number): SetTimer {
-  return { type: 'set-timer', timer: timers.beacon, dueAtMs };
-}
-
 function rowGone(key: string): Persist {
   return { type: 'persist', bucket: recordBucket, key, value: null };
 }
 
 /** Maximum number of restricted records pushed to a node that comes up. They fit in one message. */
 const privateRecordsMax = 8;
-
-function describeLoad(
-  busy: ReadonlyMap<string, number>,
-  away: ReadonlySet<string>,
-): Pick<BeaconDraft, 'busy' | 'away'> {
-  const busiest = [...busy]
-    .filter(([, load]) => load > 0)
-    .sort((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1))
-    .slice(0, discoveryLimits.beaconAgentsMax)
-    .map(([agent, load]) => ({ agent, load: Math.round(Math.min(1, load) * 100) / 100 }));
-  const gone = [...away].sort().slice(0, discoveryLimits.beaconAgentsMax);
-  return {
-    ...(busiest.length > 0 ? { busy: busiest } : {}),
-    ...(gone.length > 0 ? { away: gone } : {}),
-  };
-}

@@ -11,18 +11,14 @@ import {
   type SealedCapability,
 } from '../../../discovery/capability-record.ts';
 import type { DhtIndex } from '../../../discovery/dht/index.ts';
-import {
-  beaconBucket,
-  GossipIndex,
-  recordBucket,
-  sequenceBucket,
-} from '../../../discovery/gossip/gossip-index.ts';
+import { GossipIndex, recordBucket, sequenceBucket } from '../../../discovery/gossip/gossip-index.ts';
 import type {
   GossipIndexComponents,
   GossipIndexEffect,
   GossipIndexInput,
 } from '../../../discovery/gossip/gossip-index-io.ts';
 import type { HeldRecord } from '../../../discovery/gossip/known-nodes.ts';
+import { beaconBucket } from '../../../discovery/gossip/own-beacons.ts';
 import {
   type IndexMessage,
   matchIndexMessage,

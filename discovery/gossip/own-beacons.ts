@@ -1,0 +1,152 @@
+/** Schedules and drafts this node's heartbeats (beacons), which carry its liveness, load and record digest. */
+import type { NodeId } from '../../protocol/brand.ts';
+import type { Persist, SetTimer } from '../../protocol/machine.ts';
+import type { StoredRow } from '../../protocol/ports.ts';
+import { discoveryLimits } from '../limits.ts';
+import {
+  type BeaconDraft,
+  beaconIntervalMaxMs,
+  beaconIntervalMinMs,
+  beaconIntervalMs,
+  neighbourBeaconIntervalMs,
+} from '../presence.ts';
+import type { GossipIndexEffect, GossipIndexInit } from './gossip-index-io.ts';
+import type { PresenceLeases } from './presence-leases.ts';
+import type { RecordTable } from './record-table.ts';
+
+export const beaconBucket = 'discovery/beacon';
+export const beaconTimer = 'gossip-index/beacon';
+
+/**
+ * Heartbeat sequence numbers follow the clock in ms and are reserved on disk in advance, so one write covers a minute.
+ */
+const beaconSeqStep = 60_000;
+
+const none: ReadonlyMap<string, number> = new Map();
+
+interface OwnBeaconsComponents {
+  readonly table: RecordTable;
+  readonly leases: PresenceLeases;
+  /** The live list of connected nodes, which the gossip index updates in place. */
+  readonly neighbours: readonly NodeId[];
+}
+
+export class OwnBeacons {
+  readonly #parts: OwnBeaconsComponents;
+  readonly #init: Required<GossipIndexInit>;
+  #busy: ReadonlyMap<string, number> = none;
+  #away: ReadonlySet<string> = new Set();
+  #beaconSeq = 0;
+  #beaconSeqReserved = 0;
+  /** When the first heartbeat was signed, until a second one follows. The first states no interval. */
+  #arrivedAtMs: number | undefined;
+
+  constructor(parts: OwnBeaconsComponents, init: Required<GossipIndexInit>) {
+    this.#parts = parts;
+    this.#init = init;
+  }
+
+  /** Restores the reserved sequence number from the rows of {@link beaconBucket}. */
+  load(rows: readonly StoredRow[]): void {
+    const reserved = Number(rows.find((row) => row.key === 'seq')?.value ?? 0);
+    if (Number.isSafeInteger(reserved)) this.#beaconSeq = this.#beaconSeqReserved = Math.max(0, reserved);
+  }
+
+  /** Sets the load and availability of local agents that the next heartbeat reports. */
+  setLoad(busy: ReadonlyMap<string, number>, away: ReadonlySet<string>): void {
+    this.#busy = busy;
+    this.#away = away;
+  }
+
+  /** Returns a local agent's load from 0 to 1, or `undefined` if it is offline. */
+  loadOf(agent: string): number | undefined {
+    return this.#away.has(agent) ? undefined : (this.#busy.get(agent) ?? 0);
+  }
+
+  /** Records that the last heartbeat reached no other node, so that the next one is not postponed. */
+  onUnheard(): void {
+    this.#arrivedAtMs = undefined;
+  }
+
+  /** Drafts the final heartbeat, which announces that this node is shutting down. */
+  leave(atMs: number): readonly GossipIndexEffect[] {
+    return this.#signBeacon(atMs, this.#intervalMs(), true);
+  }
+
+  /** Sends the first heartbeat. A new node does not know the mesh size, so receivers choose the interval. */
+  start(atMs: number): readonly GossipIndexEffect[] {
+    if (!this.#init.keepsForeignRecords) return this.#signNext(atMs);
+    this.#arrivedAtMs = atMs;
+    return [...this.#signBeacon(atMs, beaconIntervalMaxMs), setBeaconTimer(atMs + beaconIntervalMinMs)];
+  }
+
+  /**
+   * Sends a due heartbeat. The second one waits for the interval of the current mesh size, unless the node's records
+   * have changed. That interval is rechecked repeatedly, because the mesh may shrink.
+   */
+  onTimer(atMs: number): readonly GossipIndexEffect[] {
+    const arrivedAtMs = this.#arrivedAtMs;
+    const { self } = this.#init;
+    const told = this.#parts.leases.beaconOf(self)?.body.records.hash;
+    if (arrivedAtMs !== undefined && told === this.#parts.table.digestOf(self).hash) {
+      const dueAtMs = arrivedAtMs + beaconIntervalMs(this.#parts.leases.upCount);
+      if (dueAtMs > atMs) return [setBeaconTimer(Math.min(dueAtMs, 2 * atMs - arrivedAtMs))];
+    }
+    this.#arrivedAtMs = undefined;
+    return this.#signNext(atMs);
+  }
+
+  #signNext(atMs: number): readonly GossipIndexEffect[] {
+    const intervalMs = this.#intervalMs();
+    return [...this.#signBeacon(atMs, intervalMs), setBeaconTimer(atMs + intervalMs)];
+  }
+
+  #intervalMs(): number {
+    return this.#init.keepsForeignRecords
+      ? beaconIntervalMs(this.#parts.leases.upCount)
+      : neighbourBeaconIntervalMs(this.#parts.neighbours.length);
+  }
+
+  #signBeacon(atMs: number, intervalMs: number, isLeaving = false): readonly GossipIndexEffect[] {
+    this.#beaconSeq = Math.max(this.#beaconSeq + 1, atMs);
+    const draft: BeaconDraft = {
+      record: 'presence',
+      mesh: this.#init.mesh,
+      node: this.#init.self,
+      seq: this.#beaconSeq,
+      at: atMs,
+      intervalMs,
+      records: this.#parts.table.digestOf(this.#init.self),
+      ...(isLeaving ? { leaving: true } : {}),
+      ...describeLoad(this.#busy, this.#away),
+    };
+    return [...this.#reserveSeq(), { type: 'sign-beacon', draft }];
+  }
+
+  #reserveSeq(): readonly Persist[] {
+    if (this.#beaconSeq < this.#beaconSeqReserved) return [];
+    this.#beaconSeqReserved = this.#beaconSeq + beaconSeqStep;
+    const value = String(this.#beaconSeqReserved);
+    return [{ type: 'persist', bucket: beaconBucket, key: 'seq', value }];
+  }
+}
+
+function setBeaconTimer(dueAtMs: number): SetTimer {
+  return { type: 'set-timer', timer: beaconTimer, dueAtMs };
+}
+
+function describeLoad(
+  busy: ReadonlyMap<string, number>,
+  away: ReadonlySet<string>,
+): Pick<BeaconDraft, 'busy' | 'away'> {
+  const busiest = [...busy]
+    .filter(([, load]) => load > 0)
+    .sort((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1))
+    .slice(0, discoveryLimits.beaconAgentsMax)
+    .map(([agent, load]) => ({ agent, load: Math.round(Math.min(1, load) * 100) / 100 }));
+  const gone = [...away].sort().slice(0, discoveryLimits.beaconAgentsMax);
+  return {
+    ...(busiest.length > 0 ? { busy: busiest } : {}),
+    ...(gone.length > 0 ? { away: gone } : {}),
+  };
+}
