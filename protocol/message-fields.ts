@@ -9,7 +9,7 @@ export const messageId = z.string().regex(messageIdPattern, 'is no UUID version 
 /** The name of a collaboratively edited document in a space. */
 export const documentName = z
   .string()
-  .regex(/^[\w.:-]{1,128}$/, 'is no word of letters, digits, ".", ":", "_", "-"');
+  .regex(/^[\w.:-]{1,128}$/, 'must have 1 to 128 characters: A-Z, a-z, 0-9, ".", ":", "_", "-"');
 export const spaceId = z.union([z.literal('commons'), messageId]);
 export const sha256 = z.string().regex(/^[0-9a-f]{64}$/, 'is no SHA-256 in lower-case hexadecimal');
 export const base64url = z.string().regex(/^[A-Za-z0-9_-]*$/, 'is no base64url');
@@ -23,7 +23,9 @@ export const text = z.string().max(limits.stringLengthMax);
 export const line = z.string().max(1_000);
 export const name = z.string().min(1).max(limits.nameLengthMax);
 /** An idempotency key for a request that may be retried. */
-export const ticket = z.string().regex(/^[\w-]{1,64}$/, 'is no word of up to 64 letters, digits, "_", "-"');
+export const ticket = z
+  .string()
+  .regex(/^[\w-]{1,64}$/, 'must have 1 to 64 characters: A-Z, a-z, 0-9, "_", "-"');
 export const share = z.number().min(0).max(1);
 export const count = z.int().min(0).max(1_000_000_000);
 

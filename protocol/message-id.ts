@@ -1,5 +1,5 @@
 /**
- * Message ids: UUID version 7, so that ids of one maker sort by time.
+ * Message ids are UUID version 7, so the ids of one sender sort by time.
  * @see RFC 9562 §5.7
  */
 import type { MessageId } from './brand.ts';

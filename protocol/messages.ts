@@ -114,7 +114,7 @@ export type EnvelopeOf<Type extends EnvelopeType> = z.infer<EnvelopeSchemas[Type
 /** A signed message of any type. */
 export type Envelope = { [Type in EnvelopeType]: EnvelopeOf<Type> }[EnvelopeType];
 export type DraftOf<Type extends EnvelopeType> = z.infer<DraftSchemas[Type]>;
-/** What an agent may send unsigned. */
+/** An unsigned message of any type, as an agent sends it. */
 export type Draft = { [Type in EnvelopeType]: DraftOf<Type> }[EnvelopeType];
 export type EdgeMessageOf<Type extends EdgeType> = z.infer<EdgeSchemas[Type]>;
 export type EdgeMessage = { [Type in EdgeType]: EdgeMessageOf<Type> }[EdgeType];

@@ -128,7 +128,7 @@ export type DirectoryEvent =
       readonly type: 'closest-found';
       readonly request: string;
       readonly nodes: readonly NodeId[];
-      /** How far each lies from the key: the XOR distance as a share of the key space, 0 to 1. */
+      /** Each node's XOR distance from the key, as a fraction of the key space from 0 to 1. */
       readonly distances: readonly number[];
       readonly lookupMessageCount: number;
     }

@@ -12,7 +12,7 @@ import type { SignatureClaim } from './signing.ts';
 
 const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes');
 
-/** What a node may sign for an agent with the session key. */
+/** The kinds of data that a node may sign for an agent with the session key. */
 export const attachmentScopes = ['envelopes', 'frames', 'votes', 'records'] as const;
 
 /**

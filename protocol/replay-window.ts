@@ -4,7 +4,7 @@
  * are rejected, so eviction never lets a replay through.
  */
 
-/** Entries in one generation. Judgement: 2^17 entries are 3 MiB and half a minute at full load. */
+/** Entries per generation. Heuristic: 2^17 entries take 3 MiB and last half a minute at full load. */
 const generationEntriesMax = 1 << 17;
 const generationsMax = 6;
 

@@ -83,7 +83,7 @@ export function watchGroup(space: Pick<Space, 'view' | 'post'>, init: WatchInit 
     for (const { key, action } of actionsOf(view, atMs)) {
       if (seen.has(key)) continue;
       seen.add(key);
-      machine.step({ type: 'deed-seen', atMs, action });
+      machine.step({ type: 'action-seen', atMs, action });
     }
     const { requirements } = view;
     if (requirements.length === 0) return;

@@ -182,7 +182,7 @@ export class ClassicView {
     return { key: `c/lease/${name}`, value: { fence, expiresAt: nowMs + Math.min(durationMs, leaseMaxMs) } };
   }
 
-  /** Canonical text of all parts: equal views have equal texts. */
+  /** Serializes all parts canonically, so that tests can compare views. */
   viewText(): string {
     const keys = [...this.parts.keys()].sort(compareText);
     return toCanonicalJson(

@@ -97,9 +97,10 @@ function readPage(
   { mesh, hash }: { readonly mesh: string; readonly hash: HashBytes },
 ): Checked<ReceivedBody> {
   const bytes = fromBase64Url(run);
-  if (bytes === undefined) return refuse('AMP-1701', 'The page is no base64url.', 'run');
+  if (bytes === undefined) return refuse('AMP-1701', 'The run of frames is not valid base64url.', 'run');
   const frames = decodeRun(bytes, { mesh, space, author: author as Did, epoch }, hash);
-  if (frames instanceof Refused) return refuse('AMP-1701', `The page is no run: ${frames.reason}.`, 'run');
+  if (frames instanceof Refused)
+    return refuse('AMP-1701', `The run of frames is invalid: ${frames.reason}.`, 'run');
   const input = { type: 'page-received', frames: frames as Verified<Frame>[], hasMore } as const;
   return accept({ inputs: [input], claims: frames.map(frameSignature), signers: [] });
 }

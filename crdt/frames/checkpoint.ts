@@ -59,7 +59,7 @@ export function checkpointSignature(checkpoint: Checkpoint): SignatureClaim {
 
 const fields = new Set('record v mesh space author key supersedes next at sig'.split(' '));
 
-/** Check the form of a record that a peer sent; the signature is still to be checked. */
+/** Validates the fields of a peer's checkpoint. The caller must still verify its signature. */
 export function readCheckpoint(value: unknown): Checked<Checkpoint> {
   const c = value as Partial<Checkpoint> | null;
   if (typeof c !== 'object' || c === null) return bad('', 'is no object');

@@ -56,7 +56,7 @@ export function toForkProofRecord(proof: ForkProof): ForkProofRecord {
   return { record: 'fork', v: 1, frames: [toFrameRecord(proof.left), toFrameRecord(proof.right)] };
 }
 
-/** Check the form of a proof that a peer sent; the two signatures are still to be checked. */
+/** Validates the fields of a peer's fork proof. The caller must still verify both signatures. */
 export function readForkProof(value: unknown, hash: HashBytes): Checked<ForkProof> {
   const record = value as Partial<ForkProofRecord> | null;
   if (typeof record !== 'object' || record?.record !== 'fork' || record.v !== 1)

@@ -83,7 +83,7 @@ export function frameSigningBytes(content: FrameContent): Uint8Array {
   );
 }
 
-/** Join content and signature. The signature is not checked here: the runtime does, with {@link frameSignature}. */
+/** Combines content and signature into a frame. The runtime verifies the signature with {@link frameSignature}. */
 export function sealFrame(content: FrameContent, sig: Uint8Array, hash: HashBytes): Frame {
   const signedBytes = frameSigningBytes(content);
   const key = content.key === undefined ? {} : { key: content.key };
@@ -149,7 +149,7 @@ export function readFrameRecord(value: unknown, hash: HashBytes): Checked<Frame>
   return wrong === undefined ? accept(sealFrame(content, sigBytes, hash)) : bad(wrong, 'has a wrong form');
 }
 
-/** The first field whose form is wrong, or `undefined`. */
+/** Returns the first invalid field, or `undefined`. */
 export function findWrongField(content: FrameContent): keyof FrameContent | undefined {
   if (!isText(content.mesh, labelPattern)) return 'mesh';
   if (!isText(content.space, labelPattern)) return 'space';

@@ -237,7 +237,7 @@ export class GrammarIndex implements WriteState {
     }
   }
 
-  /** Keys whose tail lies in a range of clocks. */
+  /** Returns the keys whose last write lies in a range of clocks. */
   private placesBetween(clock: number, end: number): number[] {
     if (this.table !== undefined)
       return this.table.between(clock, end).filter((place) => {

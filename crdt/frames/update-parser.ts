@@ -130,7 +130,7 @@ function readBytes(reader: ByteReader): EntryValue {
   return reader.take(reader.varUint()).slice();
 }
 
-/** Rule G6, as far as the bytes alone can tell. */
+/** Reads the delete set and checks the part of rule G6 that needs no earlier state. */
 function readDeletes(reader: ByteReader, client: number, deletes: number[]): number {
   const blockCount = reader.varUint();
   if (blockCount === 0) return client;

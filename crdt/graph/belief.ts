@@ -19,7 +19,7 @@ export interface Belief {
   /** The largest remaining difference between two agents' values. */
   readonly spread: number;
   readonly roundCount: number;
-  /** What each author's first opinion weighs in the result. Sums to 1. */
+  /** Each author's weight in the result. The shares sum to 1. */
   readonly influence: readonly { readonly author: Did; readonly share: number }[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * Contradictions: exclusive values for one subject and predicate, explicit `contradicts`, and near-equal texts of
- * opposite polarity. A conflict stays listed with all its sides, also when it is resolved.
+ * Detects conflicting claims: different values for one subject and predicate, explicit `contradicts` relations, and
+ * near-identical texts of opposite polarity. A resolved conflict stays listed with all its sides.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
@@ -143,7 +143,7 @@ export class ConflictIndex {
     this.pairs.delete(pair);
   }
 
-  /** An author votes how to resolve a conflict, or takes its vote back. */
+  /** Records or removes an author's vote on how to resolve a conflict. */
   vote(author: Did, key: string, vote: Resolution | undefined): string[] {
     const place = `${author}/${key}`;
     const before = this.voteAt.get(place);

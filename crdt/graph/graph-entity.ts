@@ -47,7 +47,7 @@ export interface EntityLinks {
 }
 
 export interface ClaimConflict {
-  /** Derived from what conflicts, so it is the same everywhere. */
+  /** Derived from the conflicting claims, so it is the same on every replica. */
   readonly id: string;
   readonly kind: 'exclusive-values' | 'contradicts' | 'opposite';
   /** Ids of the entities, sorted. All stay listed, retracted ones too. */
@@ -59,7 +59,7 @@ export interface ClaimConflict {
     | undefined;
 }
 
-/** An entity as queries answer with it. */
+/** An entity as queries return it. */
 export interface FoundEntity {
   readonly id: string;
   readonly author: Did;

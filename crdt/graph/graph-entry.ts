@@ -28,7 +28,7 @@ export const entityTypes = [
   'message',
   'intention',
 ] as const;
-/** What an author may write. `conflict` is derived, never written. A written `fact` enters as a hypothesis. */
+/** The entity types that an author may write. Conflicts are derived, and a written `fact` starts as a hypothesis. */
 export type EntityType = (typeof entityTypes)[number];
 
 export const relationKinds = [

@@ -49,7 +49,7 @@ export type GraphInput =
 export type GraphEffect =
   | Ignored
   | { readonly type: 'notify'; readonly subscription: string; readonly changes: readonly GraphChange[] }
-  /** A need opened: ask for agents with this capability. */
+  /** A need was opened, so the runtime should broadcast for agents with this capability. */
   | { readonly type: 'call-for-help'; readonly need: string; readonly capability: string }
   | { readonly type: 'need-closed'; readonly need: string }
   /**

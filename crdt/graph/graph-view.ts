@@ -388,7 +388,7 @@ export class GraphView {
     return this.conflicts.list();
   }
 
-  /** Canonical text of the whole graph: equal views have equal texts. */
+  /** Serializes the whole graph canonically, so that tests can compare views. */
   viewText(): string {
     const lines = [...this.nodes.keys()].sort(compareText).map((id) => toCanonicalJson(this.find(id)));
     return [...lines, ...this.listConflicts().map((conflict) => toCanonicalJson(conflict))].join('\n');

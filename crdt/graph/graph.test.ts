@@ -196,7 +196,7 @@ describe('what a fork cut off', () => {
 });
 
 describe('vectors', () => {
-  test('a changed text is embedded anew; its old vector is gone, and one that comes late is not taken', () => {
+  test('a changed text is embedded again, and its old or late vector is discarded', () => {
     const graph = createGraph({}, { policy, dimensions: 2 });
     const give = (changes: EntryChange[]) => graph.step({ type: 'entries-changed', atMs: 1, changes });
     expect(give([claim(ann, 'c')])).toMatchObject([
@@ -321,7 +321,7 @@ describe('questions', () => {
     expect(listOpen(graph.view)).toHaveLength(0);
   });
 
-  test('paths of several hops come with who says so; queries filter and rank by meaning', () => {
+  test('multi-hop paths include provenance, and queries filter and rank by similarity', () => {
     const view = new GraphView({}, policy);
     view.apply([claim(ann, 'a'), claim(ann, 'b'), entry(ann, 'e/c', { type: 'solution', text: 'c' })]);
     view.apply([

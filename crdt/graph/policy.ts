@@ -105,8 +105,8 @@ function counts(policy: Policy, facts: PolicyFacts, claimant: Did, one: CountedA
 }
 
 /**
- * The weight of independent groups: attestations that share an owner, a model or a piece of evidence, directly
- * or through others, are one group and count as its heaviest.
+ * Returns the total weight of independent attestations. Those that share an owner, LLM or piece of evidence, directly
+ * or transitively, form one group that counts as its heaviest member.
  */
 export function weigh(
   policy: Policy,

@@ -33,7 +33,7 @@ export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint): un
 }
 
 export function keepCheckpoint(author: AuthorState, checkpoint: Checkpoint): undefined {
-  // The same order everywhere, whatever order they came in.
+  // Sort, so that the order is the same on every replica regardless of arrival.
   author.checkpoints = [...author.checkpoints, checkpoint].sort(
     (a, b) => a.at - b.at || (a.next.head < b.next.head ? -1 : 1),
   );

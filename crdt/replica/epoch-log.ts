@@ -36,7 +36,7 @@ export class EpochLog {
   frozenAt: number | undefined;
   /** Frames above this seq are invalid because the author was removed. */
   cutAt: number | undefined;
-  /** A checkpoint replaced this epoch and its successor is here. */
+  /** True if a checkpoint replaced this epoch and the replica has its successor. */
   isSuperseded = false;
   /** True while the epoch is being reloaded from the store. It accepts no frames during that time. */
   isRebuilding = false;

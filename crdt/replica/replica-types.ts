@@ -41,7 +41,7 @@ export interface ReplicaInit {
   readonly summaryIntervalMs?: number;
   /** Maximum summary interval. It doubles up to this value while nothing changes. Default `summaryIntervalMs`. */
   readonly summaryIntervalMaxMs?: number;
-  /** How long an answer is waited for before another peer is asked. Default 2 000 ms. */
+  /** How long to wait for a reply before asking another peer. Default 2,000 ms. */
   readonly requestTimeoutMs?: number;
   /** Bytes of a page. Default 48 KiB, which fits a packet of 64 KiB as base64url. */
   readonly pageBytesMax?: number;
@@ -155,7 +155,7 @@ export type ReplicaInput =
       readonly members: string;
       readonly edits: readonly Edit[];
     })
-  /** The answer to `sign-frame`. */
+  /** The response to `sign-frame`. */
   | (MachineInput & {
       readonly type: 'frame-signed';
       readonly request: string;
@@ -177,7 +177,7 @@ export type ReplicaInput =
     })
   | TimerFired;
 
-/** One key of one author, as the view sees it now. */
+/** The current value of one author's key. */
 export interface EntryChange {
   readonly author: Did;
   readonly key: string;

@@ -17,7 +17,7 @@ export const summaryTimer = 'replica-summary';
 const quietRoundsMax = 16;
 /** Chains are bucketed by the first byte of a hash of author and epoch. */
 export const bucketCount = 256;
-/** A space with no more chains than this answers a differing digest with all its heads, not with digests of buckets. */
+/** With at most this many chains, a differing root digest is answered with all heads instead of bucket digests. */
 const fewLogs = 32;
 /** Heads in one message: about 14 kB. */
 export const headsMax = 64;
@@ -339,7 +339,7 @@ function sendPage(
     if (frames.length > 0 && bytes > pageBytesMax) break;
     const frame = readRow(row, mesh, space, state.components.hash);
     const isNext = frame !== undefined && (frames.length === 0 || frame.seq === frames.at(-1)!.seq + 1);
-    // A damaged row ends the page; this replica finds the damage itself when it next reads its store.
+    // Stop at a corrupt row. This replica repairs it when it next loads its store.
     if (!isNext) break;
     frames.push(frame);
   }

@@ -174,7 +174,7 @@ function mayBegin(state: ReplicaState, { author, epoch }: Writer, { members }: E
   return membership.mayWrite(author, members) !== 'no' && membership.cutAt(author, epoch) === undefined;
 }
 
-/** A deletion of a key that an earlier epoch of the author holds is written as `null`. */
+/** Writes a deletion as a `null` tombstone if the key's value is in an earlier epoch of the author. */
 function reachEarlierEpochs(state: ReplicaState, writer: Writer, index: GrammarIndex, edit: Edit): Edit {
   if (edit.value !== undefined || index.has(edit.key)) return edit;
   const author = state.authors.get(writer.author);

@@ -62,7 +62,7 @@ export type AnnouncerEffect = FindClosest | SendIndexMessage;
 export class Announcer {
   readonly #components: AnnouncerComponents;
   readonly #entries = new CompactMap<string, OpenedEntry>();
-  /** A few for each record of this node's agents. */
+  /** One placement per bucket of each local record. */
   #placements: readonly Placement[] = [];
   #usesDomains = false;
 

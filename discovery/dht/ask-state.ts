@@ -41,7 +41,7 @@ export interface Search {
   /** Holders of the ring not yet queried. The first is queried alone, so that the others can omit its records. */
   next: NodeId[];
   readonly waiting: Set<NodeId>;
-  /** Records that each of those was asked for. */
+  /** Number of records requested from each holder in `waiting`. */
   wantedCount: number;
   answeredCount: number;
   fullCount: number;

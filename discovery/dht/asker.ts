@@ -327,7 +327,7 @@ export class QueryRunner {
     return this.#proceed(ask, nowMs);
   }
 
-  /** Once all searches are done: probe, as long as too few of the best are known to be alive; then finish. */
+  /** Once all searches are done, probes candidates until enough are known to be alive, and then finishes the query. */
   #proceed(ask: DhtQuery, nowMs: number): readonly QueryRunnerEffect[] {
     if (!this.#asks.has(ask.request) || ask.probes.size > 0) return [];
     if (ask.skills.some((skill) => skill.searches.some((search) => search.state !== 'done'))) return [];

@@ -1,6 +1,6 @@
 /**
- * A codebook that every node can build alone: one direction for each concept of the shipped lexicon. It is
- * trained on nothing, so no data can skew it, and any embedder that answers at once can build its own.
+ * A codebook that every node can build independently, with one direction per concept of the bundled lexicon. It needs
+ * no training data, so no data can skew it, and it works with any synchronous embedder.
  */
 import { type LexiconConcept, lexiconSources, readLexicon } from '../lexicon/index.ts';
 import type { VectorSource } from '../vector-source.ts';

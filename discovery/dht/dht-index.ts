@@ -130,7 +130,9 @@ export type DhtIndexEffect = FindClosest | SendIndexMessage | DhtFound | SetTime
 
 const none: ReadonlyMap<string, number> = new Map();
 
-/** Also serves as the components of its announcer and its asker, which saves each peer two objects. */
+/**
+ * The DHT index state machine. It also acts as the components object of its announcer and query runner, to save memory.
+ */
 export class DhtIndex
   implements Machine<DhtIndexInput, DhtIndexEffect>, AnnouncerComponents, QueryRunnerComponents
 {
@@ -317,7 +319,7 @@ export class DhtIndex
     ];
   }
 
-  // What the announcer and the asker need of the rest.
+  // The components interface of the announcer and the query runner.
 
   get vectors(): VectorSource {
     return this.#components.vectors;

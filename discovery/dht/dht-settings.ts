@@ -47,7 +47,7 @@ export const dhtDefaults = {
    * Byte budget of one query including lookups, beyond which outer rings are skipped. Running rings can add a third.
    */
   bytesMax: 92 * 1024,
-  /** Candidates that are probed beyond what was asked for, because some will be dead. */
+  /** Number of extra candidates probed beyond the limit, because some will be dead. */
   spareCount: 3,
 } as const;
 

@@ -65,7 +65,7 @@ describe('a holder', () => {
     expect(find(store, 'flights')).toEqual([]);
   });
 
-  test('forgets what is not put again, and has room then', () => {
+  test('expires records that are not republished, which frees capacity', () => {
     const store = new HolderStore({ ...dhtDefaults, bucketRecordsMax: 1 });
     put(store, 1, 'flights');
     expect(put(store, 2, 'flights')).toBe('full');

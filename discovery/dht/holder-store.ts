@@ -122,7 +122,7 @@ export class HolderStore {
     return latest.values();
   }
 
-  /** Whether new records of this bucket are turned away. */
+  /** Whether the store is rejecting new records for this bucket. */
   isFull(bucket: string): boolean {
     const heldCount = this.#buckets.get(bucket)?.length ?? 0;
     const { bucketRecordsMax, domainRecordsMax } = this.#settings;

@@ -63,7 +63,7 @@ export const repairDelayMs = 500;
 const freshMs = 2_000;
 const repairAttemptsMax = 5;
 const repairRetryMs = 3_000;
-/** Hashes that one part of a pull lists: keeps a pull below 20 KiB a node. */
+/** Maximum number of record hashes in one part of a pull, which limits a pull to 20 KiB per node. */
 const partRecordsMax = 400;
 /** Bytes served to one peer per window: enough for four full late joins of 10,000 records. */
 const servedBytesMax = 32 * 1024 * 1024;
@@ -78,7 +78,7 @@ interface Session {
   isListed: boolean;
   /** Nodes whose latest heartbeat is newer than `freshMs`. */
   readonly fresh: NodeId[];
-  /** Beacons that the neighbour sent, where the two differed. */
+  /** Number of differing heartbeats that the neighbour sent. */
   broughtCount: number;
   dueAtMs: number;
 }
@@ -206,7 +206,7 @@ export class AntiEntropy {
     return [...sends, ...this.#repairDue(nowMs)];
   }
 
-  /** Answer a neighbour's digests with the beacons of the buckets that differ. */
+  /** Replies to a neighbour's digests with the heartbeats of the buckets that differ. */
   answerSync(from: NodeId, message: IndexMessageOf<'sync'>, nowMs: number): readonly SendIndexMessage[] {
     const { leases, digests } = this.#components;
     const different = digests.namesWhereDifferent(message.buckets);
@@ -255,7 +255,7 @@ export class AntiEntropy {
     return this.#pullNext(nowMs);
   }
 
-  /** Records arrived; after the last of them comes the next pull, or the next neighbour. */
+  /** Handles a page of records. After the last page it sends the next pull or moves on to the next neighbour. */
   recordsTaken(from: NodeId, isLast: boolean, nowMs: number): readonly SendIndexMessage[] {
     const session = this.#session;
     if (session === undefined || session.peer !== from || !session.isListed) return [];

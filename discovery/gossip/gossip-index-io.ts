@@ -45,11 +45,11 @@ export type GossipIndexInput =
       readonly sequenceRows: readonly StoredRow[];
       readonly beaconRows: readonly StoredRow[];
     })
-  /** An agent of this node announced, updated or withdrew. */
+  /** A local agent announced, updated or withdrew a capability. */
   | (MachineInput & { readonly type: 'announce'; readonly entry: OpenedEntry })
   /** A record came by gossip. */
   | (MachineInput & { readonly type: 'record-received'; readonly entry: OpenedEntry })
-  /** A beacon came by gossip, or this node's own was just signed. */
+  /** A heartbeat (beacon) arrived by gossip, or this node's own was just signed. */
   | (MachineInput & { readonly type: 'presence-received'; readonly beacon: Verified<SealedBeacon> })
   /** The last heartbeat (beacon) reached no other node. */
   | (MachineInput & { readonly type: 'beacon-unheard' })

@@ -77,7 +77,7 @@ export class KnownNodes {
 export interface HeldRecord {
   readonly key: string;
   readonly sealed: Verified<SealedCapability>;
-  /** The announcing node's dense vector, when one came for exactly this record. Its index sets it. */
+  /** The embedding that the announcing node computed for exactly this record, if it sent one. Set by `GossipIndex`. */
   annex?: Verified<SealedAnnex>;
 }
 

@@ -127,7 +127,7 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
     known.grantedMs = grantedMs;
     known.untilMs = atMs + Math.min(grantedMs, Math.max(0, input.remainingMs ?? grantedMs));
     known.isUp = body.leaving !== true && known.untilMs > atMs;
-    // An earlier beacon may have been good for longer than this one.
+    // An earlier heartbeat may have had a longer lease than this one.
     const forgetAtMs = Math.max(atMs, body.at) + leaseMsOf(body) + limits.clockSkewMs;
     known.forgetAtMs = Math.max(known.forgetAtMs, forgetAtMs);
     known.named = namedIn(body);

@@ -38,7 +38,7 @@ export class RecordTable implements HeldSequences {
     return this.#privateCount;
   }
 
-  /** `key` is a {@link capabilityKey}: the agent, and after a space the name of the capability. */
+  /** Returns the record for a {@link capabilityKey}, which is the agent id, a space and the capability name. */
   get(key: string): HeldRecord | undefined {
     return this.find(key.slice(0, key.indexOf(' ')), key);
   }
@@ -108,7 +108,7 @@ export class RecordTable implements HeldSequences {
     return sortedOf(this.#nodes.get(node)?.records);
   }
 
-  /** The digest that the node's beacon would carry if the node held exactly these public records. */
+  /** Returns the digest that a node's heartbeat would carry if it had exactly the public records stored here. */
   digestOf(node: string): SetDigest {
     const known = this.#nodes.get(node);
     return known === undefined ? { count: 0, hash: this.#emptyHash } : this.#digestOf(known);

@@ -10,7 +10,7 @@ import { FlatVectorIndex } from '../vector-index.ts';
 import type { VectorSource } from '../vector-source.ts';
 import type { HeldRecord } from './known-nodes.ts';
 
-/** Dense spaces beside the built-in one: a mesh chooses one model, and may be changing to another. */
+/** Maximum number of embedding spaces besides the built-in one. A mesh uses one model, or two while migrating. */
 const spacesMax = 2;
 /** Length of the pending list at which replaced records are first pruned from it. */
 const waitingMin = 1_024;
@@ -23,7 +23,7 @@ export class RecordVectors {
   #waitingMax = waitingMin;
   readonly #isHeld: (held: HeldRecord) => boolean;
 
-  /** `isHeld` says whether this very record is the one that is held under its key. */
+  /** `isHeld` returns whether a record is still the current one under its key. */
   constructor(vectors: VectorSource, isHeld: (held: HeldRecord) => boolean) {
     this.#vectors = vectors;
     this.#isHeld = isHeld;

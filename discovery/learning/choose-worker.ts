@@ -16,7 +16,7 @@ export const explorationBonus = 1;
 export interface WorkerOption {
   readonly agent: Did;
   readonly expectation: Expectation;
-  /** Price as a share of what a success is worth. */
+  /** The worker's price as a fraction of the value of a success. */
   readonly cost: number;
   /** The multiplier from drift detection, which is 1 for a stable agent. */
   readonly rankFactor?: number;

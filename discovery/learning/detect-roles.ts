@@ -11,7 +11,7 @@ export type EmergedRole = 'coordinator' | 'specialist' | 'gap-filler' | 'mediato
 /** Counts of one agent's actions over a window that the caller chooses. */
 export interface ObservedConduct {
   readonly agent: Did;
-  /** Contributions of others that build on its own, and awards and answers it gave. */
+  /** Number of others' contributions that build on this agent's, plus the awards and answers that it gave. */
   readonly ledCount: number;
   /** Items done well, by skill. */
   readonly doneBySkill: Readonly<Record<string, number>>;
@@ -32,7 +32,7 @@ export interface RoleFinding {
 export const actionsMin = 5;
 /** An agent gets a role if it has at least this share of such actions, and twice an equal share. A heuristic value. */
 export const roleShareMin = 0.3;
-/** A specialist does at least this share of its work in one skill. Judgement. */
+/** A specialist does at least this share of its work in one skill. A heuristic value. */
 export const specialistShareMin = 0.7;
 
 /** At most one finding per agent and role, strongest first. */

@@ -29,7 +29,7 @@ describe('roles', () => {
     { ...none, agent: bob, ledCount: 1, doneBySkill: { a: 9, b: 1 }, rescuedCount: 1 },
     { ...none, agent: cid, rescuedCount: 7, settledCount: 2 },
   ];
-  it('are seen in what agents do, and only on enough deeds', () => {
+  it('are inferred from actions, and only when there are enough', () => {
     const found = detectRoles(group).map((finding) => `${finding.agent} ${finding.role}`);
     expect(found.sort()).toEqual(['did:ann coordinator', 'did:bob specialist', 'did:cid gap-filler']);
   });
@@ -68,9 +68,9 @@ describe('the playbook', () => {
     ).toBeCloseTo(expected.mean, 9);
   });
   it('one asker cannot write alone, but believes its own eyes', () => {
-    const many = Array.from({ length: 500 }, () => play({ asker: 'did:liar' as Did }));
+    const many = Array.from({ length: 500 }, () => play({ asker: 'did:attacker' as Did }));
     expect(read(many).expect('k', ann, 0.5, 0).evidence).toBeLessThanOrEqual(askerWeightMax);
-    const own = createTeamHistory({ isOwn: (asker) => asker === 'did:liar' });
+    const own = createTeamHistory({ isOwn: (asker) => asker === 'did:attacker' });
     for (const one of many) own.step({ type: 'play-received', atMs: 0, play: one });
     expect(own.expect('k', ann, 0.5, 0).evidence).toBe(500);
   });
@@ -189,14 +189,14 @@ describe('the group watch', () => {
   });
   it('raises a concern once, asks for a decision when it stays, and falls silent when it is over', () => {
     const machine = createGroupWatch();
-    for (let i = 0; i < 8; i++) machine.step({ type: 'deed-seen', atMs: 0, action: work(ann, `${i}`) });
+    for (let i = 0; i < 8; i++) machine.step({ type: 'action-seen', atMs: 0, action: work(ann, `${i}`) });
     const look = (metShare: number) => machine.step({ type: 'look', atMs: 0, metShare });
     expect(look(0.1)).toMatchObject([
       { type: 'raise-concern', kind: 'concentration', measure: 1, about: ann },
     ]);
     expect(look(0.2)).toMatchObject([{ reason: 'all-well' }]);
     expect(look(0.3)).toMatchObject([{ type: 'ask-decision', kind: 'concentration' }]);
-    for (let i = 0; i < 8; i++) machine.step({ type: 'deed-seen', atMs: 0, action: work(bob, `b${i}`) });
+    for (let i = 0; i < 8; i++) machine.step({ type: 'action-seen', atMs: 0, action: work(bob, `b${i}`) });
     expect([look(0.4), look(0.4), look(0.4)].flat()).toMatchObject([{}, {}, {}]);
     expect(look(0.4)).toMatchObject([{ type: 'raise-concern', kind: 'standstill' }]);
     expect(look(1)).toMatchObject([{ reason: 'all-well' }]);

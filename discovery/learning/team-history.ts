@@ -55,7 +55,7 @@ export interface TeamHistory extends Machine<TeamHistoryInput, TeamHistoryEffect
   expect(kind: string, agent: Did, claim: number, nowMs: number): Expectation;
   /** Returns a selection score for each candidate at a kind of task. The highest should be tried next. */
   promise(kind: string, rivals: readonly Did[], nowMs: number): readonly number[];
-  /** What a pair adds beyond its two members, −0.2 to 0.2; 0 when unknown. */
+  /** Returns how much better or worse a pair performs than its members alone, from −0.2 to 0.2, or 0 if unknown. */
   synergy(kind: string, a: Did, b: Did, nowMs: number): number;
   /** Returns the collaboration style that scored best for this kind of task, if more than one has evidence. */
   bestForm(
@@ -163,7 +163,7 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
     return { mean, deviation: Math.sqrt((mean * (1 - mean)) / (strength + 1)), evidence: good + bad };
   }
 
-  /** How much better the pair did than its members' own records say, shrunk by how little is known. */
+  /** Returns how much better the pair did than its members' own histories predict, shrunk when evidence is scarce. */
   function synergy(kind: string, a: Did, b: Did, nowMs: number): number {
     const pair = faded(tallies.get(pairKey(kind, a, b)), nowMs);
     const count = pair.good + pair.bad;

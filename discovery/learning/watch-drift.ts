@@ -30,7 +30,7 @@ export type DriftInput = {
   readonly output: string;
   /** Unit length. */
   readonly vector: Float32Array;
-  /** 0 to 1, when somebody judged it. */
+  /** The output's rating from 0 to 1, if it has one. */
   readonly score?: number;
 };
 

@@ -28,7 +28,7 @@ export type Action =
   | { readonly action: 'handoff'; readonly ok: boolean };
 
 export type WatcherInput =
-  | { readonly type: 'deed-seen'; readonly atMs: number; readonly action: Action }
+  | { readonly type: 'action-seen'; readonly atMs: number; readonly action: Action }
   /** Share (0 to 1) of the goal's requirements that are met, once per round. */
   | { readonly type: 'look'; readonly atMs: number; readonly metShare: number };
 
@@ -82,7 +82,7 @@ export function createGroupWatch(): Machine<WatcherInput, WatcherEffect> {
 
   function step(input: WatcherInput): readonly WatcherEffect[] {
     switch (input.type) {
-      case 'deed-seen':
+      case 'action-seen':
         actions.push(input.action);
         if (actions.length > actionsMax) actions.shift();
         return ignore('noted');

@@ -25,7 +25,7 @@ export const outcomeSchema = z.strictObject({
   capability: f.name,
   /** The id of the award or message that started the work. A rater rates each agent once per task. */
   task: f.messageId,
-  /** 0 failed, 1 did all that was asked. */
+  /** From 0 (failed) to 1 (did everything that was requested). */
   score: f.share,
   /** True when the result broke the output schema that the capability record promised; the score is then 0. */
   isSchemaBreach: z.literal(true).optional(),

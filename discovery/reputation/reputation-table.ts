@@ -125,7 +125,9 @@ export class ReputationTable implements Machine<ReputationInput, ReputationEffec
     return (this.#calibrations.get(agent)?.each.get(capability) ?? newcomer).brier(nowMs);
   }
 
-  /** 0 to 1: stronger with each success of `b` for `a`, weaker with each failure, fading to 0.5. */
+  /**
+   * Returns an affinity from 0 to 1. It rises with each success of `b` for `a`, falls with failures and decays to 0.5.
+   */
   affinityOf(a: string, b: string, nowMs: number): number {
     const known = this.#affinities.get(`${a} ${b}`);
     if (known === undefined) return 0.5;

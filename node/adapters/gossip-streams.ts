@@ -39,7 +39,7 @@ export function monitorGossipStreams(
     if (!isHeard)
       for (const stream of open.flatMap(({ streams }) => streams))
         if (stream.direction === 'inbound' && pubsub.protocols.includes(stream.protocol))
-          stream.abort(new Error('open it anew'));
+          stream.abort(new Error('reopen the stream'));
     if (pubsub.streamsOutbound.get(id)?.rawStream.writeStatus === 'writable') return isHeard;
     pubsub.streamsOutbound.delete(id);
     const connection = open.findLast(({ direct }) => direct) ?? open.at(-1);

@@ -2,7 +2,7 @@
 import { randomFillSync } from 'node:crypto';
 import type { Rng } from '../../protocol/ports.ts';
 
-/** Bytes read at a time. Judgement: 1,024 numbers per system call. */
+/** Bytes read at a time, which gives 1,024 numbers per system call. */
 const blockBytes = 4_096;
 
 /** Larger requests bypass the block and go to the operating system directly. */

@@ -83,7 +83,7 @@ test('a node whose disk is full makes room before it starts', () => {
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test('beginnings that nobody goes on with give way when room is short', async () => {
+test('idle partial files are removed when space is short', async () => {
   const { store } = open({ bytesMax: 5_000 });
   const other = 'a'.repeat(64);
   const broken = hang(chunks.slice(0, 2));

@@ -396,7 +396,7 @@ function setSystemTimer(ms: number, callback: () => void): () => void {
   return () => clearTimeout(timer);
 }
 
-/** The reason, when the other node sent its own notice that the channel ended instead of an agent's message. */
+/** Returns the reason if the text is the remote node's own end-of-channel notice, and not an agent's message. */
 function readEnded(text: string): string | undefined {
   const object = readJsonObject(text);
   const ended = object.ok ? object.value.ended : undefined;

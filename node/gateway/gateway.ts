@@ -59,7 +59,7 @@ export interface GatewayInit {
 
 export interface Gateway {
   readonly connectionCount: number;
-  /** Tell every agent that the node stops, and close. */
+  /** Notifies every agent that the node is stopping, and closes their connections. */
   stop(): Promise<void>;
 }
 

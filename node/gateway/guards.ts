@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Access } from '../permissions/index.ts';
 
 export interface GuardInit {
-  /** Host names that this node answers to, beside loopback ones. */
+  /** Host names that this node accepts, in addition to the loopback ones. */
   readonly hosts: readonly string[];
   /** Exact origins of web pages that may connect. */
   readonly origins: readonly string[];

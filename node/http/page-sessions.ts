@@ -111,7 +111,7 @@ export function createPageSessions(
     makeLink(request, response) {
       const asked = linkRequest.safeParse(request.body ?? {}).data;
       if (asked === undefined || asked.name === operatorName) {
-        const error = `A name has up to 64 letters, digits, spaces and .'_@- and is not "${operatorName}".`;
+        const error = `A name must have up to 64 alphanumeric characters, spaces or .'_@- and must not be "${operatorName}".`;
         return void response.status(400).json({ code: 'AMP-1502', error });
       }
       const token = request.headers.authorization!.split(' ')[1]!;

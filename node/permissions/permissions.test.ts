@@ -55,7 +55,7 @@ describe('whoever asks for something', () => {
 });
 
 describe('an agent sees', () => {
-  test('letters from it and to it, and none between others', () => {
+  test('messages from it and to it, but none between others', () => {
     const message = { from: 'did:key:ben', to: 'did:key:cat' };
     expect(maySeeMessage(viewer(), message)).toBe(false);
     expect(maySeeMessage(viewer(), { ...message, to: ann })).toBe(true);

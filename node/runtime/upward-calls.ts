@@ -37,7 +37,7 @@ export class UpwardCalls
   }
 
   get #modules(): Modules {
-    if (this.#joined === undefined) throw new Error('A room called those above it before they were made.');
+    if (this.#joined === undefined) throw new Error('A module called a higher module before it was created.');
     return this.#joined;
   }
 

@@ -15,7 +15,7 @@ import {
   valueLengthMax,
 } from './records.ts';
 
-/** Check form and sizes. Depth, key count and numbers were checked by `readJsonObject` before. */
+/** Validates a message's schema and sizes. `readJsonObject` has already checked depth, key count and numbers. */
 export function decodeConsensusMessage(input: unknown): Checked<ConsensusMessage> {
   const parsed = consensusMessageSchema.safeParse(input);
   if (!parsed.success) {

@@ -127,7 +127,7 @@ export interface ProposedValue {
 const proposed = { proposal: proposalSchema, value: z.json() };
 const polkas = z.array(certificateSchema).max(polkasMax).optional();
 
-/** The form of messages on the wire; decode.ts turns them into {@link ConsensusMessage} and back. */
+/** The wire schema of consensus messages. `decode.ts` converts to and from {@link ConsensusMessage}. */
 export const consensusMessageSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('proposal'), ...proposed, polkas }),
   z.strictObject({ type: z.literal('vote'), vote: voteSchema, polkas }),

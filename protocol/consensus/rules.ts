@@ -11,7 +11,7 @@ export interface Lock {
   readonly value: Sha256 | null;
 }
 
-/** What to prevote, and the round of the polka that allows it (-1 when none is needed). */
+/** The value to prevote, and the round of the polka (prevote quorum) that justifies it, or -1 if none is needed. */
 export interface Prevote {
   readonly value: Sha256 | null;
   readonly validRound: number;

@@ -49,7 +49,7 @@ export interface VerifiedAgreement {
 
 type VerifyKeys = Pick<Keys, 'verify' | 'hash'>;
 
-/** Verify a file of certificate `agreement`, `undecided` or `evidence`. Total: never throws on foreign input. */
+/** Verifies a certificate file of kind `agreement`, `undecided` or `evidence`. Never throws on untrusted input. */
 export function verifyAgreement(keys: VerifyKeys, input: unknown): Checked<VerifiedAgreement> {
   const parsed = fileSchema.safeParse(input);
   if (!parsed.success) return refuse('AMP-1852', 'The file has the form of no certificate.', 'certificate');

@@ -12,7 +12,7 @@ import type { ConsensusInstance } from './instance.ts';
 import { bitCount } from './quorum.ts';
 import type { Certificate, UnsignedVote, Vote, VoteType } from './records.ts';
 
-/** Rounds beyond the current one that are kept per member (L8). */
+/** Number of future rounds whose votes are stored per member (L8). */
 export const futureRoundsMax = 2;
 
 /** Votes of one (round, type) with the same value and `validRound`. `votes` is sparse, by member index. */
@@ -52,7 +52,7 @@ export class VoteLog {
   readonly #instance: ConsensusInstance;
   readonly #rounds = new CompactMap<number, RoundLog>();
   #sortedRounds: readonly number[] = [];
-  /** Rounds ahead of the current one in which a member's own votes are kept (L8). */
+  /** For each member, the future rounds in which its votes are stored (L8). */
   readonly #futureRounds: number[][];
   /** The highest round each member voted in, by index. */
   readonly #highest: number[];
@@ -122,7 +122,7 @@ export class VoteLog {
     return undefined;
   }
 
-  /** All polkas for values that are complete here, lowest round first. */
+  /** Returns all complete polkas (prevote quorums) for non-nil values, lowest round first. */
   polkas(): { readonly round: number; readonly value: Sha256 }[] {
     const found: { round: number; value: Sha256 }[] = [];
     for (const round of this.rounds()) {
@@ -165,7 +165,7 @@ export class VoteLog {
     return ranked[this.#instance.faultMax]!;
   }
 
-  /** Rounds with any vote, ascending. Asked at every step, so sorted only when one came or went. */
+  /** Returns the rounds that have any vote, ascending. The sorted list is cached, because every step needs it. */
   rounds(): readonly number[] {
     if (this.#sortedRounds.length !== this.#rounds.size)
       this.#sortedRounds = [...this.#rounds.keys()].sort((a, b) => a - b);

@@ -79,7 +79,7 @@ export const contractBodies = {
     winner: didField,
     /** Hash of the winning bid. */
     bid: hashField,
-    /** Every bid taken before the deadline. */
+    /** Every bid accepted before the deadline. */
     bids: z.array(z.strictObject({ bidder: didField, bid: hashField })).max(bidsPerCallMax),
     /** The budget granted to the winner, from the requester's ledger. */
     grant: amountSchema,

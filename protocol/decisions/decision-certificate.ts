@@ -41,7 +41,7 @@ export type BallotCertificate = Readonly<z.infer<typeof ballotCertificateSchema>
 
 export interface CountedBallots {
   readonly decision: DecisionRecord;
-  /** Every valid ballot that came, in any order. */
+  /** Every valid ballot received, in any order. */
   readonly ballots: readonly Ballot[];
   readonly tieBreak?: TieBreak | undefined;
 }
@@ -51,7 +51,7 @@ export function hashDecision(keys: Pick<Keys, 'hash'>, decision: DecisionRecord)
   return hashObject(keys, decision);
 }
 
-/** Count what came in and write the certificate. Ballots are those that {@link checkBallot} accepted. */
+/** Counts the ballots, which {@link checkBallot} must have accepted, and builds the certificate. */
 export function closeDecision(keys: Pick<Keys, 'hash'>, box: CountedBallots): BallotCertificate {
   const { counted, equivocations } = sortBallots(box);
   const ballots = counted;
@@ -97,7 +97,7 @@ function findOutcome(
   return { type: 'decided', option: tieBreak.option };
 }
 
-/** Form, voter and choice of a ballot; its signature is checked by the runtime, as `decisionSignature` lists it. */
+/** Validates a ballot's decision, voter and choice. The runtime verifies its signature with `decisionSignature`. */
 export function checkBallot(decision: DecisionRecord, decisionHash: string, ballot: Ballot): Checked<Ballot> {
   if (ballot.decision !== decisionHash || ballot.mesh !== decision.mesh || ballot.space !== decision.space)
     return refuse('AMP-1855', 'The ballot answers another question.', 'decision');

@@ -89,7 +89,7 @@ export const tieBreakSchema = z.strictObject({
 });
 export type TieBreak = Readonly<z.infer<typeof tieBreakSchema>>;
 
-/** A person's answer to what the agents could not or may not decide. */
+/** A person's signed answer to a question that the agents could not or may not decide. */
 export const approvalSchema = z.strictObject({
   record: z.literal('approval'),
   mesh: f.name,
@@ -112,7 +112,7 @@ export const decisionDomains = {
 
 type Signed = DecisionRecord | Ballot | TieBreak | Approval;
 
-/** Who signed the record, where `keyOf` maps a voter to its signing key. */
+/** Returns a record's signature to verify. `keyOf` maps a voter to its signing key. */
 export function decisionSignature(record: Signed, keyOf: (did: Did) => Did = (did) => did): SignatureClaim {
   const bytes = signingBytes(decisionDomains[record.record], record);
   return { signer: keyOf(signerOf(record) as Did), bytes, sig: record.sig };

@@ -1,4 +1,4 @@
-/** Count ballots by a rule: facts in, outcome out, the same on every machine. */
+/** Counts ballots by a voting rule. The functions are pure, so every node gets the same outcome. */
 
 import type { Ballot, DecisionRecord } from './records.ts';
 import { schulzeWinners } from './schulze.ts';
@@ -10,7 +10,7 @@ export type Tally =
   /** `missed`: enough voted, no option reached the threshold. */
   | { readonly type: 'undecided'; readonly reason: 'missed' | 'too-few-ballots' };
 
-/** One ballot per voter, in the order of the voters; who has none, abstained or voted twice is left out. */
+/** Counts at most one ballot per voter. Voters without a ballot in the list are left out. */
 export function tally(decision: DecisionRecord, ballots: readonly Ballot[]): Tally {
   const counted = decision.voters.flatMap((voter) => {
     const ballot = ballots.find((candidate) => candidate.voter === voter.did);

@@ -9,7 +9,7 @@ import type { DecisionRule } from './records.ts';
 export const tiers = ['operational', 'tactical', 'strategic'] as const;
 export type Tier = (typeof tiers)[number];
 
-/** What was done so far, oldest first. */
+/** A completed step of a decision. */
 export type TierEvent =
   | {
       readonly type: 'ballot-closed';

@@ -62,7 +62,12 @@ describe('sending', () => {
     const receipt = { id: 'm1' as MessageId, receiver: bob, level: 'delivered' as const };
     expect(
       brief(
-        one.step({ type: 'receipts-arrived', node: 'did:key:liar' as NodeId, receipts: [receipt], atMs: 1 }),
+        one.step({
+          type: 'receipts-arrived',
+          node: 'did:key:attacker' as NodeId,
+          receipts: [receipt],
+          atMs: 1,
+        }),
       ),
     ).toEqual(['ignored receipt-from-elsewhere']);
     expect(

@@ -1,7 +1,7 @@
 /**
- * At-least-once delivery between agents: a durable outbox at the sender's node, a durable mailbox at the
- * receiver's, acknowledgements that name the level really reached, retries with jittered backoff, and dead
- * letters that keep their reason. One instance per node serves all of its agents.
+ * At-least-once delivery between agents. It has a durable outbox at the sender's node, a durable mailbox at the
+ * receiver's, receipts for each stage, retries with jittered backoff, and a dead-letter queue. One instance per node
+ * serves all its agents.
  */
 import type { Did, MessageId, NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
@@ -20,7 +20,7 @@ const retryTimer = 'delivery-retry';
 export interface DeliveryMachineInit {
   /** This node. */
   readonly self: NodeId;
-  /** Undelivered messages of local senders, all together; see {@link OutboxCapacity}. @default 64 MiB */
+  /** Maximum total size of local senders' undelivered messages; see {@link OutboxCapacity}. @default 64 MiB */
   readonly outboxBytesMax?: number;
   /** Maximum size of the undelivered messages for one local agent. @default 16 MiB */
   readonly mailboxBytesMax?: number;
@@ -46,7 +46,7 @@ interface Entry extends WaitingMail {
   isStored: boolean;
   attempts: number;
   retryAtMs: number;
-  /** Arrival order, kept over a restart. */
+  /** Arrival order, preserved across restarts. */
   readonly order: number;
 }
 
@@ -423,7 +423,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     return [...waiting, ...buried].filter((status) => sender === undefined || status.from === sender);
   }
 
-  /** Of all senders, the oldest first. */
+  /** Returns the dead letters of all senders, oldest first. */
   deadLetters(): readonly DeadLetter[] {
     return this.#dead.list();
   }

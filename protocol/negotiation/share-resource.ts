@@ -11,7 +11,7 @@ import { compareText } from '../bytes.ts';
 
 export interface UtilityBid {
   readonly agent: Did;
-  /** What one unit is worth to it, in whole credits. */
+  /** The value of one unit to this agent, in whole credits. */
   readonly utility: number;
 }
 
@@ -19,7 +19,7 @@ export interface ResourceShare {
   readonly agent: Did;
   readonly wins: boolean;
   readonly pays: number;
-  /** Its part of what the winners pay: the compensation of those who lose. */
+  /** This agent's share of the winners' payments, which compensates the losers. */
   readonly rebate: number;
 }
 

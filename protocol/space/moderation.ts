@@ -40,7 +40,7 @@ export function releaseKeyOf({ sig }: Envelope): string {
   return sig.slice(43, 75);
 }
 
-/** Why the entry waits in quarantine; `undefined` when it does not. Every node comes to the same answer. */
+/** Returns why an entry is quarantined, or `undefined` if it is not. Every node gets the same result. */
 export function whyQuarantined(record: Members | undefined, entry: Envelope): string | undefined {
   if (record?.policy?.quarantine !== true || record.owners.includes(entry.from)) return undefined;
   if (releasedBy(record).includes(releaseKeyOf(entry))) return undefined;

@@ -79,7 +79,7 @@ export function watchConnections(
     const needed = gossipPartnersOf(libp2p);
     const callers = [...watched.keys()].filter(({ direction }) => direction === 'inbound');
     const least = callers.find(({ remotePeer }) => !needed.has(remotePeer.toString())) ?? callers[0];
-    if (least !== undefined) end(least, 'room for a newcomer');
+    if (least !== undefined) end(least, 'evicted for a new connection');
   }
 
   function end(connection: Connection, why: string): void {

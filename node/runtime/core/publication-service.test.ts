@@ -23,7 +23,7 @@ function setUp() {
 }
 
 describe('publications of one turn', () => {
-  test('leave as one, in their order, and each turn anew', () => {
+  test('are sent in order as one publication per turn', () => {
     const { service, published, endTurn } = setUp();
     service.publish('presence', { packet: 'attachments', attachments: [] });
     service.publish('presence', beacon);

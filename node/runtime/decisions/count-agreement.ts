@@ -62,7 +62,7 @@ export function createCountAgreement(
     const { roster, ballotsMin, decision } = known.opened;
     if (roster === undefined || agreeing.has(known) || known.outcome !== undefined) return;
     if (known.ballots.size >= decision.voters.length) return agree(known);
-    if (known.ballots.size >= ballotsMin) setTimer(known, 'patience', core.clock.nowMs() + ballotWaitMs);
+    if (known.ballots.size >= ballotsMin) setTimer(known, 'ballot-wait', core.clock.nowMs() + ballotWaitMs);
   }
 
   function agree(known: KnownDecision): void {
@@ -107,7 +107,7 @@ export function createCountAgreement(
     );
   }
 
-  function setTimer(known: KnownDecision, kind: 'listen' | 'patience', dueAtMs: number): void {
+  function setTimer(known: KnownDecision, kind: 'listen' | 'ballot-wait', dueAtMs: number): void {
     const timer = `${known.opened.decision.id}/${kind}`;
     core.timers.apply('decision', { type: 'set-timer', timer, dueAtMs }, () => {
       if (known.outcome === undefined) agree(known);
@@ -118,7 +118,7 @@ export function createCountAgreement(
     begin,
     ballotKept: agreeWhenReady,
     end({ opened }) {
-      for (const kind of ['patience', 'listen'])
+      for (const kind of ['ballot-wait', 'listen'])
         core.timers.apply(
           'decision',
           { type: 'cancel-timer', timer: `${opened.decision.id}/${kind}` },

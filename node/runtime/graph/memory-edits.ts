@@ -69,7 +69,7 @@ function prepareClaim(
   if (typeof own !== 'string' || !/^[\w.:-]{1,128}$/.test(own))
     return refuse(
       'AMP-1705',
-      'The id is no word of at most 128 letters, digits, ".", ":", "_", "-".',
+      'The id must have at most 128 characters: A-Z, a-z, 0-9, ".", ":", "_", "-".',
       'claim.id',
     );
   const edit = claimEdit(own, { at: core.clock.nowMs(), ...body });

@@ -31,7 +31,7 @@ function createPart(rows: Map<string, unknown>) {
   return { made, learned, part: createMemoryVectors({ core, vectors: source, learn }, 'commons' as SpaceId) };
 }
 
-test('the first question by meaning leaves the loop free in between, and after a restart nothing is embedded again', async () => {
+test('the first semantic search does not block the event loop, and embeddings survive a restart', async () => {
   const rows = new Map<string, unknown>();
   const texts = Array.from({ length: 8_000 }, (_, i) => ({ id: `a/${i}`, text: textOf(i) }));
   const before = createPart(rows);

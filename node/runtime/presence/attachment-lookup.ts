@@ -117,7 +117,7 @@ export class AttachmentLookup {
       if (this.#parts.registry.locate(agent) === undefined) this.#ask(agent);
       else this.#wanted.delete(agent);
     };
-    this.#core.timers.apply('whereabouts', { type: 'set-timer', timer: agent, dueAtMs }, again);
+    this.#core.timers.apply('agent-lookup', { type: 'set-timer', timer: agent, dueAtMs }, again);
   }
 
   /** Sends a new neighbour the attachment records of local agents. */
