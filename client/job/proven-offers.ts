@@ -12,7 +12,7 @@ interface Expectation {
 
 /**
  * The offers without those that are passed over. Of those who suffice alone, the most promising stays
- * (`discovery/learning/estimate-promise.ts`). Of those who offer the same parts all stay, to review and
+ * (`discovery/learning/score-candidates.ts`). Of those who offer the same parts all stay, to review and
  * to stand in, except who has clearly done worse.
  */
 export async function keepProven<Offer extends Rival>(

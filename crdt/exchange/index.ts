@@ -7,6 +7,8 @@
  * if (read.ok && read.value.claims.every(isSigned)) for (const input of read.value.inputs) give(input);
  * ```
  */
+
+export { createMembership, findCut, type KnownAttachments, writeCuts } from './membership.ts';
 export { type MemoryBody, memoryPageBytesMax, readMemoryBody } from './memory-body.ts';
 export { readBody } from './read-body.ts';
 export {
@@ -25,5 +27,4 @@ export {
   readScopes,
   scopesIn,
 } from './space-policy.ts';
-export { createMembership, findCut, type KnownAttachments, writeCuts } from './standing.ts';
 export { writeBody, writeFrameBodies } from './write-body.ts';

@@ -10,7 +10,7 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
-import { readCut } from './standing.ts';
+import { readCut } from './membership.ts';
 
 export interface AgentScope {
   /** The block prefixes that the agent may write. If absent, it may write everything. */

@@ -7,13 +7,13 @@ import { toForkProofRecord } from '../frames/fork-proof.ts';
 import { type Frame, type HashBytes, toFrameRecord } from '../frames/frame.ts';
 import { decodeRun } from '../frames/frame-run.ts';
 import type { ReplicaEffect } from '../replica/replica-types.ts';
+import type { KnownAttachments } from './membership.ts';
 import {
   framesPerPacketMax,
   type MemoryBody,
   packetUpdateBytesMax,
   proofsPerPacketMax,
 } from './memory-body.ts';
-import type { KnownAttachments } from './standing.ts';
 
 /** The replica's send effects, except `publish-frame`, which is batched per turn. */
 export type Sendable = Extract<

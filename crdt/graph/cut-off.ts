@@ -8,9 +8,9 @@
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { FrameMark } from '../frames/grammar-index.ts';
+import type { ExternalFacts } from './external-facts.ts';
 import type { CutOffContent, EntityLinks, EntityNode, WrittenEntity } from './graph-entity.ts';
 import type { EntityBody, QuoteBody } from './graph-entry.ts';
-import type { ExternalFacts } from './world-facts.ts';
 
 export interface CutOffSource {
   readonly id: string;

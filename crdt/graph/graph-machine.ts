@@ -7,13 +7,13 @@ import type { Ignored, Machine, MachineInput } from '../../protocol/machine.ts';
 import { ignore } from '../../protocol/machine.ts';
 import type { Edit } from '../frames/update-writer.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
+import type { AgentOwner, CertifiedClaim } from './external-facts.ts';
 import type { EntityStatus, GraphChange } from './graph-entity.ts';
 import { quoteEdit } from './graph-entry.ts';
 import { type GraphFilter, matches } from './graph-queries.ts';
 import { type GraphComponents, GraphView } from './graph-view.ts';
 import type { Policy } from './policy.ts';
 import { EntityVectorIndex } from './vector-index.ts';
-import type { AgentOwner, CertifiedClaim } from './world-facts.ts';
 
 /** Texts handed to the embedder in one effect. */
 const embedBatchMax = 256;

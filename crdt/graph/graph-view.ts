@@ -8,7 +8,8 @@ import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 import { canClose, isClosed } from './closing.ts';
 import { ConflictIndex } from './conflicts.ts';
-import { ForkTracker, type Quotable } from './fork-marks.ts';
+import { type AgentOwner, type CertifiedClaim, ExternalFacts } from './external-facts.ts';
+import { ForkTracker, type Quotable } from './fork-tracker.ts';
 import {
   type ClaimConflict,
   createdAt,
@@ -31,7 +32,7 @@ import {
   readResolution,
   readRetraction,
 } from './graph-entry.ts';
-import { describeMissingSupport } from './lacks.ts';
+import { describeMissingSupport } from './missing-support.ts';
 import {
   type CountedAttestation,
   defaultPolicy,
@@ -40,7 +41,6 @@ import {
   type Policy,
   type PolicyFacts,
 } from './policy.ts';
-import { type AgentOwner, type CertifiedClaim, ExternalFacts } from './world-facts.ts';
 
 export interface GraphComponents {
   /**

@@ -8,6 +8,7 @@
  * ```
  */
 export { aggregateBelief } from './belief.ts';
+export { type AgentOwner, type CertifiedClaim, claimDecision, readClaimDecision } from './external-facts.ts';
 export type { ClaimConflict } from './graph-entity.ts';
 export { attestEdit, claimEdit, relateEdit, resolveEdit, retractEdit } from './graph-entry.ts';
 export { createGraph, type Graph, type GraphEffect, type GraphInput } from './graph-machine.ts';
@@ -23,4 +24,3 @@ export {
 export { contentDigest, GraphView } from './graph-view.ts';
 export { choosePolicy, defaultPolicy, type Independence, type Policy } from './policy.ts';
 export { EntityVectorIndex } from './vector-index.ts';
-export { type AgentOwner, type CertifiedClaim, claimDecision, readClaimDecision } from './world-facts.ts';

@@ -12,7 +12,7 @@ import {
 import { explainRank, scoreOf } from '../rank.ts';
 import { type AgentStanding, factsOf, neutralStanding } from '../search.ts';
 import { chooseVersions } from '../versions.ts';
-import type { DhtCandidate, DhtFound } from './ask-state.ts';
+import type { DhtCandidate, DhtFound } from './query-state.ts';
 
 export interface ComposeContext {
   readonly space: string;

@@ -9,11 +9,11 @@ import {
   standInDid,
 } from '../../test/discovery/fakes.ts';
 import { packEntry } from '../index-messages.ts';
-import type { DhtFound } from './ask-state.ts';
 import { createCodebookKeys } from './bucket-keys.ts';
 import { composeFound } from './compose-found.ts';
 import { DhtIndex, type DhtIndexEffect } from './dht-index.ts';
 import { type DhtSettings, dhtDefaults } from './dht-settings.ts';
+import type { DhtFound } from './query-state.ts';
 
 const vectors = createWordVectors();
 const buckets = createCodebookKeys(

@@ -18,12 +18,12 @@ import { discoveryLimits } from '../limits.ts';
 import type { SearchQuery } from '../query.ts';
 import { commonOf, type VectorSource } from '../vector-source.ts';
 import { Announcer, type AnnouncerComponents, type FindClosest } from './announcer.ts';
-import type { DhtFound } from './ask-state.ts';
-import { QueryRunner } from './asker.ts';
-import type { QueryRunnerComponents } from './asker-types.ts';
 import { type BucketKeys, bucketKey } from './bucket-keys.ts';
 import { type DhtSettings, dhtDefaults } from './dht-settings.ts';
 import { HolderStore } from './holder-store.ts';
+import { QueryRunner } from './query-runner.ts';
+import type { QueryRunnerComponents } from './query-runner-types.ts';
+import type { DhtFound } from './query-state.ts';
 import { readQueryVector } from './query-vector.ts';
 
 const timer = 'dht-index';

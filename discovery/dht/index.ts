@@ -12,10 +12,11 @@
  * const answer = composeFound(found, { space: vectors.space, viewer: {} });
  * ```
  */
-export type { DhtFound } from './ask-state.ts';
+
 export { createCodebookKeys } from './bucket-keys.ts';
 export { composeFound } from './compose-found.ts';
 export { createConceptCodebook, createConceptKeys } from './concept-codebook.ts';
 export { DhtIndex, type DhtIndexEffect, type DhtIndexInput } from './dht-index.ts';
 export { dhtDefaults } from './dht-settings.ts';
 export { MeshSize } from './mesh-size.ts';
+export type { DhtFound } from './query-state.ts';

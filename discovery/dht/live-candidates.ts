@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { passesFilter } from '../query.ts';
-import { type DhtFound, type DhtQuery, type SkillCandidates, sortCandidates } from './ask-state.ts';
+import { type DhtFound, type DhtQuery, type SkillCandidates, sortCandidates } from './query-state.ts';
 
 /** Rounds of probing end when this many candidates beyond the limit turned out dead. */
 const probesPerSkillMax = 24;

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
-import { scoreCandidates } from './estimate-promise.ts';
 import {
   type Action,
   askerWeightMax,
@@ -19,6 +18,7 @@ import {
   type TeamRecord,
   teamRecordHalfLifeMs,
 } from './index.ts';
+import { scoreCandidates } from './score-candidates.ts';
 
 const [ann, bob, cid] = ['did:ann' as Did, 'did:bob' as Did, 'did:cid' as Did];
 

@@ -9,7 +9,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { type Ignored, ignore, type Machine, type Persist } from '../../protocol/machine.ts';
 import type { Verified } from '../../protocol/signing.ts';
-import { scoreCandidates } from './estimate-promise.ts';
+import { scoreCandidates } from './score-candidates.ts';
 import { type SealedTeamRecord, type TeamRecord, teamRecordAgeMaxMs } from './team-record.ts';
 
 /** The half-life of a team record's weight. It is the same as for reputation. */

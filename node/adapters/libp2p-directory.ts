@@ -13,7 +13,7 @@ import { findClosest as lookUp } from './closest-lookup.ts';
 import type { Libp2pTransport } from './libp2p-transport-types.ts';
 import { toNodeId } from './node-id.ts';
 import { askHolder, recordKeyBytes, serveRecordRequest } from './record-protocol.ts';
-import { createRecordStore, recordBytesMax } from './record-shelf.ts';
+import { createRecordStore, recordBytesMax } from './record-store.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** Kademlia's k. */

@@ -4,7 +4,7 @@
  */
 import type { Stream } from '@libp2p/interface';
 import { encodeFrames, FrameReader } from './frame-reader.ts';
-import { recordBytesMax, recordsPerKeyMax } from './record-shelf.ts';
+import { recordBytesMax, recordsPerKeyMax } from './record-store.ts';
 
 export const recordKeyBytes = 32;
 const requestBytesMax = 1 + recordKeyBytes + recordBytesMax;

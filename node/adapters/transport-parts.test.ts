@@ -15,7 +15,7 @@ import { createGossipGate } from './gossip-gate.ts';
 import { toNodeId, toPeerId } from './node-id.ts';
 import { createKnownPeers } from './peers/known-peers.ts';
 import { createPublishQueue } from './publish-queue.ts';
-import { createRecordStore, recordBytesMax, recordsPerKeyMax } from './record-shelf.ts';
+import { createRecordStore, recordBytesMax, recordsPerKeyMax } from './record-store.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 const nodeOf = (byte: number) => `did:key:z6Mk${byte}` as NodeId;

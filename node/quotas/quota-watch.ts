@@ -3,7 +3,7 @@
 import { TokenBucket } from '../adapters/token-bucket.ts';
 import type { Access } from '../permissions/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
-import { TokenThrottle } from './slow-lane.ts';
+import { TokenThrottle } from './token-throttle.ts';
 
 export type Quota =
   | 'mail'

@@ -23,4 +23,4 @@ export {
   readChannelMessage,
   writeChannelMessage,
 } from './channel-messages.ts';
-export { createReplayBuffer, type ReplayBuffer } from './retained-messages.ts';
+export { createReplayBuffer, type ReplayBuffer } from './replay-buffer.ts';

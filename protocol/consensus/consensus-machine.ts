@@ -8,12 +8,12 @@ import { ignore, type Machine } from '../machine.ts';
 import { Intake } from './intake.ts';
 import type { ConsensusComponents, ConsensusEffect, ConsensusInit, ConsensusInput } from './machine-types.ts';
 import { Member } from './member.ts';
-import { type LogRow, restorePlace } from './memory.ts';
-import { isRelevant, type RelevanceView } from './news.ts';
 import { OwnDecision } from './own-decision.ts';
 import type { ConsensusMessage, Proposal, Undecided, Vote } from './records.ts';
+import { isRelevant, type RelevanceView } from './relevance.ts';
 import { Rounds } from './rounds.ts';
 import { UndecidedLog } from './undecided-log.ts';
+import { type LogRow, restorePlace } from './write-ahead-log.ts';
 
 export interface ConsensusMachine extends Machine<ConsensusInput, ConsensusEffect> {
   /** Whether a message could change the state. Call it first to skip needless signature checks. Has no side effects. */

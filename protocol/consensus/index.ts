@@ -23,14 +23,6 @@ export type {
   ConsensusLimits,
   UndecidedLevel,
 } from './machine-types.ts';
-export {
-  consensusBucket,
-  type Decision,
-  type LogRow,
-  type RecoveredLog,
-  recoverLog,
-  rowRange,
-} from './memory.ts';
 export { bitCount, faultMax, quorum, rosterMax, rosterMin } from './quorum.ts';
 export {
   type Certificate,
@@ -52,3 +44,11 @@ export { checkRoster, type Roster, type RosterCandidate, type RosterRecord, sele
 export { recordBytes, signRecord } from './sign-bytes.ts';
 export { type Timeouts, timeoutsForDelay } from './timeouts.ts';
 export { type AgreementFile, type VerifiedAgreement, verifyAgreement } from './verify.ts';
+export {
+  consensusBucket,
+  type Decision,
+  type LogRow,
+  type RecoveredLog,
+  recoverLog,
+  rowRange,
+} from './write-ahead-log.ts';

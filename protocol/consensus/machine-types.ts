@@ -3,7 +3,6 @@ import type { Did, Sha256 } from '../brand.ts';
 import type { CancelTimer, Ignored, MachineInput, Persist, SetTimer, TimerFired } from '../machine.ts';
 import type { Verified } from '../signing.ts';
 import type { ConsensusInstance } from './instance.ts';
-import type { Decision, RecoveredLog } from './memory.ts';
 import type {
   Certificate,
   ConsensusMessage,
@@ -16,6 +15,7 @@ import type {
   Vote,
 } from './records.ts';
 import type { Timeouts } from './timeouts.ts';
+import type { Decision, RecoveredLog } from './write-ahead-log.ts';
 
 export type ConsensusInput =
   /** The first input, exactly once. Opens the instance, or restores its state after a restart. */

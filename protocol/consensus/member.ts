@@ -3,12 +3,12 @@ import { CompactMap } from '../compact-map.ts';
 import type { CancelTimer, SetTimer } from '../machine.ts';
 import type { InstanceName } from './instance.ts';
 import type { ConsensusComponents, ConsensusEffect, ConsensusInit } from './machine-types.ts';
-import { consensusBucket, type LogRow, rowKey } from './memory.ts';
 import { polkaMessage } from './messages.ts';
 import { ProposalLog } from './proposal-log.ts';
 import type { ConsensusMessage, UnsignedProposal, UnsignedUndecided, UnsignedVote } from './records.ts';
 import { RoundTimers } from './timers.ts';
 import { VoteLog } from './vote-log.ts';
+import { consensusBucket, type LogRow, rowKey } from './write-ahead-log.ts';
 
 type Unsigned = UnsignedVote | UnsignedProposal | UnsignedUndecided;
 

@@ -1,8 +1,8 @@
 /** One member's decision. It is broadcast, resent to lagging members, and checked against conflicting decisions. */
 import type { Did } from '../brand.ts';
 import type { Member } from './member.ts';
-import type { Decision, LogRow } from './memory.ts';
 import type { Certificate, ConsensusMessage, Evidence, ProposedValue } from './records.ts';
+import type { Decision, LogRow } from './write-ahead-log.ts';
 
 export class OwnDecision {
   readonly #member: Member;

@@ -7,13 +7,13 @@ import type { Sha256 } from '../brand.ts';
 import { proposerIndex } from './instance.ts';
 import type { ConsensusComponents } from './machine-types.ts';
 import type { Member } from './member.ts';
-import type { LogRow, RestoredPlace } from './memory.ts';
 import { provedProposal, provedVote } from './messages.ts';
 import { isSameProposal, type ProposalLog } from './proposal-log.ts';
 import type { Certificate, Proposal, ProposedValue, Vote, VoteType } from './records.ts';
 import { choosePrevote, type Lock } from './rules.ts';
 import type { TimedStep } from './timeouts.ts';
 import { isSameVote, type VoteLog } from './vote-log.ts';
+import type { LogRow, RestoredPlace } from './write-ahead-log.ts';
 
 type Step = 'propose' | 'prevote' | 'precommit' | 'stopped' | 'decided';
 

@@ -13,7 +13,7 @@ export {
   createBargainer,
   type Package,
 } from './alternate-offers.ts';
-export { type Clash, type PlannedUse, predictClashes } from './foresee-clashes.ts';
+export { type Clash, type PlannedUse, predictClashes } from './predict-clashes.ts';
 export {
   agingPerMs,
   createResourceQueue,

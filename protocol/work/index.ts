@@ -8,5 +8,11 @@
 
 export { Breakers } from './breaker.ts';
 export { readWork, toAmount, toCeiling } from './read-work.ts';
-export { type IncomingWork, type OutgoingWork, type WorkBodies, type WorkType, workMark } from './words.ts';
+export {
+  type IncomingWork,
+  type OutgoingWork,
+  type WorkBodies,
+  type WorkType,
+  workMark,
+} from './work-messages.ts';
 export { writeWork } from './write-work.ts';

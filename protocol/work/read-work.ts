@@ -10,7 +10,7 @@ import { type Bid, bidsPerCallMax, type Cfp, noBid } from '../contract-net/bodie
 import type { Handoff } from '../handoff/bodies.ts';
 import * as f from '../message-fields.ts';
 import type { Budget, Envelope, EnvelopeOf } from '../messages.ts';
-import { type IncomingWork, microsPerUnit, type OutgoingWork, workMark } from './words.ts';
+import { type IncomingWork, microsPerUnit, type OutgoingWork, workMark } from './work-messages.ts';
 
 /** Default lease and overall deadline (`plainWorkMs`) for a call without `terms`, in ms. Heuristic values. */
 const plainLeaseMs = 60_000;

@@ -1,7 +1,7 @@
 /** Converts a work message into a draft, with top-level fields for simple agents and the full form in `terms`. */
 import type { BidOffer } from '../contract-net/bodies.ts';
 import type { Draft, DraftOf } from '../messages.ts';
-import { microsPerUnit, type OutgoingWork, workMark } from './words.ts';
+import { microsPerUnit, type OutgoingWork, workMark } from './work-messages.ts';
 
 export interface WriteFacts {
   /** True if the receiver accepts brief reports, which avoid sending the content twice. */

@@ -351,8 +351,8 @@ export const plantedBugs: readonly PlantedBug[] = [
       },
       {
         file: 'own-decision.ts',
-        find: 'if (!isOpenTalk(message) ||',
-        replace: 'if (isOpenTalk(message) ||',
+        find: 'if (!isFromUndecidedMember(message) ||',
+        replace: 'if (isFromUndecidedMember(message) ||',
       },
       {
         file: 'own-decision.ts',

@@ -1,8 +1,8 @@
 /** The graph as it was: frames are the event log, so any earlier version is a replay of a prefix of each chain. */
 
+import type { AgentOwner, CertifiedClaim } from '../../crdt/graph/external-facts.ts';
 import { type GraphComponents, GraphView } from '../../crdt/graph/graph-view.ts';
 import type { Policy } from '../../crdt/graph/policy.ts';
-import type { AgentOwner, CertifiedClaim } from '../../crdt/graph/world-facts.ts';
 import type { Head } from '../../crdt/replica/replica-types.ts';
 import { type ReplaySource, replayLog } from '../../crdt/replica/stored-log.ts';
 

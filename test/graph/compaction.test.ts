@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { readStoredLog } from '../../crdt/index.ts';
 import { compactionFramesMin } from '../../node/runtime/graph/memory-compaction.ts';
 import { replayChanges } from '../../node/runtime/graph/memory-history.ts';
-import { readOwners, readVouchers } from '../../node/runtime/graph/memory-standing.ts';
+import { readOwners, readVouchers } from '../../node/runtime/graph/memory-vouchers.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { claim, convergeMs, createTeam, look, space, viewsOf } from './team.ts';
 

@@ -1,4 +1,4 @@
 /** Connection management: dialing, relays, liveness checks, neighbour information and diagnostics. */
-export { createLinkManager, type Links } from './keep-links.ts';
+export { createLinkManager, type Links } from './link-manager.ts';
 export { type Problem, problemKinds } from './link-problems.ts';
 export type { NeighbourFacts, NodeCard } from './neighbours.ts';

@@ -1,5 +1,5 @@
 /** The base of all peer modules: I/O ports, group commit, timers, the event log, packets and signed envelopes. */
-export { AttachmentCache } from './attachment-memo.ts';
+export { AttachmentCache } from './attachment-cache.ts';
 export { createDecoding, type Decoding } from './decoding.ts';
 export { describeMessage } from './describe-message.ts';
 export {
@@ -23,7 +23,7 @@ export {
 } from './packets.ts';
 export { PeerCore, type PeerCoreComponents, type PeerCoreInit } from './peer-core.ts';
 export { judgeBundle } from './publication-service.ts';
+export { RoundRobin } from './round-robin.ts';
 export type { TimerOwner } from './timers.ts';
 export { meshIdOf, spaceTopicOf, topicsOf } from './topics.ts';
 export { Turn } from './turn.ts';
-export { RoundRobin } from './turns.ts';

@@ -19,9 +19,9 @@ import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodeMail, encodePacket, expiryOf, type SealedEnvelope } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
 import { AgentReceipts, type MessageFact } from './agent-receipts.ts';
-import { ExpressWatermark } from './express-bound.ts';
+import { ExpressWatermark } from './express-watermark.ts';
 import { MailLog } from './mail-log.ts';
-import { receiptsGatherMs, TrafficMeter } from './mail-pace.ts';
+import { receiptsGatherMs, TrafficMeter } from './traffic-meter.ts';
 
 export interface DeliveryServiceComponents {
   readonly core: PeerCore;

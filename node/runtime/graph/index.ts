@@ -4,4 +4,4 @@ export { byTime, listStoredSpaces, replayChanges } from './memory-history.ts';
 export { GraphModule } from './memory-module.ts';
 export { documentSubscriptionSchema, graphSubscriptionSchema, memoryFilters } from './memory-queries.ts';
 export type { MemoryService } from './memory-service.ts';
-export { readOwners, readVouchers, voucherBucket } from './memory-standing.ts';
+export { readOwners, readVouchers, voucherBucket } from './memory-vouchers.ts';

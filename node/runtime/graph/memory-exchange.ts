@@ -11,7 +11,7 @@ import type { PeerCore } from '../core/index.ts';
 import { encodePacket, RoundRobin } from '../core/index.ts';
 import type { AgentLink } from '../presence/index.ts';
 import type { MemorySpace, Outgoing } from './memory-space.ts';
-import type { Vouchers } from './memory-standing.ts';
+import type { Vouchers } from './memory-vouchers.ts';
 
 export interface MemoryExchangeComponents {
   readonly core: PeerCore;

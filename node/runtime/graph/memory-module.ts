@@ -5,7 +5,7 @@ import type { EdgeMessage } from '../../../protocol/messages.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import type { HandoverService, SpaceService } from '../spaces/index.ts';
-import type { SemanticSearchComponents } from './memory-nearest.ts';
+import type { SemanticSearchComponents } from './memory-semantic-search.ts';
 import { createMemoryService, type MemoryService, type MemoryServiceInit } from './memory-service.ts';
 
 export interface MemoryComponents extends SemanticSearchComponents {

@@ -23,11 +23,11 @@ import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import { readCertified } from './memory-certificates.ts';
 import { createMemoryExchange } from './memory-exchange.ts';
 import { listStoredSpaces } from './memory-history.ts';
-import { createMemoryInspector, type MemoryInspector } from './memory-look.ts';
-import type { SemanticSearchComponents } from './memory-nearest.ts';
+import { createMemoryInspector, type MemoryInspector } from './memory-inspector.ts';
 import type { ChangeMembers } from './memory-scopes.ts';
+import type { SemanticSearchComponents } from './memory-semantic-search.ts';
 import { createMemorySpace, type MemorySpace } from './memory-space.ts';
-import { createVouchers, readOwners } from './memory-standing.ts';
+import { createVouchers, readOwners } from './memory-vouchers.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { serveMemory } from './serve-memory.ts';
 

@@ -13,7 +13,6 @@ import type { LocalAgent } from '../presence/index.ts';
 import { renderError } from '../presence/index.ts';
 import { type EditMessage, prepareEdit } from './memory-edits.ts';
 import type { createMemoryExchange } from './memory-exchange.ts';
-import { answerQuestion, prepareAnswer, type SemanticSearchComponents } from './memory-nearest.ts';
 import {
   documentSubscriptionSchema,
   graphSubscriptionSchema,
@@ -23,9 +22,10 @@ import {
 } from './memory-queries.ts';
 import { restrictAnswer } from './memory-reading.ts';
 import { type ChangeMembers, changeScopes } from './memory-scopes.ts';
+import { answerQuestion, prepareAnswer, type SemanticSearchComponents } from './memory-semantic-search.ts';
 import { readShared } from './memory-shared.ts';
 import type { EditOutcome, MemorySpace } from './memory-space.ts';
-import type { createVouchers } from './memory-standing.ts';
+import type { createVouchers } from './memory-vouchers.ts';
 import type { createMemoryWatch } from './memory-watch.ts';
 
 interface MemoryParts extends SemanticSearchComponents {

@@ -17,7 +17,7 @@ import {
 } from './messaging-components.ts';
 import { readNeeds } from './read-needs.ts';
 import type { Subscriptions } from './subscriptions.ts';
-import { threadOf } from './thread-memory.ts';
+import { threadOf } from './thread-cache.ts';
 import type { ThreadService } from './thread-service.ts';
 import { chooseWakeThreshold } from './wake-threshold.ts';
 

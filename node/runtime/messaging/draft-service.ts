@@ -16,7 +16,7 @@ import { withOutcomeSigned } from '../reputation/index.ts';
 import { isInvitation, type MembershipService } from './membership-service.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
-import { threadOf } from './thread-memory.ts';
+import { threadOf } from './thread-cache.ts';
 import type { ThreadService } from './thread-service.ts';
 
 /** Sibling services that this service depends on. */

@@ -12,7 +12,7 @@ import { maySeeEvent, maySeeMessage } from '../../permissions/index.ts';
 import type { MeshEvent, PeerCore, SealedEnvelope } from '../core/index.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
-import { threadOf } from './thread-memory.ts';
+import { threadOf } from './thread-cache.ts';
 
 /** JSON Schema cannot express zod refinements, so the regex is added for the published schema. */
 const ownTopic = z

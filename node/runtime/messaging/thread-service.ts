@@ -6,7 +6,7 @@ import type { Envelope } from '../../../protocol/messages.ts';
 import { maySeeMessage, type Viewer } from '../../permissions/index.ts';
 import type { SealedEnvelope } from '../core/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
-import { ThreadCache, threadOf } from './thread-memory.ts';
+import { ThreadCache, threadOf } from './thread-cache.ts';
 
 /** Maximum number of threads tracked per agent. */
 const agentThreadsMax = 1_024;

@@ -1,4 +1,4 @@
 /** Operator-signed access tokens and node admissions, distributed to all nodes with acknowledgements. */
 export { type AdmissionChange, otherNodes } from './admissions.ts';
-export { type Confirmations, ConfirmedSender } from './roll-call.ts';
+export { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
 export { type OperatorUpdate, TokenService, type TokenServiceInit, tokenBucket } from './token-service.ts';

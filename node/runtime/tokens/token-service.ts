@@ -20,7 +20,7 @@ import {
 import { type Access, readRights } from '../../permissions/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { type AdmissionChange, Admissions, type NodeAdmission } from './admissions.ts';
-import { type Confirmations, ConfirmedSender } from './roll-call.ts';
+import { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
 
 export const tokenBucket = 'tokens';
 /** Heuristic: more tokens than people can manage. */

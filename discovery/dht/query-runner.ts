@@ -17,7 +17,10 @@ import {
 import { embedLayers, embedRecord } from '../layered-vector.ts';
 import { passesFilter, queryDefaults, type SearchQuery, skillsOf } from '../query.ts';
 import type { FindClosest } from './announcer.ts';
-import { estimateCost, planHolderRequests } from './ask-budget.ts';
+import { domainMark } from './bucket-keys.ts';
+import { chooseProbes, concludeQuery } from './live-candidates.ts';
+import { estimateCost, planHolderRequests } from './query-budget.ts';
+import type { QueryRunnerComponents, QueryRunnerEffect } from './query-runner-types.ts';
 import {
   type DhtFound,
   type DhtQuery,
@@ -27,10 +30,7 @@ import {
   type Skill,
   similarityMinOf,
   sortCandidates,
-} from './ask-state.ts';
-import type { QueryRunnerComponents, QueryRunnerEffect } from './asker-types.ts';
-import { domainMark } from './bucket-keys.ts';
-import { chooseProbes, concludeQuery } from './live-candidates.ts';
+} from './query-state.ts';
 import { writeQueryVector } from './query-vector.ts';
 
 export class QueryRunner {

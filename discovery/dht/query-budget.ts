@@ -1,8 +1,8 @@
 /** The message and byte budget of one DHT query, which determines how many records each holder is asked for. */
 import { builtinDimensions } from '../embed/index.ts';
 import type { VectorSource } from '../vector-source.ts';
-import { type DhtQuery, poolSize, type Skill } from './ask-state.ts';
 import type { DhtSettings } from './dht-settings.ts';
+import { type DhtQuery, poolSize, type Skill } from './query-state.ts';
 
 /** Typical encoded sizes of a record with its attachment record, and of an annex with the embedding model's vector. */
 const usualBytes = { record: 1_600, annex: 1_200 } as const;

@@ -5,10 +5,10 @@ import type { OpenedEntry } from '../index-messages.ts';
 import type { SearchQuery } from '../query.ts';
 import type { VectorSource } from '../vector-source.ts';
 import type { FindClosest } from './announcer.ts';
-import type { DhtFound } from './ask-state.ts';
 import type { BucketKeys } from './bucket-keys.ts';
 import type { DhtSettings } from './dht-settings.ts';
 import type { OwnLoads } from './live-candidates.ts';
+import type { DhtFound } from './query-state.ts';
 
 export interface QueryRunnerComponents extends OwnLoads {
   readonly settings: DhtSettings;

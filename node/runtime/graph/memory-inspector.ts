@@ -6,8 +6,8 @@ import type { JsonObject } from '../../../protocol/json.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import { isAbout, replayChanges } from './memory-history.ts';
-import { answerQuestion, prepareAnswer, type SemanticSearchComponents } from './memory-nearest.ts';
 import { isMemoryKind, type MemoryAnswer, spaceOfFilter } from './memory-queries.ts';
+import { answerQuestion, prepareAnswer, type SemanticSearchComponents } from './memory-semantic-search.ts';
 import type { MemorySpace } from './memory-space.ts';
 
 export interface MemoryInspectorComponents extends SemanticSearchComponents {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { recoverLog, restorePlace, rowKey, rowRange } from './memory.ts';
 import type { Vote } from './records.ts';
+import { recoverLog, restorePlace, rowKey, rowRange } from './write-ahead-log.ts';
 
 const opened = JSON.stringify({ type: 'opened', abstains: false });
 const at = { instance: 'i', openedAtMs: 1_000, storeCreatedAtMs: 500 };

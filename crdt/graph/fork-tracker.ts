@@ -3,9 +3,9 @@ import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import type { EntryChange } from '../replica/replica-types.ts';
 import { makeCutOff } from './cut-off.ts';
+import type { ExternalFacts } from './external-facts.ts';
 import type { EntityLinks, EntityNode, WrittenEntity } from './graph-entity.ts';
 import { type EntityBody, type QuoteBody, readQuote } from './graph-entry.ts';
-import type { ExternalFacts } from './world-facts.ts';
 
 /** An attested or certified entity that a fork is dropping. Its attesters can preserve it with `quoteEdit`. */
 export interface Quotable {
