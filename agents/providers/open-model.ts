@@ -8,6 +8,7 @@ import type { Model, ModelAnswer, ModelRequest, ToolCall } from '../../client/ll
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { type ModelChoice, providerUrls } from '../yaml/agent-fields.ts';
+import { watchContextWindow } from './context-window.ts';
 
 /** What a server says about a refusal, in one line of the author's terminal. */
 const reasonLengthMax = 300;
@@ -58,7 +59,7 @@ export async function openModel(
   };
   const silenceMs = choice.silence * 1_000;
 
-  return async (request) => {
+  const call: Model = async (request) => {
     const { system, schema, signal, tools = [] } = request;
     const maxOutputTokens = Math.min(maxTokens, request.answerTokensMax ?? Infinity);
     const silence = new AbortController();
@@ -119,6 +120,13 @@ export async function openModel(
       silence.abort();
     }
   };
+  // The hosted APIs refuse a prompt that is too long.
+  if ((provider ?? 'openai') !== 'openai' || choice.url === providerUrls.openai) return call;
+  return watchContextWindow(call, { ...choice, headers: headersOf(key, choice.headers) });
+}
+
+function headersOf(key: string | undefined, extra: ModelChoice['headers']): Record<string, string> {
+  return { ...(key === undefined ? {} : { authorization: `Bearer ${key}` }), ...extra };
 }
 
 async function openProvider(
@@ -223,7 +231,7 @@ const listSchema = z.object({ data: z.array(z.object({ id: z.string() })) });
 
 /** What a server of the OpenAI kind offers; `undefined` when nothing answers there. */
 export async function listServedModels(url: string, key?: string, extraHeaders: ModelChoice['headers'] = {}) {
-  const headers = { ...(key === undefined ? {} : { authorization: `Bearer ${key}` }), ...extraHeaders };
+  const headers = headersOf(key, extraHeaders);
   const answer = await fetch(`${url}/models`, { headers, signal: AbortSignal.timeout(greetingMs) }).catch(
     () => undefined,
   );

@@ -11,6 +11,7 @@ export type { ModelOption } from './calling/choose-model.ts';
 export { agentLoopBuckets } from './journal.ts';
 export { isMemoryRow } from './memory/memory-store.ts';
 export type { Model, ModelAnswer, ModelRequest, ToolCall } from './model.ts';
+export { countTokens } from './prompt.ts';
 export { createModelExpert, type ModelExpertInit, serveModel } from './serve-model.ts';
 export type { Sandbox } from './tools/code-tools.ts';
 export { borrowTools, describeToolCapabilities } from './tools/shared-tools.ts';

@@ -62,4 +62,8 @@ export interface ModelAnswer {
  * @throws AmpError AMP-1507 when there is no answer; its facts say when to try again (`retryAfterMs`), or that it is in
  * vain (`isFinal`)
  */
-export type Model = (request: ModelRequest) => Promise<ModelAnswer>;
+export interface Model {
+  (request: ModelRequest): Promise<ModelAnswer>;
+  /** The context window that the server really runs with, in tokens, if it states one. */
+  readWindow?(): Promise<number | undefined>;
+}

@@ -37,6 +37,8 @@ export interface WantedCall extends PromptContent {
   readonly form?: AnswerForm<unknown> | undefined;
   /** Overrides the model's sampling settings, for example to get independent samples. */
   readonly sampling?: Pick<ModelRequest, 'temperature' | 'seed'> | undefined;
+  /** A limit on the answer for this call, besides that of the budget. */
+  readonly answerTokensMax?: number | undefined;
   readonly onText?: ((piece: string) => void) | undefined;
 }
 
@@ -56,6 +58,10 @@ export const waitingMsMax = 24 * 3_600_000;
 const restMs = 30_000;
 /** A budget that leaves less for the answer is used up. Judgement: two sentences. */
 const answerTokensMin = 50;
+/** The smallest window in use is 2,048 tokens, so a shorter prompt needs no request for the server's window. */
+const alwaysFittingTokens = 1_024;
+/** Three reductions cover a tokenizer that counts four times the estimate, as with digits. */
+const [fitAttemptsMax, shrinkFactor] = [4, 0.6];
 /** Some hosted models refuse a higher limit for the answer. */
 const limitTokensMax = 16_384;
 /** A record counts half after this time, so that a model that did badly gets another chance. Judgement: a week. */
@@ -63,7 +69,8 @@ const halfLifeMs = 7 * 24 * 3_600_000;
 
 export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
   const atOnce = createCalls({ callsAtOnce: parts.callsAtOnce, callMs: waitingMsMax });
-  const restsUntilMs = new Map<ModelOption, number>();
+  const restsUntilMs = new Map<string, number>();
+  const keyOf = ({ name, endpoint }: ModelOption) => `${endpoint} ${name}`;
 
   async function callBest(wanted: WantedCall, callContext: CallContext) {
     const { complexity } = wanted;
@@ -72,13 +79,13 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       complexity,
       tokenCount: measureContext(wanted).whole,
       recordOf: (model) => readRecord(recordName(model)),
-      isResting: (model) => Date.now() < (restsUntilMs.get(model) ?? 0),
+      isResting: (model) => Date.now() < (restsUntilMs.get(keyOf(model)) ?? 0),
     });
     const errors: unknown[] = [];
     for (const model of ranked) {
       if (errors.length > 0) parts.onProblem(`falls back to ${model.name}: ${errorTextOf(errors.at(-1))}`);
       try {
-        return { ...(await callOne(model, wanted, callContext)), record: recordName(model) };
+        return { ...(await callFitted(model, wanted, callContext)), record: recordName(model) };
       } catch (error) {
         callContext.signal.throwIfAborted();
         errors.push(error);
@@ -86,6 +93,28 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     }
     // As long as one of them may work later, the caller is to try again.
     throw errors.find((error) => !(error instanceof AmpError && error.facts.isFinal)) ?? errors[0];
+  }
+
+  /** Fits the prompt to the server's real window, and shortens it further if the server still cuts it. */
+  async function callFitted(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
+    const { whole } = measureContext(wanted);
+    let { window = windowTokensDefault } = model;
+    for (let attempt = 1; ; attempt++) {
+      const served = whole > alwaysFittingTokens ? await model.call.readWindow?.() : undefined;
+      window = Math.min(window, served ?? Infinity);
+      if (window === served && whole > window * promptShare)
+        parts.onProblem(
+          `shortens a prompt of about ${whole} tokens: the server runs ${model.name} with a context window of ${window}.`,
+        );
+      try {
+        return await callOne({ ...model, window }, wanted, callContext);
+      } catch (error) {
+        if (!(error instanceof AmpError && error.facts.isPromptCut) || attempt === fitAttemptsMax)
+          throw error;
+        parts.onProblem(`sends a shorter prompt: ${error.what}`);
+        window = Math.floor(Math.min(window, whole / promptShare) * shrinkFactor);
+      }
+    }
   }
 
   async function callOne(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
@@ -98,7 +127,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       cost: priceOfCall(model, readCount, answerTokensMin),
       calls: 1,
     });
-    const limit = limitAnswer(model, readCount, spare);
+    const limit = limitAnswer(model, readCount, spare, wanted.answerTokensMax);
     const slot = endpoint === undefined ? undefined : parts.waitForSlot(endpoint, wanted.priority, signal);
     const endSlot = await slot?.catch((error: unknown) => {
       settle();
@@ -126,7 +155,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       isFailed = false;
       return { ...answer, canGoOn: (limit.answerTokensMax ?? model.maxTokens) === undefined };
     } catch (error) {
-      if (!signal.aborted) restsUntilMs.set(model, Date.now() + restMs);
+      if (!signal.aborted) restsUntilMs.set(keyOf(model), Date.now() + restMs);
       throw error;
     } finally {
       // A call that this side ended has been read, and is billed.
@@ -164,11 +193,18 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
 }
 
 /** Where the budget leaves less than a model may write, it is told so. Servers refuse a limit beyond their window. */
-function limitAnswer(model: ModelOption, readCount: number, spare: { tokens: number; cost: number }) {
+function limitAnswer(
+  model: ModelOption,
+  readCount: number,
+  spare: { tokens: number; cost: number },
+  wantedMax = Infinity,
+) {
   const { window = windowTokensDefault } = model;
   const tokenPrice = priceOfCall(model, 0, 1);
-  const paid =
-    answerTokensMin + Math.min(spare.tokens, tokenPrice === 0 ? Infinity : spare.cost / tokenPrice);
+  const paid = Math.min(
+    wantedMax,
+    answerTokensMin + Math.min(spare.tokens, tokenPrice === 0 ? Infinity : spare.cost / tokenPrice),
+  );
   const capacity = Math.max(window * (1 - promptShare), window - readCount / promptShare);
   return paid > limitTokensMax ? {} : { answerTokensMax: Math.floor(Math.min(paid, capacity)) };
 }
