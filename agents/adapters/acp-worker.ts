@@ -21,6 +21,8 @@ import { findRepository, makeWorkCopy } from './working-copy.ts';
 
 /** Judgement: `npx` may have to fetch the agent first. */
 const greetingMsMax = 60_000;
+/** With the grace period before SIGKILL, a cancelled agent is gone within 3 s. */
+const cancelMs = 500;
 /** Judgement; a longer patch comes as a file only. */
 const inlineBytesMax = 2 ** 20;
 /** What a person is asked to allow must be shown whole. Judgement: half of a message. */
@@ -49,7 +51,12 @@ async function talkTo<Result>(
   client: acp.ClientApp,
   talk: (coder: acp.ClientContext) => Promise<Result>,
 ): Promise<Result> {
-  const running = startMemberProcess([command], { ...init, shell: true });
+  init.signal.throwIfAborted();
+  // After `session/cancel`, the agent gets a moment to end its own tools.
+  const kill = new AbortController();
+  const killSoon = () => setTimeout(() => kill.abort(), cancelMs).unref();
+  init.signal.addEventListener('abort', killSoon);
+  const running = startMemberProcess([command], { ...init, signal: kill.signal, shell: true });
   const input = Readable.toWeb(running.stdout) as ReadableStream<Uint8Array>;
   try {
     return await client.connectWith(acp.ndJsonStream(Writable.toWeb(running.stdin), input), async (coder) => {
@@ -62,6 +69,7 @@ async function talkTo<Result>(
     running.stop();
     throw new Error((await running.failure) ?? reasonOf(error));
   } finally {
+    init.signal.removeEventListener('abort', killSoon);
     running.stop();
     await running.failure;
   }
@@ -76,10 +84,13 @@ async function changeCode(
   const calls = new Map<string, acp.ToolCallUpdate>();
   const known = (call: acp.ToolCallUpdate) => ({ ...calls.get(call.toolCallId), ...call });
   let said = '';
+  const exited = new AbortController();
+  /** Withdraws open approvals, also when the coding agent crashes. */
+  const ended = AbortSignal.any([task.work.signal, exited.signal]);
   const client = acp
     .client()
     .onRequest('session/request_permission', ({ params }) =>
-      askPermission({ ...params, toolCall: known(params.toolCall) }, task, seat),
+      askPermission({ ...params, toolCall: known(params.toolCall) }, task, seat, ended),
     )
     .onNotification('session/update', ({ params: { update } }) => {
       if (update.sessionUpdate === 'agent_message_chunk' && update.content.type === 'text')
@@ -97,8 +108,16 @@ async function changeCode(
     });
   const { stopReason } = await talkTo({ command, cwd, signal: task.work.signal }, client, async (coder) => {
     const { sessionId } = await coder.request('session/new', { cwd, mcpServers: [] });
+    const { signal } = task.work;
+    signal.throwIfAborted();
+    // If the notification fails, the process has ended already.
+    signal.addEventListener(
+      'abort',
+      () => void coder.notify('session/cancel', { sessionId }).catch(() => undefined),
+    );
     return coder.request('session/prompt', { sessionId, prompt: promptOf(task, seat) });
-  });
+  }).finally(() => exited.abort());
+  task.work.signal.throwIfAborted();
   if (stopReason !== 'end_turn')
     throw new Error(`the coding agent stopped (${stopReason}): ${said.trim().slice(-300)}`);
   const file = join(task.out, 'change.patch');
@@ -137,6 +156,7 @@ async function askPermission(
   { toolCall, options }: acp.RequestPermissionRequest,
   { work, text }: OutsideTask,
   { agent, warn }: AgentSeat,
+  signal: AbortSignal,
 ): Promise<acp.RequestPermissionResponse> {
   const { title, kind, rawInput, content, locations } = toolCall;
   const what = oneLine(title ?? kind ?? 'use a tool', 200);
@@ -156,9 +176,11 @@ async function askPermission(
     const { verdict } = await askPerson(agent, {
       question: `May ${agent.name} do this: ${what}?`,
       opinions: JSON.parse(shown),
+      signal,
     });
     isAllowed = verdict === 'approve';
   } catch (error) {
+    if (signal.aborted) return { outcome: { outcome: 'cancelled' } };
     warn(`may not "${what}": ${reasonOf(error)}`);
   }
   const option = options.find((one) => one.kind === (isAllowed ? 'allow_once' : 'reject_once'));

@@ -4,11 +4,9 @@ import { delimiter, join, parse } from 'node:path';
 import type { TeamContent } from '../../client/connection/index.ts';
 import { notItsDomain } from '../../client/work/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { parseJsonExactly } from '../../protocol/json.ts';
 import type { OutsideTask, OutsideWorker } from './member-kind.ts';
-import { runToEnd } from './member-process.ts';
-
-/** Judgement: more belongs into a file. */
-const printedBytesMax = 16 * 2 ** 20;
+import { runCommand } from './member-process.ts';
 
 /** @throws AmpError AMP-2205 for a command that cannot be started */
 export function openCommandWorker(command: readonly string[]): OutsideWorker {
@@ -45,8 +43,7 @@ async function runFor(
 ): Promise<TeamContent> {
   const { id, from, content, deadlineAt, isResumed, revise, known, signal } = work;
   const line = JSON.stringify({ id, from, text, content, files, out, deadlineAt, isResumed, revise, known });
-  const advice = 'write that into the folder `out`';
-  const printed = await runToEnd(command, { line, signal, bytesMax: printedBytesMax, advice }).catch(
+  const printed = await runCommand(command, { line, signal, out, outName: 'the folder `out`' }).catch(
     (error: unknown) => {
       // The code by which test suites say "skipped".
       throw error instanceof Error && /^it ended with exit code 77\b/.test(error.message)
@@ -60,7 +57,7 @@ async function runFor(
 /** A JSON object is data; all else is text. */
 function readPrinted(text: string): TeamContent {
   try {
-    return text.trimStart().startsWith('{') ? (JSON.parse(text) as Record<string, unknown>) : text;
+    return text.trimStart().startsWith('{') ? (parseJsonExactly(text) as Record<string, unknown>) : text;
   } catch {
     return text;
   }

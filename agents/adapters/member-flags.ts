@@ -13,6 +13,7 @@ interface MemberFlags {
   readonly a2a?: string;
   readonly a2aTokenFile?: string;
   readonly threshold?: string;
+  readonly pure?: boolean;
 }
 
 export const memberWay: AgentWay = {
@@ -31,6 +32,10 @@ export const memberWay: AgentWay = {
         '--threshold <share>',
         `with these: offer for requests at least this similar, 0 to 1 (default: ${fitMin})`,
       )
+      .option(
+        '--pure',
+        'the same task always has the same result and no side effect, so answers may be cached',
+      )
       .addHelpText(
         'after',
         `
@@ -48,13 +53,15 @@ Programs that you have, as members (docs/members.md):
     if (flags.can === undefined && (wayCount === 0 || isFile)) return undefined;
     if (wayCount !== 1)
       throw new AmpError('AMP-1502', 'Give one of: -- COMMAND, --acp "COMMAND", --a2a URL.');
+    if (flags.pure === true && flags.acp !== undefined)
+      throw new AmpError('AMP-1502', 'A coding agent is not --pure: its patch depends on the repository.');
     const threshold = Number(flags.threshold ?? fitMin);
     if (!(threshold >= 0 && threshold <= 1))
       throw new AmpError('AMP-1502', `--threshold is a number from 0 to 1, not "${flags.threshold}".`);
     if (flags.can?.some((text) => text.trim() === '') ?? flags.a2a === undefined)
       throw new AmpError('AMP-1502', 'Say what it can do: --can "Counts the words of a text".');
     const worker = await openWorker(flags, command);
-    const kind = kindOfMember(worker, flags.can ?? worker.can ?? [], threshold);
+    const kind = kindOfMember(worker, flags.can ?? worker.can ?? [], threshold, flags.pure);
     return command.length === 0 ? kind : followScript(kind, command);
   },
 };

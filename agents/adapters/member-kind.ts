@@ -1,7 +1,4 @@
 /** What all outside programs share as members: they offer where they fit, and get each task with a folder of its own. */
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { join, relative } from 'node:path';
 import { reasonOf, sendOrReport, type TeamContent } from '../../client/connection/index.ts';
 import {
   findOwnSkills,
@@ -14,10 +11,8 @@ import {
 } from '../../client/work/index.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { limits } from '../../protocol/limits.ts';
-import { upload } from '../files/attachments.ts';
-import { saveFile } from '../files/fetch-file.ts';
-import { createFileNames } from '../files/file-names.ts';
 import type { AgentKind, AgentSeat } from '../host/agent-kind.ts';
+import { type TaskFolder, withTaskFolder } from './task-folder.ts';
 
 export interface OutsideWorker {
   readonly name: string;
@@ -28,25 +23,25 @@ export interface OutsideWorker {
   work(task: OutsideTask, seat: AgentSeat): Promise<TeamContent>;
 }
 
-export interface OutsideTask {
+export interface OutsideTask extends TaskFolder {
   readonly work: Work;
   /** The task's content as text, whatever it is. */
   readonly text: string;
-  readonly files: readonly { readonly name: string; readonly mediaType: string; readonly path: string }[];
-  /** Removed when the task ends. */
-  readonly folder: string;
-  /** What the worker leaves here is attached to its result. */
-  readonly out: string;
 }
 
-export function kindOfMember(worker: OutsideWorker, can: readonly string[], threshold: number): AgentKind {
+/** @param isPure The same task always has the same result and no side effect, so askers may cache it. */
+export function kindOfMember(
+  worker: OutsideWorker,
+  can: readonly string[],
+  threshold: number,
+  isPure = false,
+): AgentKind {
   return {
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
     capabilities: can.map((text, at) => ({ capability: `can-${at}`, text })),
     threshold: threshold * wakeShare,
     serve(seat) {
       const { agent, store, warn } = seat;
-      rmSync(join(seat.folder, 'tasks'), { recursive: true, force: true });
       const handler: WorkHandler = {
         async consider({ skills: called }) {
           const skills = await findOwnSkills(agent, called, threshold);
@@ -56,7 +51,11 @@ export function kindOfMember(worker: OutsideWorker, can: readonly string[], thre
         work: (work) => doTask(worker, work, seat),
       };
       const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });
-      const stopOffering = offerForAsks(agent, threshold);
+      const stopOffering = offerForAsks(agent, threshold, isPure);
+      seat.onDrain(() => {
+        stopOffering();
+        return service.drain();
+      });
       agent.on('down', () => warn('lost its node and waits five minutes for it'));
       agent.on('error', (error) => error.code === 'AMP-1403' || warn(error.message));
       agent.on('message', ({ type, to, from, id: parent }) => {
@@ -75,20 +74,11 @@ export function kindOfMember(worker: OutsideWorker, can: readonly string[], thre
 async function doTask(worker: OutsideWorker, work: Work, seat: AgentSeat): Promise<TeamContent> {
   const text = typeof work.content === 'string' ? work.content : JSON.stringify(work.content);
   seat.note(`works on: ${oneLine(text, 80)}`);
-  mkdirSync(join(seat.folder, 'tasks'), { recursive: true });
-  const folder = mkdtempSync(join(seat.folder, 'tasks', 'task-'));
-  const out = join(folder, 'out');
   try {
-    mkdirSync(out);
-    const names = createFileNames(folder);
-    const files = [];
-    for (const { name, mediaType, sha256 } of work.attachments) {
-      const path = join(folder, names.place(name, 'files'));
-      await saveFile(seat.agent, { sha256, from: work.from }, path);
-      files.push({ name, mediaType, path });
-    }
-    const content = await worker.work({ work, text, files, folder, out }, seat);
-    const attachments = await Promise.all(listMade(out).map((file) => upload(seat.agent, file)));
+    const input = { files: work.attachments, from: work.from, outputCountMax: limits.attachmentsMax };
+    const { value: content, attachments } = await withTaskFolder(seat.agent, input, (place) =>
+      worker.work({ work, text, ...place }, seat),
+    );
     if (content === '' && attachments.length === 0) throw new Error('it ended without a result');
     seat.note('is done');
     if (attachments.length === 0) return content;
@@ -100,18 +90,5 @@ async function doTask(worker: OutsideWorker, work: Work, seat: AgentSeat): Promi
   } catch (error) {
     seat.warn(work.signal.aborted ? 'was stopped at its task' : `failed: ${reasonOf(error)}`);
     throw error;
-  } finally {
-    await rm(folder, { recursive: true, force: true, maxRetries: 3 });
   }
-}
-
-function listMade(out: string) {
-  const paths = readdirSync(out, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map((entry) => join(entry.parentPath, entry.name));
-  if (paths.length > limits.attachmentsMax)
-    throw new Error(
-      `it made ${paths.length} files, and a result holds ${limits.attachmentsMax}: pack them into one`,
-    );
-  return paths.map((path) => ({ path, name: relative(out, path), bytes: statSync(path).size }));
 }

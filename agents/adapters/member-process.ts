@@ -1,5 +1,11 @@
-/** A program of the user's, for one task. It ends with the task, and so does all that it started. */
+/** Runs a user's program for one task. The program and its child processes end with the task, or with this process. */
 import { spawn } from 'node:child_process';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { limits } from '../../protocol/limits.ts';
+import { decodeText, decodeUtf8 } from '../../protocol/text/index.ts';
+import { createFileNames } from '../files/file-names.ts';
+import { graceMs, watchProcessGroup } from './watchdog.ts';
 
 interface ProcessInit {
   readonly signal: AbortSignal;
@@ -10,8 +16,6 @@ interface ProcessInit {
   readonly shell?: boolean;
 }
 
-/** Between SIGTERM and SIGKILL. Judgement. */
-const graceMs = 2_000;
 const complaintCharsMax = 300;
 
 export function startMemberProcess([program, ...args]: readonly string[], { signal, ...init }: ProcessInit) {
@@ -19,6 +23,7 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
   const { AMPMESH_TOKEN: _secret, ...env } = { ...process.env, ...init.env };
   const hasGroups = process.platform !== 'win32';
   const child = spawn(program!, args, { ...init, env, detached: hasGroups });
+  const unwatch = child.pid === undefined ? undefined : watchProcessGroup(child.pid);
   let complaint = '';
   let startCode: string | undefined;
   let killing: NodeJS.Timeout | undefined;
@@ -52,6 +57,7 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
     });
     child.once('close', (code, by) => {
       clearTimeout(killing);
+      unwatch?.();
       signal.removeEventListener('abort', stop);
       const said = complaint.trim() === '' ? '' : `: ${complaint.trim()}`;
       resolve(code === 0 ? undefined : `it ended with ${by ?? `exit code ${code}`}${said}`);
@@ -60,14 +66,24 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
   return { stdin: child.stdin, stdout: child.stdout, failure, stop, startCode: () => startCode };
 }
 
+interface CommandInit extends ProcessInit {
+  /** Written to stdin. */
+  readonly line: string;
+  /** The folder for the task's output files, and the name by which the program knows it. */
+  readonly out: string;
+  readonly outName: string;
+}
+
 /**
- * Give it one line, and answer with all that it printed.
- * @throws Error when it fails or prints more than `bytesMax`; `cause` is the system's code when it could not be started.
+ * Runs a command to its end and returns its output as text. Output that is not Unicode is also saved unchanged, as the file
+ * `stdout` in `out`.
+ * @throws Error when it fails or prints too much; `cause` is the system's error code when it could not be started.
  */
-export async function runToEnd(
+export async function runCommand(
   command: readonly string[],
-  { line, bytesMax, advice, ...init }: ProcessInit & { line: string; bytesMax: number; advice: string },
+  { line, out, outName, ...init }: CommandInit,
 ): Promise<string> {
+  const bytesMax = limits.longBytesMax;
   const running = startMemberProcess(command, init);
   running.stdin.end(`${line}\n`);
   const chunks: Buffer[] = [];
@@ -78,8 +94,16 @@ export async function runToEnd(
     else chunks.push(chunk);
   });
   const failure = await running.failure;
-  if (bytes > bytesMax) throw new Error(`it printed more than ${bytesMax / 2 ** 20} MiB: ${advice}`);
+  if (bytes > bytesMax)
+    throw new Error(`it printed more than ${bytesMax / 2 ** 20} MiB: write files to ${outName} instead`);
   if (failure !== undefined) throw new Error(failure, { cause: running.startCode() });
   const printed = Buffer.concat(chunks);
-  return new TextDecoder(printed.toString('hex', 0, 2) === 'fffe' ? 'utf-16le' : 'utf-8').decode(printed);
+  const exact = decodeUtf8(printed);
+  if (exact !== undefined) return exact.replace(/^\ufeff/, '');
+  const decoded = decodeText(printed);
+  if (decoded?.encoding.startsWith('utf-16') && /^(fffe|feff)/.test(printed.toString('hex', 0, 2)))
+    return decoded.text;
+  const name = createFileNames(out).place('stdout');
+  await writeFile(join(out, name), printed, { flag: 'wx' });
+  return decoded?.text ?? `The output is binary. Its ${bytes} bytes are in the file ${name} of ${outName}.`;
 }

@@ -34,7 +34,6 @@ interface Instance {
 
 const program = new URL(`./managed-agent${extname(import.meta.url)}`, import.meta.url);
 const restartMs = { first: 1_000, max: 60_000 } as const;
-const killMs = 10_000;
 
 export class KindPool {
   readonly #init: KindPoolInit;
@@ -133,13 +132,13 @@ export class KindPool {
     send(this.#serving[0]!, { do: 'offer', to, parent });
   }
 
+  /** Each agent finishes its running work first. If this process is killed meanwhile, they end at once. */
   async stop(): Promise<void> {
     await Promise.all(
       [...this.#instances].map((one) => {
         one.isDraining = true;
         one.child.kill('SIGTERM');
-        const timer = setTimeout(() => one.child.kill('SIGKILL'), killMs);
-        return one.ended.finally(() => clearTimeout(timer));
+        return one.ended;
       }),
     );
   }

@@ -13,6 +13,7 @@ const drainMs = 2_000;
 const forgottenMs = 3_600_000;
 
 const stop = new AbortController();
+const shutdown = new AbortController();
 const draining = Promise.withResolvers<void>();
 const joined = Promise.withResolvers<{
   agent: Agent;
@@ -24,7 +25,8 @@ const open = new Map<string, number>();
 process.on('message', (order: AutoscalerCommand) => {
   obey(order).catch(fail);
 });
-for (const event of ['disconnect', 'SIGTERM', 'SIGINT']) process.on(event, () => stop.abort());
+for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => shutdown.abort());
+process.on('disconnect', () => stop.abort());
 setInterval(() => {
   for (const [key, atMs] of open) if (Date.now() - atMs > forgottenMs) hold(key, false);
 }, 60_000).unref();
@@ -34,7 +36,7 @@ function tell(news: SuppliedNews): void {
 }
 
 function fail(error: Error): void {
-  if (stop.signal.aborted) process.exit(0);
+  if (stop.signal.aborted || shutdown.signal.aborted) process.exit(0);
   process.send?.({ warning: error.message }, () => process.exit(1));
 }
 
@@ -92,6 +94,7 @@ async function start({ file, nodes, share }: Extract<AutoscalerCommand, { do: 's
     nodes,
     count: 1,
     signal: stop.signal,
+    drain: shutdown.signal,
     warn,
   });
   process.exit(0);
@@ -111,7 +114,7 @@ async function openKind({ name, can, run, queue, path, text }: ScalingFile): Pro
   return {
     name,
     capabilities: [],
-    serve({ agent }) {
+    serve({ agent, onDrain }) {
       const worker = agent.queue(queue).serve<string>((task) => {
         hold(task.id, true);
         const running = runInFolder(agent, task, run).finally(() => hold(task.id, false));
@@ -121,6 +124,7 @@ async function openKind({ name, can, run, queue, path, text }: ScalingFile): Pro
         );
         return running;
       });
+      onDrain(() => worker.stop());
       void draining.promise.then(() => worker.stop());
       return () => worker.stop({ giveBack: true });
     },

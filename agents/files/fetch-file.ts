@@ -3,6 +3,7 @@ import { createWriteStream, mkdirSync, renameSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+import { ConstantBackoff, handleType, retry } from 'cockatiel';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
@@ -11,6 +12,9 @@ interface NamedFile {
   /** The agent that mentioned it. */
   readonly from: string;
 }
+
+/** `fetch` throws a TypeError when the node is gone. The agent attaches to another node within moments. */
+const retrying = retry(handleType(TypeError), { maxAttempts: 3, backoff: new ConstantBackoff(1_000) });
 
 /** @throws AmpError AMP-1331 for more than `bytesMax`, AMP-1334 when no node has it */
 export async function readSmallFile(agent: Agent, file: NamedFile, bytesMax: number): Promise<Buffer> {
@@ -26,7 +30,9 @@ export async function saveFile(
 ): Promise<void> {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const partial = `${dirname(path)}/${crypto.randomUUID()}.partial`;
-  await pipeline(await openFile(agent, file, bytesMax), createWriteStream(partial));
+  await retrying.execute(async () =>
+    pipeline(await openFile(agent, file, bytesMax), createWriteStream(partial)),
+  );
   renameSync(partial, path);
 }
 

@@ -28,6 +28,8 @@ export interface AgentSeat {
   note(line: string): void;
   /** What its author should know; shown with `--json` too. */
   warn(line: string): void;
+  /** Registers a graceful shutdown: `drain` starts no more work, and resolves when the running work is reported. */
+  onDrain(drain: () => Promise<unknown>): void;
 }
 
 /** A kind of agent that flags choose instead of a file. */

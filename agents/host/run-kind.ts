@@ -13,8 +13,10 @@ export interface RunKindInit {
   /** Number of the first agent. @default the lowest numbers that do not run on this machine */
   readonly first?: number | undefined;
   readonly count: number;
-  /** Ends the agents. */
+  /** Ends the agents at once. */
   readonly signal: AbortSignal;
+  /** Ends the agents when their running work is finished. */
+  readonly drain?: AbortSignal;
   /** What an agent does, in a line. */
   readonly note?: (name: string, line: string) => void;
   /** What its author should know. */
@@ -44,10 +46,13 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
   ended.promise.catch(() => undefined);
   const stop = (): void => ended.resolve();
   init.signal.addEventListener('abort', stop);
+  const drains: (() => Promise<unknown>)[] = [];
+  const drain = () => void Promise.all(drains.map((one) => one())).then(stop, ended.reject);
+  const isStopping = () => init.signal.aborted || init.drain?.aborted === true;
   const homes = openHomes(init);
   try {
     const nodes = (await kind.place?.(init.nodes)) ?? init.nodes;
-    for (let at = 0; at < init.count && !init.signal.aborted; at += 1) {
+    for (let at = 0; at < init.count && !isStopping(); at += 1) {
       const home = homes.next().value;
       const { name, folder } = home;
       endings.push(() => home.store.close());
@@ -71,12 +76,24 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       const names = nodes.map((node) => node.name).join(', ');
       agent.on('down', () => warn(`lost its node, and tries for an hour: ${names}`));
       agent.on('up', () => warn('has a node again'));
-      endings.push(kind.serve({ agent, store: fromStore(home.store), folder, note, warn }));
+      endings.push(
+        kind.serve({
+          agent,
+          store: fromStore(home.store),
+          folder,
+          note,
+          warn,
+          onDrain: (one) => void drains.push(one),
+        }),
+      );
     }
+    if (init.drain?.aborted) drain();
+    init.drain?.addEventListener('abort', drain);
     if (!init.signal.aborted) await ended.promise;
     return agents;
   } finally {
     init.signal.removeEventListener('abort', stop);
+    init.drain?.removeEventListener('abort', drain);
     for (const end of endings.reverse()) await end();
   }
 }

@@ -171,6 +171,10 @@ async function runAgentsOf(
   told: { readonly first: number; readonly count: number; readonly seconds: number | undefined },
 ): Promise<void> {
   const abort = stopOnSignals(told.seconds);
+  abort.signal.addEventListener(
+    'abort',
+    () => flags.json || note('Finishing the running tasks; Ctrl-C again stops at once.'),
+  );
   const failed = new AbortController();
   let stopNode: (() => Promise<void>) | undefined;
   let runs: readonly ReturnType<typeof runKind>[] | undefined;
@@ -185,7 +189,8 @@ async function runAgentsOf(
         name: flags.name,
         first: flags.first === undefined ? undefined : told.first,
         count: told.count,
-        signal: AbortSignal.any([abort.signal, failed.signal]),
+        drain: abort.signal,
+        signal: AbortSignal.any([abort.force, failed.signal]),
         ...(flags.json === true ? {} : { note: (name, line) => note(`${name} ${line}`) }),
         warn: (name, line) => note(`${name}: ${line}`),
       }),
@@ -207,19 +212,21 @@ function readWhole(flag: string, text: string, min: number, max = Number.MAX_SAF
   throw new AmpError('AMP-1502', `${flag} must be a whole number ${range}, not "${text}".`);
 }
 
-/** Ctrl-C is the normal end of agents that were given none; the exit code tells a script which it was. */
+/** The first SIGINT or SIGTERM, or the end of `--for`, aborts `signal`. Another one aborts `force`. */
 function stopOnSignals(seconds: number | undefined) {
   const abort = new AbortController();
+  const force = new AbortController();
+  const onTerminate = () => (abort.signal.aborted ? force : abort).abort();
   const timer = seconds === undefined ? undefined : setTimeout(() => abort.abort(), seconds * 1_000);
   const onInterrupt = () => {
     process.exitCode = exitCodes.interrupted;
-    abort.abort();
+    onTerminate();
   };
-  const onTerminate = () => abort.abort();
-  process.once('SIGINT', onInterrupt);
-  process.once('SIGTERM', onTerminate);
+  process.on('SIGINT', onInterrupt);
+  process.on('SIGTERM', onTerminate);
   return {
     signal: abort.signal,
+    force: force.signal,
     forget() {
       clearTimeout(timer);
       process.off('SIGINT', onInterrupt);

@@ -21,9 +21,10 @@ export const notItsDomain = 'it is not its trade';
 const searchedMax = 8;
 
 /** Let a worker of `serveWork` answer `ask` too: it offers where it fits, and gets the question as a task. The answer ends it. */
-export function offerForAsks(agent: Agent, similarityMin = fitMin): () => void {
+export function offerForAsks(agent: Agent, similarityMin = fitMin, isPure = false): () => void {
   return agent.on('message', (message) => {
-    if (isFittingAsk(message, similarityMin * wakeShare)) void offerPlainly(agent, message, similarityMin);
+    if (isFittingAsk(message, similarityMin * wakeShare))
+      void offerPlainly(agent, message, similarityMin, isPure);
   });
 }
 
@@ -52,7 +53,12 @@ async function isMeant(agent: Agent, { query, from, delivery }: DeliveredOf<'bro
 }
 
 /** Offer without naming parts, unless another agent is meant: the asker then sends the question as a task. */
-export async function offerPlainly(agent: Agent, asked: DeliveredOf<'broadcast'>, min = fitMin) {
+export async function offerPlainly(
+  agent: Agent,
+  asked: DeliveredOf<'broadcast'>,
+  min = fitMin,
+  isPure = false,
+) {
   const { from, id, thread = id, delivery } = asked;
   // An asker's guess does not overrule a threshold that was raised.
   const chosen = asked.to === agent.did ? asked.ext?.chosen : undefined;
@@ -72,6 +78,7 @@ export async function offerPlainly(agent: Agent, asked: DeliveredOf<'broadcast'>
     thread,
     confidence: plainConfidence,
     offer,
+    ...(isPure && { ext: { pure: true } }),
   });
 }
 

@@ -73,6 +73,11 @@ export interface ServeWorkInit {
 
 export interface WorkService {
   readonly runningCount: number;
+  /**
+   * Starts no more work, and resolves when the running work is finished and reported. Call `stop` afterwards. With a store,
+   * the next start takes up the tasks that have not begun.
+   */
+  drain(): Promise<void>;
   /** Take no more, and abort what runs; with a store the next start takes it up. Idempotent. */
   stop(): void;
 }
@@ -85,8 +90,11 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
   const consider = handler.consider ?? ((call: WorkCall) => offerOwn(agent.capabilities, call));
   const waiting: (() => void)[] = [];
   let runningCount = 0;
+  const active = new Set<Promise<unknown>>();
+  let isDraining = false;
 
   async function offer(call: WorkCall, from: Did): Promise<OfferAnswer> {
+    if (isDraining) return { refuse: 'stopping' };
     if (runningCount >= concurrencyMax) return { refuse: 'busy' };
     const said = await consider(call, from);
     if (said === undefined || (said !== true && 'refuse' in said)) return said;
@@ -100,11 +108,17 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
   async function begin(given: Given, path: readonly Did[] = []): Promise<TeamContent> {
     if (runningCount < concurrencyMax) runningCount += 1;
     else await new Promise<void>((resolve) => waiting.push(resolve));
+    const ended = Promise.withResolvers<void>();
     try {
+      if (isDraining && !given.signal.aborted)
+        await new Promise((resolve) => given.signal.addEventListener('abort', resolve));
       given.signal.throwIfAborted();
+      active.add(ended.promise);
       const work = { ...unsaid, ...given };
       return await handler.work({ ...work, handOn: (to, more) => handing.handOn(work, path, to, more) });
     } finally {
+      active.delete(ended.promise);
+      ended.resolve();
       const next = waiting.shift();
       if (next === undefined) runningCount -= 1;
       else next();
@@ -150,6 +164,15 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
   return {
     get runningCount() {
       return runningCount;
+    },
+    async drain() {
+      isDraining = true;
+      await Promise.all(active);
+      // Results are sent a few promise steps after the handler returns.
+      await new Promise((resolve) => setTimeout(resolve, 0));
+      await tasks.flush();
+      // The node answers in order, so it then has the results of contracts and coalitions too.
+      if (agent.isUp) await agent.listAgents([agent.did]).catch(agent.report);
     },
     stop() {
       stopContracts();

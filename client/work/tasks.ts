@@ -68,6 +68,8 @@ export interface ServeTasksInit {
 export interface TaskService {
   readonly runningCount: number;
   readonly waitingCount: number;
+  /** Resolves when the results of finished tasks are sent and their awards are removed from the store. */
+  flush(): Promise<void>;
   /** Take no more; what runs is aborted and answered with a failure. Idempotent. */
   stop(): void;
 }
@@ -88,6 +90,7 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
   /** Bids of this agent's contracts, by asker and task. */
   const bids = new Set<string>();
   const answers = keepGivenAnswers(agent, store);
+  const reporting = new Set<Promise<void>>();
   let isStopped = false;
 
   function onMessage(message: Delivered): void {
@@ -167,6 +170,8 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
     const end = await ended.promise;
     // What a store keeps is for the next start of this program.
     if (isStopped && store !== undefined) return;
+    const reported = Promise.withResolvers<void>();
+    reporting.add(reported.promise);
     // The task holds its place and its row in the store until the result is accepted, which is later for an express one.
     const isUnhurried = store === undefined && 2 * running.size <= concurrencyMax && agent.isUp;
     const ext = isUnhurried && isExpress(award) ? { ext: { [expressMark]: true } } : {};
@@ -177,6 +182,8 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
       running.delete(key);
       store?.save(awardBucket, key, null);
     }
+    reporting.delete(reported.promise);
+    reported.resolve();
     const next = running.size < concurrencyMax ? waiting.shift() : undefined;
     if (next !== undefined) void run(next);
   }
@@ -205,6 +212,7 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
     get waitingCount() {
       return waiting.length;
     },
+    flush: async () => void (await Promise.all(reporting)),
     stop() {
       isStopped = true;
       unlisten();

@@ -230,7 +230,14 @@ test('a script that is edited while it serves is asked anew', async () => {
   const kind = (await memberWay.open({ can: ['Forges horseshoes'] }, ['/bin/sh', script]))!;
   const agent = await mesh.attach(0, 'smith', kind.capabilities);
   stops.push(
-    kind.serve({ agent, store: createMemoryStore(), folder: mesh.folder, note: vi.fn(), warn: vi.fn() }),
+    kind.serve({
+      agent,
+      store: createMemoryStore(),
+      folder: mesh.folder,
+      note: vi.fn(),
+      warn: vi.fn(),
+      onDrain: vi.fn(),
+    }),
   );
   const own = { answers: createMemoryStore() };
   const answer = async () => composeAnswer(await ask(ann, 'What are horseshoes forged of?', own)).text;

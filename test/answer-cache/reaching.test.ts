@@ -25,7 +25,9 @@ async function startScript(name: string, can: string, script: string): Promise<A
   const kind = (await memberWay.open({ can: [can] }, ['sh', '-c', script]))!;
   const agent = await mesh.attach(0, name, kind.capabilities);
   const folder = join(mesh.folder, name);
-  stops.push(kind.serve({ agent, store: createMemoryStore(), folder, note: vi.fn(), warn: vi.fn() }));
+  stops.push(
+    kind.serve({ agent, store: createMemoryStore(), folder, note: vi.fn(), warn: vi.fn(), onDrain: vi.fn() }),
+  );
   return agent;
 }
 

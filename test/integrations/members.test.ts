@@ -10,6 +10,7 @@ import {
   callForProposals,
   composeAnswer,
   type Did,
+  openJobs,
   requestTask,
 } from '../../client/index.ts';
 import { isFittingAsk, offerPlainly } from '../../client/work/index.ts';
@@ -17,7 +18,7 @@ import { publishLocalNode } from '../../node/local/local-nodes.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, isLong, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
-const { mesh, home, launch } = useIntegrationMesh();
+const { mesh, home, launch, carryJobs } = useIntegrationMesh();
 const repo = join(mesh.folder, 'shop');
 const can = 'Changes code in this repository';
 const script = `#!/bin/sh
@@ -123,6 +124,18 @@ test.runIf(isLong)(
   },
   60_000,
 );
+
+test('cancelling a job stops its coding agent and withdraws its approval', async () => {
+  carryJobs();
+  const { approvals } = mesh.nodes[0]!.peer;
+  const countOpen = () => approvals.list().filter(({ answer }) => answer === undefined).length;
+  const jobs = openJobs(asker);
+  const { id } = await jobs.start({ query: 'Change code: delete dear.txt', only: [coder] });
+  await until(() => countOpen() === 1);
+  await jobs.cancel(id);
+  const mark = join(mesh.folder, 'session-cancelled');
+  await until(() => countOpen() === 0 && existsSync(mark) && !existsSync(`/proc/${readFileSync(mark)}/cwd`));
+}, 60_000);
 
 test('a task stays text, a failure has its reason, and a cancelled script ends with what it started', async () => {
   const text = '$(touch made) `touch made` ü';

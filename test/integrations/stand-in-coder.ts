@@ -1,10 +1,15 @@
 /** Stands in for a coding agent: speaks the Agent Client Protocol, and does what a few words in its task say. */
 import { rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import * as acp from '@agentclientprotocol/sdk';
 
 acp
   .agent()
+  .onNotification('session/cancel', () =>
+    writeFileSync(join(homedir(), 'session-cancelled'), String(process.pid)),
+  )
   .onRequest('initialize', () => ({ protocolVersion: acp.PROTOCOL_VERSION }))
   .onRequest('session/new', () => ({ sessionId: 'only' }))
   .onRequest('session/prompt', async ({ params: { sessionId, prompt }, client }) => {
