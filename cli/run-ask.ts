@@ -113,6 +113,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
     return { result, ...(await deliver(agent, result, init)) };
   } finally {
     watching.abort();
+    await agent.flush();
     agent.close();
   }
 }

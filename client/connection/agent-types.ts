@@ -149,5 +149,7 @@ export interface Agent extends Queries {
   tellNode(message: Readonly<Record<string, unknown>>): boolean;
   /** Tell whoever listens for `error`: for what fails beside the work of the agent. */
   report(error: AmpError): void;
+  /** Waits up to 3 s until the node has accepted all messages that are being sent. `close` drops those that it has not. */
+  flush(): Promise<void>;
   close(): void;
 }

@@ -273,7 +273,22 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     return { ...found, items };
   }
 
-  const send = (saying: Saying) => unwatched(say(saying));
+  const sending = new Set<Promise<string>>();
+
+  function send(saying: Saying): Promise<string> {
+    const sent = say(saying);
+    const forget = () => sending.delete(sent);
+    sending.add(sent);
+    sent.then(forget, forget);
+    return sent;
+  }
+
+  async function flush(): Promise<void> {
+    const late = Promise.withResolvers<void>();
+    const timer = setTimeout(late.resolve, flushMsMax);
+    await Promise.race([Promise.allSettled(sending), late.promise]);
+    clearTimeout(timer);
+  }
 
   await connection.ready;
   const agent: Agent = {
@@ -336,6 +351,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     sign: async (bytes) => init.key?.sign(bytes),
     tellNode,
     report: (error) => emit('error', error),
+    flush,
     close() {
       acknowledger.flush();
       end(new AmpError('AMP-1211', 'The agent has closed its connection.'));
@@ -344,6 +360,9 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
   };
   return agent;
 }
+
+/** A node accepts a message within milliseconds. If it is gone, closing must not wait for its return. */
+const flushMsMax = 3_000;
 
 /** Keep a rejection that no caller awaits from crashing the process: the `error` event reports it too. */
 function unwatched<Value>(promise: Promise<Value>): Promise<Value> {

@@ -176,6 +176,8 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
     return result!;
   } finally {
     for (const end of endings) end();
+    // The cancellations for the job's workers are still being sent.
+    await asker.flush();
     asker.close();
   }
 }

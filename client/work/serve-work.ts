@@ -171,8 +171,7 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
       // Results are sent a few promise steps after the handler returns.
       await new Promise((resolve) => setTimeout(resolve, 0));
       await tasks.flush();
-      // The node answers in order, so it then has the results of contracts and coalitions too.
-      if (agent.isUp) await agent.listAgents([agent.did]).catch(agent.report);
+      await agent.flush();
     },
     stop() {
       stopContracts();

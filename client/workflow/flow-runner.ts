@@ -78,6 +78,7 @@ async function carry(
     const restMs = await keepStanding(run, flow, store);
     return restMs === undefined ? { end: 'cancelled' } : task.giveBack(restMs);
   } finally {
+    await agent.flush();
     agent.close();
   }
 }
