@@ -5,7 +5,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
 import { Refused } from '../frames/byte-reader.ts';
-import { applyCheckpoints, keepCheckpoint } from './checkpoints.ts';
+import { applyCheckpoints, storeCheckpoint } from './checkpoints.ts';
 import { EpochLog } from './epoch-log.ts';
 import {
   checkpointBucket,
@@ -75,7 +75,7 @@ function loadFrame(state: ReplicaState, row: StoredRow): undefined {
   }
   state.lastAt = Math.max(state.lastAt, frame.at);
   touch(state, log);
-  state.tell(state.author(author), slots);
+  state.reportChanges(state.author(author), slots);
 }
 
 function dropRow(state: ReplicaState, row: StoredRow, reason: string): undefined {
@@ -97,7 +97,7 @@ function loadProof(state: ReplicaState, row: StoredRow): undefined {
 function loadCheckpoint(state: ReplicaState, row: StoredRow): undefined {
   const checkpoint = readCheckpointRow(row);
   if (checkpoint === undefined) return state.ignore('torn-row');
-  keepCheckpoint(state.author(checkpoint.author), checkpoint);
+  storeCheckpoint(state.author(checkpoint.author), checkpoint);
 }
 
 function loadMarker(state: ReplicaState, row: StoredRow): undefined {

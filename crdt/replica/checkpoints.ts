@@ -21,7 +21,7 @@ export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint): un
   const known = state.author(author);
   if (known.checkpoints.some((one) => one.sig === checkpoint.sig)) return state.ignore('duplicate');
   if (known.checkpoints.length >= checkpointsMax) return state.ignore('over-quota');
-  keepCheckpoint(known, checkpoint);
+  storeCheckpoint(known, checkpoint);
   const value = toCanonicalJson(checkpoint);
   state.effects.push({
     type: 'persist',
@@ -32,7 +32,7 @@ export function admitCheckpoint(state: ReplicaState, checkpoint: Checkpoint): un
   applyCheckpoints(state, known);
 }
 
-export function keepCheckpoint(author: AuthorState, checkpoint: Checkpoint): undefined {
+export function storeCheckpoint(author: AuthorState, checkpoint: Checkpoint): undefined {
   // Sort, so that the order is the same on every replica regardless of arrival.
   author.checkpoints = [...author.checkpoints, checkpoint].sort(
     (a, b) => a.at - b.at || (a.next.head < b.next.head ? -1 : 1),
@@ -56,5 +56,5 @@ function supersede(state: ReplicaState, author: AuthorState, log: EpochLog): und
   log.isSuperseded = true;
   const slots = [...log.index.entries()];
   log.index = new GrammarIndex(log.index.client);
-  state.tell(author, slots);
+  state.reportChanges(author, slots);
 }

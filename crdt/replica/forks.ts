@@ -121,6 +121,6 @@ function replace(state: ReplicaState, log: EpochLog, fresh: EpochLog): undefined
   const emptied = [...log.index.entries()].map(
     (slot) => fresh.index.slot(slot.key) ?? { ...slot, value: undefined },
   );
-  state.tell(author, emptied);
+  state.reportChanges(author, emptied);
   shortenChain(state, fresh);
 }

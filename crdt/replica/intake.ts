@@ -83,7 +83,7 @@ function append(
   state.effects.push(persistFrame(frame, state.components.hash));
   state.lastAt = Math.max(state.lastAt, frame.at);
   touch(state, log);
-  state.tell(author, slots);
+  state.reportChanges(author, slots);
   applyCheckpoints(state, author);
   return author;
 }

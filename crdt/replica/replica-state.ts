@@ -165,7 +165,7 @@ export class ReplicaState {
   }
 
   /** Reports the current values of these keys of the author to the view. */
-  tell(state: AuthorState, slots: Iterable<Slot>): undefined {
+  reportChanges(state: AuthorState, slots: Iterable<Slot>): undefined {
     for (const slot of slots) {
       const winner = state.epochs.size === 1 ? slot : (findWinner(state, slot.key) ?? slot);
       const isGone = winner.value === null || !isCounted(state, winner);

@@ -30,7 +30,7 @@ export interface AnnouncerComponents {
   keyOf(bucket: string): Uint8Array;
   nextRequest(): string;
   /** Stores a record locally because this node is among the closest. Returns whether the record was accepted. */
-  keepHere(bucket: string, entry: OpenedEntry, nowMs: number): boolean;
+  storeLocally(bucket: string, entry: OpenedEntry, nowMs: number): boolean;
 }
 
 const nobody: readonly NodeId[] = [];
@@ -134,7 +134,7 @@ export class Announcer {
       if (placement.dueAtMs > nowMs) continue;
       const isOver = placement.state === 'resting' && placement.lastRoundAtMs <= nowMs;
       if (isOver || this.#isExpired(placement.key, nowMs)) this.#drop(placement);
-      else if (placement.state === 'resting') effects.push(this.#look(placement, 0, nowMs));
+      else if (placement.state === 'resting') effects.push(this.#startLookup(placement, 0, nowMs));
       else effects.push(...this.#judge(placement, nowMs));
     }
     return effects;
@@ -152,7 +152,7 @@ export class Announcer {
     const entry = this.#entries.get(placement.key)!;
     placement.waiting = others;
     if (ring.includes(self)) {
-      if (this.#components.keepHere(placement.bucket, entry, nowMs)) placement.takenCount += 1;
+      if (this.#components.storeLocally(placement.bucket, entry, nowMs)) placement.takenCount += 1;
       else placement.fullCount += 1;
     }
     if (others.length === 0) return this.#judge(placement, nowMs);
@@ -176,7 +176,7 @@ export class Announcer {
     const { ringsMax, republishMs, retryMs } = this.#components.settings;
     const isKept = placement.takenCount >= 2 || (placement.takenCount === 1 && placement.fullCount === 0);
     if (!isKept && placement.fullCount > 0 && placement.ring + 1 < ringsMax)
-      return [this.#look(placement, placement.ring + 1, nowMs)];
+      return [this.#startLookup(placement, placement.ring + 1, nowMs)];
     // Full holders will still be full a moment later, so retry early only if none replied.
     const waitMs = placement.takenCount + placement.fullCount > 0 ? republishMs : retryMs;
     // Add deterministic jitter of up to a fifth of the period, so that one node's republishes do not coincide.
@@ -185,7 +185,7 @@ export class Announcer {
     return [];
   }
 
-  #look(placement: Placement, ring: number, nowMs: number): FindClosest {
+  #startLookup(placement: Placement, ring: number, nowMs: number): FindClosest {
     const { ringSize, answerMs } = this.#components.settings;
     if (ring === 0) placement.takenCount = 0;
     placement.fullCount = 0;

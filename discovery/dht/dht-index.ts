@@ -338,7 +338,7 @@ export class DhtIndex
     return `dht/${++this.#requestCount}`;
   }
 
-  keepHere(bucket: string, entry: OpenedEntry, nowMs: number): boolean {
+  storeLocally(bucket: string, entry: OpenedEntry, nowMs: number): boolean {
     const verdict = this.#put(this.#holder, bucket, entry, nowMs);
     return verdict === 'taken' || verdict === 'old';
   }

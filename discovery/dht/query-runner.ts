@@ -238,7 +238,7 @@ export class QueryRunner {
   #start(ask: DhtQuery, skill: Skill, search: Search, nowMs: number): FindClosest {
     for (const entry of this.#components.ownRecords(search.bucket, skill.vector, ask.query, nowMs))
       this.#addCandidate(ask, skill, entry);
-    return this.#look(ask, skill, search, 0, nowMs);
+    return this.#startLookup(ask, skill, search, 0, nowMs);
   }
 
   #askEverybody(
@@ -254,7 +254,7 @@ export class QueryRunner {
     return this.#askHolders(found, nodes, nowMs);
   }
 
-  #look(ask: DhtQuery, skill: Skill, search: Search, ring: number, nowMs: number): FindClosest {
+  #startLookup(ask: DhtQuery, skill: Skill, search: Search, ring: number, nowMs: number): FindClosest {
     const { ringSize, deadlineMs } = this.#components.settings;
     this.#searches.delete(search.request);
     Object.assign(search, {
@@ -318,7 +318,7 @@ export class QueryRunner {
         .filter((one) => one.state !== 'done').length;
       const { messages, bytes } = estimateCost(ask, search.ring + 1, ringSize, openCount);
       if (messages < messagesMax - probeReserve && bytes < bytesMax)
-        return [this.#look(ask, skill, search, search.ring + 1, nowMs)];
+        return [this.#startLookup(ask, skill, search, search.ring + 1, nowMs)];
       ask.reasons.add(bytes < bytesMax ? 'message-limit' : 'byte-limit');
     }
     if (search.state === 'asking' && search.ring === 0 && search.answeredCount === 0)

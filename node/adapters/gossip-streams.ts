@@ -18,7 +18,7 @@ export interface GossipStreams {
 
 export interface GossipStreamMonitor {
   /** Checks and repairs the streams to these neighbours. Call it every second. */
-  look(peers: readonly PeerId[]): void;
+  check(peers: readonly PeerId[]): void;
   isBroken(peer: PeerId): boolean;
 }
 
@@ -48,7 +48,7 @@ export function monitorGossipStreams(
   }
 
   return {
-    look(peers) {
+    check(peers) {
       const broken = peers.filter((peer) => !repair(peer)).map(String);
       brokenLooks = new Map(broken.map((id) => [id, (brokenLooks.get(id) ?? 0) + 1]));
     },

@@ -149,8 +149,8 @@ export async function createLibp2pTransport(
       onClockRecovered(node) {
         if (peers.has(node)) for (const type of ['peer-down', 'peer-up'] as const) emit({ type, node });
       },
-      onLook() {
-        gossipStreams.look([...peers.values()]);
+      onCheck() {
+        gossipStreams.check([...peers.values()]);
         const far = [...peers].filter(
           ([, peer]) => !libp2p.getConnections(peer).some(({ direct }) => direct),
         );

@@ -103,7 +103,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     if (envelope.type === 'channel_open') return openFromHere(envelope, message.text);
     // Late data for a channel that the other end has already closed.
     if (envelope.type === 'channel_data')
-      tellEnded(envelope.from as Did, envelope.channel, 'unknown-channel');
+      sendEndedEvent(envelope.from as Did, envelope.channel, 'unknown-channel');
   }
 
   function openFromHere(envelope: ChannelEnvelope, text: string): void {
@@ -111,15 +111,15 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     const acceptor = typeof envelope.to === 'string' ? (envelope.to as Did) : undefined;
     const refusal = acceptor === undefined ? 'no-receiver' : whyNot(envelope.channel, opener, acceptor);
     if (refusal !== undefined || acceptor === undefined)
-      return tellEnded(opener, envelope.channel, refusal ?? 'no-receiver');
+      return sendEndedEvent(opener, envelope.channel, refusal ?? 'no-receiver');
     if (linkOf(acceptor) !== undefined) {
       const channel = keep(envelope, { opener, acceptor, remote: undefined });
-      tellPath(channel, { kind: 'local' });
+      sendPathEvent(channel, { kind: 'local' });
       return pass(channel, envelope, text);
     }
     const node = nodeOf(acceptor);
     if (node === undefined || node === self)
-      return tellEnded(opener, envelope.channel, node === self ? 'agent-away' : 'agent-unknown');
+      return sendEndedEvent(opener, envelope.channel, node === self ? 'agent-away' : 'agent-unknown');
     const channel = keep(envelope, { opener, acceptor, remote: acceptor });
     void dial(channel, node);
     pass(channel, envelope, text);
@@ -170,7 +170,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
       const line = await channelTransport.open(node, eventsOf(channel));
       if (channels.get(channel.id) !== channel) return line.abort('ended');
       channel.line = line;
-      tellPath(channel, channelTransport.pathTo(node));
+      sendPathEvent(channel, channelTransport.pathTo(node));
       for (const text of channel.early.splice(0)) line.send(text);
     } catch (error) {
       end(channel, 'node-unreachable', error instanceof Error ? error.message.slice(0, 200) : undefined);
@@ -183,21 +183,21 @@ export function createChannelService(components: ChannelServiceComponents): Chan
   function pass(channel: Channel, envelope: ChannelEnvelope, text: string): void {
     const from = envelope.from as Did;
     const isOpener = from === channel.opener;
-    if (!isOpener && from !== channel.acceptor) return tellEnded(from, channel.id, 'not-yours');
+    if (!isOpener && from !== channel.acceptor) return sendEndedEvent(from, channel.id, 'not-yours');
     if (channel.closedReason !== undefined) return;
     const { opener, acceptor } = channel.guards;
     const said = readChannelMessage(envelope);
     const fault = checkPair(isOpener ? opener : acceptor, isOpener ? acceptor : opener, said);
     if (fault !== undefined) return end(channel, fault);
     const receiver = isOpener ? channel.acceptor : channel.opener;
-    letGoOfConsumed(channel, from);
+    trimReplayBuffer(channel, from);
     if (receiver === channel.remote) sendOn(channel, text);
     else if (!handTo(channel, receiver, said, text)) return;
     if (said.word === 'close') closed(channel, receiver, said.reason);
   }
 
   /** Trims an agent's replay buffer. The credit that the agent granted shows how much it has consumed. */
-  function letGoOfConsumed(channel: Channel, from: Did): void {
+  function trimReplayBuffer(channel: Channel, from: Did): void {
     const other = from === channel.opener ? channel.guards.acceptor : channel.guards.opener;
     const words = channel.ends.get(from)?.words;
     const before = words?.bytes ?? 0;
@@ -238,13 +238,13 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     const from = envelope.from as Did;
     const local = channel?.ends.get(from);
     if (channel === undefined || local === undefined)
-      return tellEnded(from, envelope.channel, usedIds.get(envelope.channel) ?? 'unknown-channel');
+      return sendEndedEvent(from, envelope.channel, usedIds.get(envelope.channel) ?? 'unknown-channel');
     const words = local.words.from(resumeFrom);
     if (words === undefined) return end(channel, 'words-lost');
     local.stopWaiting?.();
     local.stopWaiting = undefined;
     const own = from === channel.opener ? channel.guards.opener : channel.guards.acceptor;
-    tell(from, channel.id, { state: 'resumed', nextSeq: own.nextSeq });
+    sendEvent(from, channel.id, { state: 'resumed', nextSeq: own.nextSeq });
     note({ kind: 'channel-resumed', channel: channel.id, agent: from, wordCount: words.length });
     for (const text of words) linkOf(from)?.send(text);
     if (channel.closedReason !== undefined) forget(channel, channel.closedReason);
@@ -283,7 +283,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
   }
 
   function openFromThere(from: NodeId, line: ChannelLine, text: string): Channel | undefined {
-    const message = readWord(text);
+    const message = readChannelText(text);
     const refuse = (reason: string): undefined => {
       line.send(JSON.stringify({ ended: reason }));
       line.close();
@@ -296,23 +296,23 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     if (reason !== undefined) return refuse(reason);
     const channel = keep(envelope, { opener, acceptor, remote: opener });
     channel.line = line;
-    tellPath(channel, channelTransport.pathTo(from));
+    sendPathEvent(channel, channelTransport.pathTo(from));
     pass(channel, envelope, message.text);
     return channel;
   }
 
   function eventsOf(channel: Channel): ChannelLineEvents {
     return {
-      onText: (text) => hear(channel, text),
+      onText: (text) => receiveText(channel, text),
       onEnd: (reason) => {
         if (channel.closedReason === undefined) end(channel, reason);
       },
     };
   }
 
-  function hear(channel: Channel, text: string): void {
+  function receiveText(channel: Channel, text: string): void {
     if (channels.get(channel.id) !== channel) return;
-    const message = readWord(text);
+    const message = readChannelText(text);
     if (message === undefined) return end(channel, readEnded(text) ?? 'bad-word');
     const { envelope } = message;
     // A link carries exactly one channel, and only messages signed by the remote agent.
@@ -320,7 +320,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     pass(channel, envelope, message.text);
   }
 
-  function readWord(
+  function readChannelText(
     text: string,
   ): { readonly envelope: ChannelEnvelope & SealedEnvelope['envelope']; readonly text: string } | undefined {
     const object = readJsonObject(text);
@@ -335,7 +335,7 @@ export function createChannelService(components: ChannelServiceComponents): Chan
   function end(channel: Channel, reason: string, detail?: string): void {
     if (channels.get(channel.id) !== channel) return;
     for (const agent of [channel.opener, channel.acceptor])
-      if (agent !== channel.remote) tellEnded(agent, channel.id, reason, detail);
+      if (agent !== channel.remote) sendEndedEvent(agent, channel.id, reason, detail);
     channel.line?.send(JSON.stringify({ ended: reason }));
     forget(channel, reason);
   }
@@ -351,17 +351,17 @@ export function createChannelService(components: ChannelServiceComponents): Chan
     note({ kind: 'channel-ended', channel: channel.id, reason });
   }
 
-  function tellPath(channel: Channel, path: ChannelPath): void {
+  function sendPathEvent(channel: Channel, path: ChannelPath): void {
     for (const agent of [channel.opener, channel.acceptor])
       if (agent !== channel.remote)
-        tell(agent, channel.id, { state: 'path', path: path.kind, relay: path.relay });
+        sendEvent(agent, channel.id, { state: 'path', path: path.kind, relay: path.relay });
   }
 
-  function tellEnded(agent: Did, channel: string, reason: string, detail?: string): void {
-    tell(agent, channel, { state: 'ended', reason, detail });
+  function sendEndedEvent(agent: Did, channel: string, reason: string, detail?: string): void {
+    sendEvent(agent, channel, { state: 'ended', reason, detail });
   }
 
-  function tell(agent: Did, channel: string, facts: Readonly<Record<string, unknown>>): void {
+  function sendEvent(agent: Did, channel: string, facts: Readonly<Record<string, unknown>>): void {
     linkOf(agent)?.send(
       JSON.stringify({
         type: 'event',

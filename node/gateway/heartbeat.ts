@@ -18,14 +18,14 @@ const loopbackFactor = 10;
 export function watchHeartbeat(socket: WebSocket, wire: Socket, silenceMs = 120_000): void {
   const isLocal = /^(::1$|(::ffff:)?127\.)/.test(wire.remoteAddress ?? '');
   let bytesRead = 0;
-  let silentLooks = 0;
+  let silentChecks = 0;
   wire.setKeepAlive(true, probeAfterMs);
   const timer = setInterval(
     () => {
-      silentLooks = wire.bytesRead > bytesRead || socket.isPaused ? 0 : silentLooks + 1;
+      silentChecks = wire.bytesRead > bytesRead || socket.isPaused ? 0 : silentChecks + 1;
       bytesRead = wire.bytesRead;
-      if (silentLooks >= silentChecksMax) socket.terminate();
-      else if (silentLooks === silentChecksMax / 2) socket.ping();
+      if (silentChecks >= silentChecksMax) socket.terminate();
+      else if (silentChecks === silentChecksMax / 2) socket.ping();
     },
     Math.min(2 ** 30, ((isLocal ? loopbackFactor : 1) * silenceMs) / silentChecksMax),
   );

@@ -31,14 +31,14 @@ export interface LongContentRelayInit {
   /** The next long message waits while the socket's send buffer exceeds this size. */
   readonly bufferedBytesMax: number;
   /** Called with each message from the agent, after any long content has moved into a blob. */
-  readonly onSaid: (text: string) => void;
+  readonly onAgentMessage: (text: string) => void;
   readonly onRefused: (refusal: Refusal, text: string) => void;
 }
 
 export interface LongContentRelay {
-  say(text: string): void;
+  fromAgent(text: string): void;
   /** Calls `next` with a delivery once its long content is restored. Each sender's messages stay in order. */
-  hear(text: string, next: (text: string) => void): void;
+  toAgent(text: string, next: (text: string) => void): void;
   stop(): void;
 }
 
@@ -76,7 +76,7 @@ export function createLongContentRelay(
       const { code, facts } = error;
       return init.onRefused({ code, message: error.what, path: String(facts.path ?? '') }, text);
     }
-    if (!isStopped) init.onSaid(packed);
+    if (!isStopped) init.onAgentMessage(packed);
   }
 
   /** Restores long messages one at a time to bound memory, since a node may deliver a whole mailbox at once. */
@@ -93,8 +93,8 @@ export function createLongContentRelay(
   }
 
   return {
-    say(text) {
-      if (packing === undefined && fitsMessage(text)) return init.onSaid(text);
+    fromAgent(text) {
+      if (packing === undefined && fitsMessage(text)) return init.onAgentMessage(text);
       reader.pause();
       const mine = (packing ?? Promise.resolve()).then(() => pack(text));
       packing = mine;
@@ -104,7 +104,7 @@ export function createLongContentRelay(
         reader.resume();
       });
     },
-    hear(text, next) {
+    toAgent(text, next) {
       if (order.isIdle && !text.includes(longKey)) return next(text);
       const message = JSON.parse(text) as JsonObject & LongDelivery;
       const reference = longReferenceOf(message);

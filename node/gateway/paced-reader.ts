@@ -38,15 +38,15 @@ export function createPacedReader(socket: WebSocket, init: PacedReaderInit): Pac
     });
   }
 
-  function tell(message: string, ms: number): void {
+  function warnAgent(message: string, ms: number): void {
     const facts = { retryAfterMs: Math.ceil(ms) };
-    if (budget.shouldTell())
+    if (budget.shouldWarn())
       socket.send(renderError({ code: 'AMP-1203', message, path: '' }, undefined, facts));
   }
 
   function wait(ms: number, why: string): void {
     if (isHeld) return;
-    tell(why, ms);
+    warnAgent(why, ms);
     hold(sleep(ms, undefined, { ref: false }));
   }
 
@@ -55,7 +55,7 @@ export function createPacedReader(socket: WebSocket, init: PacedReaderInit): Pac
     if (turn === undefined) return work();
     // Do not warn before the `welcome`, where clients treat any error as a refusal and reconnect.
     if (work === handOn)
-      tell('Your token keeps running into quotas, and is read slowly for a while.', 60_000);
+      warnAgent('Your token keeps running into quotas, and is read slowly for a while.', 60_000);
     hold(turn, work);
   }
 

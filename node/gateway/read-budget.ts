@@ -10,7 +10,7 @@ export function createReadBudget(init: ReadBudgetInit) {
   let messages = init.messagesPerSecondMax;
   let bytes = init.bytesPerSecondMax;
   let atMs = performance.now();
-  let toldAtMs = Number.NEGATIVE_INFINITY;
+  let warnedAtMs = Number.NEGATIVE_INFINITY;
   return {
     /** Charges one message. Returns how many ms to wait before reading more, or 0 if within the limit. */
     spend(size: number): number {
@@ -23,10 +23,10 @@ export function createReadBudget(init: ReadBudgetInit) {
       return short > 0 ? short * 1_000 : 0;
     },
     /** Returns whether to warn the agent now, which is true at most once in ten seconds. */
-    shouldTell(): boolean {
+    shouldWarn(): boolean {
       const nowMs = performance.now();
-      if (nowMs - toldAtMs < 10_000) return false;
-      toldAtMs = nowMs;
+      if (nowMs - warnedAtMs < 10_000) return false;
+      warnedAtMs = nowMs;
       return true;
     },
   };

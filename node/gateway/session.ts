@@ -109,7 +109,7 @@ export function runSession(
     },
     send(text, mailId) {
       if (mailId === undefined || handlesLong) write(text, mailId);
-      else longContent.hear(text, (whole) => write(whole, mailId));
+      else longContent.toAgent(text, (whole) => write(whole, mailId));
     },
     supersede() {
       refuse({ code: 'AMP-1209', message: 'The agent has connected again elsewhere.', path: '' }, 4000);
@@ -120,7 +120,7 @@ export function runSession(
     { socket, reader, blobs: blobs(() => access, address) },
     {
       bufferedBytesMax: bufferedPauseBytes,
-      onSaid: passToPeer,
+      onAgentMessage: passToPeer,
       onRefused(refusal, text) {
         sendError(refusal, aboutOf(text));
         countBad();
@@ -229,7 +229,7 @@ export function runSession(
     }
     const text = data.toString('utf8');
     if (agent === undefined) return answerHandshake(text);
-    longContent.say(text);
+    longContent.fromAgent(text);
   }
 
   function passToPeer(text: string): void {

@@ -43,28 +43,28 @@ export function watchProblems(
     labelNames: ['kind'],
     registers: [registry],
   });
-  const told = new Map<string, Problem & { unseenLooks: number }>();
+  const told = new Map<string, Problem & { unseenChecks: number }>();
 
-  function look(): void {
+  function check(): void {
     const problems = list();
     for (const problem of problems) {
       const { kind, level, ...rest } = problem;
       const key = `${kind} ${problem.peer}`;
       if (!told.has(key))
         events.note({ kind: 'problem', problem: kind, isFault: level === 'fault', ...rest });
-      told.set(key, { ...problem, unseenLooks: 0 });
+      told.set(key, { ...problem, unseenChecks: 0 });
     }
     // While the node is isolated, do not report its other problems as resolved.
     for (const [key, one] of problems.some(({ kind }) => kind === 'alone') ? [] : told) {
-      if (one.unseenLooks++ < resolvedChecks) continue;
+      if (one.unseenChecks++ < resolvedChecks) continue;
       told.delete(key);
       events.note({ kind: 'problem-over', problem: one.kind, peer: one.peer, what: one.what });
     }
     for (const kind of problemKinds) gauge.set({ kind }, problems.filter((one) => one.kind === kind).length);
-    clock.setTimer(clock.nowMs() + checkEveryMs, look);
+    clock.setTimer(clock.nowMs() + checkEveryMs, check);
   }
 
-  clock.setTimer(clock.nowMs() + checkEveryMs, look);
+  clock.setTimer(clock.nowMs() + checkEveryMs, check);
   return list;
 }
 

@@ -90,10 +90,10 @@ export class JobJournal {
     if (head === undefined) return undefined;
     head.lastAt = this.#nowMs();
     this.#changed.add(head);
-    if (message.from === head.asker) this.#hearAsker(head, message);
+    if (message.from === head.asker) this.#applyRequesterMessage(head, message);
     const isForAsker = message.to === head.asker || message.type === 'capability_match';
     const note = isForAsker ? readJobNote(message) : undefined;
-    if (note !== undefined) this.#keep(head, note);
+    if (note !== undefined) this.#addNote(head, note);
     return head;
   }
 
@@ -106,7 +106,7 @@ export class JobJournal {
     const agents = (event.agents ?? [event]) as { agent: string; name: string; similarity: number }[];
     const nearest = agents.toSorted((a, b) => b.similarity - a.similarity).slice(0, asleepMax);
     for (const { agent, name, similarity } of nearest)
-      this.#keep(head, { id: `${kind} ${agent}`, kind, at: event.atMs, agent, name, similarity });
+      this.#addNote(head, { id: `${kind} ${agent}`, kind, at: event.atMs, agent, name, similarity });
   }
 
   /** Marks a job as ended. A reported end may replace a presumed one, but `onEnd` is called only the first time. */
@@ -186,7 +186,7 @@ export class JobJournal {
     return head;
   }
 
-  #hearAsker(head: JobHead, message: Envelope): void {
+  #applyRequesterMessage(head: JobHead, message: Envelope): void {
     const { space, at, id, to } = message;
     if (message.type === 'dissolve' && space === head.space)
       this.end(head, { at, how: message.reason.slice(0, 40) });
@@ -196,10 +196,10 @@ export class JobJournal {
       delete head.end;
       this.#bySpace.set(space, head);
     }
-    if (to !== head.asker) this.#keep(head, { id, kind: 'invited', at, agent: to });
+    if (to !== head.asker) this.#addNote(head, { id, kind: 'invited', at, agent: to });
   }
 
-  #keep(head: JobHead, note: JobNote): void {
+  #addNote(head: JobHead, note: JobNote): void {
     const key = `${head.id}/${note.agent} ${note.id}`;
     const before = this.#unwritten.get(key) ?? (this.#store.get(buckets.notes, key) as string | undefined);
     if (before !== undefined && note.kind !== 'spent') return;

@@ -161,7 +161,7 @@ export class MeshPeer implements TimerOwner {
     const { core, presence, delivery, spaces, capabilities, experience, deciding, memory } = this.#modules;
     for (const agent of presence.local.list()) presence.attachments.see(agent.attachment);
     delivery.mail.start();
-    delivery.deadLetters.look();
+    delivery.deadLetters.forwardPending();
     for (const topic of [core.topics.commons, core.topics.presence]) core.transport.subscribe(topic);
     core.transport.start((event) => this.#routeTransportEvent(event));
     // The transport must start first, because other nodes answer the DHT's initial self-lookup.
@@ -171,7 +171,7 @@ export class MeshPeer implements TimerOwner {
     capabilities.start();
     experience.start();
     const { machine } = spaces.service;
-    for (const space of machine.spaces()) spaces.topics.look(space, machine.members(space));
+    for (const space of machine.spaces()) spaces.topics.subscribeIfLarge(space, machine.members(space));
     memory.start();
     this.keeping.start();
     for (const outcome of deciding.concluded()) memory.service.learnDecision(outcome);

@@ -45,7 +45,7 @@ export class UpwardCalls
 
   onEvent(event: MeshEvent): void {
     const { deciding, memory, messaging } = this.#modules;
-    messaging.subscriptions.tell(event);
+    messaging.subscriptions.notifyEvent(event);
     const outcome = event.kind === 'decided' ? deciding.decisions.find(String(event.decision)) : undefined;
     if (outcome !== undefined) memory.service.learnDecision(outcome);
   }
@@ -57,11 +57,11 @@ export class UpwardCalls
     const mine = presence.local.get(agent);
     const hasLeft = mine !== undefined && node !== core.self;
     if (hasLeft) {
-      presence.attachments.lookup?.tellMoved(agent, spaces.service.nodesBeside(agent));
+      presence.attachments.lookup?.announceMove(agent, spaces.service.nodesBeside(agent));
       messaging.agents.leaveElsewhere(mine);
     }
     delivery.mail.step({ type: 'located', agent, node, atMs: core.clock.nowMs() });
-    if (hasLeft) delivery.deadLetters.look();
+    if (hasLeft) delivery.deadLetters.forwardPending();
     memory.made?.located(agent);
     capabilities.audienceMoved(agent);
     for (const space of spaces.service.spacesOf(agent)) spaces.service.greet(space, node);
@@ -83,7 +83,7 @@ export class UpwardCalls
   }
 
   onDeadElsewhere(): void {
-    this.#modules.delivery.deadLetters.look();
+    this.#modules.delivery.deadLetters.forwardPending();
   }
 
   // Spaces.
@@ -99,7 +99,7 @@ export class UpwardCalls
     memory.made?.membersChanged(space);
     for (const agent of added)
       if (presence.registry.locate(agent) === undefined) presence.attachments.lookup?.find(agent);
-    spaces.topics.look(space, record);
+    spaces.topics.subscribeIfLarge(space, record);
     spaces.handover.membersChanged(space);
   }
 

@@ -73,7 +73,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
       case 'consumed':
         return consume(input.costBytes);
       case 'heard':
-        return hear(input.said);
+        return receiveMessage(input.said);
       case 'close':
         return close(input.reason);
       case 'broken':
@@ -94,7 +94,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
     if (state !== 'new' || init.side === 'acceptor') return ignore('already-started');
     state = 'opening';
     const dueAtMs = atMs + (init.openTimeoutMs ?? channelLimits.openTimeoutMs);
-    return [...say({ word: 'open', windowBytes }), { type: 'set-timer', timer: openTimer, dueAtMs }];
+    return [...sendMessage({ word: 'open', windowBytes }), { type: 'set-timer', timer: openTimer, dueAtMs }];
   }
 
   function send(input: Extract<ChannelInput, { type: 'send' }>): readonly ChannelEffect[] {
@@ -116,7 +116,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
     while (state === 'open' && waiting.length > 0 && sentBytes + waiting[0]!.cost <= allowedBytes) {
       const { ticket, content, cost } = waiting.shift()!;
       sentBytes += cost;
-      effects.push(...say({ word: 'data', seq: nextSeq++, content }), { type: 'settle', ticket });
+      effects.push(...sendMessage({ word: 'data', seq: nextSeq++, content }), { type: 'settle', ticket });
     }
     return effects;
   }
@@ -127,10 +127,10 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
     if (state !== 'open' || owedBytes * 2 < windowBytes) return [];
     const creditBytes = owedBytes;
     owedBytes = 0;
-    return say({ word: 'data', seq: nextSeq++, creditBytes });
+    return sendMessage({ word: 'data', seq: nextSeq++, creditBytes });
   }
 
-  function hear(said: ChannelMessage): readonly ChannelEffect[] {
+  function receiveMessage(said: ChannelMessage): readonly ChannelEffect[] {
     const fault = checkPair(theirs, ours, said);
     if (fault !== undefined) return breakOff(fault);
     switch (said.word) {
@@ -149,7 +149,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
   }
 
   function opened(theirWindowBytes: number): readonly ChannelEffect[] {
-    const answer = init.side === 'acceptor' ? say({ word: 'open', windowBytes }) : [];
+    const answer = init.side === 'acceptor' ? sendMessage({ word: 'open', windowBytes }) : [];
     state = 'open';
     allowedBytes = theirWindowBytes;
     const stopTimer: readonly ChannelEffect[] =
@@ -158,7 +158,7 @@ export function createChannelMachine(init: ChannelMachineInit): ChannelMachine {
   }
 
   /** Sends a message. It is valid by construction, and passes the guard only to record the credit it grants. */
-  function say(said: ChannelMessage): readonly ChannelEffect[] {
+  function sendMessage(said: ChannelMessage): readonly ChannelEffect[] {
     checkPair(ours, theirs, said);
     return [{ type: 'say', said }];
   }

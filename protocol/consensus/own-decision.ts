@@ -47,7 +47,7 @@ export class OwnDecision {
     this.#answeredAtMs.fill(this.#member.atMs);
     this.#member.send({ type: 'certificate', ...decision });
     this.#member.timers.start('retention', this.#member.atMs + this.#member.init.limits.retentionMs);
-    this.#tellAgain(this.#member.init.limits.resendMs);
+    this.#scheduleResend(this.#member.init.limits.resendMs);
   }
 
   /**
@@ -64,7 +64,7 @@ export class OwnDecision {
     this.#member.write({ type: 'alarm', certificate: conflicting });
     this.#member.emit({ type: 'raise-alarm', decision, conflicting });
     this.#sendOutcome();
-    this.#tellAgain(this.#member.init.limits.resendMs);
+    this.#scheduleResend(this.#member.init.limits.resendMs);
   }
 
   /** Broadcasts the decision and, after a safety violation, all polkas and evidence. */
@@ -98,10 +98,10 @@ export class OwnDecision {
   /** Resends the outcome and doubles the resend interval. */
   resend(): void {
     this.#sendOutcome();
-    this.#tellAgain(2 * this.#resendPeriodMs);
+    this.#scheduleResend(2 * this.#resendPeriodMs);
   }
 
-  #tellAgain(periodMs: number): void {
+  #scheduleResend(periodMs: number): void {
     this.#resendPeriodMs = periodMs;
     this.#member.timers.start('resend', this.#member.atMs + periodMs);
   }

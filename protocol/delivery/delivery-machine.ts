@@ -120,10 +120,10 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
   #submit(mail: Mail, node: NodeId | undefined, atMs: number): readonly DeliveryEffect[] {
     const key = keyOf(mail);
     const known = this.#entries.get(key);
-    if (known !== undefined) return [tell(known.mail, 'accepted')];
+    if (known !== undefined) return [notifySender(known.mail, 'accepted')];
     const level = this.#recent.levelOf(mail);
-    if (level !== undefined) return [tell(mail, 'accepted'), tell(mail, level)];
-    const accepted = tell(mail, 'accepted');
+    if (level !== undefined) return [notifySender(mail, 'accepted'), notifySender(mail, level)];
+    const accepted = notifySender(mail, 'accepted');
     if (!this.#outbox.hasCapacityFor(mail)) return [...this.#add(mail, 'refused', atMs)];
     const entry = this.#addEntry(mail, { isOutgoing: true, node, senderNode: this.#self });
     if (node === this.#self)
@@ -198,7 +198,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
   /** Sends a receipt to the local sender, or to each node that the message came from. */
   #report(mail: Awaited, level: 'stored' | 'delivered' | 'processed'): readonly DeliveryEffect[] {
     return [mail.senderNode, ...(mail.alsoFrom ?? [])].map((node) =>
-      node === this.#self ? tell(mail, level) : receiptTo(node, mail, level),
+      node === this.#self ? notifySender(mail, level) : receiptTo(node, mail, level),
     );
   }
 
@@ -367,7 +367,7 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
   }
 
   #add(mail: Mail, reason: string, atMs: number): readonly DeliveryEffect[] {
-    return [...this.#dead.add(keyOf(mail), { mail, reason, atMs }), tell(mail, 'dead', reason)];
+    return [...this.#dead.add(keyOf(mail), { mail, reason, atMs }), notifySender(mail, 'dead', reason)];
   }
 
   #resend(key: string, atMs: number): readonly DeliveryEffect[] {
@@ -457,7 +457,7 @@ function awaitedOf({ mail, isOutgoing, senderNode, alsoFrom }: Entry): Awaited {
   return { id: mail.id, receiver: mail.receiver, from: mail.from, isOutgoing, senderNode, alsoFrom };
 }
 
-function tell(
+function notifySender(
   mail: MailKey & Pick<Mail, 'from'>,
   level: NodeReceipt['level'] | 'accepted',
   reason?: string,

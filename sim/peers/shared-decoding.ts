@@ -37,7 +37,7 @@ export function createSharedDecoding(): Decoding {
   /** By who reads, then by what is read. */
   const bodies = new WeakMap<object, WeakMap<JsonObject, Checked<object>>>();
   const said = new Recent(saidMax);
-  const keepText = (text: string) => said.share(text, (own) => own);
+  const internText = (text: string) => said.share(text, (own) => own);
   const records = new SharedMemo({ recordsMax, recordsMaxOf: { [beaconForm.domain]: beaconsMax } });
 
   function remember<Key extends object, Value extends object>(
@@ -60,11 +60,11 @@ export function createSharedDecoding(): Decoding {
       if (known !== undefined) return known;
       const made = plain.textOf(envelope, keys);
       if (made === undefined) return undefined;
-      const text = keepText(made);
+      const text = internText(made);
       texts.set(envelope, text);
       return text;
     },
-    keepText,
+    internText,
     isAttachmentSigned: plain.isAttachmentSigned,
     readBody(object, read) {
       let known = bodies.get(read);

@@ -34,10 +34,10 @@ export interface ConnectionWatchComponents {
 
 interface Watch {
   readonly node: NodeId;
-  looksLeft: number;
+  checksLeft: number;
   /** Number of checks since this node last wrote to the connection. */
-  quietLooks: number;
-  replacedLooks: number;
+  quietChecks: number;
+  replacedChecks: number;
 }
 
 /** Starts tracking connections. Returns the check function, which must be called every second. */
@@ -54,20 +54,20 @@ export function watchConnections(
     if (node === undefined) return;
     for (const [older, watch] of watched) {
       if (watch.node !== node) continue;
-      watch.looksLeft = Math.min(watch.looksLeft, suspectChecksMax);
+      watch.checksLeft = Math.min(watch.checksLeft, suspectChecksMax);
       void ping(older);
     }
     if (watched.size >= connectionsMax) freeCapacity();
-    const looksLeft = connection.direct ? silentChecksMax : suspectChecksMax;
-    const watch = { node, looksLeft, quietLooks: 0, replacedLooks: 0 };
+    const checksLeft = connection.direct ? silentChecksMax : suspectChecksMax;
+    const watch = { node, checksLeft, quietChecks: 0, replacedChecks: 0 };
     watched.set(connection, watch);
     const { maConn } = insideOf(connection);
     maConn.addEventListener('message', () => {
-      watch.looksLeft = silentChecksMax;
+      watch.checksLeft = silentChecksMax;
     });
     // `idle` fires when all pending writes have been flushed.
     maConn.addEventListener('idle', () => {
-      watch.quietLooks = 0;
+      watch.quietChecks = 0;
     });
   });
   libp2p.addEventListener('connection:close', ({ detail }) => watched.delete(detail));
@@ -94,16 +94,16 @@ export function watchConnections(
       const stream = await connection.newStream(PING_PROTOCOL, options);
       // WebRTC has no socket on which the reply's bytes could be observed.
       const watch = watched.get(connection);
-      if (watch !== undefined) watch.looksLeft = silentChecksMax;
+      if (watch !== undefined) watch.checksLeft = silentChecksMax;
       stream.abort(new Error('answered'));
     } catch {
       // The reply may be queued behind large messages. Only the idle timeout closes a connection.
     }
   }
 
-  function tend(connection: Connection, watch: Watch): void {
-    if (++watch.quietLooks > quietChecksMax || watch.looksLeft === silentChecksMax - quietChecksMax - 1) {
-      watch.quietLooks = 0;
+  function maintain(connection: Connection, watch: Watch): void {
+    if (++watch.quietChecks > quietChecksMax || watch.checksLeft === silentChecksMax - quietChecksMax - 1) {
+      watch.quietChecks = 0;
       void ping(connection);
     }
     for (const stream of connection.streams) {
@@ -117,14 +117,14 @@ export function watchConnections(
     for (const [connection, watch] of watched) {
       const isReplaced =
         !connection.direct && libp2p.getConnections(connection.remotePeer).some(({ direct }) => direct);
-      watch.replacedLooks = isReplaced ? watch.replacedLooks + 1 : 0;
+      watch.replacedChecks = isReplaced ? watch.replacedChecks + 1 : 0;
       if (!mayConnect(watch.node)) end(connection, 'not let in');
-      else if (watch.replacedLooks > suspectChecksMax + replacedChecksMax)
+      else if (watch.replacedChecks > suspectChecksMax + replacedChecksMax)
         end(connection, 'replaced by a direct connection');
-      else if (--watch.looksLeft < 0) {
+      else if (--watch.checksLeft < 0) {
         onSilent(watch.node);
         end(connection, 'silent');
-      } else tend(connection, watch);
+      } else maintain(connection, watch);
     }
   };
 }

@@ -25,7 +25,7 @@ export interface LinksComponents {
   readonly mayConnect: (node: NodeId) => boolean;
   readonly brokenWith: (node: NodeId) => readonly string[];
   readonly onClockRecovered: (node: NodeId) => void;
-  readonly onLook: () => void;
+  readonly onCheck: () => void;
 }
 
 export interface LinksInit extends PeerDialerInit {
@@ -70,22 +70,22 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
   const identified = new WeakSet<Connection>();
   libp2p.addEventListener('peer:identify', ({ detail }) => identified.add(detail.connection));
   libp2p.addEventListener('connection:open', ({ detail }) => gatherWrites(detail));
-  let lookCount = 0;
+  let checkCount = 0;
   let isStopped = false;
   let cancelTimer: (() => void) | undefined;
 
-  function look(): void {
-    cancelTimer = clock.setTimer(clock.nowMs() + checkEveryMs, look);
-    lookCount++;
+  function check(): void {
+    cancelTimer = clock.setTimer(clock.nowMs() + checkEveryMs, check);
+    checkCount++;
     lookAtConnections();
     dialer.plan();
-    neighbours.look();
-    components.onLook();
+    neighbours.check();
+    components.onCheck();
   }
 
   /** A connected peer can be overdue too, if the identify exchange has not finished. */
   const isOverdue = ({ node, isConnected, isConfigured }: WantedPeer) =>
-    lookCount - (left.get(node)?.atLook ?? 0) > missingChecks && (isConfigured || !isConnected);
+    checkCount - (left.get(node)?.atLook ?? 0) > missingChecks && (isConfigured || !isConnected);
 
   function nameOf(node: NodeId | undefined): string {
     const name = neighbours.list().find((one) => one.node === node)?.name;
@@ -120,11 +120,11 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
     start() {
       if (isStopped) return;
       dialer.start();
-      look();
+      check();
     },
     onIdentified: (node, identity) => neighbours.add(node, identity),
     onPeerDown(node) {
-      left.set(node, { name: nameOf(node), atLook: lookCount });
+      left.set(node, { name: nameOf(node), atLook: checkCount });
       if (left.size > namesMax) left.delete(left.keys().next().value);
       neighbours.remove(node);
       dialer.onPeerDown(node);

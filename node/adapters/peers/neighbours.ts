@@ -159,7 +159,7 @@ export class Neighbours {
   }
 
   /** Runs the periodic checks. Call it every second. */
-  look(): void {
+  check(): void {
     const nowMs = this.#parts.clock.nowMs();
     const addresses = this.#addresses().join();
     // A request carries this node's time and addresses, so query all neighbours when either has changed.
@@ -225,7 +225,7 @@ export class Neighbours {
     neighbour.connectedTo = new Set(answer.neighbours.map(({ node }) => node));
     dialer.met(facts.node, usableHere(connection, answer.addresses));
     for (const { node, addresses } of answer.neighbours)
-      if (isDid(node)) dialer.heardOf(node, usableHere(connection, addresses));
+      if (isDid(node)) dialer.addReportedAddresses(node, usableHere(connection, addresses));
     dialer.plan();
   }
 

@@ -58,7 +58,7 @@ export interface PeerDialer {
   /** Starts the dials that are due. Call it every second. */
   plan(): void;
   /** Records addresses that a neighbour reported for a node it is currently connected to. */
-  heardOf(node: NodeId, addresses: readonly string[]): void;
+  addReportedAddresses(node: NodeId, addresses: readonly string[]): void;
   /** Records the addresses that a node reported itself. They replace all earlier ones. */
   met(node: NodeId, addresses: readonly string[]): void;
   addressesOf(node: NodeId): readonly string[];
@@ -138,7 +138,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     return open.findLast(({ direct }) => direct) ?? open.at(-1);
   }
 
-  function heardOf(node: NodeId, addresses: readonly string[]): void {
+  function addReportedAddresses(node: NodeId, addresses: readonly string[]): void {
     const candidate = candidateOf(node);
     if (connectionOf(candidate) !== undefined) return;
     // Second-hand addresses fill at most half of the list and are never persisted.
@@ -156,7 +156,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
   function onDiscovery({ detail }: CustomEvent<PeerInfo>): void {
     const node = toNodeId(detail.id);
     if (node === undefined) return;
-    heardOf(node, detail.multiaddrs.map(String));
+    addReportedAddresses(node, detail.multiaddrs.map(String));
     plan();
   }
 
@@ -294,7 +294,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
 
   return {
     plan,
-    heardOf,
+    addReportedAddresses,
     setBootstrap,
     start() {
       setBootstrap(init.bootstrap);

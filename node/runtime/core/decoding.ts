@@ -24,7 +24,7 @@ export interface Decoding {
    */
   textOf(envelope: Envelope, keys: Keys): string | undefined;
   /** Interns the text of a message, so that simulated peers share one copy. */
-  keepText(text: string): string;
+  internText(text: string): string;
   isAttachmentSigned(attachment: Attachment, keys: Keys): boolean;
   /**
    * Applies the validator `read` to a packet body. The result may be cached and shared, so `read` must be the same
@@ -52,7 +52,7 @@ export function createDecoding(attachments = new AttachmentCache()): Decoding {
       const canonical = readUtf8(claims[0]!.bytes.subarray(envelopeDomain.length + 1));
       return canonical === undefined ? undefined : withSignature(canonical, envelope.sig);
     },
-    keepText: (text) => text,
+    internText: (text) => text,
     isAttachmentSigned(attachment, keys) {
       if (attachments.recall(attachment) !== undefined) return true;
       if (!checkSignature(keys, attachmentSignature(attachment))) return false;

@@ -95,7 +95,7 @@ export class EnvelopeService {
       unsigned.sig = toBase64Url(typeof signed === 'function' ? signed() : signed);
       return {
         envelope: unsigned as Envelope as Verified<Envelope>,
-        text: this.#decoding.keepText(withSignature(canonical, unsigned.sig)),
+        text: this.#decoding.internText(withSignature(canonical, unsigned.sig)),
       };
     };
   }

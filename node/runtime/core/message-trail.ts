@@ -31,7 +31,7 @@ export class MessageTrail {
   readonly #init: MessageTrailInit;
   /** Message count of each row, oldest first. Sequence numbers have no gaps, so row keys can be derived from it. */
   readonly #rows: number[] = [];
-  #kept = 0;
+  #storedCount = 0;
   #seq = 0;
   #gathered: MeshEvent[] = [];
   #lastSeen = '';
@@ -80,16 +80,20 @@ export class MessageTrail {
     this.#parts.turn.persist(trailBucket, key, JSON.stringify(this.#gathered));
     this.#addRow(this.#gathered.length);
     this.#gathered = [];
-    while (this.#kept > this.#init.messagesMax && this.#rows.length > 1) {
-      const first = this.#seq - this.#kept + 1;
-      this.#kept -= this.#rows.shift()!;
-      this.#parts.turn.persist(trailBucket, `${padded(first)}-${padded(this.#seq - this.#kept)}`, null);
+    while (this.#storedCount > this.#init.messagesMax && this.#rows.length > 1) {
+      const first = this.#seq - this.#storedCount + 1;
+      this.#storedCount -= this.#rows.shift()!;
+      this.#parts.turn.persist(
+        trailBucket,
+        `${padded(first)}-${padded(this.#seq - this.#storedCount)}`,
+        null,
+      );
     }
   }
 
   #addRow(count: number): void {
     this.#rows.push(count);
-    this.#kept += count;
+    this.#storedCount += count;
   }
 
   /**

@@ -93,14 +93,14 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
   /** Stores a ballot whose signature was verified. */
   function keep(known: KnownDecision, ballot: Ballot): void {
     if (tally.countBallot(known, ballot as Verified<Ballot>)) {
-      store.keepBallot(known, ballot);
+      store.addBallot(known, ballot);
       return;
     }
-    const at = store.keepBallot(known, ballot);
+    const at = store.addBallot(known, ballot);
     if (at === undefined) return;
     const key = `${known.opened.hash}/${ballot.voter}/${at}`;
     core.turn.persist(ballotBucket, key, JSON.stringify(ballot));
-    agreement.ballotKept(known);
+    agreement.onBallotStored(known);
   }
 
   function spread({ opened }: KnownDecision, ballot: Ballot): void {
@@ -119,11 +119,11 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
 
   function admitBallot(known: KnownDecision, { ballot }: JsonObject): void {
     const read = matchReceived(ballotSchema, ballot as JsonObject);
-    if (read.ok) keepIfGood(known, read.value);
+    if (read.ok) storeIfValid(known, read.value);
     else core.countIgnored('decision', 'bad-ballot');
   }
 
-  function keepIfGood(known: KnownDecision, ballot: Ballot): void {
+  function storeIfValid(known: KnownDecision, ballot: Ballot): void {
     const { decision, hash } = known.opened;
     const isGood =
       checkBallot(decision, hash, ballot).ok &&
@@ -150,7 +150,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
       const { id } = known.opened.decision;
       const ballots = early.get(id) ?? [];
       early.delete(id);
-      for (const ballot of ballots) keepIfGood(known, ballot);
+      for (const ballot of ballots) storeIfValid(known, ballot);
     },
     resend(known) {
       for (const voter of known.opened.decision.voters) {

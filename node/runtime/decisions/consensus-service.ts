@@ -83,7 +83,7 @@ interface Running {
   isStepping: boolean;
   isDecided: boolean;
   undecided: { level: UndecidedLevel; records: readonly Undecided[] } | undefined;
-  isUndecidedTold: boolean;
+  isUndecidedReported: boolean;
 }
 
 export const voteDelayDefaultMs = 250;
@@ -141,7 +141,7 @@ export class ConsensusService {
       isStepping: false,
       isDecided: false,
       undecided: undefined,
-      isUndecidedTold: false,
+      isUndecidedReported: false,
     };
     this.#running.set(name, one);
     this.#feed(one, { type: 'start', atMs: this.#core.clock.nowMs() });
@@ -175,7 +175,7 @@ export class ConsensusService {
           this.#feed(one, { type: 'timer-fired', timer, atMs }),
         );
       case 'report-decision':
-        return this.#tellDecision(one, effect.decision);
+        return this.#reportDecision(one, effect.decision);
       case 'report-undecided':
         return this.#gatherUndecided(one, effect.level, effect.records);
       case 'report-evidence':
@@ -269,7 +269,7 @@ export class ConsensusService {
 
   // Outcomes.
 
-  #tellDecision(one: Running, decision: Decision): void {
+  #reportDecision(one: Running, decision: Decision): void {
     if (one.isDecided) return;
     one.isDecided = true;
     const message: ConsensusMessage = { type: 'certificate', ...decision };
@@ -280,18 +280,18 @@ export class ConsensusService {
   #gatherUndecided(one: Running, level: UndecidedLevel, records: readonly Undecided[]): void {
     const isFirst = one.undecided === undefined;
     one.undecided = { level, records };
-    if (records.length === one.instance.members.length) return this.#tellUndecided(one);
+    if (records.length === one.instance.members.length) return this.#reportUndecided(one);
     if (!isFirst) return;
     const timer = `${one.instance.instance}/gather-undecided`;
     const dueAtMs = this.#core.clock.nowMs() + gatherDelays * this.#delayMs;
     this.#core.timers.apply('consensus', { type: 'set-timer', timer, dueAtMs }, () =>
-      this.#tellUndecided(one),
+      this.#reportUndecided(one),
     );
   }
 
-  #tellUndecided(one: Running): void {
-    if (one.isDecided || one.isUndecidedTold) return;
-    one.isUndecidedTold = true;
+  #reportUndecided(one: Running): void {
+    if (one.isDecided || one.isUndecidedReported) return;
+    one.isUndecidedReported = true;
     const { level, records } = one.undecided!;
     const messages = records.map((undecided): ConsensusMessage => ({ type: 'undecided', undecided }));
     one.agreement.onUndecided(level, fileOf(one, 'undecided', messages));

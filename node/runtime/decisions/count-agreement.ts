@@ -32,7 +32,7 @@ export interface CountAgreementInit {
 export interface CountAgreement {
   begin(known: KnownDecision): void;
   /** Called after a ballot is stored. Starts consensus once there are enough ballots. */
-  ballotKept(known: KnownDecision): void;
+  onBallotStored(known: KnownDecision): void;
   /** Cancels the timers of a finished decision. */
   end(known: KnownDecision): void;
 }
@@ -116,7 +116,7 @@ export function createCountAgreement(
 
   return {
     begin,
-    ballotKept: agreeWhenReady,
+    onBallotStored: agreeWhenReady,
     end({ opened }) {
       for (const kind of ['ballot-wait', 'listen'])
         core.timers.apply(

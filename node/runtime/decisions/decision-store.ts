@@ -42,7 +42,7 @@ export interface DecisionStore {
   /**
    * Adds a ballot and returns its index among that voter's ballots, or `undefined` if it is a duplicate or redundant.
    */
-  keepBallot(known: KnownDecision, ballot: Ballot): number | undefined;
+  addBallot(known: KnownDecision, ballot: Ballot): number | undefined;
   conclude(known: KnownDecision, outcome: DecisionOutcome): void;
   /** Loads all stored decisions after a restart. */
   restore(): readonly KnownDecision[];
@@ -68,7 +68,7 @@ export function createDecisionStore(core: PeerCore): DecisionStore {
   ): KnownDecision {
     const known: KnownDecision = { opened, text, ballots: new Map(), outcome };
     decisions.set(opened.decision.id, known);
-    for (const row of ballotRows(opened)) keepBallot(known, JSON.parse(row.value as string) as Ballot);
+    for (const row of ballotRows(opened)) addBallot(known, JSON.parse(row.value as string) as Ballot);
     forgetOld();
     return known;
   }
@@ -93,7 +93,7 @@ export function createDecisionStore(core: PeerCore): DecisionStore {
     core.turn.persist(decisionBucket, opened.decision.id, JSON.stringify(saved));
   }
 
-  function keepBallot({ ballots }: KnownDecision, ballot: Ballot): number | undefined {
+  function addBallot({ ballots }: KnownDecision, ballot: Ballot): number | undefined {
     const voter = ballot.voter as Did;
     const cast = ballots.get(voter) ?? [];
     if (cast.length > 1 || cast.some((one) => one.sig === ballot.sig)) return undefined;
@@ -119,7 +119,7 @@ export function createDecisionStore(core: PeerCore): DecisionStore {
       save(known);
       return known;
     },
-    keepBallot,
+    addBallot,
     conclude(known, outcome) {
       known.outcome = outcome;
       save(known);

@@ -121,7 +121,7 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
       leader: agent.did,
     });
     tiedOptions.delete(known);
-    if (machines.has(known)) hearTieBreak(known, tieBreak as unknown as Verified<TieBreak>);
+    if (machines.has(known)) receiveTieBreak(known, tieBreak as unknown as Verified<TieBreak>);
     else {
       const node = nodeOf(decision.asker as Did);
       const body = { kind: 'tie-break', decision: decision.id, tieBreak };
@@ -134,10 +134,10 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
     const word = matchReceived(tieBreakSchema, body.tieBreak as JsonObject);
     if (!word.ok || !checkSignature(core.keys, decisionSignature(word.value, keysOf(known.opened.decision))))
       return core.countIgnored('decision', 'bad-tie-break');
-    hearTieBreak(known, word.value as Verified<TieBreak>);
+    receiveTieBreak(known, word.value as Verified<TieBreak>);
   }
 
-  function hearTieBreak(known: KnownDecision, tieBreak: Verified<TieBreak>): void {
+  function receiveTieBreak(known: KnownDecision, tieBreak: Verified<TieBreak>): void {
     step(known, { type: 'tie-break-received', tieBreak, atMs: core.clock.nowMs() });
   }
 

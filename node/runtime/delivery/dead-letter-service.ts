@@ -52,7 +52,7 @@ export class DeadLetterService {
   }
 
   /** Forwards the dead letters whose senders are now attached to other nodes. */
-  look(): void {
+  forwardPending(): void {
     this.#waitMs = firstMs;
     this.#sendOn();
   }

@@ -53,7 +53,7 @@ export class DeliveryService implements TimerOwner {
   readonly machine: DeliveryMachine;
   readonly #mailLog: MailLog;
   readonly #waiting = new CompactMap<NodeId, Waiting>();
-  readonly #told = new AgentReceipts();
+  readonly #senderReceipts = new AgentReceipts();
   readonly #pace = new TrafficMeter();
   readonly #express: ExpressWatermark;
   /** True while an express message is being processed. */
@@ -149,7 +149,7 @@ export class DeliveryService implements TimerOwner {
         this.#addReceipt(effect.node, effect.receipt, effect.sender);
         return;
       case 'tell-sender':
-        this.#tell(effect.sender, effect);
+        this.#notifySender(effect.sender, effect);
         return;
       case 'dead-dropped':
         this.#core.countIgnored('delivery', effect.type);
@@ -200,7 +200,7 @@ export class DeliveryService implements TimerOwner {
   #addReceipt(node: NodeId, receipt: NodeReceipt, sender: Did): void {
     // A gossiped message has no sender node to notify. A local sender gets the receipt directly.
     if (node !== this.#core.self) this.#waitingFor(node).receipts.push(receipt);
-    else if (this.#parts.presence.local.get(sender) !== undefined) this.#tell(sender, { ...receipt });
+    else if (this.#parts.presence.local.get(sender) !== undefined) this.#notifySender(sender, { ...receipt });
   }
 
   #waitingFor(node: NodeId): Waiting {
@@ -219,7 +219,7 @@ export class DeliveryService implements TimerOwner {
     this.#core.turn.afterCommit(() => this.#flush());
   }
 
-  #tell(sender: Did, fact: MessageFact): void {
+  #notifySender(sender: Did, fact: MessageFact): void {
     if (fact.level === 'dead')
       this.#core.note({
         kind: 'dead-letter',
@@ -230,11 +230,11 @@ export class DeliveryService implements TimerOwner {
       });
     if (fact.level === 'dead' && this.#parts.presence.local.get(sender) === undefined)
       this.#core.turn.afterCommit(() => this.#parts.listener.onDeadElsewhere());
-    this.#queueTold(sender, fact);
+    this.#queueSenderReceipt(sender, fact);
   }
 
-  #queueTold(sender: Did, fact: MessageFact): void {
-    this.#told.add(sender, fact);
+  #queueSenderReceipt(sender: Did, fact: MessageFact): void {
+    this.#senderReceipts.add(sender, fact);
     this.#scheduleFlush();
   }
 
@@ -245,9 +245,9 @@ export class DeliveryService implements TimerOwner {
       if (!this.#isGathering) this.#sendReceipts(node, receipts);
     }
     if (!this.#isGathering) this.#waiting.clear();
-    this.#told.send(this.#parts.presence.local);
+    this.#senderReceipts.send(this.#parts.presence.local);
     const nowMs = this.#core.clock.nowMs();
-    if (this.#isGathering || !this.#pace.isBrisk(nowMs)) return;
+    if (this.#isGathering || !this.#pace.isHeavy(nowMs)) return;
     this.#isGathering = true;
     const timer = { type: 'set-timer', timer: 'gather', dueAtMs: nowMs + receiptsGatherMs } as const;
     this.#core.timers.apply('receipts', timer, () => this.endGathering());
@@ -334,7 +334,7 @@ export class DeliveryService implements TimerOwner {
   tellDead(agent: Did): void {
     for (const { mail, reason } of this.machine.deadLetters())
       if (mail.from === agent)
-        this.#queueTold(agent, { id: mail.id, receiver: mail.receiver, level: 'dead', reason });
+        this.#queueSenderReceipt(agent, { id: mail.id, receiver: mail.receiver, level: 'dead', reason });
   }
 
   applyReceipts(node: NodeId, record: Receipts): void {

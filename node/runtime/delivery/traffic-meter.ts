@@ -12,7 +12,7 @@ const heavyTrafficCount = 8;
 
 export class TrafficMeter {
   #spanEndMs = 0;
-  #briskUntilMs = 0;
+  #heavyUntilMs = 0;
   #sentCount = 0;
   #arrivedCount = 0;
   readonly #lastAtMs = { sent: 0, arrived: 0 };
@@ -28,10 +28,10 @@ export class TrafficMeter {
     if (way === 'sent') this.#sentCount += 1;
     else this.#arrivedCount += 1;
     if (Math.min(this.#sentCount, this.#arrivedCount) >= heavyTrafficCount)
-      this.#briskUntilMs = atMs + spanMs;
+      this.#heavyUntilMs = atMs + spanMs;
   }
 
-  isBrisk(atMs: number): boolean {
-    return atMs < this.#briskUntilMs;
+  isHeavy(atMs: number): boolean {
+    return atMs < this.#heavyUntilMs;
   }
 }

@@ -32,7 +32,7 @@ export interface MemoryExchange {
   unfollow(agent: Did, id?: SpaceId): void;
   followers(id: SpaceId): readonly Did[];
   /** Sends followers the new heads of the logs that changed. */
-  tellFollowers(space: MemorySpace, changes: readonly EntryChange[]): void;
+  notifyFollowers(space: MemorySpace, changes: readonly EntryChange[]): void;
 }
 
 type GivenInput = Parameters<MemorySpace['give']>[0];
@@ -57,7 +57,7 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
 
   function send(id: SpaceId, effect: Outgoing): void {
     if (effect.type === 'publish-frame') return publish(id, effect.frame);
-    tell(id, receiversOf(id, effect), writeBody(effect, placeOf(id)));
+    sendTo(id, receiversOf(id, effect), writeBody(effect, placeOf(id)));
   }
 
   function receiversOf(
@@ -72,7 +72,7 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
     return [...holders(id), ...followers(id)];
   }
 
-  function tell(id: SpaceId, receivers: readonly (NodeId | Did)[], body: MemoryBody): void {
+  function sendTo(id: SpaceId, receivers: readonly (NodeId | Did)[], body: MemoryBody): void {
     const agents = copies.get(id);
     let packet: Uint8Array | undefined;
     for (const one of receivers) {
@@ -92,7 +92,7 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
     core.turn.afterCommit(() => {
       const frames = leaving.get(id) ?? [];
       leaving.delete(id);
-      for (const body of writeFrameBodies(frames, placeOf(id))) tell(id, holders(id), body);
+      for (const body of writeFrameBodies(frames, placeOf(id))) sendTo(id, holders(id), body);
     });
   }
 
@@ -121,7 +121,7 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
     return [...(copies.get(id) ?? [])];
   }
 
-  function tellFollowers(space: MemorySpace, changes: readonly EntryChange[]): void {
+  function notifyFollowers(space: MemorySpace, changes: readonly EntryChange[]): void {
     const { id, replica } = space;
     if ((copies.get(id)?.size ?? 0) === 0) return;
     const waiting = grown.get(id);
@@ -135,7 +135,7 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
       for (let at = 0; at < heads.length; at += headsMax) {
         const some = heads.slice(at, at + headsMax);
         const summary = { kind: 'heads', space: id, buckets: [], heads: some, isReply: false };
-        tell(id, followers(id), { kind: 'summary', space: id, summary });
+        sendTo(id, followers(id), { kind: 'summary', space: id, summary });
       }
     });
   }
@@ -150,6 +150,6 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
       for (const [space, known] of copies) if (id === undefined || id === space) known.delete(agent);
     },
     followers,
-    tellFollowers,
+    notifyFollowers,
   };
 }

@@ -82,7 +82,7 @@ export function createMemoryService(
   const { core, presence, vectors, membersOf } = components;
   const { registry, local: agents } = presence;
   const ownerOf = init.ownerOf ?? ((node: NodeId) => node);
-  const vouchers = createVouchers(core, registry, tellOwner);
+  const vouchers = createVouchers(core, registry, updateOwner);
   const spaces = new Map<SpaceId, MemorySpace>();
   const certified = new Map<SpaceId, CertifiedClaim[]>();
   const exchange = createMemoryExchange({
@@ -106,7 +106,7 @@ export function createMemoryService(
   }
 
   /** Passes an author's owner to every graph, which needs it to judge whether supporters are independent. */
-  function tellOwner(author: Did): void {
+  function updateOwner(author: Did): void {
     const owners = readOwners(vouchers.list(author), ownerOf);
     for (const space of spaces.values()) space.tellGraph({ type: 'owners-known', owners });
   }
@@ -124,7 +124,7 @@ export function createMemoryService(
         send: (effect) => core.turn.afterCommit(() => exchange.send(id, effect)),
         onGraph: (effect) => watch.onGraph(id, effect),
         onDocuments: (fresh) => watch.onDocuments(id, fresh),
-        onChanged: (changes) => exchange.tellFollowers(space, changes),
+        onChanged: (changes) => exchange.notifyFollowers(space, changes),
         onFrozen: (author, epoch, seq) => core.note({ kind: 'author-forked', space: id, author, epoch, seq }),
       },
       id,

@@ -264,7 +264,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
     for (const effect of effects) {
       if (effect.type === 'ignored') core.countIgnored('graph', effect.reason);
       else if (effect.type === 'embed') textVectors.want(effect.texts);
-      else if (effect.type === 'quote') keepQuote(effect);
+      else if (effect.type === 'quote') writeQuote(effect);
       // While replaying stored frames, do not repeat effects that were reported before the restart.
       else if (isReady || effect.type === 'notify') components.onGraph(effect);
     }
@@ -274,7 +274,7 @@ export function createMemorySpace(components: MemorySpaceComponents, id: SpaceId
    * Preserves a copy of an entry invalidated by equivocation. Its local attesters write the copy, or any local writer
    * if the entry has a certificate.
    */
-  function keepQuote({ attesters, certificate, edit }: Extract<GraphEffect, { type: 'quote' }>): void {
+  function writeQuote({ attesters, certificate, edit }: Extract<GraphEffect, { type: 'quote' }>): void {
     const own = attesters.filter((author) => versions.has(author));
     const anyone = certificate === undefined ? [] : [...versions.keys()].slice(0, 1);
     for (const author of own.length > 0 ? own : anyone)

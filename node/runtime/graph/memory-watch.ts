@@ -76,7 +76,7 @@ export function createMemoryWatch({
     return isMember(id, agent) && space(id)?.scopes().mayRead(agent, blocks) === true;
   }
 
-  function tellDocuments(id: SpaceId, fresh: ReadonlyMap<string, readonly DocumentUpdate[]>): void {
+  function notifyDocuments(id: SpaceId, fresh: ReadonlyMap<string, readonly DocumentUpdate[]>): void {
     for (const [name, place] of documentOf) {
       const document = place.slice(id.length + 1);
       const updates = place.startsWith(`${id} `) ? fresh.get(document) : undefined;
@@ -113,7 +113,7 @@ export function createMemoryWatch({
       const all = [...spaces];
       for (const name of [...names, ...documentOf.keys()]) if (name.startsWith(`${agent} `)) end(name, all);
     },
-    onDocuments: tellDocuments,
+    onDocuments: notifyDocuments,
     onGraph(id, effect) {
       switch (effect.type) {
         case 'notify':

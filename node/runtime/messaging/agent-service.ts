@@ -280,13 +280,13 @@ export class AgentService {
     if (!this.#changedSpaces.has(space))
       this.#core.turn.afterCommit(() => {
         this.#changedSpaces.delete(space);
-        this.#tellMembers(space);
+        this.#sendMembership(space);
       });
     this.#changedSpaces.add(space);
   }
 
   /** Sends the membership record to local members. It is serialized once, and simultaneous joins share one update. */
-  #tellMembers(space: SpaceId): void {
+  #sendMembership(space: SpaceId): void {
     const event = { kind: 'members', record: this.#parts.spaces.machine.members(space) };
     const text = JSON.stringify({ type: 'event', subscription: `space:${space}`, event });
     for (const agent of this.#parts.spaces.localMembers(space)) agent.link?.send(text);

@@ -59,7 +59,7 @@ export class ArrivalService {
       if (envelope.to === receiver) this.#beside.threads.memory.remember(message);
       return;
     }
-    for (const earlier of this.#beside.threads.hear(message, receiver)) {
+    for (const earlier of this.#beside.threads.recordReceived(message, receiver)) {
       const access = this.#parts.presence.local.get(receiver)?.link?.access ?? agentAccess;
       if (earlier.envelope.type === 'broadcast' && !maySeeRequests(access)) continue;
       if (this.#isNewTo(earlier, receiver))

@@ -71,9 +71,9 @@ export class CommonsService {
     const dids = others.map((agent) => agent.did);
     const match = (text: string) => this.#parts.capabilities.match(text, dids, envelope.from as Did);
     // A one-word sub-request matches too many capabilities.
-    const wishes =
+    const subrequests =
       envelope.job === true ? listSubrequests(envelope.query).filter((one) => one.includes(' ')) : [];
-    const byWish = wishes.map(match);
+    const bySubrequest = subrequests.map(match);
     const usual = others.some((agent) => agent.threshold === undefined)
       ? chooseWakeThreshold(
           this.#parts.capabilities,
@@ -85,15 +85,18 @@ export class CommonsService {
     for (const [at, { agent: did, similarity: exact }] of match(envelope.query).entries()) {
       const { name, threshold = usual } = this.#parts.presence.local.get(did)!;
       const similarity = Math.round(exact * 1_000) / 1_000;
-      if (exact < threshold && byWish.every((one) => one[at]!.similarity < threshold * subrequestFactor)) {
+      if (
+        exact < threshold &&
+        bySubrequest.every((one) => one[at]!.similarity < threshold * subrequestFactor)
+      ) {
         silent.push({ agent: did, name, similarity });
         continue;
       }
       this.#core.note({ kind: 'agent-woken', agent: did, name, similarity, message: envelope.id });
-      this.#beside.threads.hearBroadcast(envelope, did);
+      this.#beside.threads.recordBroadcast(envelope, did);
       this.#beside.arrivals.put(message, did, { similarity });
     }
-    if (silent.length === dids.length) this.#seekElsewhere(envelope, wishes);
+    if (silent.length === dids.length) this.#seekElsewhere(envelope, subrequests);
     if (silent.length > 0)
       this.#core.note({ kind: 'agents-not-woken', message: envelope.id, agents: silent });
   }
@@ -114,7 +117,7 @@ export class CommonsService {
     };
     this.#parts.capabilities.find(sought, author.did, undefined, ({ agents }) => {
       if (agents.length === 0)
-        this.#tellUnheard(
+        this.#reportNoReceiver(
           author,
           id,
           'No capability known here is near this query: use other words, or start an agent.',
@@ -125,7 +128,7 @@ export class CommonsService {
   /**
    * Sends an event instead of a dead letter, because a remote subscriber or low-threshold agent may still receive it.
    */
-  #tellUnheard(author: LocalAgent, about: string, reason: string): void {
+  #reportNoReceiver(author: LocalAgent, about: string, reason: string): void {
     const text = JSON.stringify({
       type: 'event',
       subscription: `unheard:${about}`,
@@ -144,13 +147,13 @@ export class CommonsService {
 
   /** Publishes a local agent's message to the whole mesh. */
   publish(agent: LocalAgent, message: SealedEnvelope): void {
-    this.#beside.threads.speak(message, agent.did);
+    this.#beside.threads.recordSent(message, agent.did);
     this.#parts.delivery.gossip.publish(this.#core.topics.commons, message);
     this.openAsks.see(message.envelope, this.#core.clock.nowMs());
     if (message.envelope.type === 'broadcast')
       this.#core.note({ kind: 'broadcast-sent', ...describeMessage(message.envelope) });
     else if (this.#beside.threads.isAlone(agent.did, threadOf(message.envelope)))
-      this.#tellUnheard(
+      this.#reportNoReceiver(
         agent,
         message.envelope.id,
         'Nobody else takes part in its thread: say `to`, `space` or `thread`.',

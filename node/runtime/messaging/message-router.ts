@@ -101,7 +101,7 @@ export class MessageRouter {
         const unfit = findUnfitInput(envelope, this.#parts.capabilities.capabilitiesOf(receiver));
         if (unfit !== undefined) return sendError(agent, unfit, envelope.id);
       }
-    this.#beside.threads.speak(message, agent.did);
+    this.#beside.threads.recordSent(message, agent.did);
     // An award opens a task for reputation tracking, and a cancel closes it.
     if (message.envelope.type === 'award' || message.envelope.type === 'cancel')
       this.#parts.experience.outcomes.sent(message.envelope);

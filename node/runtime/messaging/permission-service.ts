@@ -31,7 +31,7 @@ export class PermissionService {
   /** Checks whether the agent may send this message, and charges writes to its daily quota. */
   judge(agent: LocalAgent, message: EdgeMessage | Draft, bytes: number): Checked<undefined> {
     const access = accessOf(agent);
-    const standing = () => this.#standing(agent.did, spaceOf(message));
+    const standing = () => this.#roleIn(agent.did, spaceOf(message));
     const said = authorize(access, `say ${message.type}`, standing);
     if (!said.ok) return said;
     if (message.type === 'query') return authorize(access, `query ${message.what}`, standing);
@@ -43,10 +43,10 @@ export class PermissionService {
 
   /** Checks whether the agent may perform an operation, in the given space if there is one. */
   may(agent: LocalAgent, operation: Operation, space?: SpaceId): Checked<undefined> {
-    return authorize(accessOf(agent), operation, () => this.#standing(agent.did, space));
+    return authorize(accessOf(agent), operation, () => this.#roleIn(agent.did, space));
   }
 
-  #standing(agent: Did, space: unknown): SpaceRole {
+  #roleIn(agent: Did, space: unknown): SpaceRole {
     if (typeof space !== 'string' || space === 'commons') return 'member';
     const { machine } = this.#parts.spaces;
     if (machine.members(space as SpaceId)?.owners.includes(agent) === true) return 'owner';

@@ -60,7 +60,7 @@ export class Subscriptions {
   }
 
   /** Sends an event to the subscribers that may see it, after the commit that stores it. */
-  tell(event: MeshEvent): void {
+  notifyEvent(event: MeshEvent): void {
     for (const [agent, subscriptions] of this.#byAgent) {
       for (const [subscription, { topic, kinds }] of subscriptions) {
         if (topic !== 'events' || kinds?.includes(event.kind) === false) continue;

@@ -47,7 +47,7 @@ export class ThreadService {
    * Adds a receiving local agent to the message's thread. Returns the earlier messages that it missed, oldest first,
    * excluding directly addressed ones.
    */
-  hear(message: SealedEnvelope, agent: Did): readonly SealedEnvelope[] {
+  recordReceived(message: SealedEnvelope, agent: Did): readonly SealedEnvelope[] {
     const thread = threadOf(message.envelope);
     const missed = this.takesPart(agent, thread)
       ? []
@@ -74,13 +74,13 @@ export class ThreadService {
   }
 
   /** Records a message that a local agent sends, and adds the agent to its thread. */
-  speak(message: SealedEnvelope, agent: Did): void {
+  recordSent(message: SealedEnvelope, agent: Did): void {
     this.memory.remember(message);
     this.#join(agent, threadOf(message.envelope));
   }
 
   /** Records that the agent received a broadcast, and adds it to the broadcast's thread. */
-  hearBroadcast(broadcast: Envelope, agent: Did): void {
+  recordBroadcast(broadcast: Envelope, agent: Did): void {
     this.#lastBroadcasts.set(agent, broadcast);
     this.#join(agent, threadOf(broadcast));
   }

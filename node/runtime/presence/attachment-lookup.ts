@@ -75,7 +75,7 @@ export class AttachmentLookup {
     this.#directory.putRecord(`put ${agent}`, key, encodeAttachmentBytes(attachment));
   }
 
-  #tell(node: NodeId, attachments: readonly Attachment[]): void {
+  #sendAttachments(node: NodeId, attachments: readonly Attachment[]): void {
     const packet = { packet: 'attachments' as const, attachments: [...attachments] };
     this.#core.turn.afterCommit(() => this.#core.transport.send(node, encodePacket(packet)));
   }
@@ -94,15 +94,15 @@ export class AttachmentLookup {
   /** Handles the DHT's response to a lookup. The records found are already in the registry. */
   answered(request: string, found: readonly Attachment[]): void {
     const [purpose, agent] = request.split(' ') as [string, Did];
-    if (purpose === 'before') this.#tellBefore(agent, found);
+    if (purpose === 'before') this.#notifyPreviousNodes(agent, found);
     if (purpose === 'find') this.#findAgain(agent);
   }
 
   /** Notifies the agent's previous nodes that it is now attached here. */
-  #tellBefore(agent: Did, found: readonly Attachment[]): void {
+  #notifyPreviousNodes(agent: Did, found: readonly Attachment[]): void {
     const now = this.#parts.registry.locate(agent);
     if (now?.node !== this.#core.self) return;
-    for (const { node } of found) if (node !== this.#core.self) this.#tell(node as NodeId, [now]);
+    for (const { node } of found) if (node !== this.#core.self) this.#sendAttachments(node as NodeId, [now]);
     this.#put(agent);
   }
 
@@ -155,7 +155,7 @@ export class AttachmentLookup {
   }
 
   /** Notifies these nodes, which share a space with the agent, that it has moved from this node to another. */
-  tellMoved(agent: Did, nodes: readonly NodeId[]): void {
+  announceMove(agent: Did, nodes: readonly NodeId[]): void {
     this.#ownPacket = undefined;
     for (const node of nodes) this.redirect(node, agent);
   }
@@ -163,7 +163,8 @@ export class AttachmentLookup {
   /** Sends the agent's current location to a node that still expects it here. */
   redirect(asker: NodeId, agent: Did): void {
     const attachment = this.#parts.registry.locate(agent);
-    if (attachment !== undefined && attachment.node !== this.#core.self) this.#tell(asker, [attachment]);
+    if (attachment !== undefined && attachment.node !== this.#core.self)
+      this.#sendAttachments(asker, [attachment]);
   }
 
   /** Republishes local agents' records after the mesh has grown, because other nodes are now closest to their keys. */

@@ -24,7 +24,7 @@ export type EvidenceSource = keyof typeof evidenceBuckets;
 
 /** Validates and stores a record from another node. Duplicates are accepted. */
 export interface EvidenceStore {
-  keepEvidence(source: EvidenceSource, bytes: Uint8Array): Checked<unknown>;
+  storeEvidence(source: EvidenceSource, bytes: Uint8Array): Checked<unknown>;
 }
 
 const bucketCount = 32;
@@ -119,7 +119,7 @@ export class EvidenceSync implements TimerOwner {
     for (const record of body.records) {
       const bytes = fromBase64Url(record);
       const taken =
-        bytes === undefined ? refuse('AMP-1601', 'No base64url.') : keeper.keepEvidence(body.source, bytes);
+        bytes === undefined ? refuse('AMP-1601', 'No base64url.') : keeper.storeEvidence(body.source, bytes);
       if (!taken.ok) this.#core.countIgnored('evidence', taken.refusal.code);
     }
   }

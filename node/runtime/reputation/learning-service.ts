@@ -137,7 +137,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     const by = agents.get(asker);
     if (by === undefined || space === undefined) return;
     const team = teamOutcomeSchema.safeParse(outcome);
-    if (team.success) return notePlay(by, space, teamRecordOfCoalition(team.data as UnsignedOutcome));
+    if (team.success) return noteTeamRecord(by, space, teamRecordOfCoalition(team.data as UnsignedOutcome));
     const entries = components.entriesOf(space as SpaceId);
     const view = viewJob(entries);
     if (view.asker !== asker) return;
@@ -148,20 +148,24 @@ export function createLearningService(components: LearningServiceComponents): Le
           id: contribution.id,
           text: contentText(contribution.content),
         });
-    notePlay(by, space, teamRecordOfJob(view, entries, components.claims.claimCountOf(space as SpaceId)));
+    noteTeamRecord(
+      by,
+      space,
+      teamRecordOfJob(view, entries, components.claims.claimCountOf(space as SpaceId)),
+    );
   }
 
   function rated(by: LocalAgent, space: string, score: number): void {
     const play = book.playOf(by.did, space);
     if (play === undefined || play.score === score) return;
     const { kind: goal, at, ...seen } = play;
-    const note = () => notePlay(by, space, { ...seen, goal, score });
+    const note = () => noteTeamRecord(by, space, { ...seen, goal, score });
     // A team record can only be replaced by one with a later timestamp.
     if (core.clock.nowMs() > at) note();
     else core.timers.apply('rating', { type: 'set-timer', timer: space, dueAtMs: at + 2 }, note);
   }
 
-  function notePlay(by: LocalAgent, space: string, { goal, ...seen }: ObservedTeamRecord): void {
+  function noteTeamRecord(by: LocalAgent, space: string, { goal, ...seen }: ObservedTeamRecord): void {
     if (seen.members.length === 0) return;
     const asker = by.did;
     if (!by.isHosted && !by.attachment.scopes.includes('records'))
@@ -258,13 +262,13 @@ export function createLearningService(components: LearningServiceComponents): Le
         return;
       case 'ask-reanchor':
         core.note({ kind: 'drift', agent: effect.agent, step: 'reanchor' });
-        return tell(asker, effect.agent, 'should', {
+        return sendConcern(asker, effect.agent, 'should', {
           drift: 'Your latest answers are unlike your first ones. Go back to what these did.',
           examples: effect.examples,
         });
       case 'rest-agent':
         core.note({ kind: 'drift', agent: effect.agent, step: 'rest' });
-        return tell(asker, effect.agent, 'must', {
+        return sendConcern(asker, effect.agent, 'must', {
           drift:
             'Your answers stay unlike your first ones. You are asked last until they are like them again.',
         });
@@ -274,7 +278,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     }
   }
 
-  function tell(asker: Did, agent: Did, severity: 'should' | 'must', content: JsonObject): void {
+  function sendConcern(asker: Did, agent: Did, severity: 'should' | 'must', content: JsonObject): void {
     const by = agents.get(asker);
     // The node cannot sign for a requester that holds its own key, so the node's own agent sends the message.
     components.speaker.post(by?.isHosted === true ? by : components.findOperator(), {

@@ -95,7 +95,7 @@ export class ReputationModule implements EvidenceStore {
     this.evidence.onPacket(from, body, this);
   }
 
-  keepEvidence(source: EvidenceSource, bytes: Uint8Array): Checked<unknown> {
+  storeEvidence(source: EvidenceSource, bytes: Uint8Array): Checked<unknown> {
     return source === 'play' ? this.learning.admitRecord(bytes) : this.outcomes.admitRecord(bytes);
   }
 

@@ -13,18 +13,18 @@ const membersMin = limits.directSpaceNodesMax / 2;
 export class SpaceTopics {
   readonly #core: Pick<PeerCore, 'transport' | 'topics'>;
   /** Subscribed topics. Allocated on demand, because most nodes have no space this large. */
-  #heard: Set<string> | undefined;
+  #subscribed: Set<string> | undefined;
 
   constructor(core: Pick<PeerCore, 'transport' | 'topics'>) {
     this.#core = core;
   }
 
   /** Subscribes if necessary after a space's membership has changed or was loaded. */
-  look(space: SpaceId, members: Members | undefined): void {
+  subscribeIfLarge(space: SpaceId, members: Members | undefined): void {
     const topic = spaceTopicOf(this.#core.topics, space);
-    if (members === undefined || members.members.length <= membersMin || this.#heard?.has(topic)) return;
-    this.#heard ??= new Set();
-    this.#heard.add(topic);
+    if (members === undefined || members.members.length <= membersMin || this.#subscribed?.has(topic)) return;
+    this.#subscribed ??= new Set();
+    this.#subscribed.add(topic);
     this.#core.transport.subscribe(topic);
   }
 }

@@ -127,15 +127,16 @@ export class TokenService {
   // Replication between nodes.
 
   greet(node: NodeId): void {
-    this.#tell(node, 'records', [...this.#tokens.values()]);
-    this.#tell(node, 'admissions', this.admissions.list());
+    this.#sendRecords(node, 'records', [...this.#tokens.values()]);
+    this.#sendRecords(node, 'admissions', this.admissions.list());
   }
 
   #spread(kind: keyof OperatorUpdate, records: readonly object[], from?: NodeId): void {
-    for (const node of this.#core.transport.peers()) if (node !== from) this.#tell(node, kind, records);
+    for (const node of this.#core.transport.peers())
+      if (node !== from) this.#sendRecords(node, kind, records);
   }
 
-  #tell(node: NodeId, kind: keyof OperatorUpdate, records: readonly object[]): void {
+  #sendRecords(node: NodeId, kind: keyof OperatorUpdate, records: readonly object[]): void {
     for (let at = 0; at < records.length; at += recordsPerPacket)
       this.#rollCall.send(node, { [kind]: records.slice(at, at + recordsPerPacket) });
   }
@@ -153,7 +154,7 @@ export class TokenService {
     { records = [], admissions = [] }: OperatorUpdate,
     done: (answers: Confirmations) => void,
   ): void {
-    for (const node of nodes) this.#tell(node, 'admissions', admissions.slice(0, -recordsPerPacket));
+    for (const node of nodes) this.#sendRecords(node, 'admissions', admissions.slice(0, -recordsPerPacket));
     this.#rollCall.call(nodes, { records, admissions: admissions.slice(-recordsPerPacket) }, done);
   }
 
