@@ -1,5 +1,5 @@
 /**
- * Per-author Yjs documents built from validated frames, and their compaction.
+ * Merges the validated Yjs updates of one epoch into a single document state.
  *
  * ```ts
  * const state = compactUpdates(client, updates);

@@ -244,7 +244,7 @@ describe('cutByBytes', () => {
   });
 });
 
-describe('RecordShelf', () => {
+describe('RecordStore', () => {
   const key = new Uint8Array(32);
   const facts = { slot: 'anna', seq: 1, expiresAtMs: 1_000 };
 
