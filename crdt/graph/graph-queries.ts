@@ -114,7 +114,9 @@ export interface Step {
   readonly seq: number;
 }
 
-/** A shortest path of relations, each with its provenance, or `undefined`. Ties go by id, so it is the same everywhere. */
+/**
+ * A shortest path of relations, each with its provenance, or `undefined`. Ties go by id, so it is the same everywhere.
+ */
 export function findPath(
   view: GraphView,
   from: string,

@@ -7,7 +7,8 @@
  * ```ts
  * const buckets = createCodebookKeys(createConceptCodebook(vectors), dhtDefaults.copyCount);
  * const index = new DhtIndex({ hash: keys.hash, vectors, buckets }, { self, mesh });
- * for (const effect of index.step({ type: 'ask', atMs, request: 'q1', query: { text: 'plan a trip' } })) perform(effect);
+ * const query = { text: 'plan a trip' };
+ * for (const effect of index.step({ type: 'ask', atMs, request: 'q1', query })) perform(effect);
  * // … and when the effect `found` comes:
  * const answer = composeFound(found, { space: vectors.space, viewer: {} });
  * ```

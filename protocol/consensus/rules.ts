@@ -1,4 +1,7 @@
-/** The voting rules of single-shot Tendermint as pure functions. @see Buchman, Kwon, Milosevic 2018, arXiv 1807.04938 */
+/**
+ * The voting rules of single-shot Tendermint as pure functions.
+ * @see Buchman, Kwon, Milosevic 2018, arXiv 1807.04938
+ */
 import type { Sha256 } from '../brand.ts';
 import type { ConsensusInstance } from './instance.ts';
 import type { UndecidedLevel } from './machine-types.ts';

@@ -127,7 +127,9 @@ describe('a handoff', () => {
   });
 });
 
-/** Two machines, a bag of messages in flight; each step delivers one (maybe twice), fires a timer, or restarts a side. */
+/**
+ * Two machines, a bag of messages in flight; each step delivers one (maybe twice), fires a timer, or restarts a side.
+ */
 function runPair(steps: readonly number[], accepts: boolean): boolean {
   const saved: Record<string, string> = {};
   const machines = {
