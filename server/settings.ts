@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path';
 import { multiaddr } from '@multiformats/multiaddr';
 import { type FileValue, readSavedText, readSettingsFile } from '../agents/files/settings-file.ts';
 import type { NodeInit } from '../node/node-init.ts';
+import { durationUnitsMs, parseDurationMs } from '../protocol/duration.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { suggest } from '../protocol/suggest.ts';
 
@@ -303,7 +304,17 @@ function findValue(
   const inFile = fromFile.get(name);
   if (inFile !== undefined)
     return { value: convert(name, inFile.value, inFile.place), origin: `file ${file}` };
-  return { value: settings[name].fallback, origin: 'default' };
+  return {
+    value: name === 'data' ? findDefaultData(environment) : settings[name].fallback,
+    origin: 'default',
+  };
+}
+
+/** Earlier releases ignored `AMPMESH_HOME` here. Their node must not start again with a new identity. */
+function findDefaultData({ AMPMESH_HOME: home }: SettingSources['environment']): string {
+  const usual = join(homedir(), '.ampmesh', 'node');
+  if (!home) return usual;
+  return existsSync(usual) && !existsSync(join(home, 'node')) ? usual : join(home, 'node');
 }
 
 export function toFlag(name: string): string {
@@ -344,13 +355,24 @@ function convert(name: SettingName, given: unknown, place: string): unknown {
     const shown = isSecret === true ? '' : `, not ${JSON.stringify(found)}`;
     throw new AmpError('AMP-1501', `${place}: ${name} must be ${wanted}${shown}.`, { name });
   };
-  const value = convertKind(settings[name], typeof given === 'number' ? String(given) : given, fail);
+  const value = convertKind(
+    settings[name],
+    typeof given === 'number' ? String(given) : inOwnUnit(name, given),
+    fail,
+  );
   for (const item of [value].flat()) if (must?.fits(String(item)) === false) fail(must.be, item);
   if (isPath !== true || typeof value !== 'string' || !/^~([/\\]|$)/.test(value)) return value;
   // The first release made a folder called "~": a node that lives there must not start with a new identity.
   if (existsSync(resolve(value)))
     fail(`"./${value}" for the folder ${resolve(value)} that is there, or a full path`);
   return join(homedir(), value.slice(1));
+}
+
+/** A setting that counts milliseconds or days also takes a duration such as `2m`. */
+function inOwnUnit(name: SettingName, given: unknown): unknown {
+  const unitMs = name.endsWith('Ms') ? 1 : name.endsWith('Days') ? durationUnitsMs.d : undefined;
+  const ms = typeof given === 'string' ? parseDurationMs(given) : undefined;
+  return unitMs === undefined || ms === undefined ? given : String(ms / unitMs);
 }
 
 function convertKind(

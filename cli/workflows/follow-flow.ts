@@ -112,7 +112,7 @@ export async function deliverFlow(
   note(
     ...['show', ...(end === 'failed' ? ['retry'] : [])].map((verb) => command('ampmesh', 'flow', verb, id)),
   );
-  if (end !== 'complete') process.exitCode = exitCodes.failure;
+  if (end !== 'complete' || shown.unread !== undefined) process.exitCode = exitCodes.failure;
   recordRun(shown);
   if (flags.out !== undefined || steps.some(({ files }) => files.length > 0))
     await saveSteps(agent, shown, flags.out ?? join('ampmesh-out', `flow-${id}`));

@@ -102,6 +102,7 @@ export {
   type TaskHandler,
   type TaskResult,
   type TaskService,
+  unreadMark,
 } from './tasks.ts';
 export type { InnerCoalitionInit, ItemWork } from './team-seat.ts';
 export { onceGone } from './watch-departure.ts';

@@ -51,7 +51,12 @@ export interface ResultFacts {
   readonly spent?: Budget;
   /** Files that were made. */
   readonly attachments?: FileReference[];
+  /** The SHA-256 hashes of the task's files that the worker could not read. */
+  readonly unread?: readonly string[];
 }
+
+/** Under `ext` of a result: {@link ResultFacts.unread}. */
+export const unreadMark = 'amp/unread';
 
 /** Its answer is the result; what it throws is the reason of a failure. */
 export type TaskHandler = (task: Task, context: TaskContext) => Promise<TaskContent> | TaskContent;
@@ -238,11 +243,15 @@ async function sendResult(
   agent: Agent,
   head: ReportHead,
   { content, complete, reason, spent }: WorkResult,
-  facts: ResultFacts,
+  { unread = [], ...facts }: ResultFacts,
 ): Promise<string | undefined> {
   const isFree = amountKinds.every((kind) => spent[kind] === 0);
   const rest = { spent, complete, ...(reason === undefined ? {} : { reason }) };
-  const more = complete && isFree ? {} : { ext: { ...head.ext, [workMark]: rest } };
+  const marks = {
+    ...(!(complete && isFree) && { [workMark]: rest }),
+    ...(unread.length > 0 && { [unreadMark]: unread }),
+  };
+  const more = Object.keys(marks).length === 0 ? {} : { ext: { ...head.ext, ...marks } };
   try {
     await agent.send({ type: 'result', ...head, content, ...facts, ...more });
     return undefined;

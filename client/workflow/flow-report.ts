@@ -24,6 +24,8 @@ export interface FlowOutcome {
   /** The flow's `result`, the text of an `end`, or the output of the last step that was done. */
   readonly output?: unknown;
   readonly reason?: string | undefined;
+  /** The names of attached files that no agent read. */
+  readonly unread?: readonly string[];
 }
 
 export interface FlowReport extends Partial<FlowOutcome> {

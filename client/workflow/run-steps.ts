@@ -63,7 +63,12 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
   await Promise.all(ends.values()).finally(() => cancelled.removeEventListener('abort', cancel));
   const outcome = await conclude(run, flow);
   await journal.kept();
-  return outcome;
+  const answers = journal.list('answered');
+  const unread = run.files
+    .filter(({ sha256 }) => answers.length > 0 && answers.every((one) => one.unread?.includes(sha256)))
+    .map(({ name }) => name);
+  if (unread.length === 0) return outcome;
+  return { ...outcome, unread, reason: `${outcome.reason ?? ''} No agent read ${unread.join(', ')}.`.trim() };
 }
 
 function runOfStep(run: FlowRun, flow: Flow, step: FlowStep, signal: AbortSignal): StepRun {

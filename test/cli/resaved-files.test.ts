@@ -1,5 +1,5 @@
 /** Files read the same however they were saved or pasted, and files of other tools are imported. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import iconv from 'iconv-lite';
@@ -13,6 +13,7 @@ import { readFlowFile } from '../../cli/workflows/read-flow-file.ts';
 import { checkFlow } from '../../client/workflow/index.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
 import { readJsonObject } from '../../protocol/json.ts';
+import { resolveSettings } from '../../server/settings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-resaved-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -109,6 +110,22 @@ test('durations have one syntax', () => {
     ...Array(4),
   ]);
   expect(readAgentFile(save(`can: x\n${model}  timeout: 2m`)).model).toMatchObject({ timeout: 120 });
+});
+
+test('settings take durations, and AMPMESH_HOME moves the data of a new node only', () => {
+  vi.stubEnv('HOME', folder);
+  const home = join(folder, 'elsewhere');
+  const resolve = () =>
+    resolveSettings({
+      flags: { agentSilenceMs: '2m', keepFilesDays: '2w' },
+      environment: { AMPMESH_HOME: home },
+    }).values;
+  expect(resolve()).toMatchObject({ agentSilenceMs: 120_000, keepFilesDays: 14, data: join(home, 'node') });
+  for (const data of [join(folder, '.ampmesh/node'), join(home, 'node')]) {
+    mkdirSync(data, { recursive: true });
+    expect(resolve().data).toBe(data);
+  }
+  vi.unstubAllEnvs();
 });
 
 describe('files of other tools', () => {

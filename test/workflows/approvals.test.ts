@@ -16,11 +16,12 @@ test.each(['denial', 'timeout'])('after a %s of an optional approval, nothing be
         report: ask('report'),
         book: ask('book', { after: ['pay', 'report'], does: 'book' }),
         regret: ask('regret', { if: 'approve is not approved', does: 'mail' }),
+        note: ask('note', { if: 'approve is ""', does: 'note' }),
       },
     });
     if (how === 'denial') await flows.answer(id, (await nextQuestion(id)).id, 'deny');
     const { steps } = await flows.result(id);
-    expect(clerk.asked.map(({ task }) => task).sort()).toEqual(['regret', 'report']);
+    expect(clerk.asked.map(({ task }) => task).sort()).toEqual(['note', 'regret', 'report']);
     expect(steps.find(({ name }) => name === 'pay')).toMatchObject({
       state: 'skipped',
       reason: expect.stringContaining('approve'),

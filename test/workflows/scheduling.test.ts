@@ -1,6 +1,6 @@
 /** Which agent gets a step and when, which version of a recurring workflow runs, and what reaches the agent. In virtual time. */
 import { expect, test } from 'vitest';
-import { serveWork } from '../../client/index.ts';
+import { runFlow, serveWork } from '../../client/index.ts';
 import { inFlowWorld, pass } from './flow-world.ts';
 
 const who = 'Office clerk';
@@ -79,3 +79,17 @@ test.each([
     expect(await queue.stats()).toMatchObject(counts);
   }),
 );
+
+test('a run names an attachment that no agent read', () =>
+  inFlowWorld(async ({ hire, owner }) => {
+    const files = [{ name: 'scan.png', mediaType: 'image/png', bytes: 1, sha256: 'a'.repeat(64) }];
+    await hire('Opens pictures');
+    await hire(who, (_, { note, attachments }) => {
+      note({ unread: attachments.map(({ sha256 }) => sha256) });
+      return 'a guess';
+    });
+    const guess = { ask: 'What is the total?', who };
+    expect(await runFlow(owner, { steps: { guess } }, { files })).toMatchObject({ unread: ['scan.png'] });
+    const look = { ask: 'What is the total?', who: 'Opens pictures' };
+    expect((await runFlow(owner, { steps: { guess, look } }, { files })).unread).toBeUndefined();
+  }));

@@ -42,9 +42,10 @@ export function findApprovalGates({ steps }: Pick<Flow, 'steps'>): ReadonlyMap<s
   return gates;
 }
 
-/** "approve is not hold" is also true when nobody answered, so a side effect must say "is not approved". */
+/** "approve is not hold" is also true when nobody answered, so a side effect must say `is not approved` or `is ""`. */
 function handlesRefusal(condition: string, approval: string, step: FlowStep): boolean {
   const { path, test, wanted = '' } = readCondition(condition) ?? {};
+  if (path === approval && test === 'is') return plainAnswer(wanted) === '';
   const isNegative = path === approval && (test === 'is not' || test === 'lacks');
   return isNegative && (!hasEffect(step) || plainAnswer(wanted) === 'approved');
 }

@@ -75,7 +75,8 @@ async function awaitJob(run: StepRun, { key, task: id, grant, text }: FlowEntry<
         how: 'failed',
         reason: `made too many files: a run keeps ${flowLimits.filesMax}.`,
       });
-    return journal.add('answered', key, { ...used, output, files });
+    const unread = result.unread?.map(({ sha256 }) => sha256);
+    return journal.add('answered', key, { ...used, output, files, unread });
   } catch (error) {
     if (!(error instanceof AmpError) || (error.code !== 'AMP-2003' && error.code !== 'AMP-2602')) throw error;
     if (error.code === 'AMP-2602') await jobs.cancel(id).catch(run.agent.report);

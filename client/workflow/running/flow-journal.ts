@@ -58,6 +58,8 @@ interface EntryFacts {
     confidence?: number | undefined;
     files: readonly FileReference[];
     certificate?: JsonObject;
+    /** The hashes of the task's files that the worker could not read. */
+    unread?: readonly string[] | undefined;
   };
   /** `silent`: nobody knows whether the work was done. */
   failed: {

@@ -9,7 +9,7 @@ import { limits } from '../../../protocol/limits.ts';
 import { asSigned } from '../../../protocol/long-content/index.ts';
 import { readWork } from '../../../protocol/work/index.ts';
 import { type DeliveredOf, makeId, reasonOf, type TeamContent } from '../../connection/index.ts';
-import { requestTask, watchPresence } from '../../work/index.ts';
+import { requestTask, unreadMark, watchPresence } from '../../work/index.ts';
 import { flowLimits } from '../definition/flow-fields.ts';
 import { fillIn, outputText } from '../definition/placeholders.ts';
 import { passRules } from './await-approval.ts';
@@ -176,7 +176,11 @@ async function award(
   }
 }
 
-async function accept({ agent, journal }: StepRun, key: string, result: DeliveredOf<'result'>) {
+async function accept(
+  { agent, journal, files: inputs }: StepRun,
+  key: string,
+  result: DeliveredOf<'result'>,
+) {
   const { content: output, confidence, attachments: files = [], from } = result;
   const word = readWork(result);
   const { spent, complete = true } = word?.type === 'result' ? word.body : {};
@@ -200,5 +204,9 @@ async function accept({ agent, journal }: StepRun, key: string, result: Delivere
     throw stepFailure(`made too many files: a run keeps ${flowLimits.filesMax}.`);
   const { content, ...rest } = asSigned(result);
   const certificate = content === output ? rest : { ...rest, content: content! };
-  return journal.add('answered', key, { ...used, output, confidence, files, certificate });
+  const reported = result.ext?.[unreadMark];
+  const unread = inputs.filter(({ sha256 }) => Array.isArray(reported) && reported.includes(sha256));
+  if (unread.length > 0) journal.say(key, `did not read ${unread.map(({ name }) => name).join(', ')}`);
+  const marks = unread.length > 0 && { unread: unread.map(({ sha256 }) => sha256) };
+  return journal.add('answered', key, { ...used, output, confidence, files, certificate, ...marks });
 }
