@@ -134,7 +134,8 @@ function parsePasted(written: string) {
 }
 
 function describeSyntaxError({ code, message }: YAMLError): string {
-  if (code === 'DUPLICATE_KEY') return 'This name stands here twice: rename or remove one.';
+  if (code === 'DUPLICATE_KEY')
+    return 'This name stands here twice, and names must be unique: rename or remove one.';
   if (code === 'TAB_AS_INDENT') return 'Indent with spaces, not with tabs.';
   if (code === 'MULTIPLE_DOCS') return 'A file holds one document: remove the "---".';
   return `${message}. ${quoteAdvice}; close each bracket; begin the fields of one level in one column.`;
