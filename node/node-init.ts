@@ -31,6 +31,8 @@ export interface NodeInit extends ModelSettings, MaintenanceSettings, Observabil
   readonly operators?: readonly string[];
   /** DIDs of the nodes that may keep jobs and queues. @default any node */
   readonly keepers?: readonly string[];
+  /** This node never becomes a keeper. @default false */
+  readonly neverKeeper?: boolean;
   readonly hosts: readonly string[];
   readonly origins: readonly string[];
   readonly blobBytesMax: number;

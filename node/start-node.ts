@@ -192,6 +192,7 @@ async function startOn(
       onDetachedWork,
       operators: readNodes('operators', init.operators),
       keepers: readNodes('keepers', init.keepers),
+      neverKeeper: init.neverKeeper,
       get wakeThreshold() {
         return init.wakeThreshold;
       },

@@ -359,7 +359,7 @@ export const errorTable = {
   },
   'AMP-2001': {
     name: 'no-majority',
-    todo: 'Start the missing nodes. If they are lost for good: `ampmesh queue keepers --recover`.',
+    todo: 'Start the missing nodes. If they are lost for good, follow "Lost quorum" in docs/runbooks.md.',
   },
   'AMP-2002': {
     name: 'no-such-task',
@@ -376,6 +376,10 @@ export const errorTable = {
   'AMP-2008': { name: 'lease-ended', todo: 'Stop working on it: nothing more of this attempt is accepted.' },
   'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name a fallback.' },
   'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the tree; nothing of it was begun.' },
+  'AMP-2011': {
+    name: 'nothing-to-recover',
+    todo: 'Run the command on a node that was a keeper, or restore a backup of one and run it there.',
+  },
   'AMP-2601': { name: 'bad-flow', todo: 'Nothing was run; docs/workflows.md lists all fields.' },
   'AMP-2602': { name: 'step-failed', todo: 'See each step with its reason: `ampmesh flow show`.' },
   'AMP-2603': { name: 'against-the-rules', todo: 'See the rules of the mesh: `ampmesh flow rules`.' },

@@ -117,6 +117,11 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: [],
     about: 'DIDs of the nodes that may keep jobs and queues, the same on every node; none: any node',
   },
+  neverKeeper: {
+    kind: 'switch',
+    fallback: false,
+    about: 'never store jobs and queues on this node; for laptops and other machines that come and go',
+  },
   hosts: { kind: 'list', fallback: [], about: 'host names that agents may use in the URL, beside loopback' },
   origins: { kind: 'list', fallback: [], about: 'origins of web pages that may connect' },
   webhooks: {

@@ -102,9 +102,24 @@ export async function startResolvedNode(
   async function stop(): Promise<void> {
     unpublish();
     await stopRunner();
+    await leaveRaftGroup(node);
     await stopPeer();
   }
   return Object.assign(node, { settings: values, link, stop });
+}
+
+/** Long enough for an election, in case the leader shuts down at the same time. */
+const leaveTimeoutMs = 5_000;
+
+/** Lets the leader shrink the group first, if it would lose its majority without this node. */
+async function leaveRaftGroup({ peer }: RunningNode): Promise<void> {
+  const service = peer.keeping.made;
+  if (service === undefined || service.isStopped) return;
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const timer = setTimeout(resolve, leaveTimeoutMs);
+  service.leave(resolve);
+  await promise;
+  clearTimeout(timer);
 }
 
 /** The link leads to this node and to its bootstrap nodes. */

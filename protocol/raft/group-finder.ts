@@ -11,6 +11,8 @@ export interface GroupFinderInit {
   readonly sinceMs: number;
   /** The nodes that may become keepers. If empty, all may. */
   readonly trusted: readonly NodeId[];
+  /** Whether this node has opted out of being a keeper. */
+  readonly isNeverKeeper: boolean;
   /** Nodes with an open connection. */
   readonly peers: () => readonly NodeId[];
 }
@@ -19,16 +21,29 @@ export interface GroupFinderInit {
 const freshMs = 15_000;
 /** How long to wait for neighbours before bootstrapping a new group. Older releases never reply. */
 const searchMs = 2_000;
+/** A node joins an established group only after it has been reachable for this long, as in Vault's autopilot. */
+const stableMs = 60_000;
+/** During this time after its creation, a group takes every reachable node, so that it is redundant from the start. */
+const foundingMs = 30_000;
 const namedMax = 16;
 const knownMax = 64;
+
+type Intent = NonNullable<KeeperWordOf<'here'>['intent']>;
+
+interface HeardNode {
+  readonly sinceMs: number;
+  readonly name: string | undefined;
+  /** The first and the latest announcement without an interruption in between. */
+  readonly firstAtMs: number;
+  readonly atMs: number;
+}
 
 export class GroupFinder {
   readonly #init: GroupFinderInit;
   readonly #effects: KeeperEffects;
-  readonly #heard = new Map<
-    NodeId,
-    { readonly sinceMs: number; readonly atMs: number; readonly name: string | undefined }
-  >();
+  readonly #heard = new Map<NodeId, HeardNode>();
+  /** What each node last announced. It outlasts the connection, because a node that has shut down stays away. */
+  readonly #intents = new Map<NodeId, Intent>();
   /** Neighbours of neighbours that have not been queried yet. */
   readonly #named = new Set<NodeId>();
   #search: { readonly sinceMs: number; readonly asked: Set<NodeId> } | undefined;
@@ -39,10 +54,22 @@ export class GroupFinder {
     this.#effects = effects;
     const saved = store.get(keeperBuckets.state, 'group');
     this.group = saved === undefined ? undefined : JSON.parse(String(saved));
+    if (init.isNeverKeeper) this.#intents.set(init.self, 'never');
   }
 
-  isTrusted(node: NodeId): boolean {
+  /** Whether the setting `keepers` permits the node to become a keeper. */
+  isAllowed(node: NodeId): boolean {
     return this.#init.trusted.length === 0 || this.#init.trusted.includes(node);
+  }
+
+  intentOf(node: NodeId): Intent | undefined {
+    return this.#intents.get(node);
+  }
+
+  /** Announces that this node is shutting down. */
+  leave(): void {
+    this.#intents.set(this.#init.self, 'leaving');
+    for (const node of this.group?.keepers ?? []) this.tell(node);
   }
 
   /** Persists the group's description and notifies the neighbours, if it has changed. */
@@ -58,7 +85,15 @@ export class GroupFinder {
     const { self, sinceMs, name } = this.#init;
     const peers = this.#init.peers().slice(0, namedMax);
     if (node !== self)
-      this.#effects.send(node, { kind: 'here', sinceMs, name, peers, group: this.group, wants });
+      this.#effects.send(node, {
+        kind: 'here',
+        sinceMs,
+        name,
+        peers,
+        group: this.group,
+        wants,
+        intent: this.intentOf(self),
+      });
   }
 
   askAround(): readonly NodeId[] {
@@ -70,9 +105,16 @@ export class GroupFinder {
     return asked;
   }
 
-  noteHere(from: NodeId, { sinceMs, peers, name }: KeeperWordOf<'here'>, atMs: number): void {
+  noteHere(from: NodeId, { sinceMs, peers, name, intent }: KeeperWordOf<'here'>, atMs: number): void {
+    const before = this.#heard.get(from);
+    const isContinuous = before?.sinceMs === sinceMs && atMs - before.atMs < stableMs;
     this.#heard.delete(from);
-    this.#heard.set(from, { sinceMs, atMs, name });
+    this.#heard.set(from, { sinceMs, atMs, name, firstAtMs: isContinuous ? before.firstAtMs : atMs });
+    this.#intents.delete(from);
+    if (intent !== undefined) this.#intents.set(from, intent);
+    for (const node of this.#intents.size > 2 * knownMax ? this.#intents.keys() : [])
+      if (node !== this.#init.self && !this.#heard.has(node) && !this.group?.keepers.includes(node))
+        this.#intents.delete(node);
     if (this.#heard.size > knownMax) this.#heard.delete(this.#heard.keys().next().value!);
     if (this.#init.peers().length >= namedMax) return;
     for (const node of peers) if (this.#named.size < namedMax) this.#named.add(node);
@@ -89,9 +131,15 @@ export class GroupFinder {
 
   /** Lists the nodes that could be keepers, including this one, best first. */
   listCandidates(atMs: number): readonly NodeId[] {
-    const { self, sinceMs } = this.#init;
-    return [...this.#heard, [self, { sinceMs, atMs }] as const]
-      .filter(([node, heard]) => atMs - heard.atMs < freshMs && this.isTrusted(node))
+    const { self, sinceMs, trusted } = this.#init;
+    // An operator who names the keepers has chosen them already.
+    const mustBeStable =
+      trusted.length === 0 && this.group !== undefined && atMs - createdAtMs(this.group) > foundingMs;
+    return [...this.#heard, [self, { sinceMs, atMs, firstAtMs: sinceMs }] as const]
+      .filter(
+        ([node, heard]) => atMs - heard.atMs < freshMs && this.isAllowed(node) && !this.#intents.has(node),
+      )
+      .filter(([, heard]) => !mustBeStable || atMs - heard.firstAtMs >= stableMs)
       .sort(([a, one], [b, other]) => one.sinceMs - other.sinceMs || compareText(a, b))
       .map(([node]) => node);
   }
@@ -113,4 +161,12 @@ export class GroupFinder {
 export function outranks(one: KeeperGroup, other: KeeperGroup): boolean {
   const hasAbsorbed = one.absorbed.includes(other.id);
   return hasAbsorbed === other.absorbed.includes(one.id) ? one.id < other.id : hasAbsorbed;
+}
+
+export function createGroupId(founder: NodeId, atMs: number): string {
+  return `${String(atMs).padStart(15, '0')}-${founder.slice(-12)}`;
+}
+
+export function createdAtMs({ id }: KeeperGroup): number {
+  return Number.parseInt(id, 10);
 }

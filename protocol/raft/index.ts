@@ -5,7 +5,7 @@
  */
 export { isMajority } from './choose-keepers.ts';
 export type { KeptRow } from './entry.ts';
-export { fileRowPrefix, keeperBuckets, keyBeyond } from './keeper-disk.ts';
+export { fileRowPrefix, keeperBuckets, keyBeyond, restoreMarker } from './keeper-disk.ts';
 export {
   type KeeperInput,
   KeeperMachine,

@@ -3,17 +3,28 @@
  * applied ("folded") into the rows, and then retained for a while for lagging followers.
  */
 import type { NodeId } from '../brand.ts';
-import type { Store } from '../ports.ts';
+import type { Store, Write } from '../ports.ts';
 import { type KeptRow, keepersOfEntry, rowsOfEntry, termOfEntry } from './entry.ts';
 import { type EntryPosition, type KeeperEffects, type KeeperWordOf, packetLength } from './messages.ts';
 
 /** The number in each bucket's name is its format version. */
-export const keeperBuckets = { state: 'keepers-1', entries: 'kept-entries-1', rows: 'kept-rows-1' } as const;
+export const keeperBuckets = {
+  state: 'keepers-1',
+  entries: 'kept-entries-1',
+  rows: 'kept-rows-1',
+  /** Rows of groups that this node has left, under `<group id>/<key>`. */
+  archive: 'kept-archive-1',
+} as const;
 /** A row with the key `f/<SHA-256>/…` makes every keeper store that file. */
 export const fileRowPrefix = 'f/';
 
 /** Read access to the store. It shows the writes of earlier turns, but not those of the current one. */
 export type StoreReader = Pick<Store, 'get' | 'scan'>;
+
+/** Returns the write that marks a store as restored from a backup. `id` must differ for each restore. */
+export function restoreMarker(id: string | null): Write {
+  return { bucket: keeperBuckets.state, key: 'restored', value: id };
+}
 
 interface SavedState {
   term: number;
@@ -56,6 +67,7 @@ export class KeeperDisk {
   #tail: string[];
   /** The membership in the latest log entry, whether committed or not. */
   keepers: readonly NodeId[] = [];
+  #restored: string | undefined;
 
   constructor(store: StoreReader, effects: KeeperEffects, foldedLengthMax = foldedLengthDefault) {
     this.#store = store;
@@ -65,7 +77,28 @@ export class KeeperDisk {
     this.#state = saved === undefined ? { ...blank } : JSON.parse(String(saved));
     const rows = store.scan(keeperBuckets.entries, keyOf(this.folded + 1), '', all);
     this.#tail = rows.map(({ value }) => String(value));
+    this.#restored = store.get(keeperBuckets.state, 'restored')?.toString();
     this.#findKeepers();
+  }
+
+  /**
+   * Set while this node may have forgotten votes or acknowledged entries. Raft's safety depends on both, so the node
+   * neither votes nor stands for election until a leader readmits it.
+   */
+  get restored(): string | undefined {
+    return this.#restored;
+  }
+
+  set restored(id: string | undefined) {
+    if (id === this.#restored) return;
+    this.#restored = id;
+    const { bucket, key } = restoreMarker(null);
+    this.#effects.persist(bucket, key, id ?? null);
+  }
+
+  /** Whether this node has a complete copy of the rows, as of some point in time. */
+  get hasCopy(): boolean {
+    return this.#state.copiedTo === undefined;
   }
 
   get state(): Readonly<SavedState> {
@@ -78,6 +111,10 @@ export class KeeperDisk {
 
   get lastIndex(): number {
     return this.folded + this.#tail.length;
+  }
+
+  get last(): EntryPosition {
+    return this.positionAt(this.lastIndex);
   }
 
   get unfolded(): readonly string[] {
@@ -181,10 +218,18 @@ export class KeeperDisk {
 
   /** Bootstraps a single-node group from the local data. */
   found(self: NodeId): void {
-    if (this.#state.copiedTo !== undefined) this.clear();
+    if (!this.hasCopy) this.clear();
+    this.restored = undefined;
     this.fold(this.lastIndex);
     this.#beginAt({ index: 0, term: 0 }, [self]);
     this.#save({ term: 0, votedFor: undefined, copiedTo: undefined });
+  }
+
+  /** Copies the rows, with the entries that are not applied yet, into the archive bucket. */
+  archive(group: string): void {
+    const rows = new Map([...this.scanRows('', '', all), ...this.#tail.flatMap(rowsOfEntry)]);
+    for (const [key, value] of rows)
+      if (value !== '') this.#effects.persist(keeperBuckets.archive, `${group}/${key}`, value);
   }
 
   /** Deletes the group's state and all rows. */
@@ -216,6 +261,11 @@ export class KeeperDisk {
     this.#state = { ...this.#state, ...change };
     this.#effects.persist(keeperBuckets.state, 'state', JSON.stringify(this.#state));
   }
+}
+
+/** Raft's comparison of two logs by their last entries. */
+export function isAsUpToDate(last: EntryPosition, other: EntryPosition): boolean {
+  return last.term > other.term || (last.term === other.term && last.index >= other.index);
 }
 
 /** Returns the smallest key greater than this one. Keys are printable ASCII. */

@@ -5,11 +5,11 @@
  */
 import type { NodeId } from '../brand.ts';
 import type { Machine } from '../machine.ts';
-import { keepersMax } from './choose-keepers.ts';
+import { isMajority, keepersMax } from './choose-keepers.ts';
 import { type KeptRow, rowsOfEntry, writeEntry } from './entry.ts';
-import { GroupFinder, type GroupFinderInit, outranks } from './group-finder.ts';
+import { createdAtMs, createGroupId, GroupFinder, type GroupFinderInit, outranks } from './group-finder.ts';
 import { Keeper } from './keeper.ts';
-import { KeeperDisk, type StoreReader } from './keeper-disk.ts';
+import { isAsUpToDate, KeeperDisk, keeperBuckets, type StoreReader } from './keeper-disk.ts';
 import { LeaderRows } from './leader-rows.ts';
 import { keeperTicks, type Leadership } from './leadership.ts';
 import {
@@ -27,6 +27,8 @@ export type KeeperInput = { readonly atMs: number } & (
   | { readonly type: 'peer-up' | 'peer-down'; readonly node: NodeId }
   /** Disaster recovery: the operator abandons the other keepers, and this node continues with its own data. */
   | { readonly type: 'recovery-ordered' }
+  /** The node is shutting down cleanly. It should wait for {@link KeeperMachine.mayLeave}. */
+  | { readonly type: 'leaving' }
   /** The last input before each commit of the store. */
   | { readonly type: 'turn-ended' }
 );
@@ -81,12 +83,31 @@ interface Admin<Service> {
 const movingKey = 'moving';
 const askAroundTicks = 25;
 const absorbedMax = 64;
+const outsidersMax = 8;
+const recoveriesMax = 8;
+/** How long a restored node that was the only keeper listens for a group that has grown since the backup. */
+const restoredAloneTicks = 40;
+/**
+ * An abandoned keeper that returns within this time of a recovery merges its additional tasks. Later they could be tasks
+ * that have run and expired since, so they are only archived.
+ */
+const lateMergeMs = 24 * 3_600_000;
+
+/**
+ * A change of group. `found` starts a new group from the local rows. `recover` does the same and abandons the old group.
+ * `hand-over` starts a group whose only purpose is to merge the local rows into `into`. `join` drops the local rows.
+ */
+type GroupChange =
+  | { readonly kind: 'found' | 'recover' }
+  | { readonly kind: 'join' | 'hand-over'; readonly into: KeeperGroup };
 
 export class KeeperMachine<Service extends KeptService> implements Machine<KeeperInput, KeeperEffect> {
   readonly #init: KeeperMachineInit<Service>;
   readonly #effects = new KeeperEffects();
   readonly #finder: GroupFinder;
   readonly disk: KeeperDisk;
+  /** Nodes that claim to lead another group, and that the setting `keepers` does not name. No merge is possible. */
+  readonly outsiders = new Set<NodeId>();
   #keeper: Keeper | undefined;
   #admin: Admin<Service> | undefined;
   #tick = 0;
@@ -94,13 +115,17 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   #metAtTick = -1;
   #candidates: readonly NodeId[] = [];
   /** A pending switch to another group. It rewrites rows, so it waits for the end of the turn. */
-  #next: KeeperGroup | 'own' | undefined;
+  #next: GroupChange | undefined;
+  /** Whether another node has reported that this group has keepers besides this node. */
+  #hasOtherKeepers = false;
 
   constructor(store: StoreReader, init: KeeperMachineInit<Service>) {
     this.#init = init;
     this.#finder = new GroupFinder(store, this.#effects, init);
     this.disk = new KeeperDisk(store, this.#effects, init.foldedLengthMax);
-    if (this.group !== undefined) this.#enter(this.group);
+    // A restored node must not announce the leader from the time of its backup.
+    if (this.group !== undefined)
+      this.#enter(this.disk.restored === undefined ? this.group : { ...this.group, leader: undefined });
   }
 
   /** The Raft group as last reported by its leader. */
@@ -118,8 +143,42 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     return this.#admin?.isLoaded === false;
   }
 
+  /** Whether the node's Raft messages count. Members stay trusted until the log removes them, whatever the setting says. */
   isTrusted(node: NodeId): boolean {
-    return this.#finder.isTrusted(node);
+    return this.#finder.isAllowed(node) || this.#isMember(node);
+  }
+
+  /** Whether this node takes part in the group, and so needs ticks. */
+  get isActive(): boolean {
+    const { self } = this.#init;
+    return (
+      this.disk.keepers.includes(self) || this.disk.state.keepers.includes(self) || this.#admin !== undefined
+    );
+  }
+
+  /** Whether a forced recovery has data to continue from. */
+  get mayRecover(): boolean {
+    return this.group !== undefined && this.disk.hasCopy;
+  }
+
+  /** After `leaving`: whether the group no longer needs this node, or has no way to release it. */
+  get mayLeave(): boolean {
+    const { self } = this.#init;
+    // A leader of an earlier release publishes no `released` list.
+    const { keepers = [], released = [self] } = this.group ?? {};
+    if (!keepers.includes(self) || released.includes(self)) return true;
+    return !isMajority(keepers, (node) => this.#isConnected(node));
+  }
+
+  #isConnected(node: NodeId): boolean {
+    return node === this.#init.self || this.#init.peers().includes(node);
+  }
+
+  #isMember(node: NodeId): boolean {
+    const { keepers = [], target = [], leader } = this.group ?? {};
+    return (
+      node === leader || this.disk.keepers.includes(node) || keepers.includes(node) || target.includes(node)
+    );
   }
 
   step(input: KeeperInput): readonly KeeperEffect[] {
@@ -138,11 +197,16 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
         return this.#finder.tell(input.node, 'answer');
       case 'peer-down':
         if (this.#keeper?.leader === input.node) this.#keeper.leader = undefined;
+        this.#keeper?.leadership?.noteDisconnect(input.node);
         this.service?.forgetNode(input.node);
+        this.outsiders.delete(input.node);
         return this.#finder.forget(input.node);
       case 'recovery-ordered':
-        if (this.#keeper?.leader === undefined && this.isTrusted(this.#init.self)) this.#next = 'own';
+        if (this.mayRecover && (this.#keeper?.leader === undefined || this.#admin?.isMoving === true))
+          this.#next = { kind: 'recover' };
         return;
+      case 'leaving':
+        return this.#finder.leave();
       case 'turn-ended':
         return this.#endTurn(input.atMs);
     }
@@ -162,11 +226,16 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     if (word.wants !== undefined) this.#finder.tell(from);
     if (word.wants === 'group' && this.group === undefined && this.#finder.search(atMs) !== undefined)
       this.#foundOrAsk(atMs);
+    const isOutsider =
+      !this.isTrusted(from) && word.group?.leader === from && word.group.id !== this.group?.id;
+    if (!isOutsider) this.outsiders.delete(from);
+    else if (this.outsiders.size < outsidersMax) this.outsiders.add(from);
     if (!this.isTrusted(from)) return;
     this.#finder.noteHere(from, word, atMs);
     const [own, told] = [this.group, word.group];
     if (told === undefined) return;
-    if (own === undefined) this.#next = told;
+    this.#hasOtherKeepers ||= told.id === own?.id && told.keepers.some((node) => node !== this.#init.self);
+    if (own === undefined) this.#next = { kind: 'join', into: told };
     else if (told.id !== own.id) this.#meet(from, told, atMs);
     else if (
       this.#admin === undefined &&
@@ -181,7 +250,13 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     // A group that still has a leader retains its rows until that leader has transferred them.
     const isLeftOver = (this.#keeper?.leader ?? from) === from;
     if (other.absorbed.includes(own.id) && isLeftOver) {
-      this.#next = other;
+      const last = other.recovered?.find(({ group }) => group === own.id)?.last;
+      const isAhead = last !== undefined && this.disk.hasCopy && !isAsUpToDate(last, this.disk.last);
+      const mayMerge =
+        isAhead &&
+        atMs - createdAtMs(other) < lateMergeMs &&
+        this.disk.getRow(movingKey) !== JSON.stringify(own.id);
+      this.#next = { kind: mayMerge ? 'hand-over' : 'join', into: other };
       return;
     }
     const admin = this.#admin;
@@ -210,6 +285,10 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
       if (isWanted && this.#finder.search(atMs) !== undefined) this.#foundOrAsk(atMs);
       return;
     }
+    const isAlone = !this.#hasOtherKeepers && this.disk.keepers.join() === this.#init.self;
+    // Under a new id it cannot be mistaken for the old group. If that one still exists, the two merge when they meet.
+    if (this.disk.restored !== undefined && isAlone && this.#tick > restoredAloneTicks)
+      this.#next ??= { kind: 'found' };
     this.#candidates = this.#finder.listCandidates(atMs);
     this.service?.tick(atMs);
     const admin = this.#admin;
@@ -221,12 +300,16 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
       const isWhole = this.disk.keepers.filter((node) => admin.leadership.isHeard(node)).length >= keepersMax;
       if (this.#tick % (isWhole ? 6 * askAroundTicks : askAroundTicks) === 0) this.#finder.askAround();
     }
+    const leader = this.#keeper?.leader;
+    // A last packet of a leader that has shut down must not delay the election.
+    if (leader !== undefined && this.#finder.intentOf(leader) === 'leaving' && !this.#isConnected(leader))
+      this.#keeper!.leader = undefined;
     this.#keeper?.tick(chance);
   }
 
   #foundOrAsk(atMs: number): void {
     const founder = this.#finder.listCandidates(atMs)[0]!;
-    if (founder === this.#init.self) this.#next ??= 'own';
+    if (founder === this.#init.self) this.#next ??= { kind: 'found' };
     else this.#finder.tell(founder, 'group');
   }
 
@@ -253,7 +336,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
       effects: this.#effects,
       keepers: () => this.disk.keepers,
       nameOf: (node) => this.#finder.nameOf(node),
-      isHeard: (node) => leadership.isHeard(node),
+      isHeard: (node) => leadership.isAvailable(node),
       isTrusted: (node) => this.isTrusted(node),
     });
     const isMoving = rows.get(movingKey) === this.group!.id;
@@ -282,34 +365,56 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     }
     rows.release();
     service.endTurn();
-    leadership.regroup(this.#candidates, this.#init.isRemoved);
+    const finder = this.#finder;
+    leadership.regroup({
+      // A group that is merging into another needs no more members.
+      candidates: admin.isMoving ? [] : this.#candidates,
+      isRemoved: this.#init.isRemoved,
+      isRetiring: (node) => finder.intentOf(node) === 'never' || !finder.isAllowed(node),
+      isLeaving: (node) => finder.intentOf(node) === 'leaving',
+      hasLeft: (node) => this.group!.released?.includes(node) === true || !this.#isConnected(node),
+    });
     leadership.send();
     // A new group adds its keepers before it accepts any request.
     const isGathered = leadership.isSettled || this.#tick - admin.sinceTick > 2 * keeperTicks.silence;
     const { term } = this.disk.state;
     admin.isOpen ||= admin.isLoaded && (isGathered || term > 1);
-    if (!admin.isOpen) return;
+    if (!admin.isOpen || leadership.isChanging) return;
     const keepers = [...this.disk.keepers];
     const names = keepers.map((node) => this.#finder.nameOf(node));
-    const silent = keepers.filter((node) => !leadership.isHeard(node));
-    this.#finder.learn({ ...this.group!, keepers, term, leader: this.#init.self, names, silent });
+    const silent = keepers.filter((node) => !leadership.isAvailable(node));
+    const released = [...leadership.released];
+    finder.learn({ ...this.group!, keepers, term, leader: this.#init.self, names, silent, released });
   }
 
-  #changeGroup(next: KeeperGroup | 'own', atMs: number): void {
+  #changeGroup(change: GroupChange, atMs: number): void {
     const { self } = this.#init;
+    const own = this.group;
     this.#next = undefined;
-    if (next !== 'own') {
+    if (own !== undefined && (change.kind === 'join' || change.kind === 'hand-over'))
+      this.disk.archive(own.id);
+    if (change.kind === 'join') {
       this.disk.clear();
-      return this.#enter(next);
+      // The other group counts on votes and entries that this node no longer has.
+      if (own !== undefined && change.into.keepers.includes(self)) this.disk.restored = String(atMs);
+      return this.#enter(change.into);
     }
+    const { last } = this.disk;
     this.disk.found(self);
-    const id = `${String(atMs).padStart(15, '0')}-${self.slice(-12)}`;
-    const absorbed = this.group === undefined ? [] : withAbsorbed(this.group);
-    this.#enter({ id, absorbed, keepers: [self], term: 0 });
+    // The younger group merges into the older one, even if the clocks differ.
+    const older = change.kind === 'hand-over' ? change.into : own;
+    const id = createGroupId(self, Math.max(atMs, older === undefined ? 0 : createdAtMs(older) + 1));
+    const group: KeeperGroup = { id, absorbed: [], keepers: [self], term: 0 };
+    if (change.kind === 'hand-over') group.target = change.into.keepers;
+    if (change.kind === 'hand-over') this.#effects.persist(keeperBuckets.rows, movingKey, JSON.stringify(id));
+    if (change.kind !== 'recover' || own === undefined) return this.#enter(group);
+    const recovered = [...(own.recovered ?? []), { group: own.id, last }].slice(-recoveriesMax);
+    this.#enter({ ...group, absorbed: withAbsorbed(own), recovered });
   }
 
   #enter(group: KeeperGroup): void {
     this.#finder.learn(group);
+    this.#hasOtherKeepers = false;
     this.#keeper = new Keeper({
       self: this.#init.self,
       group: group.id,
@@ -329,8 +434,8 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   #moveOn({ group, to }: KeeperWordOf<'adopted'>): void {
     const move = this.#admin?.move;
     if (move?.group.id !== group) return;
-    if (to === '')
-      this.#next = { ...move.group, absorbed: withAbsorbed(move.group, withAbsorbed(this.group!)) };
+    const absorbed = withAbsorbed(move.group, withAbsorbed(this.group!));
+    if (to === '') this.#next = { kind: 'join', into: { ...move.group, absorbed } };
     if (to <= move.from) return;
     move.from = to;
     this.#sendRows();

@@ -5,6 +5,7 @@
 import type { NodeId } from '../brand.ts';
 import { isMajority } from './choose-keepers.ts';
 import { isEntry, rowsOfEntry, termOfEntry } from './entry.ts';
+import { isAsUpToDate } from './keeper-disk.ts';
 import { type KeeperParts, keeperTicks, Leadership } from './leadership.ts';
 import type { KeeperWordOf } from './messages.ts';
 
@@ -38,6 +39,10 @@ export class Keeper {
     return { group: this.#parts.group, term: this.#parts.disk.state.term };
   }
 
+  get #reply() {
+    return { ...this.#head, restored: this.#parts.disk.restored };
+  }
+
   /** `chance` is uniform in [0, 1). */
   tick(chance: number): void {
     if (this.leadership !== undefined) {
@@ -47,7 +52,9 @@ export class Keeper {
     const { disk, self } = this.#parts;
     if (++this.#silentTicks >= keeperTicks.silence) this.leader = undefined;
     if (this.leader !== undefined || --this.#waitTicks > 0) return;
-    const mayStand = disk.keepers.includes(self) && disk.state.copiedTo === undefined;
+    // A node whose removal is not committed yet may be the only one that can win (Ongaro §4.2.2).
+    const isMember = disk.keepers.includes(self) || disk.state.keepers.includes(self);
+    const mayStand = isMember && disk.hasCopy && disk.restored === undefined;
     if (mayStand && (chance < standingChance || disk.keepers.length === 1)) this.#stand(true);
   }
 
@@ -68,7 +75,7 @@ export class Keeper {
     if (word.kind === 'elect') return this.#vote(from, word);
     const isFromLeader = word.kind === 'append' || word.kind === 'copy';
     if (word.term < disk.state.term) {
-      if (isFromLeader) effects.send(from, { kind: 'behind', ...this.#head, index: disk.lastIndex });
+      if (isFromLeader) effects.send(from, { kind: 'behind', ...this.#reply, index: disk.lastIndex });
       return;
     }
     if (word.kind === 'vote') return this.#countVote(from, word);
@@ -88,25 +95,24 @@ export class Keeper {
       this.#electionCount += 1;
     }
     this.#election = { isTrial, votes: new Set() };
-    this.#bePatient();
-    const last = disk.positionAt(disk.lastIndex);
+    this.#delayElection();
+    const { last } = disk;
     for (const node of disk.keepers)
       if (node !== self) effects.send(node, { kind: 'elect', ...this.#head, last, isTrial });
     this.#countVote(self, { isTrial, isGranted: true });
   }
 
-  #bePatient(): void {
+  #delayElection(): void {
     this.#waitTicks = Math.min(keeperTicks.silence, keeperTicks.resend * (1 + this.#electionCount));
   }
 
   /** Raft's election restriction: vote only for a candidate whose log is at least as up to date as this node's. */
   #vote(from: NodeId, { term, last, isTrial }: KeeperWordOf<'elect'>): void {
     const { disk, effects } = this.#parts;
-    const own = disk.positionAt(disk.lastIndex);
-    const isUpToDate = last.term > own.term || (last.term === own.term && last.index >= own.index);
+    const isUpToDate = disk.restored === undefined && isAsUpToDate(last, disk.last);
     const isFree = isTrial || (disk.state.votedFor ?? from) === from;
     const isGranted = term === disk.state.term && isUpToDate && isFree;
-    if (isGranted) this.#bePatient();
+    if (isGranted) this.#delayElection();
     if (isGranted && !isTrial) disk.saveVote(term, from);
     effects.send(from, { kind: 'vote', ...this.#head, isTrial, isGranted });
   }
@@ -126,11 +132,15 @@ export class Keeper {
     this.leader = this.leadership = this.#election = undefined;
   }
 
-  #append(from: NodeId, { after, committed }: KeeperWordOf<'append'>, entries: readonly string[]): void {
+  #append(
+    from: NodeId,
+    { after, committed, readmit }: KeeperWordOf<'append'>,
+    entries: readonly string[],
+  ): void {
     const { disk, effects } = this.#parts;
-    if (disk.state.copiedTo !== undefined) return effects.send(from, { kind: 'behind', ...this.#head });
+    if (disk.state.copiedTo !== undefined) return effects.send(from, { kind: 'behind', ...this.#reply });
     if (!disk.has(after))
-      return effects.send(from, { kind: 'behind', ...this.#head, index: this.#committed });
+      return effects.send(from, { kind: 'behind', ...this.#reply, index: this.#committed });
     let { index } = after;
     for (const entry of entries) {
       if (disk.has({ index: ++index, term: termOfEntry(entry) })) continue;
@@ -138,7 +148,12 @@ export class Keeper {
       disk.append(entry);
     }
     this.#committed = Math.min(disk.lastIndex, Math.max(this.#committed, Math.min(committed, index)));
-    effects.send(from, { kind: 'stored', ...this.#head, index });
+    if (readmit !== undefined && readmit.id === disk.restored && index >= readmit.index) {
+      // The node may have voted in this term before it lost its state.
+      disk.saveVote(disk.state.term, from);
+      disk.restored = undefined;
+    }
+    effects.send(from, { kind: 'stored', ...this.#reply, index });
   }
 
   #copy(from: NodeId, page: KeeperWordOf<'copy'>, entry: string): void {
@@ -153,7 +168,7 @@ export class Keeper {
       disk.writePage(page, rowsOfEntry(entry));
       this.#committed = at.index;
     }
-    if (isWhole()) effects.send(from, { kind: 'stored', ...this.#head, index: at.index });
-    else effects.send(from, { kind: 'copied', ...this.#head, at, to: wanted() });
+    if (isWhole()) effects.send(from, { kind: 'stored', ...this.#reply, index: at.index });
+    else effects.send(from, { kind: 'copied', ...this.#reply, at, to: wanted() });
   }
 }

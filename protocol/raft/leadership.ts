@@ -4,7 +4,7 @@
  * @see Ongaro 2014, Consensus: Bridging Theory and Practice, §3.5, §3.6 and §4.1
  */
 import type { NodeId } from '../brand.ts';
-import { isMajority, planKeepers } from './choose-keepers.ts';
+import { isMajority, type KeeperFacts, planKeepers } from './choose-keepers.ts';
 import { type KeptRow, writeEntry } from './entry.ts';
 import type { KeeperDisk } from './keeper-disk.ts';
 import { type EntryPosition, type KeeperEffects, type KeeperWordOf, packetLength } from './messages.ts';
@@ -33,6 +33,22 @@ interface Follower {
   sentAtTick: number;
   heardAtTick: number;
   toldCommitted: number;
+  /**
+   * The follower's latest restore. Its acknowledgements do not count while `isPending`. The entry at `index` was appended
+   * after the restore became known, and commits without the follower. That proves that this leader is not outdated.
+   */
+  restore?: { readonly id: string; readonly index: number; isPending: boolean };
+}
+
+/** What the leader knows about nodes apart from Raft. */
+export interface MembershipFacts {
+  /** Stable nodes that may become keepers, best first. */
+  readonly candidates: readonly NodeId[];
+  isRemoved(node: NodeId): boolean;
+  isRetiring(node: NodeId): boolean;
+  isLeaving(node: NodeId): boolean;
+  /** Whether a node that is shutting down may be gone already, because it was released or has disconnected. */
+  hasLeft(node: NodeId): boolean;
 }
 
 export class Leadership {
@@ -45,6 +61,8 @@ export class Leadership {
   #learner: NodeId | undefined;
   #tick = 0;
   committed: number;
+  /** Keepers that are shutting down and that the group no longer needs, as of the last {@link regroup}. */
+  released: readonly NodeId[] = [];
 
   constructor(parts: KeeperParts, committed: number) {
     this.#parts = parts;
@@ -57,6 +75,11 @@ export class Leadership {
   /** Whether no membership change is pending, as of the last {@link regroup}. */
   get isSettled(): boolean {
     return this.#learner === undefined && this.committed >= this.#changeIndex;
+  }
+
+  /** Whether a membership change has been appended and is not committed yet. */
+  get isChanging(): boolean {
+    return this.#changeIndex > this.#firstIndex && this.committed < this.#changeIndex;
   }
 
   /** Appends an entry to the log and returns its index. */
@@ -73,17 +96,30 @@ export class Leadership {
       : this.#tick - follower.heardAtTick < withinTicks;
   }
 
-  /**
-   * Advances the clock. Returns false if a majority has stopped responding, in which case the leader must step down.
-   */
+  /** Treats a follower as silent from now on, because its connection has closed. */
+  noteDisconnect(node: NodeId): void {
+    const follower = this.#followers.get(node);
+    if (follower !== undefined)
+      follower.heardAtTick = Math.min(follower.heardAtTick, this.#tick - keeperTicks.silence);
+  }
+
+  /** Whether the node answers and may vote. */
+  isAvailable(node: NodeId, withinTicks?: number): boolean {
+    return this.isHeard(node, withinTicks) && this.#followers.get(node)?.restore?.isPending !== true;
+  }
+
+  /** Advances the clock. Returns false if the leader must step down: it has lost its majority, or it has been removed. */
   tick(): boolean {
     this.#tick += 1;
-    return isMajority(this.#parts.disk.keepers, (node) => this.isHeard(node, 2 * keeperTicks.silence));
+    const { disk, self } = this.#parts;
+    if (!disk.keepers.includes(self) && disk.folded >= this.#changeIndex) return false;
+    return isMajority(disk.keepers, (node) => this.isAvailable(node, 2 * keeperTicks.silence));
   }
 
   hear(from: NodeId, word: KeeperWordOf<'stored' | 'behind' | 'copied'>): void {
     const follower = this.#followers.get(from);
     if (follower === undefined) return;
+    this.#trackRestore(follower, word);
     const { lastIndex } = this.#parts.disk;
     const { copy } = follower;
     follower.heardAtTick = this.#tick;
@@ -105,26 +141,41 @@ export class Leadership {
     follower.isAwaited = false;
   }
 
+  #trackRestore(follower: Follower, word: KeeperWordOf<'stored' | 'behind' | 'copied'>): void {
+    const { restore } = follower;
+    if (word.restored !== undefined && word.restored !== restore?.id) {
+      follower.restore = { id: word.restored, index: this.append([]), isPending: true };
+      Object.assign(follower, {
+        after: follower.restore.index,
+        stored: -1,
+        copy: undefined,
+        isAwaited: false,
+      });
+    } else if (restore !== undefined && word.restored === undefined && word.kind === 'stored')
+      restore.isPending &&= word.index < restore.index;
+  }
+
   /** Advances the commit index. Entries of earlier terms are committed only together with one of the current term. */
   countStored(): void {
     const { disk, self } = this.#parts;
     const stored = disk.keepers.map((node) =>
-      node === self ? disk.lastIndex : this.#followers.get(node)!.stored,
+      node === self ? disk.lastIndex : countedIndex(this.#followers.get(node)!),
     );
     const atMajority = stored.sort((a, b) => b - a)[Math.floor(stored.length / 2)]!;
     if (atMajority >= this.#firstIndex) this.committed = Math.max(this.committed, atMajority);
   }
 
-  /** Makes at most one membership change toward the planned group. `candidates` are recently seen nodes, best first. */
-  regroup(candidates: readonly NodeId[], isRemoved: (node: NodeId) => boolean): void {
+  /** Makes at most one membership change toward the planned group. */
+  regroup(known: MembershipFacts): void {
     if (this.committed < this.#changeIndex) return;
     const { keepers } = this.#parts.disk;
-    const { add, remove } = planKeepers({
-      keepers,
-      gone: keepers.filter((node) => !this.isHeard(node, keeperTicks.gone)),
-      removed: keepers.filter((node) => node !== this.#parts.self && isRemoved(node)),
-      spare: candidates.filter((node) => !keepers.includes(node) && !isRemoved(node)),
-    });
+    const facts = this.#describeKeepers(known);
+    const { add, remove } = planKeepers(facts);
+    // A new leader first waits to learn which followers are there.
+    const isKnown =
+      this.#tick >= keeperTicks.heartbeat ||
+      keepers.every((node) => this.#followers.get(node)?.stored !== -1 || known.hasLeft(node));
+    this.released = facts.leaving.filter((node) => (isKnown && remove === undefined) || known.hasLeft(node));
     if (this.#learner !== undefined && this.#learner !== add) this.#followers.delete(this.#learner);
     this.#learner = add;
     if (remove !== undefined) {
@@ -133,9 +184,26 @@ export class Leadership {
     }
     if (add === undefined) return;
     const learner = this.#followers.get(add) ?? this.#follow(add);
-    if (learner.stored < this.#parts.disk.folded) return;
+    if (countedIndex(learner) < this.#parts.disk.folded) return;
     this.#learner = undefined;
     this.#changeIndex = this.append([], [...keepers, add]);
+  }
+
+  #describeKeepers({ candidates, isRemoved, isRetiring, isLeaving, hasLeft }: MembershipFacts): KeeperFacts {
+    const { disk, self } = this.#parts;
+    const keepers = disk.keepers.toSorted((a, b) => Number(a === self) - Number(b === self));
+    // A follower that has not answered in this term may be down, or may have been restored.
+    const isConfirmed = (node: NodeId) =>
+      node === self || (this.isAvailable(node) && this.#followers.get(node)!.stored >= 0);
+    return {
+      keepers,
+      silent: keepers.filter((node) => !isConfirmed(node) || (isLeaving(node) && hasLeft(node))),
+      gone: keepers.filter((node) => !this.isHeard(node, keeperTicks.gone)),
+      removed: keepers.filter((node) => node !== self && isRemoved(node)),
+      retiring: keepers.filter(isRetiring),
+      leaving: keepers.filter(isLeaving),
+      spare: candidates.filter((node) => !keepers.includes(node) && !isRemoved(node) && !isLeaving(node)),
+    };
   }
 
   /**
@@ -186,9 +254,12 @@ export class Leadership {
       entries.push(entry);
     }
     follower.isFarBehind = follower.after + entries.length < disk.lastIndex;
+    const { restore } = follower;
+    const readmit =
+      restore?.isPending && committed >= restore.index ? { id: restore.id, index: restore.index } : undefined;
     effects.send(
       node,
-      { kind: 'append', group, term, after: disk.positionAt(follower.after), committed },
+      { kind: 'append', group, term, after: disk.positionAt(follower.after), committed, readmit },
       entries,
     );
   }
@@ -207,4 +278,9 @@ export class Leadership {
     this.#followers.set(node, follower);
     return follower;
   }
+}
+
+/** The last index of a follower that counts toward a majority. */
+function countedIndex({ stored, restore }: Follower): number {
+  return restore?.isPending === true ? -1 : stored;
 }

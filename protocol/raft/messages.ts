@@ -29,6 +29,15 @@ const group = z.object({
   /** For display: the keepers' names in order, and the keepers that the leader cannot reach. */
   names: z.array(f.line).max(16).optional(),
   silent: nodes.optional(),
+  /** Keepers that asked to shut down and may do so now. */
+  released: nodes.optional(),
+  /** Set in a group that exists only to merge its rows into another: the keepers of that group. */
+  target: nodes.optional(),
+  /** For each forced recovery: the abandoned group, and how much of its log the recovering node had. */
+  recovered: z
+    .array(z.object({ group: f.name, last: position }))
+    .max(8)
+    .optional(),
 });
 export type KeeperGroup = z.infer<typeof group>;
 
@@ -37,6 +46,8 @@ export function nameOfKeeper(known: KeeperGroup | undefined, keeper: NodeId): st
 }
 
 const inTerm = { group: f.name, term: whole };
+/** `restored` is present while a follower that has lost state waits to be readmitted. It identifies that restore. */
+const followerReply = { ...inTerm, restored: f.name.optional() };
 
 const wordSchema = z.discriminatedUnion('kind', [
   /** Announces this node and the group that it knows. */
@@ -47,18 +58,27 @@ const wordSchema = z.discriminatedUnion('kind', [
     peers: nodes,
     group: group.optional(),
     wants: z.enum(['answer', 'group']).optional(),
+    /** `never`: this node has opted out of being a keeper. `leaving`: it is shutting down. */
+    intent: z.enum(['never', 'leaving']).optional(),
   }),
   /** RequestVote. `isTrial` marks a pre-vote, which stops a node that cannot win from disrupting the group. */
   z.object({ kind: z.literal('elect'), ...inTerm, last: position, isTrial: z.boolean() }),
   z.object({ kind: z.literal('vote'), ...inTerm, isTrial: z.boolean(), isGranted: z.boolean() }),
   /** AppendEntries. The payload lines are the entries that follow `after`. */
-  z.object({ kind: z.literal('append'), ...inTerm, after: position, committed: whole }),
+  z.object({
+    kind: z.literal('append'),
+    ...inTerm,
+    after: position,
+    committed: whole,
+    /** The follower with this restore id may vote again once it has the entry at `index`. */
+    readmit: z.object({ id: f.name, index: whole }).optional(),
+  }),
   /** InstallSnapshot. The payload holds the rows from `from` up to `to`. An empty `to` marks the last chunk. */
   z.object({ kind: z.literal('copy'), ...inTerm, at: position, keepers: nodes, from: rowKey, to: rowKey }),
-  z.object({ kind: z.literal('stored'), ...inTerm, index: whole }),
+  z.object({ kind: z.literal('stored'), ...followerReply, index: whole }),
   /** A follower asks for the entries after `index`, or for a snapshot if `index` is absent. */
-  z.object({ kind: z.literal('behind'), ...inTerm, index: whole.optional() }),
-  z.object({ kind: z.literal('copied'), ...inTerm, at: position, to: rowKey }),
+  z.object({ kind: z.literal('behind'), ...followerReply, index: whole.optional() }),
+  z.object({ kind: z.literal('copied'), ...followerReply, at: position, to: rowKey }),
   /** A chunk of rows that a younger group merges into `group`. `groups` lists its own id and those it has absorbed. */
   z.object({ kind: z.literal('adopt'), groups: z.array(f.name).max(64), group: f.name, to: rowKey }),
   z.object({ kind: z.literal('adopted'), group: f.name, to: rowKey }),

@@ -178,7 +178,7 @@ function measureLeaseMs({ world, join }: ReturnType<typeof createQueueWorld>): n
   return world.nowMs - fromMs;
 }
 
-function drawFaults(below: (bound: number) => number): readonly FaultRule[] {
+export function drawFaults(below: (bound: number) => number): readonly FaultRule[] {
   const storm = { fromMs: stormFromMs, untilMs: stormFromMs + stormMs };
   const cuts = [0, 1, 2].map((): FaultRule => {
     const fromMs = stormFromMs + below(stormMs);

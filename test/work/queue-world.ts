@@ -4,7 +4,9 @@ import { type Access, agentAccess } from '../../node/permissions/index.ts';
 import { createMeshPeer, type MeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import type { LocalAgent } from '../../node/runtime/presence/index.ts';
 import type { Did } from '../../protocol/brand.ts';
+import type { Store, Write } from '../../protocol/ports.ts';
 import type { QueueVerb } from '../../protocol/queue/requests.ts';
+import { keeperBuckets, restoreMarker } from '../../protocol/raft/index.ts';
 import { PeerWorld, type PeerWorldInit } from '../../sim/peers/index.ts';
 
 export interface QueueWorldInit
@@ -14,6 +16,9 @@ export interface QueueWorldInit
   readonly nodeCount: number;
   /** Only the first so many nodes may keep. @default all */
   readonly trustedCount?: number;
+  /** Nodes that are not started at first. */
+  readonly absent?: readonly number[];
+  readonly neverKeepers?: readonly number[];
 }
 
 type Then<Item> = (items: readonly Item[], code?: string) => void;
@@ -24,17 +29,22 @@ export function createQueueWorld({
   trustedCount = 0,
   createPeer = createMeshPeer,
   keptEntriesLengthMax,
+  absent = [],
+  neverKeepers = [],
   ...rest
 }: QueueWorldInit) {
+  /** The setting `keepers`, as indexes of nodes. A node reads it when it starts. */
+  const settings = { keepers: Array.from({ length: trustedCount }, (_, index) => index) };
   const world: PeerWorld = new PeerWorld({
     ...{ seed, peerCount: nodeCount, eventsMax: 100, ...rest },
     link: { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
     createPeer(components, init) {
-      const keepers = world.places.slice(0, trustedCount).map(({ node }) => String(node) as Did);
-      return createPeer(components, { ...init, keepers, keptEntriesLengthMax });
+      const keepers = settings.keepers.map((index) => String(world.places[index]!.node) as Did);
+      const neverKeeper = neverKeepers.some((index) => init.nodeName === `n${index}`);
+      return createPeer(components, { ...init, keepers, neverKeeper, keptEntriesLengthMax });
     },
   });
-  for (const { index } of world.places) world.boot(index);
+  for (const { index } of world.places) if (!absent.includes(index)) world.boot(index);
   world.run(100);
   const later = (ms: number, action: () => void) =>
     void world.kernel.schedule(world.nowMs + Math.ceil(ms), action);
@@ -102,7 +112,31 @@ export function createQueueWorld({
   }
 
   const moveAgents = () => later(100, () => reattach.map((attach) => attach()));
+  const readRows = (store: Store): Write[] =>
+    Object.values(keeperBuckets).flatMap((bucket) =>
+      store.scan(bucket, '', '', 1e6).map((row) => ({ bucket, ...row })),
+    );
   return {
+    settings,
+    /** Copies the Raft state of a running node. */
+    backUp: (index: number) => readRows(world.places[index]!.store!),
+    /** Replaces the Raft state of a stopped node, as `ampmesh restore` does. */
+    restore(index: number, backup: readonly Write[]): void {
+      const store = world.places[index]!.disk.open();
+      const deletions = readRows(store).map((row) => ({ ...row, value: null }));
+      store.commit([...deletions, ...backup, restoreMarker(`restore-${++count}`)]);
+      store.close();
+    },
+    /** Shuts a node down cleanly, as SIGTERM does. It is gone within five seconds. */
+    stop(index: number): void {
+      const { peer } = world.places[index]!;
+      function exit(): void {
+        if (world.places[index]!.peer === peer) world.crash(index);
+        moveAgents();
+      }
+      peer?.keeping.service.leave(() => later(30, exit));
+      later(5_000, exit);
+    },
     world,
     later,
     join,

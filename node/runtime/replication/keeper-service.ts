@@ -35,12 +35,20 @@ export interface KeepingInit {
   readonly onDetachedWork?: (() => void) | undefined;
   /** The nodes that may become keepers (Raft voters). Must be the same on every node. @default all */
   readonly keepers?: readonly Did[] | undefined;
+  /** This node never becomes a keeper. @default false */
+  readonly neverKeeper?: boolean | undefined;
   /** Fetches files that tasks refer to. If omitted, as in simulations, all files count as present. */
   readonly fetchKeptFile?: FetchKeptFile | undefined;
   /** @see KeeperMachineInit.foldedLengthMax */
   readonly keptEntriesLengthMax?: number | undefined;
 }
 
+const nothingToRecover = {
+  code: 'AMP-2011',
+  message:
+    'This node has no copy of the jobs and queues, so a recovery here would start empty. Nothing was changed.',
+  path: '',
+} as const;
 const detachedWorkPrefixes = [jobsQueue, flowsQueue].map((queue) => `${rowPrefixes.open}${queue}/`);
 
 export class KeeperService implements TimerOwner {
@@ -51,6 +59,7 @@ export class KeeperService implements TimerOwner {
   readonly #onDetachedWork: (() => void) | undefined;
   #isTurnOpen = false;
   #isTicking = false;
+  #onReleased: (() => void) | undefined;
   isStopped = false;
   #noted = '';
 
@@ -71,6 +80,7 @@ export class KeeperService implements TimerOwner {
       sinceMs,
       name: init.nodeName.slice(0, 64),
       trusted: (init.keepers ?? []) as readonly string[] as readonly NodeId[],
+      isNeverKeeper: init.neverKeeper === true,
       peers: () => core.transport.peers(),
       isRemoved: (node) => tokens.admissions.of(node) !== undefined && !tokens.admissions.admits(node),
       foldedLengthMax: init.keptEntriesLengthMax,
@@ -83,11 +93,19 @@ export class KeeperService implements TimerOwner {
     this.isStopped = true;
   }
 
+  /** Announces a clean shutdown. Calls `onReleased` once the group can continue without this node. */
+  leave(onReleased: () => void): void {
+    this.#onReleased = onReleased;
+    this.#step({ type: 'leaving', atMs: this.#core.clock.nowMs() });
+  }
+
   ask(agent: LocalAgent, message: EdgeMessageOf<'queue'>): void {
     const role = roleOf(agent);
     const request = readQueueRequest(message);
     const allowed = request.ok ? judgeCall({ role, request: request.value }) : request;
     if (!allowed.ok) return sendError(agent, allowed.refusal, message.request);
+    if (message.do === 'recover' && this.machine.group !== undefined && !this.machine.mayRecover)
+      return sendError(agent, nothingToRecover, message.request);
     this.#relay.add(agent, role, message);
     this.#openTurn();
   }
@@ -164,15 +182,19 @@ export class KeeperService implements TimerOwner {
 
   #endTurn(): void {
     if (this.isStopped) return;
-    const { clock, self, timers } = this.#core;
+    const { clock, timers } = this.#core;
     const atMs = clock.nowMs();
     this.#sendCalls(atMs);
     this.#step({ type: 'turn-ended', atMs });
     this.#isTurnOpen = false;
     this.#noteGroup();
+    if (this.#onReleased !== undefined && this.machine.mayLeave) {
+      this.#core.turn.afterCommit(this.#onReleased);
+      this.#onReleased = undefined;
+    }
     if (this.machine.isLoading) this.#openTurn();
     // A node that is not a Raft voter and has no pending requests needs no tick.
-    if (this.#isTicking || (this.#relay.isIdle && !this.machine.disk.keepers.includes(self))) return;
+    if (this.#isTicking || (this.#relay.isIdle && !this.machine.isActive)) return;
     this.#isTicking = true;
     timers.apply('keepers', { type: 'set-timer', timer: 'tick', dueAtMs: atMs + keeperTickMs }, this);
   }
