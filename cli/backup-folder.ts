@@ -1,6 +1,7 @@
-/** A backup is a folder: the node's store as of one moment, its other files, and `backup.json` with a checksum of each. */
-import { createHash } from 'node:crypto';
+/** A backup is a folder with a snapshot of each of the node's databases, its other files, and their checksums in `backup.json`. */
+import { createHash, randomUUID } from 'node:crypto';
 import {
+  cpSync,
   createReadStream,
   createWriteStream,
   existsSync,
@@ -12,13 +13,21 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, isAbsolute, join, relative } from 'node:path';
+import { basename, dirname, isAbsolute, join, relative } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import * as z from 'zod';
+import { copyStore, openSqliteStore } from '../node/adapters/sqlite-store.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { restoreMarker } from '../protocol/raft/index.ts';
 
 const listFile = 'backup.json';
 const storeFile = 'node.sqlite';
+/** Holds the copy of `$AMPMESH_HOME/agents`, if the backup includes it. */
+const agentsFolder = 'home-agents';
+const isDatabase = (path: string) => /\.sqlite$|^agent\.db$/.test(basename(path));
+/** Files that belong to an open database, and unfinished ones. */
+const isTransient = (name: string) =>
+  /^(snapshot-|backup\.json$)|\.(partial|sqlite-\w+|sqlite\.pid|db-\w+|db\.pid)$/.test(name);
 /** The node's file of settings, where it has one. */
 export const savedConfigFile = 'ampmesh.yaml';
 
@@ -41,32 +50,61 @@ export interface BackupSource {
   readonly name: string;
   readonly data: string;
   readonly config: string | undefined;
-  /** Has the node copy its store; answers with the copy's path. */
-  readonly snapshot: () => Promise<string>;
+  /** The folder of the agents' keys and memories, if the backup should include it. */
+  readonly agents?: string | undefined;
+  /** Has the node copy its databases. Returns the path of each copy by the name of its database. */
+  readonly snapshot: () => Promise<Readonly<Record<string, string>>>;
 }
 
+/** @throws AmpError AMP-1302 if an included agent is running, AMP-1303 if a copied database is damaged. */
 export async function writeBackup(
   folder: string,
-  { name, data, config, snapshot }: BackupSource,
+  { name, data, config, agents, snapshot }: BackupSource,
 ): Promise<BackupList> {
   if (!relative(data, folder).startsWith('..'))
     throw new AmpError('AMP-2302', `${folder} lies inside the node's own data folder.`);
   const list: BackupList = { format: 1, name, atMs: Date.now(), data, config, files: {} };
   await fillFolder(folder, async (draft) => {
-    const store = await snapshot();
-    list.files[storeFile] = await copyFile(store, join(draft, storeFile)).finally(() => rmSync(store));
-    // Files never change once they are whole, so all that the store names is among these.
-    const others = readdirSync(data, { recursive: true, withFileTypes: true })
-      .filter(
-        (entry) => entry.isFile() && !/^(node\.sqlite|snapshot-|backup\.json)|\.partial$/.test(entry.name),
-      )
-      .map((entry) => relative(data, join(entry.parentPath, entry.name)));
-    for (const path of others) list.files[path] = await copyFile(join(data, path), join(draft, path));
-    if (config !== undefined)
-      list.files[savedConfigFile] = await copyFile(config, join(draft, savedConfigFile));
+    async function add(path: string, from: string): Promise<void> {
+      if (isDatabase(path) && !path.startsWith('blobs')) verifyDatabase(from, draft);
+      list.files[path] = await copyFile(from, join(draft, path));
+    }
+    for (const path of agents === undefined ? [] : listFiles(agents)) {
+      const copy = isDatabase(path) ? join(draft, 'snapshot-agent') : undefined;
+      if (copy !== undefined) copyStore(join(agents!, path), copy);
+      await add(join(agentsFolder, path), copy ?? join(agents!, path));
+      if (copy !== undefined) rmSync(copy);
+    }
+    const snapshots = await snapshot();
+    try {
+      for (const [path, copy] of Object.entries(snapshots)) await add(path, copy);
+    } finally {
+      for (const copy of Object.values(snapshots)) rmSync(copy);
+    }
+    // Complete files never change, so every file that the snapshot refers to is among these.
+    for (const path of listFiles(data))
+      if (!Object.hasOwn(snapshots, path)) await add(path, join(data, path));
+    if (config !== undefined) await add(savedConfigFile, config);
     writeFileSync(join(draft, listFile), JSON.stringify(list, null, 2), { mode: 0o600, flush: true });
   });
   return list;
+}
+
+function listFiles(folder: string): readonly string[] {
+  return (existsSync(folder) ? readdirSync(folder, { recursive: true, withFileTypes: true }) : [])
+    .filter((entry) => entry.isFile() && !isTransient(entry.name))
+    .map((entry) => relative(folder, join(entry.parentPath, entry.name)));
+}
+
+/** Opening a store runs SQLite's integrity check. It also writes, so a scratch copy is opened. */
+function verifyDatabase(file: string, folder: string): void {
+  const scratch = mkdtempSync(join(folder, 'check-'));
+  try {
+    cpSync(file, join(scratch, basename(file)));
+    openSqliteStore({ file: join(scratch, basename(file)) }).close();
+  } finally {
+    rmSync(scratch, { recursive: true });
+  }
 }
 
 export function readBackupList(folder: string): BackupList {
@@ -92,7 +130,22 @@ export function restoreBackup(folder: string, { files }: BackupList, data: strin
         throw new AmpError('AMP-2302', `${join(folder, path)} is missing or damaged. Nothing was restored.`, {
           path,
         });
+    const store = openSqliteStore({ file: join(draft, storeFile) });
+    store.commit([restoreMarker(randomUUID())]);
+    store.close();
   });
+}
+
+/** Moves restored agents from the data folder to `target`. Returns the names that exist there already and were left out. */
+export function restoreAgents(data: string, target: string): readonly string[] {
+  const source = join(data, agentsFolder);
+  if (!existsSync(source)) return [];
+  const existing = readdirSync(source).filter((name) => existsSync(join(target, name)));
+  mkdirSync(target, { recursive: true, mode: 0o700 });
+  for (const name of readdirSync(source))
+    if (!existing.includes(name)) cpSync(join(source, name), join(target, name), { recursive: true });
+  rmSync(source, { recursive: true });
+  return existing;
 }
 
 /** Nothing is ever written over, and nothing appears in the folder before all of it is written. */

@@ -95,6 +95,11 @@ describe('imports point left', () => {
     expect(circles).toEqual([]);
   });
 
+  test('no source file has more than 500 lines', () => {
+    const long = sources.filter(({ path, text }) => !isTest(path) && text.split('\n').length > 501);
+    expect(long.map(({ path }) => path)).toEqual([]);
+  });
+
   test('there is no folder for what has no name', () => {
     expect(sources.filter(({ path }) => /(^|\/)(utils?|helpers?|common|misc)\//.test(path))).toEqual([]);
   });

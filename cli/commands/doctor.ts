@@ -85,7 +85,7 @@ async function checkUp(node: NodeAccess, peerCount: number): Promise<Checkup> {
 /** What is worth a word when somebody asks, and no line in the log. */
 function findMore(
   { addresses, release, mail }: Status,
-  { neighbours, problems, awaited, embedder }: Checkup,
+  { neighbours, problems, awaited, embedder, toleratedLosses }: Checkup,
 ): readonly Finding[] {
   const found: Finding[] = [];
   const note = (kind: string, what: string, todo: string) => found.push({ kind, level: 'note', what, todo });
@@ -100,6 +100,16 @@ function findMore(
       'first',
       'No other node is connected yet.',
       '"ampmesh link" prints what other machines join with. Just joined? Ask again in ten seconds.',
+    );
+  if (
+    toleratedLosses?.queues === 0 &&
+    neighbours.length > 0 &&
+    problems.every(({ kind }) => kind !== 'keepers')
+  )
+    note(
+      'redundancy',
+      'Jobs and queues stop if their keeper is lost.',
+      'Run at least three nodes that may be keepers. A new node becomes one after a minute.',
     );
   if (awaited.length > 0)
     note('awaited', `Still dialling: ${awaited.join(', ')}.`, 'Ask again in ten seconds.');
@@ -145,7 +155,7 @@ function findMore(
 
 function printCheckup(
   status: Status,
-  { nowMs, neighbours, disk, residentBytes, embedder }: Checkup,
+  { nowMs, neighbours, disk, residentBytes, embedder, toleratedLosses }: Checkup,
   agentUrl: string,
 ): void {
   const rows = neighbours.map((one) => [
@@ -171,6 +181,9 @@ function printCheckup(
     `agents   ${status.onlineAgentCount} connected at ${agentUrl}; ${status.mail.outboxCount} messages on their way`,
     `disk     ${showSize(disk.storeBytes)} of records, ${showSize(disk.blobBytes)} of files, ${showSize(disk.freeBytes)} free`,
     `memory   ${showSize(residentBytes)}`,
+    ...Object.entries(toleratedLosses ?? {}).map(
+      ([name, count]) => `survives ${describeTolerance(name, count)}`,
+    ),
     ...(embedder === undefined
       ? []
       : [
@@ -181,6 +194,11 @@ function printCheckup(
       : table(['peer', 'release', 'at', 'there and back', 'its clock', 'can dial us'], rows),
     '',
   );
+}
+
+function describeTolerance(name: string, count: number | null): string {
+  if (count === null) return `${name}: not in use, or no leader is known`;
+  return count < 0 ? `${name}: stopped` : `${name}: the loss of ${count} more node${count === 1 ? '' : 's'}`;
 }
 
 function nameOf({ name, node }: { readonly name?: string; readonly node: string }): string {

@@ -2,9 +2,16 @@
 import { cpSync, existsSync, fchmodSync, fstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
+import { folderOfAgents } from '../../agents/host/agent-home.ts';
 import { type LocalNode, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { readBackupList, restoreBackup, savedConfigFile, writeBackup } from '../backup-folder.ts';
+import {
+  readBackupList,
+  restoreAgents,
+  restoreBackup,
+  savedConfigFile,
+  writeBackup,
+} from '../backup-folder.ts';
 import { findNodes } from '../find-nodes.ts';
 import { callAsOperator, type OperatorFlags, showMinute, withOperatorFlags } from '../operator-calls.ts';
 import { command, file, json, note, print } from '../screen.ts';
@@ -22,7 +29,12 @@ export function addMaintenanceCommands(program: Command): void {
     .action(printLink);
   withOperatorFlags(
     add('backup <folder>', 'copy a running node into a new folder', '  ampmesh backup /backups/monday'),
-  ).action(backUp);
+  )
+    .option(
+      '--agents',
+      'also copy the keys and memories of the agents of this machine, which must be stopped',
+    )
+    .action(backUp);
   add(
     'restore <folder>',
     'make a data folder of a backup',
@@ -38,7 +50,10 @@ export function addMaintenanceCommands(program: Command): void {
       '  ampmesh compact\n  ampmesh compact --history',
     ),
   )
-    .option('--history', 'also delete the history of shared memory that its authors have replaced')
+    .option(
+      '--history',
+      'also delete replaced history of the knowledge graph, and archived logs of abandoned Raft groups',
+    )
     .action(compact);
   withOperatorFlags(
     add(
@@ -74,22 +89,33 @@ function printLink(flags: OperatorFlags): void {
   note('Whoever has the link can join: pass it on like a password.');
 }
 
-async function backUp(given: string, flags: OperatorFlags): Promise<void> {
+async function backUp(given: string, flags: OperatorFlags & { readonly agents?: boolean }): Promise<void> {
   const { name, httpUrl, tokenFile, config } = findOwnNode(flags);
   const folder = resolve(given);
-  const snapshot = async () =>
-    (
-      await callAsOperator<{ file: string }>({ ...flags, node: httpUrl }, 'POST /upkeep', {
-        chore: 'snapshot',
-      })
-    ).file;
-  const { files, atMs } = await writeBackup(folder, { name, data: dirname(tokenFile), config, snapshot });
+  async function snapshot() {
+    type Snapshots = { file: string; files?: Record<string, string> };
+    const made = await callAsOperator<Snapshots>({ ...flags, node: httpUrl }, 'POST /upkeep', {
+      chore: 'snapshot',
+    });
+    // Release 5c722ab copies only its main store.
+    return made.files ?? { 'node.sqlite': made.file };
+  }
+  const agents = flags.agents === true ? folderOfAgents() : undefined;
+  const { files, atMs } = await writeBackup(folder, {
+    name,
+    data: dirname(tokenFile),
+    config,
+    agents,
+    snapshot,
+  });
   const fileCount = Object.keys(files).length;
   if (flags.json === true) return print(json({ folder, name, atMs, fileCount }));
   print(
     `Wrote ${fileCount} files to ${folder}. They hold the node's keys: keep them private. To bring it back:`,
     command('ampmesh', 'restore', folder),
   );
+  if (agents === undefined && existsSync(folderOfAgents()))
+    note(`The agents' keys and memories in ${folderOfAgents()} are not included. --agents adds them.`);
 }
 
 async function restore(
@@ -99,6 +125,9 @@ async function restore(
   const list = readBackupList(folder);
   const data = resolve(flags.data ?? list.data);
   await restoreBackup(folder, list, data);
+  const skipped = restoreAgents(data, folderOfAgents());
+  if (skipped.length > 0)
+    note(`These agents exist on this machine and were not replaced: ${skipped.join(', ')}.`);
   // A lost file of settings returns to its place along with the data; one that is there stays.
   if (list.config !== undefined && data === list.data && !existsSync(list.config))
     cpSync(join(data, savedConfigFile), list.config);

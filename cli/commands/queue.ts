@@ -6,8 +6,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import { type Queue, QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
-import type { KeeperShown, QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
-import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
+import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
 import { exitCodes } from '../exit.ts';
 import { addTasks, fetchEnded, printEnded } from '../jobs/add-tasks.ts';
 import {
@@ -18,6 +17,7 @@ import {
   readWhole,
   showSpan,
 } from '../jobs/as-person.ts';
+import { addKeepersCommand } from '../jobs/keepers.ts';
 import { serveCommand } from '../jobs/serve-command.ts';
 import { printTask, printTasks, showMoment } from '../jobs/show-task.ts';
 import { json, note, print, table } from '../screen.ts';
@@ -30,7 +30,6 @@ interface QueueFlags
   readonly wait?: boolean;
   readonly dead?: boolean;
   readonly paused?: boolean;
-  readonly recover?: boolean;
 }
 
 interface Asked {
@@ -124,9 +123,7 @@ export function addQueueCommand(program: Command): void {
     .option('--concurrency <count>', 'tasks at work over all workers (0: any number)')
     .option('--paused', 'let no task begin')
     .option('--no-paused', 'go on');
-  addPersonCommand(parent, 'keepers', 'the nodes that keep jobs and queues')
-    .option('--recover', 'their majority is lost for good: go on with what this node has')
-    .action(listKeepers);
+  addKeepersCommand(parent);
 }
 
 function listQueues(flags: QueueFlags): Promise<void> {
@@ -286,23 +283,4 @@ async function configure({ queue, flags }: Asked): Promise<void> {
       ? json(set)
       : table(['lease', 'tries', 'pause', 'keep', 'concurrency', 'paused'], [row.map(String)]),
   );
-}
-
-function listKeepers(flags: QueueFlags): Promise<void> {
-  const verb = flags.recover === true ? 'recover' : 'keepers';
-  return asPerson({ ...flags, operator: verb === 'recover' }, async (agent, init) => {
-    const { items, explain } = await new QueueLink(agent, undefined, init).call<KeeperShown>(verb, {});
-    if (flags.json === true) return print(json({ keepers: items, leader: explain.leader }));
-    const describe = (node: string) =>
-      `${node === explain.leader ? 'leads' : 'answers'}${node === agent.node ? ' (this node)' : ''}`;
-    print(
-      table(
-        ['keeper', 'DID', 'state'],
-        items.map(({ name, node, isHeard }) => [name, node, isHeard ? describe(node) : 'silent']),
-      ),
-    );
-    const silentCount = items.filter(({ isHeard }) => !isHeard).length;
-    note(describeRedundancy({ keeperCount: items.length, silentCount }));
-    if (silentCount > 0) note('A node that joins takes the place of one that has been silent for a minute.');
-  });
 }

@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
+import { confirm } from '../confirm.ts';
 import { exitCodes } from '../exit.ts';
 import { command, note, print } from '../screen.ts';
 import { assistantSettings } from './assistant-settings.ts';
@@ -24,7 +24,7 @@ export async function installInAssistants(named: readonly string[], flags: Insta
   const entry = flags.undo === true ? undefined : entryOf(flags);
   const changes = chosen.flatMap((name) => showChange(name, home, entry) ?? []);
   if (changes.length > 0) {
-    if (flags.yes !== true && !(await askConsent())) {
+    if (flags.yes !== true && !(await confirm('Write this?'))) {
       process.exitCode = exitCodes.failure;
       return note('Nothing was written. Answer y, or add --yes.');
     }
@@ -87,12 +87,4 @@ function showChange(name: string, home: string, entry: object | undefined): Sett
     process.exitCode = exitCodes.failure;
     return undefined;
   }
-}
-
-async function askConsent(): Promise<boolean> {
-  note('Write this? [y/N]');
-  const lines = createInterface({ input: process.stdin });
-  const { value = '' } = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  return /^y(es)?$/i.test(value.trim());
 }

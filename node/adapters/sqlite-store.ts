@@ -7,10 +7,12 @@
 import assert from 'node:assert/strict';
 import {
   closeSync,
+  existsSync,
   fsyncSync,
   mkdirSync,
   openSync,
   readFileSync,
+  realpathSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -30,6 +32,12 @@ const walBytesMax = 64 * 1024 * 1024;
 const busyCodes = new Set([5, 6]);
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const corruptCodes = new Set([11, 26]);
+
+/**
+ * The stores that this process has open, by real path. On POSIX systems, closing any descriptor of a file releases all
+ * of the process's locks on it, so a second open must be refused before it touches the file.
+ */
+const openStores = new Map<string, SqliteStore>();
 
 export interface SqliteStoreInit {
   /** Path of the database; its folder is made when missing. */
@@ -54,7 +62,13 @@ export interface SqliteStore extends Store {
  * AMP-1301 on an I/O error, AMP-2301 if a newer release wrote it.
  */
 export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
+  if (findOpenStore(init.file) !== undefined)
+    throw new AmpError('AMP-1302', `${init.file} is in use by this process.`, {
+      file: init.file,
+      pid: process.pid,
+    });
   const database = openDatabase(init);
+  const realPath = realpathSync(init.file);
   const statements = prepareStatements(database);
   let isOpen = true;
   /** After a failed commit the file's state is unknown: nothing more is written by this process. */
@@ -108,6 +122,7 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
     close() {
       if (!isOpen) return;
       isOpen = false;
+      openStores.delete(realPath);
       database.close();
     },
   };
@@ -117,7 +132,26 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
     store.close();
     throw error;
   }
+  openStores.set(realPath, store);
   return store;
+}
+
+/**
+ * Writes a consistent copy of a store, whether or not this process has it open.
+ * @throws AmpError AMP-1302 if another process has it open.
+ */
+export function copyStore(file: string, target: string): void {
+  const open = findOpenStore(file);
+  const store = open ?? openSqliteStore({ file });
+  try {
+    store.copyTo(target);
+  } finally {
+    if (open === undefined) store.close();
+  }
+}
+
+function findOpenStore(file: string): SqliteStore | undefined {
+  return existsSync(file) ? openStores.get(realpathSync(file)) : undefined;
 }
 
 function openDatabase(init: SqliteStoreInit): DatabaseSync {
@@ -127,6 +161,8 @@ function openDatabase(init: SqliteStoreInit): DatabaseSync {
     database = new DatabaseSync(init.file);
     // Take the exclusive OS file lock before the first read. The OS releases it when the process ends.
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');
+    // On macOS, plain fsync leaves data in the drive's cache. Other systems ignore these two settings.
+    database.exec('PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON');
     database.exec(`PRAGMA journal_size_limit = ${walBytesMax}; BEGIN IMMEDIATE; COMMIT`);
     if (init.checkOnOpen ?? true) checkIntegrity(database, init.file);
     createSchema(database, init.file);
@@ -182,6 +218,8 @@ function ownerFile(file: string): string {
 
 /** Syncs the parent directory, which makes a newly created file durable. */
 function syncFolder(file: string): void {
+  // Windows cannot sync a directory, and NTFS journals the entry anyway.
+  if (process.platform === 'win32') return;
   const folder = openSync(dirname(file), 'r');
   try {
     fsyncSync(folder);

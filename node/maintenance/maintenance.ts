@@ -4,17 +4,18 @@ import { randomUUID } from 'node:crypto';
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { Registry } from 'prom-client';
+import { Gauge, type Registry } from 'prom-client';
 import * as z from 'zod';
 import { AmpError, accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { Clock } from '../../protocol/ports.ts';
+import { keeperBuckets } from '../../protocol/raft/index.ts';
 import type { FallbackEmbedder } from '../adapters/embedders/index.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
-import type { SqliteStore } from '../adapters/sqlite-store.ts';
+import { copyStore, type SqliteStore } from '../adapters/sqlite-store.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { LocalAgent } from '../runtime/presence/index.ts';
-import { findKeeperProblems } from './keeper-problems.ts';
+import { countToleratedKeeperLosses, findKeeperProblems } from './keeper-problems.ts';
 import { release } from './node-card.ts';
 import { freeDiskBytes, watchProblems } from './problem-watch.ts';
 import { dropReplacedFrames } from './stored-memory.ts';
@@ -53,7 +54,7 @@ const liveSettings = [
 ];
 
 export const choreSchema = z.discriminatedUnion('chore', [
-  z.strictObject({ chore: z.enum(['snapshot', 'reload']) }),
+  z.strictObject({ chore: z.enum(['snapshot', 'reload', 'replica']) }),
   z.strictObject({ chore: z.literal('compact'), history: z.boolean().optional() }),
   z.strictObject({ chore: z.literal('forget'), agent: z.string().min(1).max(128) }),
 ]);
@@ -91,6 +92,23 @@ export function createMaintenance(
   // Left by a backup that was interrupted.
   for (const name of globSync('snapshot-*.sqlite', { cwd: init.data })) rmSync(join(init.data, name));
   sweepLater();
+
+  new Gauge({
+    name: 'ampmesh_tolerated_node_losses',
+    help: 'How many more nodes can be lost before a function of the mesh stops. Negative when it has stopped.',
+    labelNames: ['function'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      for (const [name, count] of Object.entries(describeDurability().toleratedLosses))
+        if (count !== null) this.set({ function: name }, count);
+    },
+  });
+
+  /** `queues` is `null` until the mesh first uses a job, queue or workflow. */
+  function describeDurability() {
+    return { toleratedLosses: { queues: countToleratedKeeperLosses(peer.keeping) } };
+  }
 
   function sweepLater(): void {
     clock.setTimer(clock.nowMs() + sweepEveryMs, () => {
@@ -151,12 +169,18 @@ export function createMaintenance(
         return forgetNamed(asked.agent);
       case 'reload':
         return reload();
+      case 'replica':
+        return accept(peer.keeping.describeReplica());
       case 'snapshot': {
         // The snapshot contains private keys, so it stays in the data folder, where a token alone cannot fetch it.
-        const file = join(init.data, `snapshot-${randomUUID()}.sqlite`);
         requireDiskSpace(store.bytes());
-        store.copyTo(file);
-        return accept({ file });
+        const files: Record<string, string> = {};
+        for (const name of globSync('*.sqlite', { cwd: init.data })) {
+          if (name.startsWith('snapshot-')) continue;
+          files[name] = join(init.data, `snapshot-${randomUUID()}.sqlite`);
+          copyStore(join(init.data, name), files[name]);
+        }
+        return accept({ file: files['node.sqlite'], files });
       }
       case 'compact': {
         const bytesBefore = store.bytes() + blobs.usedBytes;
@@ -164,6 +188,7 @@ export function createMaintenance(
           ...sweep(),
           frameCount: asked.history === true ? dropReplacedFrames(store, peer) : 0,
         };
+        if (asked.history === true) dropArchivedRows(store);
         requireDiskSpace(2 * store.bytes());
         store.compact();
         return accept({ ...removed, bytesBefore, bytesAfter: store.bytes() + blobs.usedBytes });
@@ -181,7 +206,7 @@ export function createMaintenance(
   }
 
   return {
-    status: () => ({ release, problems: problems() }),
+    status: () => ({ release, ...describeDurability(), problems: problems() }),
     async checkup() {
       await links.askAll();
       const connections = transport
@@ -200,6 +225,7 @@ export function createMaintenance(
         },
         awaited: links.awaited(),
         residentBytes: process.memoryUsage.rss(),
+        ...describeDurability(),
         problems: problems(),
       };
     },
@@ -212,4 +238,15 @@ export function createMaintenance(
       return done;
     },
   };
+}
+
+/** Deletes the rows of Raft groups that this node has left. */
+function dropArchivedRows(store: SqliteStore): void {
+  const bucket = keeperBuckets.archive;
+  for (
+    let rows = store.scan(bucket, '', '', 10_000);
+    rows.length > 0;
+    rows = store.scan(bucket, '', '', 10_000)
+  )
+    store.commit(rows.map(({ key }) => ({ bucket, key, value: null })));
 }

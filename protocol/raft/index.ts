@@ -4,7 +4,7 @@
  * `rows.set(key, value); rows.whenKept(answer)`.
  */
 export { isMajority } from './choose-keepers.ts';
-export type { KeptRow } from './entry.ts';
+export { type KeptRow, rowsOfEntry } from './entry.ts';
 export { fileRowPrefix, keeperBuckets, keyBeyond, restoreMarker } from './keeper-disk.ts';
 export {
   type KeeperInput,

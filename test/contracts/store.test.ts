@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { createSharedRows, createSimDisk, createSimRng, SimCrash } from '../../s
 import { isLong } from '../tiers.ts';
 import { describeStoreContract } from './store-contract.ts';
 
-/** Kill cycles; each starts a process. The long tier for the long run. */
+/** Kill cycles; each starts a process.  */
 const killCount = isLong ? 1_000 : 30;
 
 let folder: string;
@@ -75,6 +75,15 @@ describe('SqliteStore', () => {
     );
     await kill(child);
     openSqliteStore({ file }).close();
+  });
+
+  it('keeps its lock when this process tries to open the file a second time', () => {
+    const file = join(folder, 'twice.sqlite');
+    const store = openSqliteStore({ file });
+    expect(() => openSqliteStore({ file })).toThrow(expect.objectContaining({ code: 'AMP-1302' }));
+    const script = `new (require('node:sqlite').DatabaseSync)(process.argv[1]).exec('SELECT * FROM kv')`;
+    expect(String(spawnSync(process.execPath, ['-e', script, file]).stderr)).toContain('database is locked');
+    store.close();
   });
 
   it('refuses every commit after the first that the disk refused, and keeps what was acknowledged', async () => {

@@ -13,10 +13,24 @@ import {
   keyBeyond,
   nameOfKeeper,
   readKeeperPacket,
+  rowsOfEntry,
 } from '../../../protocol/raft/index.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import type { TokenService } from '../tokens/index.ts';
 import { KeeperService, type KeepingInit } from './keeper-service.ts';
+
+/** One node's copy of the replicated log. */
+export interface ReplicaShown {
+  readonly hasGroup: boolean;
+  readonly hasCopy: boolean;
+  readonly isKeeper: boolean;
+  readonly isRestored: boolean;
+  /** The last log entry. The copy with the highest term, then the highest index, is the most complete. */
+  readonly last: { readonly term: number; readonly index: number };
+  /** The number of unfinished tasks in each queue. */
+  readonly openTasks: Readonly<Record<string, number>>;
+  readonly otherKeepers: readonly KeeperShown[];
+}
 
 export class ReplicationModule {
   readonly #core: PeerCore;
@@ -73,6 +87,47 @@ export class ReplicationModule {
     const isHeard = (node: NodeId) =>
       isCutOff ? near.includes(node) : node === this.#core.self || group.silent?.includes(node) !== true;
     return group.keepers.map((node) => ({ node, name: nameOfKeeper(group, node), isHeard: isHeard(node) }));
+  }
+
+  /** Whether this node is a keeper that was restored from a backup and may not vote yet. */
+  get isAwaitingReadmission(): boolean {
+    const machine = this.made?.machine;
+    return machine?.disk.restored !== undefined && machine.group?.keepers.includes(this.#core.self) === true;
+  }
+
+  /** Describes what a forced recovery on this node would continue from. It reads every open task. */
+  describeReplica(): ReplicaShown {
+    const machine = this.made?.machine;
+    const { self, transport } = this.#core;
+    const group = machine?.group;
+    const open = new Set(
+      machine?.disk
+        .scanRows(rowPrefixes.open, keyBeyond(rowPrefixes.open), Number.MAX_SAFE_INTEGER)
+        .map(([key]) => key),
+    );
+    for (const [key, value] of machine?.disk.unfolded.flatMap(rowsOfEntry) ?? [])
+      if (value === '') open.delete(key);
+      else if (key.startsWith(rowPrefixes.open)) open.add(key);
+    const openTasks = new Map<string, number>();
+    for (const key of open) {
+      const queue = key.split('/')[1]!;
+      openTasks.set(queue, (openTasks.get(queue) ?? 0) + 1);
+    }
+    return {
+      hasGroup: group !== undefined,
+      hasCopy: machine?.mayRecover === true,
+      isKeeper: group?.keepers.includes(self) === true,
+      isRestored: machine?.disk.restored !== undefined,
+      last: machine?.disk.last ?? { term: 0, index: 0 },
+      openTasks: Object.fromEntries(openTasks),
+      otherKeepers: (group?.keepers ?? [])
+        .filter((node) => node !== self)
+        .map((node) => ({
+          node,
+          name: nameOfKeeper(group, node),
+          isHeard: transport.peers().includes(node),
+        })),
+    };
   }
 
   /** Returns queue statistics. The list is empty unless this node is the leader. */

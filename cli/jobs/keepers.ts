@@ -1,0 +1,86 @@
+/** `ampmesh queue keepers`: lists the Raft voters, and forces a recovery after their majority is lost. */
+import type { Command } from 'commander';
+import { QueueLink } from '../../client/queue/index.ts';
+import type { ReplicaShown } from '../../node/runtime/replication/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { KeeperShown } from '../../protocol/queue/task-record.ts';
+import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
+import { confirm } from '../confirm.ts';
+import { exitCodes } from '../exit.ts';
+import { callAsOperator } from '../operator-calls.ts';
+import { json, note, print, table } from '../screen.ts';
+import { addPersonCommand, asPerson, type PersonFlags } from './as-person.ts';
+
+interface KeeperFlags extends PersonFlags {
+  readonly recover?: boolean;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+export function addKeepersCommand(parent: Command): void {
+  addPersonCommand(parent, 'keepers', 'list the nodes that store jobs and queues (the Raft voters)')
+    .option('--recover', "their majority is lost for good: continue from this node's copy")
+    .option('--dry-run', 'with --recover: only show what would be kept and lost')
+    .option('--yes', 'with --recover: do not ask on a terminal')
+    .action(async (flags: KeeperFlags) => {
+      if (flags.dryRun === true && flags.recover !== true)
+        throw new AmpError('AMP-1502', '--dry-run needs --recover.');
+      if (flags.recover !== true || (await reviewRecovery(flags))) await listKeepers(flags);
+    });
+}
+
+/** Shows what a recovery keeps and loses. Returns whether to carry it out. */
+async function reviewRecovery(flags: KeeperFlags): Promise<boolean> {
+  const replica = await callAsOperator<ReplicaShown>(flags, 'POST /upkeep', { chore: 'replica' });
+  if (replica.hasGroup && !replica.hasCopy)
+    throw new AmpError('AMP-2011', 'This node has no copy of the jobs and queues. Nothing was changed.');
+  if (flags.dryRun === true) {
+    print(...(flags.json === true ? [json(replica)] : describeRecovery(replica)));
+    return false;
+  }
+  note(...describeRecovery(replica));
+  if (flags.yes === true || !process.stdin.isTTY || (await confirm('Recover from this copy?'))) return true;
+  note('Nothing was changed.');
+  process.exitCode = exitCodes.failure;
+  return false;
+}
+
+function describeRecovery({
+  last,
+  openTasks,
+  otherKeepers,
+  isKeeper,
+  isRestored,
+}: ReplicaShown): readonly string[] {
+  const tasks = Object.entries(openTasks).map(([queue, count]) => `${count} in ${queue}`);
+  const names = otherKeepers.map(({ name, isHeard }) => `${name} (${isHeard ? 'connected' : 'unreachable'})`);
+  return [
+    `Kept: this node's log, which ends at term ${last.term}, entry ${last.index}. Unfinished tasks: ${tasks.join(', ') || 'none'}.`,
+    `Abandoned: ${names.join(', ') || 'no other keeper'}.`,
+    'Lost: all later entries that only those nodes have. Their new tasks are missing, and tasks that they finished run again.',
+    'If one of them returns within a day, its missing tasks are merged. If the group still has a leader, nothing is changed.',
+    ...(isRestored
+      ? ['Warning: this copy comes from a backup, so everything after the backup is missing.']
+      : []),
+    ...(isKeeper ? [] : ['Warning: this node is no longer a keeper, so its copy is outdated.']),
+  ];
+}
+
+function listKeepers(flags: KeeperFlags): Promise<void> {
+  const verb = flags.recover === true ? 'recover' : 'keepers';
+  return asPerson({ ...flags, operator: verb === 'recover' }, async (agent, init) => {
+    const { items, explain } = await new QueueLink(agent, undefined, init).call<KeeperShown>(verb, {});
+    if (flags.json === true) return print(json({ keepers: items, leader: explain.leader }));
+    const describe = (node: string) =>
+      `${node === explain.leader ? 'leads' : 'answers'}${node === agent.node ? ' (this node)' : ''}`;
+    print(
+      table(
+        ['keeper', 'DID', 'state'],
+        items.map(({ name, node, isHeard }) => [name, node, isHeard ? describe(node) : 'silent']),
+      ),
+    );
+    const silentCount = items.filter(({ isHeard }) => !isHeard).length;
+    note(describeRedundancy({ keeperCount: items.length, silentCount }));
+    if (silentCount > 0) note('A node that joins takes the place of one that has been silent for a minute.');
+  });
+}
