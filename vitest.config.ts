@@ -19,7 +19,7 @@ export default defineConfig({
     globalSetup: hasTier ? ['test/harness/build-once.ts'] : [],
     // While one file waits for sockets and processes, two others keep two cores busy.
     maxWorkers: { quick: 3, system: 2, long: 1 }[tier],
-    testTimeout: { quick: 30_000, system: 180_000, long: 3_600_000 }[tier],
+    testTimeout: { quick: 30_000, system: 180_000, long: 3_600_000 }[hasTier ? tier : 'system'],
     hookTimeout: 30_000,
     // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
     experimental: { viteModuleRunner: false, nodeLoader: false },
