@@ -1,6 +1,6 @@
 /** The runbooks for restore and lost quorum, with real processes and commands. */
 import { execFile } from 'node:child_process';
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
@@ -52,7 +52,9 @@ test('a task that was confirmed after a backup survives the restore of that back
   expect(await ampmesh(0, 'queue', 'add', 'q', 'new')).toMatchObject({ code: 0 });
   await Promise.all([mesh.nodes[0]!.kill(), mesh.nodes[2]!.kill()]);
   expect(await ampmesh(0, 'restore', backup, '--data', restored)).toMatchObject({ code: 0 });
-  await mesh.restart(0, { data: restored });
+  rmSync(dataOf(0), { recursive: true });
+  renameSync(restored, dataOf(0));
+  await mesh.restart(0);
   await mesh.restart(1);
   expect((await ampmesh(0, 'doctor')).out).toContain('restored from a backup');
   expect((await ampmesh(0, 'queue', 'list')).err).toContain('AMP-2001');
