@@ -1,5 +1,6 @@
 /** An agent's line to the mesh: socket, join and re-attachment, keys, what it keeps, and files. */
 
+export { sha256 } from '@noble/hashes/sha2.js';
 export { connectAgent } from './agent.ts';
 export { type AgentKey, createAgentKey, readAgentKey } from './agent-key.ts';
 export {
@@ -27,4 +28,3 @@ export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill, Queries } from './queries.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';
 export { sendOrReport } from './send-or-report.ts';
-export { sha256 } from './sha256.ts';

@@ -1,5 +1,5 @@
 /** What the shells of the team machines share: timers, hashing. */
-import { sha256 } from './sha256.ts';
+import { sha256 } from '@noble/hashes/sha2.js';
 
 export type TeamContent = string | Record<string, unknown>;
 
