@@ -92,7 +92,7 @@ const compiled = new WeakMap<z.ZodType, z.ZodType | number>();
 const usesBeforeCompiling = 16;
 
 /** Returns a schema's compiled form once it has been used often enough. Error details still come from the original. */
-export function hastened<T>(schema: z.ZodType<T>): z.ZodType<T> {
+export function compileIfHot<T>(schema: z.ZodType<T>): z.ZodType<T> {
   const known = compiled.get(schema) ?? 0;
   if (typeof known !== 'number') return known as z.ZodType<T>;
   compiled.set(schema, known < usesBeforeCompiling ? known + 1 : z.compile(schema));
@@ -101,7 +101,7 @@ export function hastened<T>(schema: z.ZodType<T>): z.ZodType<T> {
 
 /** Validates local input strictly, rejecting unknown keys. The error names the first invalid path. */
 export function matchSchema<T>(schema: z.ZodType<T>, value: unknown): Checked<T> {
-  const result = hastened(schema).safeParse(value);
+  const result = compileIfHot(schema).safeParse(value);
   return result.success ? accept(result.data) : refuseFor(result.error.issues);
 }
 
@@ -110,7 +110,7 @@ export function matchSchema<T>(schema: z.ZodType<T>, value: unknown): Checked<T>
  * signatures stay valid and the value can be forwarded.
  */
 export function matchReceived<T>(schema: z.ZodType<T>, value: unknown): Checked<T> {
-  const result = hastened(schema).safeParse(value);
+  const result = compileIfHot(schema).safeParse(value);
   if (result.success) return accept(result.data);
   const wrong = result.error.issues.filter((issue) => !isOnlyUnknown(issue));
   return isKnownPart<T>(wrong, value) ? accept(value) : refuseFor(wrong);

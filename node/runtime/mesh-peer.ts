@@ -31,7 +31,7 @@ import { type AgentService, MessagingModule } from './messaging/index.ts';
 import type { Modules } from './modules.ts';
 import { PacketRouter } from './packet-router.ts';
 import { type LocalAgents, PresenceModule } from './presence/index.ts';
-import { type KeepingInit, ReplicationModule } from './replication/index.ts';
+import { type ReplicationInit, ReplicationModule } from './replication/index.ts';
 import { type LearningService, type OutcomeService, ReputationModule } from './reputation/index.ts';
 import { type SpaceService, SpacesModule } from './spaces/index.ts';
 import { TokenService } from './tokens/index.ts';
@@ -47,7 +47,7 @@ export interface MeshPeerComponents extends PeerCoreComponents {
   readonly decoding?: Decoding | undefined;
 }
 
-export interface MeshPeerInit extends PeerCoreInit, KeepingInit {
+export interface MeshPeerInit extends PeerCoreInit, ReplicationInit {
   /** Minimum similarity for a broadcast to reach an agent that sets no threshold of its own. @default 0.2 */
   readonly wakeThreshold?: number;
   /** How the supporters of a claim must be independent of each other, for spaces without their own policy. */

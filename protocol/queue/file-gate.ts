@@ -1,6 +1,6 @@
 /** Holds back a request that names files until a majority of the keepers has each of them. */
 import type { NodeId } from '../brand.ts';
-import { isMajority, type KeeperWordOf, type KeptServiceParts } from '../raft/index.ts';
+import { isMajority, type RaftMessageOf, type ReplicatedServiceParts } from '../raft/index.ts';
 import type { QueueCall } from './queue-call.ts';
 
 interface Held {
@@ -15,10 +15,10 @@ const holdMs = 8_000;
 const heldMax = 1_024;
 
 export class FileGate {
-  readonly #parts: KeptServiceParts;
+  readonly #parts: ReplicatedServiceParts;
   readonly #held = new Map<string, Held>();
 
-  constructor(parts: KeptServiceParts) {
+  constructor(parts: ReplicatedServiceParts) {
     this.#parts = parts;
   }
 
@@ -41,7 +41,7 @@ export class FileGate {
   /** The requests that this word settles; with a problem, those that cannot go on. */
   hear(
     from: NodeId,
-    { file, problem }: KeeperWordOf<'held'>,
+    { file, problem }: RaftMessageOf<'held'>,
   ): readonly { call: QueueCall; problem?: string }[] {
     const keepers = this.#parts.keepers();
     if (!keepers.includes(from)) return [];

@@ -6,10 +6,10 @@ import { accept, type Checked, refuse } from '../errors.ts';
 import {
   fileRowPrefix,
   type KeeperPacket,
-  type KeptRow,
-  type KeptService,
-  type KeptServiceParts,
   packLines,
+  type ReplicatedRow,
+  type ReplicatedService,
+  type ReplicatedServiceParts,
   readLine,
 } from '../raft/index.ts';
 import { adoptedForms } from './adopted-rows.ts';
@@ -41,8 +41,8 @@ interface OpenQueue {
 const loadedAtOnce = 5_000;
 const samplesMax = 10;
 
-export class QueueService implements KeptService {
-  readonly #parts: KeptServiceParts;
+export class QueueService implements ReplicatedService {
+  readonly #parts: ReplicatedServiceParts;
   readonly #readCall: ReadQueueCall;
   readonly #gate: FileGate;
   readonly #queues = new Map<string, OpenQueue>();
@@ -51,7 +51,7 @@ export class QueueService implements KeptService {
   readonly #loaded: TaskRecord[] = [];
   #loadedKey: string | undefined;
 
-  constructor(parts: KeptServiceParts, readCall: ReadQueueCall) {
+  constructor(parts: ReplicatedServiceParts, readCall: ReadQueueCall) {
     this.#parts = parts;
     this.#readCall = readCall;
     this.#gate = new FileGate(parts);
@@ -117,7 +117,7 @@ export class QueueService implements KeptService {
   }
 
   /** Of two tasks, schedules or settings with one name, the one that is here stays. */
-  adopt(adopted: readonly KeptRow[], atMs: number): void {
+  adopt(adopted: readonly ReplicatedRow[], atMs: number): void {
     const { rows } = this.#parts;
     const tasks: TaskRecord[] = [];
     for (const [key, text] of adopted) {
@@ -269,7 +269,7 @@ export class QueueService implements KeptService {
     const send = (): void => {
       if (this.#answers.get(node)?.push(line) === undefined) this.#answers.set(node, [line]);
     };
-    this.#parts.rows.whenKept(send);
+    this.#parts.rows.whenCommitted(send);
   }
 }
 

@@ -4,9 +4,13 @@
  */
 import type { NodeId } from '../brand.ts';
 
-export type KeptRow = readonly [key: string, value: string];
+export type ReplicatedRow = readonly [key: string, value: string];
 
-export function writeEntry(term: number, rows: Iterable<KeptRow>, keepers: readonly NodeId[] = []): string {
+export function writeEntry(
+  term: number,
+  rows: Iterable<ReplicatedRow>,
+  keepers: readonly NodeId[] = [],
+): string {
   const fields = [String(term), keepers.join(' ')];
   for (const [key, value] of rows) fields.push(key, value);
   return fields.join('\t');
@@ -25,9 +29,9 @@ export function keepersOfEntry(entry: string): readonly NodeId[] | undefined {
   return named ? (named.split(' ') as NodeId[]) : undefined;
 }
 
-export function rowsOfEntry(entry: string): readonly KeptRow[] {
+export function rowsOfEntry(entry: string): readonly ReplicatedRow[] {
   const fields = entry.split('\t');
-  const rows: KeptRow[] = [];
+  const rows: ReplicatedRow[] = [];
   for (let at = 2; at + 1 < fields.length; at += 2) rows.push([fields[at]!, fields[at + 1]!]);
   return rows;
 }

@@ -2,7 +2,7 @@
 import type { NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { keeperBuckets, type StoreReader } from './keeper-disk.ts';
-import { type KeeperEffects, type KeeperGroup, type KeeperWordOf, nameOfKeeper } from './messages.ts';
+import { type KeeperEffects, type KeeperGroup, nameOfKeeper, type RaftMessageOf } from './messages.ts';
 
 export interface GroupFinderInit {
   readonly self: NodeId;
@@ -28,7 +28,7 @@ const foundingMs = 30_000;
 const namedMax = 16;
 const knownMax = 64;
 
-type Intent = NonNullable<KeeperWordOf<'here'>['intent']>;
+type Intent = NonNullable<RaftMessageOf<'here'>['intent']>;
 
 interface HeardNode {
   readonly sinceMs: number;
@@ -69,7 +69,7 @@ export class GroupFinder {
   /** Announces that this node is shutting down. */
   leave(): void {
     this.#intents.set(this.#init.self, 'leaving');
-    for (const node of this.group?.keepers ?? []) this.tell(node);
+    for (const node of this.group?.keepers ?? []) this.announceTo(node);
   }
 
   /** Persists the group's description and notifies the neighbours, if it has changed. */
@@ -78,10 +78,10 @@ export class GroupFinder {
     if (text === JSON.stringify(this.group)) return;
     this.group = group;
     this.#effects.persist(keeperBuckets.state, 'group', text);
-    for (const node of new Set([...this.#init.peers(), ...this.#heard.keys()])) this.tell(node);
+    for (const node of new Set([...this.#init.peers(), ...this.#heard.keys()])) this.announceTo(node);
   }
 
-  tell(node: NodeId, wants?: KeeperWordOf<'here'>['wants']): void {
+  announceTo(node: NodeId, wants?: RaftMessageOf<'here'>['wants']): void {
     const { self, sinceMs, name } = this.#init;
     const peers = this.#init.peers().slice(0, namedMax);
     if (node !== self)
@@ -101,11 +101,11 @@ export class GroupFinder {
     const others = trusted.length > 0 ? trusted : [...peers(), ...this.#named].slice(0, knownMax);
     const asked = [...new Set([...(this.group?.keepers ?? []), ...others])].filter((node) => node !== self);
     this.#named.clear();
-    for (const node of asked) this.tell(node, 'answer');
+    for (const node of asked) this.announceTo(node, 'answer');
     return asked;
   }
 
-  noteHere(from: NodeId, { sinceMs, peers, name, intent }: KeeperWordOf<'here'>, atMs: number): void {
+  noteHere(from: NodeId, { sinceMs, peers, name, intent }: RaftMessageOf<'here'>, atMs: number): void {
     const before = this.#heard.get(from);
     const isContinuous = before?.sinceMs === sinceMs && atMs - before.atMs < stableMs;
     this.#heard.delete(from);

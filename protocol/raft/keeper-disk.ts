@@ -4,8 +4,8 @@
  */
 import type { NodeId } from '../brand.ts';
 import type { Store, Write } from '../ports.ts';
-import { type KeptRow, keepersOfEntry, rowsOfEntry, termOfEntry } from './entry.ts';
-import { type EntryPosition, type KeeperEffects, type KeeperWordOf, packetLength } from './messages.ts';
+import { keepersOfEntry, type ReplicatedRow, rowsOfEntry, termOfEntry } from './entry.ts';
+import { type EntryPosition, type KeeperEffects, packetLength, type RaftMessageOf } from './messages.ts';
 
 /** The number in each bucket's name is its format version. */
 export const keeperBuckets = {
@@ -181,15 +181,15 @@ export class KeeperDisk {
     return this.#store.get(keeperBuckets.rows, key)?.toString();
   }
 
-  scanRows(from: string, to: string, limit: number): readonly KeptRow[] {
+  scanRows(from: string, to: string, limit: number): readonly ReplicatedRow[] {
     return this.#store
       .scan(keeperBuckets.rows, from, to, limit)
       .map(({ key, value }) => [key, String(value)]);
   }
 
   /** Reads one packet-sized snapshot chunk. `to` is the first key of the next chunk, or empty after the last. */
-  readPage(from: string): { readonly rows: readonly KeptRow[]; readonly to: string } {
-    const rows: KeptRow[] = [];
+  readPage(from: string): { readonly rows: readonly ReplicatedRow[]; readonly to: string } {
+    const rows: ReplicatedRow[] = [];
     for (let length = 0, next = from; ; next = keyAfter(rows.at(-1)![0])) {
       const some = this.scanRows(next, '', pageRows);
       for (const row of some) {
@@ -205,7 +205,7 @@ export class KeeperDisk {
    * Installs one snapshot chunk, replacing that key range. The leader's rows may change during the transfer, but
    * replaying the log after `at` sets each changed row again.
    */
-  writePage({ at, keepers, from, to }: KeeperWordOf<'copy'>, rows: readonly KeptRow[]): void {
+  writePage({ at, keepers, from, to }: RaftMessageOf<'copy'>, rows: readonly ReplicatedRow[]): void {
     if (from === '') this.#beginAt(at, keepers);
     const old = new Map(this.scanRows(from, to, all));
     for (const [key, value] of rows) {

@@ -6,7 +6,7 @@
 import type { NodeId } from '../brand.ts';
 import type { Machine } from '../machine.ts';
 import { isMajority, keepersMax } from './choose-keepers.ts';
-import { type KeptRow, rowsOfEntry, writeEntry } from './entry.ts';
+import { type ReplicatedRow, rowsOfEntry, writeEntry } from './entry.ts';
 import { createdAtMs, createGroupId, GroupFinder, type GroupFinderInit, outranks } from './group-finder.ts';
 import { Keeper } from './keeper.ts';
 import { isAsUpToDate, KeeperDisk, keeperBuckets, type StoreReader } from './keeper-disk.ts';
@@ -17,7 +17,7 @@ import {
   KeeperEffects,
   type KeeperGroup,
   type KeeperPacket,
-  type KeeperWordOf,
+  type RaftMessageOf,
 } from './messages.ts';
 
 export type KeeperInput = { readonly atMs: number } & (
@@ -34,21 +34,21 @@ export type KeeperInput = { readonly atMs: number } & (
 );
 
 /** The application service that runs on the Raft leader for one term. */
-export interface KeptService {
+export interface ReplicatedService {
   /** Loads the next batch of rows. Returns true once loading is complete. */
   load(atMs: number): boolean;
   hear(from: NodeId, packet: KeeperPacket, atMs: number): void;
   tick(atMs: number): void;
   forgetNode(node: NodeId): void;
   /** Imports rows from another group that is merging into this one. */
-  adopt(rows: readonly KeptRow[], atMs: number): void;
+  adopt(rows: readonly ReplicatedRow[], atMs: number): void;
   /** Writes pending changes into the open log entry before it is appended. */
   beforeSeal(atMs: number): void;
   /** Sends the responses whose entries have been committed. */
   endTurn(): void;
 }
 
-export interface KeptServiceParts {
+export interface ReplicatedServiceParts {
   readonly rows: LeaderRows;
   readonly effects: KeeperEffects;
   readonly keepers: () => readonly NodeId[];
@@ -58,7 +58,7 @@ export interface KeptServiceParts {
 }
 
 export interface KeeperMachineInit<Service> extends GroupFinderInit {
-  readonly createService: (parts: KeptServiceParts) => Service;
+  readonly createService: (parts: ReplicatedServiceParts) => Service;
   /** Whether an operator has removed the node from the mesh. */
   readonly isRemoved: (node: NodeId) => boolean;
   /** Size of the applied log retained for lagging followers, in characters. @default 32 Mi */
@@ -101,7 +101,7 @@ type GroupChange =
   | { readonly kind: 'found' | 'recover' }
   | { readonly kind: 'join' | 'hand-over'; readonly into: KeeperGroup };
 
-export class KeeperMachine<Service extends KeptService> implements Machine<KeeperInput, KeeperEffect> {
+export class KeeperMachine<Service extends ReplicatedService> implements Machine<KeeperInput, KeeperEffect> {
   readonly #init: KeeperMachineInit<Service>;
   readonly #effects = new KeeperEffects();
   readonly #finder: GroupFinder;
@@ -190,11 +190,11 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   #dispatch(input: KeeperInput): void {
     switch (input.type) {
       case 'packet-received':
-        return this.#hear(input.from, input, input.atMs);
+        return this.#receive(input.from, input, input.atMs);
       case 'ticked':
         return this.#onTick(input.chance, input.isWanted, input.atMs);
       case 'peer-up':
-        return this.#finder.tell(input.node, 'answer');
+        return this.#finder.announceTo(input.node, 'answer');
       case 'peer-down':
         if (this.#keeper?.leader === input.node) this.#keeper.leader = undefined;
         this.#keeper?.leadership?.noteDisconnect(input.node);
@@ -212,18 +212,18 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     }
   }
 
-  #hear(from: NodeId, { word, lines }: KeeperPacket, atMs: number): void {
-    if (word.kind === 'here') return this.#hearHere(from, word, atMs);
+  #receive(from: NodeId, { word, lines }: KeeperPacket, atMs: number): void {
+    if (word.kind === 'here') return this.#receiveAnnouncement(from, word, atMs);
     if (!('group' in word)) return this.service?.hear(from, { word, lines }, atMs);
     if (!this.isTrusted(from)) return;
     if (word.kind === 'adopt') return this.#adopt(from, word, lines[0] ?? '', atMs);
     if (word.kind === 'adopted') return this.#moveOn(word);
-    if (word.group === this.group?.id) this.#keeper?.hear(from, word, lines);
-    else this.#finder.tell(from, 'answer');
+    if (word.group === this.group?.id) this.#keeper?.receive(from, word, lines);
+    else this.#finder.announceTo(from, 'answer');
   }
 
-  #hearHere(from: NodeId, word: KeeperWordOf<'here'>, atMs: number): void {
-    if (word.wants !== undefined) this.#finder.tell(from);
+  #receiveAnnouncement(from: NodeId, word: RaftMessageOf<'here'>, atMs: number): void {
+    if (word.wants !== undefined) this.#finder.announceTo(from);
     if (word.wants === 'group' && this.group === undefined && this.#finder.search(atMs) !== undefined)
       this.#foundOrAsk(atMs);
     const isOutsider =
@@ -269,7 +269,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
       // Ask the other group's leader first. Never stop for a group known only second-hand.
       if (other.leader === undefined || this.#metAtTick === this.#tick) return;
       this.#metAtTick = this.#tick;
-      this.#finder.tell(other.leader, 'answer');
+      this.#finder.announceTo(other.leader, 'answer');
     } else {
       this.service?.beforeSeal(atMs);
       admin.isMoving = true;
@@ -310,7 +310,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
   #foundOrAsk(atMs: number): void {
     const founder = this.#finder.listCandidates(atMs)[0]!;
     if (founder === this.#init.self) this.#next ??= { kind: 'found' };
-    else this.#finder.tell(founder, 'group');
+    else this.#finder.announceTo(founder, 'group');
   }
 
   #endTurn(atMs: number): void {
@@ -431,7 +431,7 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     this.#effects.send(move.group.leader, word, [writeEntry(0, rows)]);
   }
 
-  #moveOn({ group, to }: KeeperWordOf<'adopted'>): void {
+  #moveOn({ group, to }: RaftMessageOf<'adopted'>): void {
     const move = this.#admin?.move;
     if (move?.group.id !== group) return;
     const absorbed = withAbsorbed(move.group, withAbsorbed(this.group!));
@@ -441,10 +441,10 @@ export class KeeperMachine<Service extends KeptService> implements Machine<Keepe
     this.#sendRows();
   }
 
-  #adopt(from: NodeId, { group, groups, to }: KeeperWordOf<'adopt'>, entry: string, atMs: number): void {
-    if (this.service === undefined || group !== this.group?.id) return this.#finder.tell(from);
+  #adopt(from: NodeId, { group, groups, to }: RaftMessageOf<'adopt'>, entry: string, atMs: number): void {
+    if (this.service === undefined || group !== this.group?.id) return this.#finder.announceTo(from);
     this.service.adopt(rowsOfEntry(entry), atMs);
-    this.#admin!.rows.whenKept(() => {
+    this.#admin!.rows.whenCommitted(() => {
       this.#effects.send(from, { kind: 'adopted', group, to });
       if (to === '') this.#finder.learn({ ...this.group!, absorbed: withAbsorbed(this.group!, groups) });
     });

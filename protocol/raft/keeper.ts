@@ -7,12 +7,14 @@ import { isMajority } from './choose-keepers.ts';
 import { isEntry, rowsOfEntry, termOfEntry } from './entry.ts';
 import { isAsUpToDate } from './keeper-disk.ts';
 import { type KeeperParts, keeperTicks, Leadership } from './leadership.ts';
-import type { KeeperWordOf } from './messages.ts';
+import type { RaftMessageOf } from './messages.ts';
 
-export type TermWord = KeeperWordOf<'elect' | 'vote' | 'append' | 'copy' | 'stored' | 'behind' | 'copied'>;
+export type TermMessage = RaftMessageOf<
+  'elect' | 'vote' | 'append' | 'copy' | 'stored' | 'behind' | 'copied'
+>;
 
 /** Probability of starting an election in each leaderless tick. The randomization makes split votes rare. */
-const standingChance = 0.25;
+const electionChance = 0.25;
 
 export class Keeper {
   readonly #parts: KeeperParts;
@@ -55,14 +57,14 @@ export class Keeper {
     // A node whose removal is not committed yet may be the only one that can win (Ongaro §4.2.2).
     const isMember = disk.keepers.includes(self) || disk.state.keepers.includes(self);
     const mayStand = isMember && disk.hasCopy && disk.restored === undefined;
-    if (mayStand && (chance < standingChance || disk.keepers.length === 1)) this.#stand(true);
+    if (mayStand && (chance < electionChance || disk.keepers.length === 1)) this.#startElection(true);
   }
 
   endTurn(): void {
     this.#hasPageThisTurn = false;
   }
 
-  hear(from: NodeId, word: TermWord, lines: readonly string[]): void {
+  receive(from: NodeId, word: TermMessage, lines: readonly string[]): void {
     const { disk, effects } = this.#parts;
     // While the leader is alive, ignore candidates and higher terms from nodes outside the group.
     const isStranger = word.term > disk.state.term && !disk.keepers.includes(from) && word.kind !== 'behind';
@@ -79,7 +81,7 @@ export class Keeper {
       return;
     }
     if (word.kind === 'vote') return this.#countVote(from, word);
-    if (!isFromLeader) return this.leadership?.hear(from, word);
+    if (!isFromLeader) return this.leadership?.receiveReply(from, word);
     if ((this.leader ?? from) !== from) return;
     this.leader = from;
     this.#election = undefined;
@@ -88,7 +90,7 @@ export class Keeper {
     else this.#copy(from, word, lines[0] ?? '');
   }
 
-  #stand(isTrial: boolean): void {
+  #startElection(isTrial: boolean): void {
     const { disk, effects, self } = this.#parts;
     if (!isTrial) {
       disk.saveVote(disk.state.term + 1, self);
@@ -107,7 +109,7 @@ export class Keeper {
   }
 
   /** Raft's election restriction: vote only for a candidate whose log is at least as up to date as this node's. */
-  #vote(from: NodeId, { term, last, isTrial }: KeeperWordOf<'elect'>): void {
+  #vote(from: NodeId, { term, last, isTrial }: RaftMessageOf<'elect'>): void {
     const { disk, effects } = this.#parts;
     const isUpToDate = disk.restored === undefined && isAsUpToDate(last, disk.last);
     const isFree = isTrial || (disk.state.votedFor ?? from) === from;
@@ -121,7 +123,7 @@ export class Keeper {
     if (!isGranted || this.#election?.isTrial !== isTrial) return;
     const votes = this.#election.votes.add(from);
     if (!isMajority(this.#parts.disk.keepers, (node) => votes.has(node))) return;
-    if (isTrial) return this.#stand(false);
+    if (isTrial) return this.#startElection(false);
     this.#election = undefined;
     this.leader = this.#parts.self;
     this.leadership = new Leadership(this.#parts, this.#committed);
@@ -134,7 +136,7 @@ export class Keeper {
 
   #append(
     from: NodeId,
-    { after, committed, readmit }: KeeperWordOf<'append'>,
+    { after, committed, readmit }: RaftMessageOf<'append'>,
     entries: readonly string[],
   ): void {
     const { disk, effects } = this.#parts;
@@ -156,7 +158,7 @@ export class Keeper {
     effects.send(from, { kind: 'stored', ...this.#reply, index });
   }
 
-  #copy(from: NodeId, page: KeeperWordOf<'copy'>, entry: string): void {
+  #copy(from: NodeId, page: RaftMessageOf<'copy'>, entry: string): void {
     const { disk, effects } = this.#parts;
     const { at } = page;
     const isWhole = () => disk.state.copiedTo === undefined && disk.has(at);

@@ -1,6 +1,6 @@
 /** The leader's view of the rows, including its uncommitted changes. */
 import { compareText } from '../bytes.ts';
-import { type KeptRow, rowsOfEntry } from './entry.ts';
+import { type ReplicatedRow, rowsOfEntry } from './entry.ts';
 import { type KeeperDisk, keyAfter, keyBeyond } from './keeper-disk.ts';
 import type { Leadership } from './leadership.ts';
 import { packetLength } from './messages.ts';
@@ -34,7 +34,7 @@ export class LeaderRows {
   }
 
   /** The first `limit` rows whose keys begin with `prefix`, after the key `after`. */
-  scan(prefix: string, after: string | undefined, limit: number): readonly KeptRow[] {
+  scan(prefix: string, after: string | undefined, limit: number): readonly ReplicatedRow[] {
     const from = after === undefined || after < prefix ? prefix : keyAfter(after);
     const changed = [...this.#unfolded.keys(), ...this.#open.keys()].filter(
       (key) => key.startsWith(prefix) && key >= from,
@@ -61,7 +61,7 @@ export class LeaderRows {
    * Runs `action` once all changes so far are committed, or never if this node loses leadership first. Reads wait too,
    * because the commit proves that this node is still the leader.
    */
-  whenKept(action: () => void): void {
+  whenCommitted(action: () => void): void {
     this.#openActions.push(action);
   }
 

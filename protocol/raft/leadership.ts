@@ -5,9 +5,9 @@
  */
 import type { NodeId } from '../brand.ts';
 import { isMajority, type KeeperFacts, planKeepers } from './choose-keepers.ts';
-import { type KeptRow, writeEntry } from './entry.ts';
+import { type ReplicatedRow, writeEntry } from './entry.ts';
 import type { KeeperDisk } from './keeper-disk.ts';
-import { type EntryPosition, type KeeperEffects, type KeeperWordOf, packetLength } from './messages.ts';
+import { type EntryPosition, type KeeperEffects, packetLength, type RaftMessageOf } from './messages.ts';
 
 export interface KeeperParts {
   readonly self: NodeId;
@@ -32,7 +32,7 @@ interface Follower {
   isFarBehind: boolean;
   sentAtTick: number;
   heardAtTick: number;
-  toldCommitted: number;
+  sentCommitted: number;
   /**
    * The follower's latest restore. Its acknowledgements do not count while `isPending`. The entry at `index` was appended
    * after the restore became known, and commits without the follower. That proves that this leader is not outdated.
@@ -83,7 +83,7 @@ export class Leadership {
   }
 
   /** Appends an entry to the log and returns its index. */
-  append(rows: Iterable<KeptRow>, keepers?: readonly NodeId[]): number {
+  append(rows: Iterable<ReplicatedRow>, keepers?: readonly NodeId[]): number {
     const { disk } = this.#parts;
     disk.append(writeEntry(disk.state.term, rows, keepers));
     return disk.lastIndex;
@@ -116,7 +116,7 @@ export class Leadership {
     return isMajority(disk.keepers, (node) => this.isAvailable(node, 2 * keeperTicks.silence));
   }
 
-  hear(from: NodeId, word: KeeperWordOf<'stored' | 'behind' | 'copied'>): void {
+  receiveReply(from: NodeId, word: RaftMessageOf<'stored' | 'behind' | 'copied'>): void {
     const follower = this.#followers.get(from);
     if (follower === undefined) return;
     this.#trackRestore(follower, word);
@@ -141,7 +141,7 @@ export class Leadership {
     follower.isAwaited = false;
   }
 
-  #trackRestore(follower: Follower, word: KeeperWordOf<'stored' | 'behind' | 'copied'>): void {
+  #trackRestore(follower: Follower, word: RaftMessageOf<'stored' | 'behind' | 'copied'>): void {
     const { restore } = follower;
     if (word.restored !== undefined && word.restored !== restore?.id) {
       follower.restore = { id: word.restored, index: this.append([]), isPending: true };
@@ -221,7 +221,7 @@ export class Leadership {
     for (const [node, follower] of this.#followers) {
       const idleTicks = this.#tick - follower.sentAtTick;
       if (idleTicks === 0 && spare.includes(follower) && !follower.isFarBehind) continue;
-      const isUntold = follower.toldCommitted < this.committed && idleTicks > 0;
+      const isUntold = follower.sentCommitted < this.committed && idleTicks > 0;
       const isDue = follower.isAwaited
         ? idleTicks >= keeperTicks.resend
         : follower.stored < lastIndex || isUntold || idleTicks >= keeperTicks.heartbeat;
@@ -235,7 +235,7 @@ export class Leadership {
     const { committed } = this;
     follower.sentAtTick = this.#tick;
     follower.isAwaited = follower.stored < disk.lastIndex;
-    follower.toldCommitted = committed;
+    follower.sentCommitted = committed;
     if (!this.isHeard(node)) {
       // An unresponsive follower gets only an empty probe.
       Object.assign(follower, { after: disk.lastIndex, copy: undefined });
@@ -273,7 +273,7 @@ export class Leadership {
       isFarBehind: false,
       sentAtTick: this.#tick,
       heardAtTick: this.#tick,
-      toldCommitted: 0,
+      sentCommitted: 0,
     };
     this.#followers.set(node, follower);
     return follower;

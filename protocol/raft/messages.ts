@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import type { NodeId } from '../brand.ts';
 import { readUtf8, utf8 } from '../bytes.ts';
-import { hastened } from '../decode.ts';
+import { compileIfHot } from '../decode.ts';
 import { didPattern } from '../did.ts';
 import type { Persist } from '../machine.ts';
 import * as f from '../message-fields.ts';
@@ -49,7 +49,7 @@ const inTerm = { group: f.name, term: whole };
 /** `restored` is present while a follower that has lost state waits to be readmitted. It identifies that restore. */
 const followerReply = { ...inTerm, restored: f.name.optional() };
 
-const wordSchema = z.discriminatedUnion('kind', [
+const raftMessageSchema = z.discriminatedUnion('kind', [
   /** Announces this node and the group that it knows. */
   z.object({
     kind: z.literal('here'),
@@ -89,11 +89,11 @@ const wordSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('answers') }),
   z.object({ kind: z.literal('gone'), agent: f.did }),
 ]);
-export type KeeperWord = z.infer<typeof wordSchema>;
-export type KeeperWordOf<Kind extends KeeperWord['kind']> = Extract<KeeperWord, { kind: Kind }>;
+export type RaftMessage = z.infer<typeof raftMessageSchema>;
+export type RaftMessageOf<Kind extends RaftMessage['kind']> = Extract<RaftMessage, { kind: Kind }>;
 
 export interface KeeperPacket {
-  readonly word: KeeperWord;
+  readonly word: RaftMessage;
   readonly lines: readonly string[];
 }
 
@@ -112,7 +112,7 @@ export class KeeperEffects {
     this.#list.push(effect);
   }
 
-  send(to: NodeId, word: KeeperWord, lines: readonly string[] = []): void {
+  send(to: NodeId, word: RaftMessage, lines: readonly string[] = []): void {
     this.#list.push({ type: 'send', to, word, lines });
   }
 
@@ -144,14 +144,14 @@ export function writeKeeperPacket({ word, lines }: KeeperPacket): Uint8Array {
 /** Decodes a packet. Returns `undefined` if it is malformed or has a message kind from a newer release. */
 export function readKeeperPacket(bytes: Uint8Array): KeeperPacket | undefined {
   const [, head = '', ...lines] = readUtf8(bytes)?.split('\n') ?? [];
-  const word = readLine(wordSchema, head);
+  const word = readLine(raftMessageSchema, head);
   return word === undefined ? undefined : { word, lines };
 }
 
 /** Parses one JSON line. Returns `undefined` if it is invalid or does not match the schema. */
 export function readLine<Value>(schema: z.ZodType<Value>, line: string): Value | undefined {
   try {
-    return hastened(schema).safeParse(JSON.parse(line)).data;
+    return compileIfHot(schema).safeParse(JSON.parse(line)).data;
   } catch {
     return undefined;
   }

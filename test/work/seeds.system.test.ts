@@ -25,7 +25,7 @@ const bugs = [
   [
     'a lost acknowledgement',
     'protocol/queue/queue-service.ts',
-    'this.#parts.rows.whenKept(send);',
+    'this.#parts.rows.whenCommitted(send);',
     'send();',
     'acknowledged and lost',
   ],

@@ -1,7 +1,7 @@
 /** Runs on the Raft leader. Authenticates each queue request and checks that the owner of the queue permits it. */
 import * as z from 'zod';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
-import { hastened } from '../../../protocol/decode.ts';
+import { compileIfHot } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { readJsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
@@ -62,7 +62,7 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
       return refuse('AMP-1101', 'The agent is not attached to the node that speaks for it.');
     const json = readJsonObject(text);
     if (!json.ok) return json;
-    const message = hastened(messageSchema).safeParse(json.value).data;
+    const message = compileIfHot(messageSchema).safeParse(json.value).data;
     if (message === undefined) return refuse('AMP-1005', 'The message is no `queue`.');
     const request = readQueueRequest(message);
     if (!request.ok) return request;
@@ -85,7 +85,7 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
 
   return (from, line) => {
     const [id = '', caller, text] = line.split('\t', 3);
-    return hastened(f.ticket).safeParse(id).success
+    return compileIfHot(f.ticket).safeParse(id).success
       ? { id, call: readCall(from, id, caller, text) }
       : undefined;
   };

@@ -106,7 +106,7 @@ export class CallRelay {
     });
   }
 
-  hearAnswer(line: string, { keepers, leader }: KeeperGroup): void {
+  receiveAnswer(line: string, { keepers, leader }: KeeperGroup): void {
     const answer = readLine(answerSchema, line);
     if (answer === undefined) return this.#core.countIgnored('keepers', 'bad-answer');
     const { id, items = [], next, refusal } = answer;

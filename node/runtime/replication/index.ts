@@ -1,3 +1,3 @@
 /** Replicated jobs and queues: this node's role in the Raft group, and request forwarding to the leader. */
-export type { KeepingInit } from './keeper-service.ts';
+export type { ReplicationInit } from './keeper-service.ts';
 export { type ReplicaShown, ReplicationModule } from './replication-module.ts';

@@ -15,10 +15,10 @@ import {
   type KeeperInput,
   KeeperMachine,
   type KeeperPacket,
-  type KeeperWordOf,
   keeperBuckets,
   keeperTickMs,
   packLines,
+  type RaftMessageOf,
   writeKeeperPacket,
 } from '../../../protocol/raft/index.ts';
 import { agentAccess, hasRight } from '../../permissions/index.ts';
@@ -27,9 +27,9 @@ import { type LocalAgent, sendError } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
 import { createCallReader } from './call-reader.ts';
 import { CallRelay } from './call-relay.ts';
-import { type FetchKeptFile, KeptFiles } from './replicated-files.ts';
+import { type FetchReplicatedFile, ReplicatedFiles } from './replicated-files.ts';
 
-export interface KeepingInit {
+export interface ReplicationInit {
   readonly nodeName: string;
   /** Called after the row of an unfinished job or workflow run has been committed on this node. */
   readonly onDetachedWork?: (() => void) | undefined;
@@ -38,7 +38,7 @@ export interface KeepingInit {
   /** This node never becomes a keeper. @default false */
   readonly neverKeeper?: boolean | undefined;
   /** Fetches files that tasks refer to. If omitted, as in simulations, all files count as present. */
-  readonly fetchKeptFile?: FetchKeptFile | undefined;
+  readonly fetchKeptFile?: FetchReplicatedFile | undefined;
   /** @see KeeperMachineInit.foldedLengthMax */
   readonly keptEntriesLengthMax?: number | undefined;
 }
@@ -54,7 +54,7 @@ const detachedWorkPrefixes = [jobsQueue, flowsQueue].map((queue) => `${rowPrefix
 export class KeeperService implements TimerOwner {
   readonly #core: PeerCore;
   readonly #relay: CallRelay;
-  readonly #files: KeptFiles;
+  readonly #files: ReplicatedFiles;
   readonly machine: KeeperMachine<QueueService>;
   readonly #onDetachedWork: (() => void) | undefined;
   #isTurnOpen = false;
@@ -65,14 +65,14 @@ export class KeeperService implements TimerOwner {
 
   constructor(
     core: PeerCore,
-    init: KeepingInit,
+    init: ReplicationInit,
     { sinceMs, tokens }: { sinceMs: number; tokens: TokenService },
   ) {
     this.#core = core;
     this.#onDetachedWork = init.onDetachedWork;
     this.#relay = new CallRelay(core);
     const fetch = init.fetchKeptFile ?? ((_file, _from, done) => core.clock.defer(() => done()));
-    this.#files = new KeptFiles(core.store, (...wanted) => {
+    this.#files = new ReplicatedFiles(core.store, (...wanted) => {
       if (!this.isStopped) fetch(...wanted);
     });
     this.machine = new KeeperMachine(core.store, {
@@ -127,7 +127,7 @@ export class KeeperService implements TimerOwner {
       return this.#step({ type: 'packet-received', from, word, lines, atMs: this.#core.clock.nowMs() });
     if (group?.leader !== from) return this.#core.countIgnored('keepers', 'not-from-leader');
     if (word.kind === 'hold') this.#hold(from, word);
-    else for (const line of lines) this.#relay.hearAnswer(line, group);
+    else for (const line of lines) this.#relay.receiveAnswer(line, group);
   }
 
   onTimer(timer: string, atMs: number): void {
@@ -139,7 +139,7 @@ export class KeeperService implements TimerOwner {
     if (this.#relay.isRecoveryDue(atMs)) this.#step({ type: 'recovery-ordered', atMs });
   }
 
-  #hold(leader: NodeId, { files, agent }: KeeperWordOf<'hold'>): void {
+  #hold(leader: NodeId, { files, agent }: RaftMessageOf<'hold'>): void {
     for (const file of files)
       this.#files.want(file, agent as Did, (problem) =>
         this.#send(leader, { word: { kind: 'held', file, problem: problem?.slice(0, 500) }, lines: [] }),

@@ -4,15 +4,19 @@ import type { Store } from '../../../protocol/ports.ts';
 import { fileRowPrefix, keeperBuckets, keyBeyond } from '../../../protocol/raft/index.ts';
 
 /** Ensures that a file is stored on this node. Calls `done` asynchronously, with a reason if the fetch failed. */
-export type FetchKeptFile = (sha256: string, from: Did | undefined, done: (problem?: string) => void) => void;
+export type FetchReplicatedFile = (
+  sha256: string,
+  from: Did | undefined,
+  done: (problem?: string) => void,
+) => void;
 
 const fetchesMax = 4;
 const wantedMax = 10_000;
 const againMs = 60_000;
 
-export class KeptFiles {
+export class ReplicatedFiles {
   readonly #store: Store;
-  readonly #fetch: FetchKeptFile;
+  readonly #fetch: FetchReplicatedFile;
   readonly #wanted = new Map<
     string,
     { from?: Did | undefined; tell?: ((problem?: string) => void) | undefined }
@@ -23,7 +27,7 @@ export class KeptFiles {
   #walkAtMs = 0;
   #mayLack = true;
 
-  constructor(store: Store, fetch: FetchKeptFile) {
+  constructor(store: Store, fetch: FetchReplicatedFile) {
     this.#store = store;
     this.#fetch = fetch;
   }

@@ -17,7 +17,7 @@ import {
 } from '../../../protocol/raft/index.ts';
 import { hasRows, type PeerCore } from '../core/index.ts';
 import type { TokenService } from '../tokens/index.ts';
-import { KeeperService, type KeepingInit } from './keeper-service.ts';
+import { KeeperService, type ReplicationInit } from './keeper-service.ts';
 
 /** One node's copy of the replicated log. */
 export interface ReplicaShown {
@@ -35,11 +35,11 @@ export interface ReplicaShown {
 export class ReplicationModule {
   readonly #core: PeerCore;
   readonly #tokens: TokenService;
-  readonly #init: KeepingInit;
+  readonly #init: ReplicationInit;
   readonly #sinceMs: number;
   made: KeeperService | undefined;
 
-  constructor(core: PeerCore, tokens: TokenService, init: KeepingInit) {
+  constructor(core: PeerCore, tokens: TokenService, init: ReplicationInit) {
     this.#tokens = tokens;
     this.#core = core;
     this.#init = init;
