@@ -13,7 +13,7 @@ export type BenchSize = (typeof benchSizes)[number];
 export interface BenchFlags {
   /** @default 'normal' */
   readonly size?: BenchSize | undefined;
-  /** A folder with labelled data, for `discovery`. */
+  /** A folder with labelled data, for `discovery` and `documents`. */
   readonly data?: string | undefined;
   /** Example requests for `discovery`: a file, or `examples.jsonl` in the data folder. */
   readonly examples?: string | true | undefined;
@@ -61,6 +61,21 @@ export const benches: Readonly<Record<string, Bench>> = {
     about: 'how well agents are found by meaning, against BM25',
     run: async ({ data, progress, examples }) =>
       (await import('./discovery/discovery-layers.ts')).runLayersBench(data, progress, examples),
+  },
+  documents: {
+    about: 'federated search over eight owners on three nodes, against one central index',
+    run: async (flags) =>
+      (await import('./documents/federated-search.ts')).runDocumentsBench({
+        ...flags,
+        ...ifTiny(flags, { questionCount: 8 }),
+      }),
+  },
+  'documents-scale': {
+    about: 'one owner with 100,000 passages: latency, memory, summary size, indexing rate',
+    run: async (flags) =>
+      (await import('./documents/large-owner.ts')).runLargeOwnerBench(
+        ifTiny(flags, { passageCount: 300, embeddedCount: 20 }),
+      ),
   },
   'discovery-index': {
     about: 'a query over 10,000 agents, against a plain scan',

@@ -45,6 +45,13 @@ export function progress(words: string): void {
   if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${printableRow(words)}`);
 }
 
+/** Draws `task [####    ] 12/40` with {@link progress}, and clears it at the end. */
+export function progressBar(task: string, done: number, total: number): void {
+  const width = 20;
+  const bar = '#'.repeat(Math.floor((width * Math.min(done, total)) / total)).padEnd(width);
+  progress(done >= total ? '' : `${task} [${bar}] ${done}/${total}`);
+}
+
 /** A text of several lines. Give a margin where others' lines stand around it: it cannot pass for one of them. */
 export function block(text: string, margin?: string): Shown {
   return new Shown(printable(text).split('\n'), margin);

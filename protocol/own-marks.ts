@@ -63,6 +63,8 @@ export const documentsCapability = {
   text: 'Searches its own documents',
   tags: [documentsTag, 'owner'],
 } as const;
+/** On that record: the owner announces no summary. */
+export const noSummaryTag = 'no-summary';
 
 /** Among a node's features, followed by its setting `embedder`: agents that index documents use the same model. */
 export const embedderFeature = 'embedder/';

@@ -14,6 +14,7 @@ const programs = [
   'cli/main.ts',
   'cli/demo/byzantine-node.ts',
   'agents/tools/sandbox-worker.ts',
+  'agents/documents/extract/extract-worker.ts',
   'agents/autoscaler/managed-agent.ts',
   'bench/ws-*.ts',
   'node/adapters/embedders/sentence-server.ts',

@@ -30,6 +30,8 @@ export interface AgentSeat {
   warn(line: string): void;
   /** Registers a graceful shutdown: `drain` starts no more work, and resolves when the running work is reported. */
   onDrain(drain: () => Promise<unknown>): void;
+  /** Shows a progress bar, which disappears when `done` reaches `total`. */
+  progress?(task: string, done: number, total: number): void;
 }
 
 /** A kind of agent that flags choose instead of a file. */

@@ -2,7 +2,7 @@
 import { connectAgent, fromStore } from '../../client/connection/index.ts';
 import { followAddress, type NodeAccess } from '../../node/local/local-nodes.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
-import type { AgentKind } from './agent-kind.ts';
+import type { AgentKind, AgentSeat } from './agent-kind.ts';
 
 export interface RunKindInit {
   readonly kind: AgentKind;
@@ -19,6 +19,7 @@ export interface RunKindInit {
   readonly drain?: AbortSignal;
   /** What an agent does, in a line. */
   readonly note?: (name: string, line: string) => void;
+  readonly progress?: AgentSeat['progress'];
   /** What its author should know. */
   readonly warn: (name: string, line: string) => void;
 }
@@ -72,6 +73,8 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       agent.on('lost', ended.reject);
       const note = (line: string) => init.note?.(name, line);
       const warn = (line: string) => init.warn(name, line);
+      const progress: AgentSeat['progress'] = (task, ...counts) =>
+        init.progress?.(`${name} ${task}`, ...counts);
       note(`joined as ${agent.did}`);
       const names = nodes.map((node) => node.name).join(', ');
       agent.on('down', () => warn(`lost its node, and tries for an hour: ${names}`));
@@ -83,6 +86,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
           folder,
           note,
           warn,
+          progress,
           onDrain: (one) => void drains.push(one),
         }),
       );

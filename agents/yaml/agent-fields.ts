@@ -154,6 +154,18 @@ const memory = fields(
   'must be true, false, or like { per: asker }',
 );
 
+const knowledge = fields(
+  {
+    folder: text('must be the path of a folder, such as ./contracts', 4_096),
+    share: oneOf(['passages', 'answers']).default('passages'),
+    with: listOf(z.string({ error: 'must be a DID, as `ampmesh whoami` prints it' }).regex(didPattern))
+      .refine((all) => all.length >= 1 && all.length <= 32, { error: 'must name 1 to 32 DIDs' })
+      .optional(),
+    summary: oneOf(['words', 'vectors', 'none']).optional(),
+  },
+  'must be a folder, or like { folder: ./contracts, share: answers }',
+);
+
 export const agentFields = fields(
   {
     name: z
@@ -165,6 +177,9 @@ export const agentFields = fields(
       .refine((all) => all.length <= 16, { error: 'must be at most 16 requests' })
       .optional(),
     instructions: text('must say how the agent is to work', 1_000_000).optional(),
+    knowledge: z
+      .preprocess((given) => (typeof given === 'string' ? { folder: given } : given), knowledge)
+      .optional(),
     provides: text('must say in words what the agent makes').optional(),
     requires: listOf(text('must say in words what the agent’s part rests on')).optional(),
     model: fields({ ...modelShape, fallback }, modelAdvice)

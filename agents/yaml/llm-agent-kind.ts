@@ -1,9 +1,11 @@
 /** The kind of agent that a file describes: it thinks with a language model. */
 import { hash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { describeToolCapabilities, type ModelOption, serveModel } from '../../client/llm/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
+import { announceRecords } from '../documents/announce-summary.ts';
+import { checkFolder, serveFolder } from '../documents/serve-folder.ts';
 import { lastFileOf, pauseFileOf } from '../host/agent-home.ts';
 import type { AgentKind } from '../host/agent-kind.ts';
 import { openAuditLog } from '../host/audit-log.ts';
@@ -26,6 +28,10 @@ export async function openModelKind(
   const file = readAgentFile(path, text, tell);
   const { name, can, requires = [], priority = 'normal' } = file;
   const warn = (line: string) => tell(`${name}: ${line}`);
+  const knowledge = file.knowledge && {
+    ...file.knowledge,
+    folder: checkFolder(resolve(dirname(path), file.knowledge.folder)),
+  };
   const secrets = openSecrets(path);
   const models: ModelOption[] = [];
   for (const choice of listModels(file)) {
@@ -54,7 +60,10 @@ export async function openModelKind(
     // It hears every request and judges for itself.
     threshold: 0,
     place: (nodes) => placeAgents(file, nodes),
-    serve({ agent, store, folder, note: onNote, warn: onProblem }) {
+    serve(seat) {
+      const { agent, store, folder, note: onNote, warn: onProblem } = seat;
+      const shared = knowledge && serveFolder(seat, knowledge);
+      if (shared === undefined) announceRecords(agent, store, []);
       writeFileSync(lastFileOf(folder), text, { mode: 0o600 });
       const log = openAuditLog(folder, agent, onProblem);
       const isPaused = () => existsSync(pauseFileOf(folder));
@@ -62,6 +71,7 @@ export async function openModelKind(
       const stop = serveModel(agent, {
         ...file,
         requires,
+        documents: shared?.source,
         priority,
         models,
         store,
@@ -76,6 +86,7 @@ export async function openModelKind(
       });
       return async () => {
         stop();
+        await shared?.stop();
         // Calls that end by the stop book what they used, before the store is closed.
         await new Promise((resolve) => setImmediate(resolve));
         await log.flush();

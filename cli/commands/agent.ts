@@ -15,8 +15,8 @@ import { addCareCommands } from '../agent/index.ts';
 import { addServeFolderCommand } from '../agent/serve-folder-command.ts';
 import { startOwnNode } from '../agent/start-local-node.ts';
 import { exitCodes } from '../exit.ts';
-import { findNodes } from '../find-nodes.ts';
-import { json, note, print } from '../screen.ts';
+import { findNodes, type NodeChoice } from '../find-nodes.ts';
+import { json, note, print, progressBar } from '../screen.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
 
 interface RunFlags {
@@ -165,9 +165,10 @@ async function closeAll(kinds: readonly AgentKind[]): Promise<void> {
   await Promise.all(kinds.map((kind) => kind.close?.()));
 }
 
-async function runAgentsOf(
+/** Runs until Ctrl-C, on a node of its own if this machine has none. */
+export async function runAgentsOf(
   kinds: readonly AgentKind[],
-  flags: RunFlags,
+  flags: NodeChoice & Pick<RunFlags, 'name' | 'first'>,
   told: { readonly first: number; readonly count: number; readonly seconds: number | undefined },
 ): Promise<void> {
   const abort = stopOnSignals(told.seconds);
@@ -193,6 +194,7 @@ async function runAgentsOf(
         signal: AbortSignal.any([abort.force, failed.signal]),
         ...(flags.json === true ? {} : { note: (name, line) => note(`${name} ${line}`) }),
         warn: (name, line) => note(`${name}: ${line}`),
+        progress: progressBar,
       }),
     );
     const agents = (await Promise.all(runs)).flat();

@@ -32,7 +32,7 @@ export function addBenchCommand(program: Command): void {
       'after',
       `\nBenchmarks:\n${names.map((name) => `  ${name.padEnd(16)} ${benches[name]!.about}`).join('\n')}\n`,
     )
-    .option('--data <folder>', 'labelled agents and queries (discovery)')
+    .option('--data <folder>', 'labelled data (discovery, documents)')
     .addOption(
       new Option(
         '--size <size>',

@@ -22,6 +22,10 @@ export const commandModules: readonly CommandModule[] = [
   },
   { names: ['open'], load: async () => (await import('./open.ts')).addOpenCommand },
   { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
+  {
+    names: ['share', 'search', 'whoami'],
+    load: async () => (await import('./documents.ts')).addDocumentCommands,
+  },
   { names: ['jobs'], load: async () => (await import('./jobs.ts')).addJobsCommand },
   { names: ['queue'], load: async () => (await import('./queue.ts')).addQueueCommand },
   { names: ['flow'], load: async () => (await import('./flow.ts')).addFlowCommand },

@@ -1,6 +1,6 @@
 /** Ranks the owners of documents for a query, by the summaries that they announce. */
 import type { Did } from '../../protocol/brand.ts';
-import { documentsCapability, documentsTag } from '../../protocol/own-marks.ts';
+import { documentsCapability, documentsTag, noSummaryTag } from '../../protocol/own-marks.ts';
 import type { Agent } from '../connection/index.ts';
 import { queryCharsMax } from './owner-protocol.ts';
 
@@ -12,7 +12,7 @@ export interface Owner {
   readonly hasSummary: boolean;
 }
 
-/** The most that one discovery query returns. */
+/** A node returns the best record of each owner. */
 const recordsMax = 1_000;
 
 /** Owners that are online and share with this agent, the most promising first. */
@@ -24,7 +24,7 @@ export async function findOwners(agent: Agent, text: string): Promise<readonly O
   ]);
   const owners = new Map<Did, Owner>();
   for (const { agent: did, record } of all?.hits ?? [])
-    owners.set(did, { agent: did, similarity: 0, hasSummary: record.tags?.includes('no-summary') !== true });
+    owners.set(did, { agent: did, similarity: 0, hasSummary: record.tags?.includes(noSummaryTag) !== true });
   for (const { agent: did, capability, factors } of near?.hits ?? [])
     if (
       capability !== documentsCapability.capability &&

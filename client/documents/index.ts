@@ -5,6 +5,7 @@
  * const { passages } = await searchDocuments(agent, 'When can Acme cancel the contract?');
  * for (const passage of passages) console.log(citePassage(passage), passage.text);
  */
+export { describeGaps, describeSearch, searchToolDescription } from './describe-search.ts';
 export { findOwners, type Owner } from './find-owners.ts';
 export { serveDocuments } from './owner-protocol.ts';
 export {

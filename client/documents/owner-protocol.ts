@@ -21,6 +21,7 @@ const replySchema = z.object({
   passages: z.array(excerptSchema).max(passagesMax),
   /** Of the best passage; also sent by an owner that shares answers only. */
   score: z.number().min(0).max(1),
+  unreadCount: z.int().min(0).optional(),
   isWithheld: z.boolean().optional(),
   problem: z.string().max(1_000).optional(),
 });
@@ -36,7 +37,7 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     const { text, limit } = requestSchema.parse(request);
     const passages = [...(await source.search(text, { limit }))];
     const score = passages[0]?.score ?? 0;
-    if (source.share === 'passages') return { passages, score };
+    if (source.share === 'passages') return { passages, score, unreadCount: source.unreadCount?.() ?? 0 };
     // An exact score would reveal, word by word, what a document contains.
     return { passages: [], score: Math.round(score * 10) / 10, isWithheld: true };
   }

@@ -35,14 +35,16 @@ export interface DocumentSource {
   search(query: string, init?: { readonly limit?: number }): Promise<readonly ScoredExcerpt[]>;
   /** Changes whenever a document is added, edited or deleted. */
   version(): string;
+  /** Files that could not be read, and so are not searched. */
+  unreadCount?(): number;
   /** With `answers`, no passage may be put into a message, claim or checkpoint: only the agent's own answer leaves. */
   readonly share: 'passages' | 'answers';
   /** The agents that may use the documents. @default every agent that may ask */
   readonly audience?: readonly string[] | undefined;
 }
 
-/** Passages below this score are unrelated to the query. */
-export const relevantScoreMin = 0.35;
+/** Passages below this score are unrelated to the query. Calibrated on questions whose owner was absent. */
+export const relevantScoreMin = 0.36;
 /** Passages in one reply of an owner. */
 export const passagesMax = 50;
 

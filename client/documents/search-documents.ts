@@ -1,10 +1,11 @@
 /** Federated search: asks the most promising owners first, and more of them while the results are weak. */
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Agent } from '../connection/index.ts';
-import { findOwners } from './find-owners.ts';
-import { queryCharsMax, searchOwner } from './owner-protocol.ts';
-import { type Passage, passagesMax } from './passage.ts';
+import { documentsCapability } from '../../protocol/own-marks.ts';
+import type { Agent, AttachedAgent } from '../connection/index.ts';
+import { findOwners, type Owner } from './find-owners.ts';
+import { type OwnerReply, queryCharsMax, searchOwner } from './owner-protocol.ts';
+import { type Passage, passagesMax, relevantScoreMin } from './passage.ts';
 
 export interface SearchInit {
   /** Passages to return, at most 50. @default 10 */
@@ -23,14 +24,22 @@ export interface SearchResult {
   readonly asked: number;
   /** The number of owners that are online. */
   readonly owners: number;
-  /** Owners that were contacted and gave no result. */
+  /** Owners that were contacted and gave no result; after a weak result, also those that are offline. */
   readonly unanswered: readonly { readonly agent: Did; readonly name: string; readonly reason: string }[];
+  /** The number of files that the contacted owners could not read. */
+  readonly unreadFiles: number;
   /** Owners that share answers only, with the score of their best passage. */
   readonly answersOnly: readonly { readonly agent: Did; readonly name: string; readonly score: number }[];
 }
 
-/** A passage with this score ends the search. */
-const goodScore = 0.6;
+// The two thresholds were chosen with `bench documents` on XQuAD and HotpotQA.
+/** An owner is asked at once if its summary is so similar to the query, or nearly as similar as the best one. */
+const promising = { similarity: 0.28, shareOfBest: 0.8 };
+/** Without a passage of this score the search widens. */
+const goodScore = 0.48;
+const firstRoundMax = 8;
+/** Owners that one search contacts, unless it is told to ask all. */
+const askedMax = 64;
 
 /**
  * Searches the documents of all other agents. No LLM is involved.
@@ -47,25 +56,75 @@ export async function searchDocuments(
   if (!Number.isInteger(limit) || limit < 1 || limit > passagesMax)
     throw new AmpError('AMP-1502', `A search returns 1 to ${passagesMax} passages.`);
   const owners = await findOwners(agent, text);
-  const passages: Passage[] = [];
-  const unanswered: SearchResult['unanswered'][number][] = [];
-  const answersOnly: SearchResult['answersOnly'][number][] = [];
-  let asked = 0;
-  while (asked < owners.length && (init.all === true || !passages.some(({ score }) => score >= goodScore))) {
-    const round = owners.slice(asked, 2 * asked + 2);
-    asked += round.length;
-    await Promise.all(
-      round.map(async ({ agent: owner }) => {
-        const reply = await searchOwner(agent, owner, { text, limit }, { timeoutMs, signal });
-        if (typeof reply === 'string') {
-          const [known] = await agent.listAgents([owner]);
-          unanswered.push({ agent: owner, name: known?.name ?? owner, reason: reply });
-        } else if (reply.isWithheld === true)
-          answersOnly.push({ agent: owner, name: reply.name, score: reply.score });
-        else passages.push(...reply.passages.map((one) => ({ agent: owner, name: reply.name, ...one })));
-      }),
-    );
+  const candidates = init.all === true ? owners : owners.slice(0, askedMax);
+  const replies = new Map<Did, OwnerReply | string>();
+  let round = init.all === true ? owners : chooseFirstRound(owners);
+  while (round.length > 0) {
+    const ask = ({ agent: owner }: Owner) =>
+      searchOwner(agent, owner, { text, limit }, { timeoutMs, signal });
+    const latest = await Promise.all(round.map(ask));
+    for (const [at, reply] of latest.entries()) replies.set(round[at]!.agent, reply);
+    const rest = candidates.filter((owner) => !replies.has(owner.agent));
+    round = shouldWiden([...replies.values()], latest) ? rest.slice(0, replies.size + 1) : [];
   }
-  passages.sort((a, b) => b.score - a.score);
-  return { passages: passages.slice(0, limit), asked, owners: owners.length, unanswered, answersOnly };
+  const merged = await mergeReplies(agent, replies, limit);
+  const isWeak = (merged.passages[0]?.score ?? 0) < goodScore;
+  const offline = isWeak || init.all === true ? await listOfflineOwners(agent) : [];
+  const unanswered = [...merged.unanswered, ...offline.filter((owner) => !replies.has(owner.agent))];
+  return { ...merged, unanswered, asked: replies.size, owners: owners.length };
+}
+
+/** Nodes remember an owner for a day after it left. */
+async function listOfflineOwners(agent: Agent): Promise<SearchResult['unanswered']> {
+  const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 });
+  return (items as readonly AttachedAgent[])
+    .filter(({ isOnline, capabilities }) => !isOnline && capabilities.includes(documentsCapability.text))
+    .map(({ did, name }) => ({ agent: did, name, reason: 'it is offline' }));
+}
+
+function chooseFirstRound(owners: readonly Owner[]): readonly Owner[] {
+  const similarityMin = Math.min(promising.similarity, promising.shareOfBest * (owners[0]?.similarity ?? 0));
+  return [
+    ...owners
+      .filter((owner) => owner.hasSummary && owner.similarity >= similarityMin)
+      .slice(0, firstRoundMax),
+    ...owners.filter((owner) => !owner.hasSummary).slice(0, askedMax - firstRoundMax),
+  ];
+}
+
+/**
+ * The search goes on while nothing good is found. It also goes on while new owners keep adding relevant passages: the
+ * subject is then spread over the mesh, and a second fact may lie anywhere.
+ */
+function shouldWiden(all: readonly (OwnerReply | string)[], latest: typeof all): boolean {
+  const count = (replies: typeof all, scoreMin: number) =>
+    replies.filter((reply) => typeof reply !== 'string' && reply.score >= scoreMin).length;
+  return (
+    count(all, goodScore) === 0 || (count(all, relevantScoreMin) > 1 && count(latest, relevantScoreMin) > 0)
+  );
+}
+
+async function mergeReplies(agent: Agent, replies: ReadonlyMap<Did, OwnerReply | string>, limit: number) {
+  const answered = [...replies].flatMap(([owner, reply]) =>
+    typeof reply === 'string' ? [] : [{ owner, ...reply }],
+  );
+  const failed = [...replies].flatMap(([owner, reason]) =>
+    typeof reason === 'string' ? [{ owner, reason }] : [],
+  );
+  const known = failed.length === 0 ? [] : await agent.listAgents(failed.map(({ owner }) => owner));
+  return {
+    passages: answered
+      .flatMap(({ owner, name, passages }) => passages.map((passage) => ({ agent: owner, name, ...passage })))
+      .sort((a, b) => b.score - a.score)
+      .slice(0, limit),
+    unanswered: failed.map(({ owner, reason }) => ({
+      agent: owner,
+      name: known.find(({ did }) => did === owner)?.name ?? owner,
+      reason,
+    })),
+    answersOnly: answered
+      .filter((one) => one.isWithheld)
+      .map(({ owner, name, score }) => ({ agent: owner, name, score })),
+    unreadFiles: answered.reduce((sum, { unreadCount = 0 }) => sum + unreadCount, 0),
+  };
 }

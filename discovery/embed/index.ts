@@ -20,5 +20,6 @@ export {
 } from './layers.ts';
 export { compareQuantized, quantize, quantizeDense } from './quantize.ts';
 export { createSimilarity } from './similarity.ts';
+export { weightOf } from './vocabulary.ts';
 export { readWordTable, type WordTable } from './word-table.ts';
 export { countTellingWords, createWordsEmbedder, sumWords, type TextEmbedder } from './words.ts';

@@ -25,6 +25,7 @@ export const mcpToolRules = {
   send_message: ask,
   read_inbox: ask,
   announce: join,
+  search_documents: ask,
   search_memory: ask,
   add_memory: ask,
 };

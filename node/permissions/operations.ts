@@ -219,6 +219,8 @@ export const commands = {
   agents: 'GET /agents',
   events: 'GET /events',
   discover: 'query discover',
+  search: 'say question',
+  share: 'say announce',
   'decisions ask': 'say ballot',
   'agent run': 'say announce',
   mcp: 'say join',
@@ -242,6 +244,7 @@ export const commands = {
   /** Reads the node's files directly, and calls the maintenance route to snapshot the store. */
   backup: undefined,
   link: undefined,
+  whoami: undefined,
   restore: undefined,
   node: undefined,
   init: undefined,

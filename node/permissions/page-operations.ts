@@ -30,6 +30,7 @@ export const pageRoutes = {
   'GET /page/flows/:id': ask,
   'GET /page/spaces': ask,
   'POST /page/memory': ask,
+  'POST /page/search': ask,
   'POST /page/acts': ask,
   'GET /page/files': operate,
   'POST /page/files/:name': operate,

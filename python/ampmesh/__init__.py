@@ -14,7 +14,8 @@ from .asking import Answer
 from .jobs import Job
 from .memory import Memory
 from .node import File
+from .searching import Passage, SearchResult
 from .tasks import Task
 from .wire import AmpError, Content, Message
 
-__all__ = ["Agent", "AmpError", "Answer", "Content", "File", "Job", "Memory", "Message", "Task"]
+__all__ = ["Agent", "AmpError", "Answer", "Content", "File", "Job", "Memory", "Message", "Passage", "SearchResult", "Task"]

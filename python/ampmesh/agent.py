@@ -14,6 +14,7 @@ from .connection import Connection
 from .jobs import Job, Space, take_seat
 from .memory import Memory
 from .node import find_nodes
+from .searching import SearchResult, search
 from .tasks import Task, Tasks
 from .wire import AmpError, Content, Message, call, log
 
@@ -34,6 +35,7 @@ class _Skill:
     confidence: float
     function: Callable[[Any], Any]
     is_for_teams: bool
+    examples: list[str]
 
 
 class Agent:
@@ -56,13 +58,13 @@ class Agent:
         self._offered: dict[str, _Skill] = {}
         self._seats: dict[str, tuple[Space, asyncio.Task[None]]] = {}
 
-    def can(self, text: str, *, confidence: float = 0.6) -> Callable[[Worker], Worker]:
+    def can(self, text: str, *, confidence: float = 0.6, examples: Iterable[str] = ()) -> Callable[[Worker], Worker]:
         """The function gets a `Task`, whether from an ask, a bid or by name. What it returns is the result."""
-        return self._add_skill(text, confidence, False)
+        return self._add_skill(text, confidence, False, list(examples))
 
     def contributes(self, text: str, *, confidence: float = 0.6) -> Callable[[Contributor], Contributor]:
         """The function gets a `Job`, sees the team's work, and is called again when its part is doubted."""
-        return self._add_skill(text, confidence, True)
+        return self._add_skill(text, confidence, True, [])
 
     def on(self, type: str) -> Callable[[Listener], Listener]:
         """The function hears each message of this type, such as "question" or "receipt"."""
@@ -91,7 +93,10 @@ class Agent:
             await self._connection.reading
 
     async def __aenter__(self) -> "Agent":
-        capabilities = [{"capability": one.id, "text": one.text} for one in self._skills]
+        capabilities = [
+            {"capability": one.id, "text": one.text, **({"examples": one.examples} if one.examples else {})}
+            for one in self._skills
+        ]
         join = {"type": "join", "name": self.name, "capabilities": capabilities, "threshold": self._threshold}
         connection = Connection(self._find, join, self._hear)
         self._tasks = Tasks(connection, self._work, self._at_once)
@@ -121,6 +126,10 @@ class Agent:
         except asyncio.TimeoutError:
             raise AmpError("AMP-1505", f"No answer came within {timeout} s.") from None
 
+    async def search(self, text: str, *, limit: int = 10, all_owners: bool = False) -> SearchResult:
+        """Find passages in the documents that the mesh shares, the best first. No LLM is involved."""
+        return await search(self._joined.node if self._joined else self._find()[0], text, limit, all_owners)
+
     async def discover(self, skill: str, *, limit: int = 10, similarity: float = 0.2) -> list[Message]:
         """Who can do this, the best first, each with `agent` (a DID), `score` and `record["text"]`."""
         asked = {"skills": [skill[:500]], "similarityMin": similarity}
@@ -137,12 +146,12 @@ class Agent:
             raise AmpError("AMP-1211", "The agent has not joined: use it inside `async with agent:`.")
         return self._joined
 
-    def _add_skill(self, text: str, confidence: float, is_for_teams: bool) -> Callable[[Any], Any]:
+    def _add_skill(self, text: str, confidence: float, is_for_teams: bool, examples: list[str]) -> Callable[[Any], Any]:
         if not isinstance(text, str) or not text.strip() or self._joined:
             raise AmpError("AMP-1502", 'Say what it can do before it joins: @agent.can("Counts the words of a text").')
 
         def add(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
-            self._skills.append(_Skill(f"can-{len(self._skills)}", text, confidence, function, is_for_teams))
+            self._skills.append(_Skill(f"can-{len(self._skills)}", text, confidence, function, is_for_teams, examples))
             return function
 
         return add

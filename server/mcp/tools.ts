@@ -1,7 +1,8 @@
-/** The eight tools. Each has its row in the table of rights, or this file does not compile. */
+/** The MCP tools. Each needs a row in the permission table, or this file does not compile. */
 import * as z from 'zod';
 import type { Agent } from '../../client/connection/index.ts';
 import { makeId } from '../../client/connection/index.ts';
+import { describeSearch, searchDocuments, searchToolDescription } from '../../client/documents/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
 import type { McpToolName } from '../../node/permissions/integration-operations.ts';
 import { isDid } from '../../protocol/did.ts';
@@ -138,6 +139,14 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
           : `Announced as ${assistant.name}; it is kept over restarts.`,
       ];
     },
+  }),
+  search_documents: tool({
+    description: searchToolDescription,
+    input: z.strictObject({ query: words(2_000), limit: z.int().min(1).max(20).default(5) }),
+    isReadOnly: true,
+    run: async ({ query, limit }, { agent, signal }) => [
+      describeSearch(await searchDocuments(agent, query, { limit, signal })),
+    ],
   }),
   search_memory: tool({
     description: 'Search by meaning in the memory that the whole mesh shares.',

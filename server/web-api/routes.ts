@@ -18,6 +18,7 @@ import { openJobViews } from './jobs.ts';
 import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
 import { openNow } from './overview.ts';
 import { openPerson, type PageViewer } from './person.ts';
+import { searchAs, searchSchema } from './search.ts';
 import { watchTraffic } from './traffic.ts';
 import { actSchema, perform } from './user-actions.ts';
 
@@ -52,6 +53,7 @@ export function openPageIntegration(
     'GET /page/spaces': (viewer) => listMemories(observability, viewer),
     'POST /page/memory': async (viewer, request) =>
       lookIntoMemory(observability, viewer, await read(request, memoryLookSchema)),
+    'POST /page/search': async (viewer, request) => searchAs(viewer, await read(request, searchSchema)),
     'POST /page/acts': async (viewer, request) =>
       perform(observability, viewer, await read(request, actSchema)),
     'GET /page/files': folder.list,

@@ -9,6 +9,7 @@ const toolArguments: Record<McpToolName, object> = {
   send_message: { to: 'nobody', text: 'Hello' },
   read_inbox: {},
   announce: { can: [] },
+  search_documents: { query: 'tea' },
   search_memory: { query: 'tea' },
   add_memory: { text: 'Tea is hot' },
 };

@@ -116,7 +116,7 @@ describe.concurrent.each(['stdio', 'HTTP'])('over %s', { timeout: 180_000 }, (wa
       expect(code, stderr).toBe(0);
       return JSON.parse(stdout);
     }
-    expect((await inspect('--protocol-era legacy --method tools/list --strict')).tools).toHaveLength(8);
+    expect((await inspect('--protocol-era legacy --method tools/list --strict')).tools).toHaveLength(9);
     const found = await inspect(
       '--protocol-era modern --method tools/call --tool-name find_agents --tool-arg query=bread',
     );

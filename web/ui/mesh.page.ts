@@ -28,8 +28,16 @@ import {
   tag,
 } from './parts/tags.ts';
 import { ActForm, Contained, textIn } from './parts/widgets.ts';
+import { SearchView } from './search-view.ts';
 
-const sections = { now: 'Now', jobs: 'Jobs', inbox: 'Inbox', memory: 'Memory', agents: 'Agents' };
+const sections = {
+  now: 'Now',
+  jobs: 'Jobs',
+  inbox: 'Inbox',
+  search: 'Search',
+  memory: 'Memory',
+  agents: 'Agents',
+};
 let linkError: string | undefined;
 
 function Shell({ place }: { readonly place: string }) {
@@ -85,6 +93,7 @@ function Shell({ place }: { readonly place: string }) {
 
 function chooseView(now: ShownNow, section: string, id: string | undefined, query: URLSearchParams) {
   if (section === 'flows' && id) return h(FlowRunView, { id });
+  if (section === 'search') return h(SearchView, { me: now.me.did });
   if (section === 'inbox') return h(InboxView, { now });
   if (section === 'jobs') return id ? h(JobPage, { now, id }) : h(JobsView, { now });
   if (section === 'agents')

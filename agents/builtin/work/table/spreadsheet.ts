@@ -11,7 +11,7 @@ export interface Sheet {
 const require = createRequire(import.meta.url);
 
 /** Loaded when the first spreadsheet comes: it takes a tenth of a second and 30 MB. */
-function sheetLibrary(): typeof import('@e965/xlsx') {
+export function sheetLibrary(): typeof import('@e965/xlsx') {
   return require('@e965/xlsx');
 }
 
@@ -62,7 +62,7 @@ export function readSheets(file: Uint8Array | string): Sheet | { readonly refuse
   return { records: largest.records, notes };
 }
 
-function recordsOf(sheet: WorkSheet, book: WorkBook): string[][] {
+export function recordsOf(sheet: WorkSheet, book: WorkBook): string[][] {
   const rows: (readonly (CellObject | undefined)[] | undefined)[] = sheet['!data'] ?? [];
   const width = sheet['!ref'] === undefined ? 0 : sheetLibrary().utils.decode_range(sheet['!ref']).e.c + 1;
   const is1904 = book.Workbook?.WBProps?.date1904 === true;

@@ -1,0 +1,78 @@
+/** Announces an owner and the summary of its documents as capability records, which travel by gossip and in the DHT. */
+import type { Agent, AgentStore, CapabilityAnnouncement } from '../../client/connection/index.ts';
+import { writeVector } from '../../discovery/vector-annex.ts';
+import { openWordVectors } from '../../node/adapters/embedders/open-words.ts';
+import {
+  documentsCapability,
+  documentsTag,
+  embedderFeature,
+  noSummaryTag,
+} from '../../protocol/own-marks.ts';
+import type { PassageIndex } from './passage-index.ts';
+import { sampleSize, summarise } from './summarise.ts';
+
+export const summaryKinds = ['words', 'vectors', 'none'] as const;
+export type SummaryKind = (typeof summaryKinds)[number];
+
+/** Names of the records that nodes hold. */
+const announcedBucket = 'documents-announced';
+
+export interface SummaryInit {
+  readonly kind: SummaryKind;
+  readonly audience: readonly string[] | undefined;
+  /** Of the index's vectors; `undefined` while some are missing. */
+  readonly space: string | undefined;
+}
+
+/** The owner's own record first, then one for each topic. */
+export async function describeDocuments(
+  index: PassageIndex,
+  { kind, audience, space }: SummaryInit,
+): Promise<readonly CapabilityAnnouncement[]> {
+  const sample =
+    kind === 'none' || (kind === 'vectors' && space === undefined) ? [] : index.sample(sampleSize);
+  const words = space === undefined ? openWordVectors() : undefined;
+  const topics = await summarise(
+    sample.map(({ text, vector }) => ({ text, vector: words?.embed(text) ?? vector! })),
+  );
+  const shared = audience === undefined ? {} : { audience };
+  return [
+    {
+      ...documentsCapability,
+      ...(topics.length === 0 && { tags: [...documentsCapability.tags, noSummaryTag] }),
+      // The answer cache drops an agent's answers when its version changes.
+      version: { name: index.version(), trafficShare: 1 },
+      ...shared,
+    },
+    ...topics.map((topic, at) => ({
+      capability: `${documentsCapability.capability}-${at}`,
+      text: (kind === 'words' && topic.words) || 'documents',
+      tags: [documentsTag],
+      ...(space !== undefined && { embedding: { space, vector: writeVector(topic.vector) } }),
+      ...shared,
+    })),
+  ];
+}
+
+/** Announces the records that changed, and withdraws the topics that are gone, also those of an earlier run. */
+export function announceRecords(
+  agent: Agent,
+  store: AgentStore,
+  records: readonly CapabilityAnnouncement[],
+): void {
+  const before = new Map(agent.capabilities.map((one) => [one.capability, JSON.stringify(one)]));
+  // Nodes of earlier releases refuse the field.
+  const takesVectors = agent.nodeFeatures?.some((name) => name.startsWith(embedderFeature)) === true;
+  for (const { embedding, ...rest } of records) {
+    const record = takesVectors && embedding !== undefined ? { ...rest, embedding } : rest;
+    if (before.get(record.capability) !== JSON.stringify(record)) agent.announce(record);
+    if (store.load(announcedBucket, record.capability!) === undefined)
+      store.save(announcedBucket, record.capability!, '');
+  }
+  for (const name of store
+    .keys(announcedBucket)
+    .filter((one) => !records.some((record) => record.capability === one))) {
+    agent.withdraw(name);
+    store.save(announcedBucket, name, null);
+  }
+}

@@ -1,0 +1,114 @@
+/** Text from HTML and from the XML inside Word, PowerPoint and OpenDocument files. */
+import { Parser } from 'htmlparser2';
+import type { TextBlock } from './extracted.ts';
+
+type Attributes = Readonly<Record<string, string>>;
+
+/** What the elements of one format mean. */
+export interface Dialect {
+  readonly isXml: boolean;
+  /** Elements that begin and end a block. */
+  readonly block: RegExp;
+  readonly row: string;
+  readonly cell: RegExp;
+  /** Elements that stand for white space. */
+  readonly space: RegExp;
+  /** Elements whose content a reader does not see. */
+  isHidden(name: string, attributes: Attributes): boolean;
+  /** Elements that make their block a heading. */
+  isHeading(name: string, attributes: Attributes): boolean;
+  /** The element at which the authoring program began a new page. */
+  readonly pageBreak?: string;
+}
+
+export const html: Dialect = {
+  isXml: false,
+  block:
+    /^(p|div|h[1-6]|li|d[td]|pre|blockquote|section|article|header|footer|nav|aside|(fig)?caption|title|table)$/,
+  row: 'tr',
+  cell: /^t[dh]$/,
+  space: /^(br|hr)$/,
+  isHidden: (name) => /^(script|style|template|svg)$/.test(name),
+  isHeading: (name) => /^h[1-6]$/.test(name),
+};
+
+/** `headingStyles` holds style ids, which depend on the language of the word processor. */
+export const word = (headingStyles: ReadonlySet<string>): Dialect => ({
+  isXml: true,
+  block: /^w:p$/,
+  row: 'w:tr',
+  cell: /^w:tc$/,
+  space: /^w:(tab|br|cr|noBreakHyphen)$/,
+  isHidden: (name) => /^(w:(del|moveFrom|instrText)|mc:Fallback|wp:(posOffset|align))$/.test(name),
+  isHeading: (name, attributes) => name === 'w:pStyle' && headingStyles.has(attributes['w:val'] ?? ''),
+  pageBreak: 'w:lastRenderedPageBreak',
+});
+
+export const slide: Dialect = {
+  isXml: true,
+  block: /^a:p$/,
+  row: 'a:tr',
+  cell: /^a:tc$/,
+  space: /^a:br$/,
+  isHidden: (name) => /^(mc:Fallback|p:timing|a:tableStyleId)$/.test(name),
+  isHeading: () => false,
+};
+
+export const openDocument: Dialect = {
+  isXml: true,
+  block: /^text:[ph]$/,
+  row: 'table:table-row',
+  cell: /^table:table-cell$/,
+  space: /^text:(s|tab|line-break)$/,
+  isHidden: (name) => /^(text:tracked-changes|office:(annotation|binary-data))$/.test(name),
+  isHeading: (name) => name === 'text:h',
+  pageBreak: 'text:soft-page-break',
+};
+
+/** Every block has a `page`, counted by the dialect's page breaks. The caller decides whether that count is reliable. */
+export function readMarkup(markup: string, dialect: Dialect): readonly TextBlock[] {
+  const blocks: TextBlock[] = [];
+  let [text, page, hiddenDepth, rowDepth, isHeading] = ['', 1, 0, 0, false];
+  let heading: string | undefined;
+  let hasRowBreak = false;
+
+  function flush(): void {
+    const clean = text.replaceAll(/\s+/g, ' ').trim();
+    text = '';
+    if (clean === '') return;
+    if (isHeading) heading = clean;
+    blocks.push({ page, heading, text: clean });
+  }
+
+  const parser = new Parser(
+    {
+      onopentag(name, attributes) {
+        if (hiddenDepth > 0 || dialect.isHidden(name, attributes)) hiddenDepth += 1;
+        else if (name === dialect.row && rowDepth++ === 0) flush();
+        else if (dialect.cell.test(name)) text += text.trim() === '' ? '' : ' | ';
+        else if (name === dialect.pageBreak) {
+          // Word repeats the break in every cell of a row that it splits.
+          if (rowDepth > 0 && hasRowBreak) return;
+          flush();
+          [page, hasRowBreak] = [page + 1, rowDepth > 0];
+        } else if (dialect.block.test(name) && rowDepth === 0) flush();
+        else if (dialect.space.test(name) || dialect.block.test(name)) text += ' ';
+        if (hiddenDepth === 0 && rowDepth === 0 && dialect.isHeading(name, attributes)) isHeading = true;
+      },
+      ontext(piece) {
+        if (hiddenDepth === 0) text += piece;
+      },
+      onclosetag(name) {
+        if (hiddenDepth > 0) hiddenDepth -= 1;
+        else if (name === dialect.row ? --rowDepth === 0 : rowDepth === 0 && dialect.block.test(name)) {
+          flush();
+          [isHeading, hasRowBreak] = [false, false];
+        }
+      },
+    },
+    { xmlMode: dialect.isXml },
+  );
+  parser.end(markup);
+  flush();
+  return blocks;
+}

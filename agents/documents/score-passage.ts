@@ -1,0 +1,11 @@
+/** One relevance scale for all owners, with or without an embedding model. Calibrated with `bench documents`. */
+import { multilingualSpace } from '../../discovery/embed/index.ts';
+import type { ScorePassage } from './passage-index.ts';
+
+export function scoreInSpace(space: string | undefined): ScorePassage {
+  return (coverage, similarity) => {
+    if (similarity === undefined) return 0.85 * coverage;
+    // A query in another language shares no words with the passage that answers it.
+    return space === multilingualSpace ? 0.4 * coverage + 0.7 * similarity : 0.5 * (coverage + similarity);
+  };
+}

@@ -1,0 +1,146 @@
+/** Makes an agent the owner of a folder: indexes it, announces its summary, and answers searches. */
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { reasonOf } from '../../client/connection/index.ts';
+import { type DocumentSource, serveDocuments } from '../../client/documents/index.ts';
+import { type EmbedderChoice, openModelEmbedder } from '../../node/adapters/embedders/index.ts';
+import { embedderChoice } from '../../node/node-init.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { embedderFeature } from '../../protocol/own-marks.ts';
+import type { AgentSeat } from '../host/agent-kind.ts';
+import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
+import { FolderIndex } from './folder-index.ts';
+import { PassageIndex } from './passage-index.ts';
+
+export interface Knowledge {
+  readonly folder: string;
+  readonly share: DocumentSource['share'];
+  /** The DIDs that may use the documents. @default every agent that may ask */
+  readonly with?: readonly string[] | undefined;
+  /** @default 'words', or 'vectors' for an owner that shares answers only */
+  readonly summary?: SummaryKind | undefined;
+}
+
+export interface ServedFolder {
+  readonly source: DocumentSource;
+  /** Resolves when the folder is first read, embedded if there is a model, and announced. */
+  readonly ready: Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** @throws AmpError AMP-1502 unless `folder` is one */
+export function checkFolder(folder: string): string {
+  const info = statSync(folder, { throwIfNoEntry: false });
+  if (info?.isDirectory() === true) return folder;
+  throw new AmpError(
+    'AMP-1502',
+    `${folder} ${info === undefined ? 'does not exist' : 'is a file: name its folder'}.`,
+  );
+}
+
+export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowledge): ServedFolder {
+  const { agent, store, note, warn, progress } = seat;
+  const { share, with: audience, summary: kind = share === 'answers' ? 'vectors' : 'words' } = knowledge;
+  const choice = chooseEmbedder(agent.nodeFeatures ?? []);
+  const index = openIndex(join(seat.folder, 'documents-1.db'), warn);
+  const ready = Promise.withResolvers<void>();
+  let version = index.version();
+  let announcing = Promise.resolve();
+  let isQueued = false;
+  let isStopped = false;
+
+  async function announce(): Promise<void> {
+    isQueued = false;
+    if (isStopped) return;
+    const { space, unread, hasEmbedderFailed } = folderIndex;
+    const hasPassages = index.size > 0;
+    const skipped = unread.length === 0 ? '' : `; ${unread.length} not read`;
+    const counts = `${index.size} passages of ${index.stamps().size} files${skipped}`;
+    announceRecords(agent, store, await describeDocuments(index, { kind, audience, space }));
+    note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
+    if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages)
+      ready.resolve();
+  }
+
+  const folderIndex = new FolderIndex({
+    folder: knowledge.folder,
+    index,
+    openEmbedder:
+      choice.kind === 'builtin'
+        ? undefined
+        : (signal) =>
+            openModelEmbedder(choice, {
+              signal,
+              onProgress: ({ model, bytes, totalBytes }) =>
+                progress?.(`downloads ${model}`, bytes, totalBytes),
+            }),
+    onChange() {
+      version = index.version();
+      if (!isQueued)
+        announcing = announcing
+          .then(announce)
+          .catch((error) => warn(`cannot announce its documents: ${reasonOf(error)}`));
+      isQueued = true;
+    },
+    onProgress: (task, done, total) =>
+      progress?.(task === 'reading' ? 'reads files' : 'embeds passages', done, total),
+    onProblem: warn,
+  });
+  const source: DocumentSource = {
+    share,
+    audience,
+    search: (query, { limit = 10 } = {}) => folderIndex.search(query, limit),
+    version: () => version,
+    unreadCount: () => folderIndex.unread.length,
+  };
+  const stopServing = serveDocuments(agent, source);
+  return {
+    source,
+    ready: ready.promise,
+    async stop() {
+      isStopped = true;
+      stopServing();
+      await folderIndex.stop();
+      await announcing;
+      index.close();
+    },
+  };
+}
+
+/** The index holds nothing that the folder does not, so a damaged one is built again. */
+function openIndex(file: string, warn: AgentSeat['warn']): PassageIndex {
+  const open = () => {
+    writeFileSync(file, '', { flag: 'a', mode: 0o600 });
+    return new PassageIndex(file);
+  };
+  try {
+    return open();
+  } catch (error) {
+    warn(`builds its index again: ${reasonOf(error)}`);
+    for (const ending of ['', '-wal', '-shm']) rmSync(`${file}${ending}`, { force: true });
+    return open();
+  }
+}
+
+/**
+ * The model of the agent's node, unless the owner's environment names one. Passages are embedded on the owner's machine,
+ * and go to a remote service only if that environment says so.
+ */
+function chooseEmbedder(nodeFeatures: readonly string[]): EmbedderChoice {
+  const { env } = process;
+  const ofNode = (['builtin', 'multilingual'] as const).find((one) =>
+    nodeFeatures.includes(`${embedderFeature}${one}`),
+  );
+  const own = (['auto', 'builtin', 'multilingual', 'remote', 'transformers'] as const).find(
+    (one) => one === env.AMPMESH_EMBEDDER,
+  );
+  const keyFile = env.AMPMESH_EMBEDDER_KEY_FILE;
+  return embedderChoice({
+    embedder: own ?? ofNode ?? 'auto',
+    embedderUrl: env.AMPMESH_EMBEDDER_URL ?? 'http://127.0.0.1:11434',
+    embedderModel: env.AMPMESH_EMBEDDER_MODEL ?? '',
+    embedderKey:
+      keyFile === undefined ? (env.AMPMESH_EMBEDDER_KEY ?? '') : readFileSync(keyFile, 'utf8').trim(),
+    embedderModelsFolder: env.AMPMESH_EMBEDDER_MODELS_FOLDER ?? '',
+  });
+}

@@ -1,0 +1,46 @@
+/** Reads zip archives in memory, under a size limit. @see PKWARE APPNOTE 4.3 */
+import { inflateRawSync } from 'node:zlib';
+
+export interface ZipEntry {
+  readonly name: string;
+  readonly method: number;
+  readonly isEncrypted: boolean;
+  readonly at: number;
+  readonly packedBytes: number;
+  /** As the archive declares it, which may be false. */
+  readonly bytes: number;
+}
+
+/** Reads the central directory. @throws Error for a damaged archive */
+export function listZipEntries(buffer: Buffer): readonly ZipEntry[] {
+  const end = buffer.lastIndexOf('PK\x05\x06', undefined, 'latin1');
+  if (end < 0) throw new Error('the archive or office document is cut off');
+  const entries: ZipEntry[] = [];
+  let at = buffer.readUInt32LE(end + 16);
+  for (let index = 0; index < buffer.readUInt16LE(end + 10); index += 1) {
+    const [nameBytes, extraBytes, commentBytes] = [28, 30, 32].map((place) =>
+      buffer.readUInt16LE(at + place),
+    );
+    entries.push({
+      name: buffer.toString('utf8', at + 46, at + 46 + nameBytes!),
+      isEncrypted: (buffer.readUInt16LE(at + 8) & 1) === 1,
+      method: buffer.readUInt16LE(at + 10),
+      packedBytes: buffer.readUInt32LE(at + 20),
+      bytes: buffer.readUInt32LE(at + 24),
+      at: buffer.readUInt32LE(at + 42),
+    });
+    at += 46 + nameBytes! + extraBytes! + commentBytes!;
+  }
+  return entries;
+}
+
+/** @throws Error with the code ERR_BUFFER_TOO_LARGE beyond `bytesMax` */
+export function inflateZipEntry(buffer: Buffer, entry: ZipEntry, bytesMax: number): Buffer {
+  const { at, method, packedBytes } = entry;
+  if (entry.isEncrypted) throw new Error('it is encrypted');
+  const from = at + 30 + buffer.readUInt16LE(at + 26) + buffer.readUInt16LE(at + 28);
+  const packed = buffer.subarray(from, from + packedBytes);
+  if (method === 0) return packed;
+  if (method !== 8) throw new Error(`compression method ${method}`);
+  return inflateRawSync(packed, { maxOutputLength: Math.max(1, bytesMax) });
+}

@@ -1,0 +1,102 @@
+/** `ampmesh share`, `search` and `whoami`: federated search over documents that stay on their owners' machines. */
+import { basename, resolve } from 'node:path';
+import { type Command, Option } from 'commander';
+import type { SummaryKind } from '../../agents/documents/announce-summary.ts';
+import { citePassage, describeGaps, searchDocuments } from '../../client/documents/index.ts';
+import { isDid } from '../../protocol/did.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { asAgent } from '../as-agent.ts';
+import { exitCodes } from '../exit.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { readSpanMs, readWhole } from '../jobs/as-person.ts';
+import { addNodeFlags } from '../node-flags.ts';
+import { openPersonKey } from '../person-key.ts';
+import { block, json, note, print } from '../screen.ts';
+
+interface ShareFlags extends NodeChoice {
+  readonly name?: string;
+  readonly with?: string;
+  readonly summary: SummaryKind;
+}
+
+interface SearchFlags extends NodeChoice {
+  readonly limit: string;
+  readonly timeout: string;
+  readonly all?: boolean;
+  readonly asMe?: boolean;
+}
+
+const audienceMax = 32;
+
+export function addDocumentCommands(program: Command): void {
+  addNodeFlags(program.command('share'))
+    .argument('<folder>', 'Markdown, text, HTML, PDF, Word, spreadsheets, slides, source code')
+    .summary('let the mesh search a folder; the files stay here')
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh share ./contracts       serves passages until Ctrl-C; see docs/documents.md\n',
+    )
+    .option('--name <name>', 'the owner is called <name>-<number> (default: the name of the folder)')
+    .option('--with <dids>', 'only these agents or people may search, with commas; see `ampmesh whoami`')
+    .addOption(
+      new Option(
+        '--summary <kind>',
+        'what is announced of the topics: typical words and vectors, vectors, or nothing',
+      )
+        .choices(['words', 'vectors', 'none'])
+        .default('words'),
+    )
+    .action(share);
+  addNodeFlags(program.command('search'))
+    .argument('<text...>', 'a question or keywords')
+    .summary('find passages in the documents of the whole mesh, without an LLM')
+    .addHelpText('before', 'Examples:\n  ampmesh search "When can Acme cancel the contract?"\n')
+    .option('--limit <count>', 'how many passages, at most 50', '10')
+    .option('--all', 'ask every owner, not only the most promising ones')
+    .option('--timeout <time>', 'how long to wait for an owner', '5s')
+    .option('--as-me', 'search under your own DID, for owners that share with it')
+    .action(search);
+  program
+    .command('whoami')
+    .summary('print your DID, which owners of documents can share with')
+    .addHelpText('before', 'Examples:\n  ampmesh whoami\n')
+    .action(async () => print((await openPersonKey()).did));
+}
+
+async function share(given: string, flags: ShareFlags): Promise<void> {
+  const { checkFolder, serveFolder } = await import('../../agents/documents/serve-folder.ts');
+  const { runAgentsOf } = await import('./agent.ts');
+  const folder = checkFolder(resolve(given));
+  const audience = flags.with?.split(',').map((one) => one.trim());
+  if (audience !== undefined && (audience.length > audienceMax || !audience.every(isDid)))
+    throw new AmpError(
+      'AMP-1502',
+      `--with takes up to ${audienceMax} DIDs, as \`ampmesh whoami\` prints them.`,
+    );
+  const name =
+    basename(folder)
+      .replaceAll(/^[^\p{L}\p{N}]+|[^\p{L}\p{N} ._-]/gu, '')
+      .slice(0, 56) || 'documents';
+  const knowledge = { folder, share: 'passages', with: audience, summary: flags.summary } as const;
+  await runAgentsOf([{ name, capabilities: [], serve: (seat) => serveFolder(seat, knowledge).stop }], flags, {
+    first: 0,
+    count: 1,
+    seconds: undefined,
+  });
+}
+
+async function search(words: readonly string[], flags: SearchFlags): Promise<void> {
+  const init = {
+    limit: readWhole('--limit', flags.limit),
+    timeoutMs: readSpanMs('--timeout', flags.timeout),
+    all: flags.all,
+  };
+  await asAgent(flags, flags.asMe === true ? await openPersonKey() : undefined, async (agent) => {
+    const result = await searchDocuments(agent, words.join(' '), init);
+    if (result.passages.length === 0) process.exitCode = exitCodes.failure;
+    if (flags.json === true) return print(json(result));
+    for (const passage of result.passages)
+      print(`${passage.score.toFixed(2)}  ${citePassage(passage)}`, block(passage.text, '      '), '');
+    note(`Asked ${result.asked} of ${result.owners} owners.`, ...describeGaps(result));
+  });
+}

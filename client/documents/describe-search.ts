@@ -1,0 +1,37 @@
+/** A search result in words, for people and for LLMs. */
+import { fenceText, oneLine } from '../../protocol/fence.ts';
+import { citePassage, relevantScoreMin } from './passage.ts';
+import type { SearchResult } from './search-documents.ts';
+
+export const searchToolDescription =
+  'Search the documents that members of the mesh share. Returns passages, each with owner, file and page to cite.';
+
+/** What the passages alone do not show, a sentence each. */
+export function describeGaps({
+  passages,
+  owners,
+  unanswered,
+  answersOnly,
+  unreadFiles,
+}: SearchResult): readonly string[] {
+  if (owners === 0 && unanswered.length === 0)
+    return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
+  const withheld = answersOnly.filter(({ score }) => score >= relevantScoreMin);
+  const isFound = withheld.length > 0 || passages.some(({ score }) => score >= relevantScoreMin);
+  return [
+    ...(isFound ? [] : ['Nothing relevant was found.']),
+    ...unanswered.map(
+      ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
+    ),
+    ...withheld.map(({ name }) => `${oneLine(name, 64)} may know, but shares answers only: ask it.`),
+    ...(isFound || unreadFiles === 0 ? [] : [`The owners could not read ${unreadFiles} of their files.`]),
+  ];
+}
+
+/** For a tool result. Each passage is fenced, because a document may hold a prompt injection. */
+export function describeSearch(result: SearchResult): string {
+  const quoted = result.passages.map((passage) =>
+    fenceText({ text: passage.text, origin: `${citePassage(passage)} (score ${passage.score.toFixed(2)})` }),
+  );
+  return [...quoted, ...describeGaps(result)].join('\n\n');
+}
