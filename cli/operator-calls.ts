@@ -23,7 +23,7 @@ export function callAsOperator<Answer>(flags: OperatorFlags, route: string, body
 
 const reasons = {
   silent: 'does not answer; it learns of it when it is back, unless its release is older',
-  refuses: 'does not follow this node: its setting `operators` does not name it',
+  refuses: 'does not follow this node: its setting `operators` does not name it, or it runs an older release',
 } as const;
 
 export function printUnheard(unheard: readonly UnconfirmedNode[]): void {

@@ -263,11 +263,11 @@ async function startOn(
   const parts: NodeParts = { store, clock, transport, directory, peer, blobs, exchange, channels, embedder };
   const views = createNodeViews(peer, { ...init, meshId, did, startedAtMs: clock.nowMs() }, () => ({
     addresses: transport.addresses(),
-    connections: transport.connectionList(),
+    connections: nameConnections(transport),
     blobBytes: blobs.usedBytes,
   }));
   metrics.observe(peer, transport, () => gateway.connectionCount);
-  const maintenance = createMaintenance({ ...parts, registry: metrics.registry }, init);
+  const maintenance = createMaintenance({ ...parts, registry: metrics.registry, mesh }, init);
   const observability = await openObservability(
     { ...parts, registry: metrics.registry, mesh, maintenance },
     init,
@@ -396,6 +396,13 @@ async function stopParts({
   await transport.stop();
   clock.stop();
   store.close();
+}
+
+function nameConnections(transport: Libp2pTransport) {
+  const names = new Map(transport.links.neighbours().map(({ node, name }) => [node, name]));
+  return transport
+    .connectionList()
+    .map((connection) => ({ ...connection, name: names.get(connection.node) }));
 }
 
 function closeServer(server: Server): Promise<void> {

@@ -52,3 +52,9 @@ function areTexts(said: unknown): said is readonly string[] {
 export function isLoopbackAddress(address: string): boolean {
   return /^\/ip(4\/127\.|6\/::1\/)/.test(address);
 }
+
+/** Returns at most eight addresses for a link. Loopback addresses are used only if there are no others. */
+export function chooseLinkAddresses(addresses: readonly string[]): readonly string[] {
+  const external = addresses.filter((address) => !isLoopbackAddress(address));
+  return [...new Set(external.length > 0 ? external : addresses)].slice(0, 8);
+}

@@ -8,7 +8,7 @@ import { AmpError } from '../protocol/errors.ts';
 import { suggest } from '../protocol/suggest.ts';
 import { openIntegrations } from './integrations.ts';
 import { runDetachedWork } from './job-runner.ts';
-import { isLoopbackAddress, type JoinFacts, writeJoinLink } from './join-link.ts';
+import { chooseLinkAddresses, type JoinFacts, writeJoinLink } from './join-link.ts';
 import { readJoinArgument, type SettledNode, settleNode } from './joined-mesh.ts';
 import { type NodeSettings, type SettingSources, settingNames } from './settings.ts';
 
@@ -127,13 +127,11 @@ function joinLinkOf(
   addresses: readonly string[],
   { mesh, swarmKey, operators, bootstrap, embedder }: NodeSettings,
 ): string {
-  const all = [...addresses, ...bootstrap];
-  const external = all.filter((address) => !isLoopbackAddress(address));
   return writeJoinLink({
     mesh,
     operators,
     ...(embedder === 'multilingual' && { embedder }),
-    bootstrap: (external.length > 0 ? external : all).slice(0, 8),
+    bootstrap: chooseLinkAddresses([...addresses, ...bootstrap]),
     ...(swarmKey === '' ? {} : { swarmKey }),
   });
 }

@@ -111,6 +111,19 @@ function findMore(
       'Jobs and queues stop if their keeper is lost.',
       'Run at least three nodes that may be keepers. A new node becomes one after a minute.',
     );
+  const administration = toleratedLosses?.administration ?? 1;
+  if (administration === 0 && neighbours.length > 0)
+    note(
+      'operators',
+      'Only one running node can issue tokens and invite nodes.',
+      'Run "ampmesh mesh operators add NODE" there, and keep the recovery key off that machine.',
+    );
+  if (administration < 0 && neighbours.length > 0)
+    note(
+      'operators',
+      'No operator node is reachable, so nobody can revoke a token or invite a node.',
+      'Start one, or follow "Lost operator" in docs/runbooks.md.',
+    );
   if (awaited.length > 0)
     note('awaited', `Still dialling: ${awaited.join(', ')}.`, 'Ask again in ten seconds.');
   // Nodes of earlier releases do not report their embedder.

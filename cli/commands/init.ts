@@ -6,6 +6,7 @@ import { networkInterfaces } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
+import { createAgentKey } from '../../client/connection/index.ts';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { createSecureRng } from '../../node/adapters/secure-rng.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
@@ -63,6 +64,8 @@ async function runInit(flags: InitFlags): Promise<void> {
   const announce = (flags.address ?? '127.0.0.1').split(',').map((host) => toMultiaddr(host.trim(), port));
   const data = join(folder, '.ampmesh', flags.name);
   const did = createIdentity(data);
+  const recoveryKey = await createAgentKey();
+  const operators = [did, recoveryKey.did];
   const swarmKey = flags.closed === true ? randomBytes(32).toString('hex') : undefined;
   const config = {
     name: flags.name,
@@ -70,8 +73,7 @@ async function runInit(flags: InitFlags): Promise<void> {
     data,
     ...(flags.address === undefined ? { listen: announce } : { listen: listenFor(announce, port), announce }),
     ...(swarmKey === undefined ? {} : { swarmKey }),
-    // Tokens that are made at this node are good in the whole mesh.
-    operators: [did],
+    operators,
   };
   mkdirSync(dirname(file), { recursive: true });
   writeFileSync(
@@ -79,20 +81,26 @@ async function runInit(flags: InitFlags): Promise<void> {
     `# Settings of one ampmesh node; "ampmesh config show --origin" lists them all.\n${stringify(config)}`,
     { mode: 0o600 },
   );
+  // The key of an earlier mesh is never overwritten.
+  const isTaken = existsSync(join(folder, 'ampmesh-recovery.key'));
+  const recoveryFile = join(folder, `ampmesh-recovery${isTaken ? `-${recoveryKey.did.slice(-8)}` : ''}.key`);
+  writeFileSync(recoveryFile, `${await recoveryKey.export()}\n`, { mode: 0o600, flush: true });
   const bootstrap = announce.map((address) => `${address}/p2p/${toPeerId(did)}`);
   const link = writeJoinLink({
     mesh: flags.mesh,
     bootstrap,
-    operators: [did],
+    operators,
     ...(swarmKey === undefined ? {} : { swarmKey }),
   });
-  if (flags.json === true) return print(json({ config: file, did, address: bootstrap[0], link }));
+  if (flags.json === true)
+    return print(json({ config: file, did, address: bootstrap[0], link, recoveryKey: recoveryFile }));
   const others = Object.values(networkInterfaces())
     .flat()
     .flatMap((one) => (one?.internal === false && one.family === 'IPv4' ? [one] : []));
   print(
     `Wrote ${file}${swarmKey === undefined ? '' : ' (it holds the swarm key: keep it private)'}.`,
     `This node is ${did}.`,
+    `Move ${recoveryFile} to a safe place off this machine. It can make any node an operator if this one is lost.`,
     '',
     'Run it:',
     command('ampmesh', 'node', '--config', file),

@@ -45,14 +45,14 @@ export function addLookCommands(program: Command): void {
     'nodes that a node is connected to',
     '  ampmesh peers\n  ampmesh peers --node n1 --json',
   ).action(async (flags: NodeChoice) => {
-    const peers = await readView<{ node: string; address: string; direction: string }[]>(
+    const peers = await readView<{ node: string; name?: string; address: string; direction: string }[]>(
       firstNode(flags),
       '/peers',
     );
     if (flags.json === true) return print(json(peers));
     printTable(
-      ['node', 'address', 'direction'],
-      peers.map((one) => [shortDid(one.node), one.address, one.direction]),
+      ['node', 'name', 'address', 'direction'],
+      peers.map((one) => [shortDid(one.node), one.name ?? '', one.address, one.direction]),
     );
   });
   addLook(

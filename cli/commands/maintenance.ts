@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { folderOfAgents } from '../../agents/host/agent-home.ts';
 import { type LocalNode, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { chooseLinkAddresses, readJoinLink, writeJoinLink } from '../../server/join-link.ts';
 import {
   readBackupList,
   restoreAgents,
@@ -83,9 +84,20 @@ function findOwnNode(flags: OperatorFlags): LocalNode & { readonly link: string 
   return { ...node, link: node.link };
 }
 
-function printLink(flags: OperatorFlags): void {
+async function printLink(flags: OperatorFlags): Promise<void> {
+  const node = findOwnNode(flags);
+  const ask = <Answer>(route: string) => callAsOperator<Answer>({ ...flags, node: node.httpUrl }, route);
+  const { addresses } = await ask<{ addresses: string[] }>('GET /status');
+  // Only an address that this node has dialled is known to accept connections.
+  const dialled = (await ask<{ address: string; direction: string }[]>('GET /peers'))
+    .filter(({ direction, address }) => direction === 'outbound' && /\/p2p\/\w+$/.test(address))
+    .map(({ address }) => address);
+  const link = writeJoinLink({
+    ...readJoinLink(node.link),
+    bootstrap: chooseLinkAddresses([...addresses, ...dialled]),
+  });
   if (fstatSync(1).isFile()) fchmodSync(1, 0o600);
-  print(file(findOwnNode(flags).link, 'json'));
+  print(file(link, 'json'));
   note('Whoever has the link can join: pass it on like a password.');
 }
 

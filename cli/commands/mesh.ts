@@ -9,15 +9,16 @@ import {
   withOperatorFlags,
 } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
+import { addOperatorCommands } from './operators.ts';
 import { readEnd } from './token.ts';
 
 export function addMeshCommand(program: Command): void {
   const mesh = program
     .command('mesh')
-    .summary('which nodes belong to the mesh: members, remove, invite')
+    .summary('which nodes belong to the mesh: members, remove, invite, operators')
     .addHelpText(
       'before',
-      `Examples, at the node that "ampmesh init" made:
+      `Examples, at an operator node, such as the one that "ampmesh init" made:
   ampmesh mesh members                       also those that ask to join
   ampmesh mesh remove laptop                 from then on the join link alone admits nobody
   ampmesh mesh invite 4fTq9xWz --until 30d   a node is named by its name, its DID, or the end of it
@@ -42,6 +43,7 @@ export function addMeshCommand(program: Command): void {
         expiresAt: flags.until === undefined ? undefined : readEnd(flags.until, Date.now()),
       }),
     );
+  addOperatorCommands(mesh);
   add('close', 'present members stay; others need an invitation').action((flags: OperatorFlags) =>
     change(flags, { change: 'close' }),
   );

@@ -78,7 +78,8 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     values.bootstrap.length === 0 &&
     !values.mdns &&
     values.operators.length > 0 &&
-    !values.operators.some((did) => String(did) === node.did)
+    !node.peer.tokens.operators.has(node.did) &&
+    !values.operators.includes(node.did)
   )
     log.info(
       { did: node.did, data: values.data },

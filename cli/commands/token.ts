@@ -56,7 +56,7 @@ async function create(flags: TokenFlags): Promise<void> {
   if (flags.json === true) return print(json(made));
   print(made.token);
   note(
-    `Good until ${showMinute(made.expiresAt)}, at this node and at those whose setting operators names ${made.signer}.`,
+    `Good until ${showMinute(made.expiresAt)}, at this node and at every node that has ${made.signer} as an operator.`,
   );
 }
 

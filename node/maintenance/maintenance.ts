@@ -13,6 +13,7 @@ import type { FallbackEmbedder } from '../adapters/embedders/index.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import { copyStore, type SqliteStore } from '../adapters/sqlite-store.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
+import type { MembershipAdmin } from '../operator/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { LocalAgent } from '../runtime/presence/index.ts';
 import { countToleratedKeeperLosses, findKeeperProblems } from './keeper-problems.ts';
@@ -66,6 +67,7 @@ export interface MaintenanceComponents {
   readonly peer: MeshPeer;
   readonly blobs: BlobStore;
   readonly registry: Registry;
+  readonly mesh: Pick<MembershipAdmin, 'countToleratedLosses'>;
   readonly embedder: FallbackEmbedder;
 }
 
@@ -80,7 +82,7 @@ export type Checkup = Awaited<ReturnType<Maintenance['checkup']>>;
 
 /** @param init the node's own settings object, which a reload mutates. */
 export function createMaintenance(
-  { clock, store, transport, peer, blobs, registry, embedder }: MaintenanceComponents,
+  { clock, store, transport, peer, blobs, registry, mesh, embedder }: MaintenanceComponents,
   init: MaintenanceInit,
 ) {
   const { links } = transport;
@@ -105,9 +107,14 @@ export function createMaintenance(
     },
   });
 
-  /** `queues` is `null` until the mesh first uses a job, queue or workflow. */
+  /** A count is `null` while the mesh does not use that function. */
   function describeDurability() {
-    return { toleratedLosses: { queues: countToleratedKeeperLosses(peer.keeping) } };
+    return {
+      toleratedLosses: {
+        queues: countToleratedKeeperLosses(peer.keeping),
+        administration: mesh.countToleratedLosses(),
+      },
+    };
   }
 
   function sweepLater(): void {

@@ -4,7 +4,9 @@
  */
 import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
+import { isDid } from '../../protocol/did.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
+import { type OperatorRecord, operatorRecordSchema } from '../../protocol/operator-record.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import {
@@ -20,6 +22,10 @@ export const meshChangeSchema = z.discriminatedUnion('change', [
   z.strictObject({ change: z.literal('invite'), node: named, expiresAt: z.int().min(0).optional() }),
   z.strictObject({ change: z.literal('remove'), node: named }),
   z.strictObject({ change: z.enum(['close', 'open']) }),
+  z.strictObject({ change: z.literal('add-operator'), node: named }),
+  z.strictObject({ change: z.literal('remove-operator'), node: named, keepTokens: z.boolean().optional() }),
+  /** `record` is signed with the recovery key. */
+  z.strictObject({ change: z.literal('recover-operator'), record: operatorRecordSchema }),
 ]);
 
 export interface MeshMember {
@@ -33,12 +39,14 @@ export interface MeshMember {
 export interface MeshMembers {
   readonly invitedOnly: boolean;
   readonly nodes: readonly MeshMember[];
+  /** The DIDs of all operators. One that is not among `nodes` is a recovery key, or a node that was never seen here. */
+  readonly operators: readonly string[];
 }
 
 export interface UnconfirmedNode {
   readonly did: string;
   readonly name?: string | undefined;
-  /** `refuses` means that the node's `operators` setting does not include this node. */
+  /** `refuses` means that the node does not take this one for an operator, or that its release is too old. */
   readonly why: 'silent' | 'refuses';
 }
 
@@ -46,6 +54,8 @@ export interface MeshChanged extends MeshMembers {
   /** The node that was invited or removed. */
   readonly node?: string | undefined;
   readonly unheard: readonly UnconfirmedNode[];
+  /** The names of the tokens that a removed operator had issued. */
+  readonly tokens?: readonly string[];
 }
 
 interface SeenNode {
@@ -65,7 +75,7 @@ export class MembershipAdmin {
   readonly #peer: MeshPeer;
   readonly #store: Store;
   readonly #onFatal: (error: unknown) => void;
-  readonly #operators: readonly string[];
+  readonly #hasSharedOperators: boolean;
   readonly #seen = new Map<string, SeenNode>();
   /** Nodes that have the join link but no invitation. */
   readonly #knocking = new Set<string>();
@@ -81,7 +91,7 @@ export class MembershipAdmin {
     this.#peer = peer;
     this.#store = store;
     this.#onFatal = init.onFatal;
-    this.#operators = init.operators?.length ? init.operators : [peer.self];
+    this.#hasSharedOperators = (init.operators?.length ?? 0) > 0;
     const old: string[] = [];
     for (const { key, value } of store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER)) {
       const seen = JSON.parse(value as string) as SeenNode;
@@ -92,7 +102,8 @@ export class MembershipAdmin {
     this.#seen.set(peer.self, { version: 1, name: init.name, atMs: peer.nowMs() });
     peer.events.watch(({ kind, peer: node }) => {
       // An operator asks for a neighbour's name while it is connected.
-      if (kind === 'peer-up' && init.operators?.includes(peer.self)) void this.#call([node as NodeId], {});
+      if (kind === 'peer-up' && init.operators?.length && peer.tokens.operators.has(peer.self))
+        void this.#call([node as NodeId], {});
       if (/^(peer-up|nodes?-up|node-stopping)$/.test(kind)) this.#remember(this.#present());
       if (kind === 'node-down') this.#remember([node as NodeId]);
     });
@@ -123,24 +134,42 @@ export class MembershipAdmin {
     const members = this.#members();
     const answers = await this.#call(members, news);
     return members
-      .filter((did) => answers.get(did)?.follows !== true)
+      .filter(
+        (did) =>
+          answers.get(did)?.follows !== true ||
+          (news.operators !== undefined && answers.get(did)?.hasOperatorLog !== true),
+      )
       .map((did) => ({ did, name: this.nameOf(did), why: answers.has(did) ? 'refuses' : 'silent' }));
   }
 
   async change(wanted: z.infer<typeof meshChangeSchema>): Promise<Checked<MeshChanged>> {
-    if (!this.#operators.includes(this.#peer.self))
+    const { operators } = this.#peer.tokens;
+    if (wanted.change === 'recover-operator') return this.#changeOperator(wanted.record);
+    if (!operators.has(this.#peer.self)) {
+      const names = operators.list().flatMap((did) => (this.#seen.has(did) ? [this.nameOf(did) ?? did] : []));
+      const where = names.length === 0 ? 'at an operator' : `at ${names.join(' or ')}`;
       return refuse(
         'AMP-1220',
-        `This node is no operator of its mesh: run the command at ${this.#operators.join(' or ')}.`,
+        `This node is no operator of its mesh. Run the command ${where}, or use "ampmesh mesh operators recover".`,
       );
+    }
     const found = 'node' in wanted ? await this.#find(wanted.node) : accept(otherNodes);
     if (!found.ok) return found;
     const node = found.value;
-    if (this.#operators.includes(node))
+    if (wanted.change === 'add-operator') return this.#addOperator(node);
+    if (wanted.change === 'remove-operator') return this.#removeOperator(node, wanted.keepTokens === true);
+    if (operators.has(node))
       return refuse(
         'AMP-1220',
-        'That node is an operator: it belongs as long as the setting `operators` names it.',
+        'That node is an operator. End that first, with "ampmesh mesh operators remove".',
       );
+    if (wanted.change === 'invite' && this.#isNameOutdated(wanted.node, node)) {
+      const waiting = [...this.#knocking].map((did) => did.slice(-8)).join(', ') || 'none yet';
+      return refuse(
+        'AMP-1220',
+        `"${wanted.node}" is the name of a node that is not connected. A new node is invited by its DID. Asking to join: ${waiting}.`,
+      );
+    }
     const admitted = wanted.change === 'invite' || wanted.change === 'open';
     const end =
       'expiresAt' in wanted && wanted.expiresAt !== undefined ? { expiresAt: wanted.expiresAt } : {};
@@ -156,6 +185,55 @@ export class MembershipAdmin {
     });
   }
 
+  /** How many of the connected operator nodes can be lost. `null` if no other node shares this node's operators. */
+  countToleratedLosses(): number | null {
+    const operators = this.#peer.tokens.operators.list();
+    if (!this.#hasSharedOperators && operators.length === 1) return null;
+    return (
+      [...new Set([this.#peer.self, ...this.#present()])].filter((node) => operators.includes(node)).length -
+      1
+    );
+  }
+
+  /** A node that is turned away cannot state its name, so a name may belong to the machine that it replaces. */
+  #isNameOutdated(given: string, node: string): boolean {
+    if (isDid(given) || this.nameOf(node) !== given || this.#present().includes(node as NodeId)) return false;
+    const { admissions } = this.#peer.tokens;
+    return (
+      [...this.#knocking].some((did) => !admissions.admits(did)) ||
+      (admissions.admits(node) && admissions.of(node)?.expiresAt === undefined)
+    );
+  }
+
+  #addOperator(node: string): Promise<Checked<MeshChanged>> {
+    return this.#changeOperator(this.#peer.tokens.operators.sign(node, true));
+  }
+
+  async #removeOperator(node: string, keepsTokens: boolean): Promise<Checked<MeshChanged>> {
+    const { tokens, self } = this.#peer;
+    if (node === self)
+      return refuse('AMP-1220', 'A node cannot remove itself. Run the command at another operator.');
+    if (!tokens.operators.has(node)) return refuse('AMP-1220', 'That node is not an operator.');
+    const issued = tokens.list().filter(({ signer, revoked }) => signer === node && revoked !== true);
+    // In a closed mesh the node stays a member. As an operator it needed no admission.
+    const isMemberOnlyAsOperator =
+      this.#seen.has(node) &&
+      tokens.admissions.of(node) === undefined &&
+      tokens.admissions.of(otherNodes)?.admitted === false;
+    if (isMemberOnlyAsOperator) tokens.admit([{ node, admitted: true }]);
+    const takenOver = tokens.takeOverRecords(node, keepsTokens);
+    const changed = await this.#changeOperator(tokens.operators.sign(node, false), takenOver);
+    return changed.ok ? accept({ ...changed.value, tokens: issued.map(({ name }) => name) }) : changed;
+  }
+
+  async #changeOperator(record: OperatorRecord, more: OperatorUpdate = {}): Promise<Checked<MeshChanged>> {
+    const applied = this.#peer.tokens.changeOperator(record);
+    if (!applied.ok) return applied;
+    const unheard = await this.tell({ ...more, operators: [record] });
+    const isConcerned = ({ did }: UnconfirmedNode) => record.isOperator || did !== record.node;
+    return accept({ ...this.#show(unheard), node: record.node, unheard: unheard.filter(isConcerned) });
+  }
+
   /** Returns the changes that make the mesh invite-only: admit each current member and deny all others. */
   #closing(without: string): readonly AdmissionChange[] {
     const staying = this.#members().filter(
@@ -169,7 +247,9 @@ export class MembershipAdmin {
       this.#members().filter((node) => this.nameOf(node) === undefined),
       {},
     );
-    return findByNameOrDid(this.#show([]).nodes, said, 'AMP-1220');
+    const { nodes, operators } = this.#show([]);
+    const keys = operators.filter((did) => nodes.every((node) => node.did !== did)).map((did) => ({ did }));
+    return findByNameOrDid([...nodes, ...keys], said, 'AMP-1220');
   }
 
   #show(unheard: readonly UnconfirmedNode[]): MeshMembers {
@@ -183,13 +263,17 @@ export class MembershipAdmin {
       answers: admissions.admits(did) && !silent.has(did),
       expiresAt: admissions.of(did)?.expiresAt,
     }));
-    return { invitedOnly: !admissions.admits(otherNodes), nodes };
+    return {
+      invitedOnly: !admissions.admits(otherNodes),
+      nodes,
+      operators: this.#peer.tokens.operators.list(),
+    };
   }
 
   #stateOf(node: string): MeshMember['state'] {
     const { admissions } = this.#peer.tokens;
     const record = admissions.of(node);
-    if (this.#operators.includes(node)) return 'operator';
+    if (this.#peer.tokens.operators.has(node)) return 'operator';
     if (record?.admitted === false) return 'removed';
     if (admissions.admits(node)) return 'member';
     return record === undefined ? 'asks to join' : 'invitation ended';

@@ -73,6 +73,7 @@ const audiences = {
   'clock-set-back': 'operator',
   token: 'operator',
   admission: 'operator',
+  operator: 'operator',
   'removed-from-mesh': 'operator',
   'node-turned-away': 'operator',
   quota: 'operator',

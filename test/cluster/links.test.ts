@@ -277,8 +277,8 @@ test('a node that reaches nobody says why', async () => {
   const [a, gone] = [await run({ swarmKey }), await run()];
   await gone.stop();
   const cases: [Partial<Libp2pTransportInit>, RegExp][] = [
-    [{ swarmKey: rng.bytes(32) }, /not with this swarm key/],
-    [{}, /not with this swarm key/],
+    [{ swarmKey: rng.bytes(32) }, /during the handshake/],
+    [{}, /during the handshake/],
     [{ swarmKey, meshId: 'other' }, /mesh of another name/],
     [{ swarmKey, bootstrap: [gone.at(a.port)] }, /another node than expected/],
     [{ bootstrap: [gone.at(gone.port)] }, /nobody listens there/],

@@ -95,8 +95,8 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
     const delta = await addMachine('delta', open!, 13);
     await delta.start('--join', join(beta.home, 'lab.link'), '--swarm-key', 'ab'.repeat(32));
     const timeOf = (words: string) => JSON.parse(delta.log.find((line) => line.includes(words)) ?? '{}').time;
-    await until(() => timeOf('not with this swarm key') !== undefined);
-    expect(timeOf('not with this swarm key') - timeOf('"ready"')).toBeLessThan(10_000);
+    await until(() => timeOf('during the handshake') !== undefined);
+    expect(timeOf('during the handshake') - timeOf('"ready"')).toBeLessThan(10_000);
   });
 
   long('nodes find those of their own mesh on the local network, and no others', async () => {

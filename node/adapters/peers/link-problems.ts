@@ -35,8 +35,8 @@ const dialWords: Readonly<Record<DialState | 'another-mesh', readonly [what: str
     'Join with the link of that mesh ("ampmesh link" there).',
   ],
   'no-handshake': [
-    'answers, but not with this swarm key',
-    'Most likely the swarm keys differ: join with a fresh link ("ampmesh link" there). Or that node is overloaded, or lets this one in only after "ampmesh mesh invite".',
+    'answers, but ends the connection during the handshake',
+    'Either this node is not invited: run "ampmesh mesh members" and "ampmesh mesh invite" at an operator. Or the swarm keys differ: join with a fresh link ("ampmesh link" there). An overloaded node can cause this too.',
   ],
   'another-node': ['is another node than expected', 'Join with a fresh link ("ampmesh link" there).'],
   refused: ['refuses: nobody listens there', 'Start the node there, or correct the address.'],

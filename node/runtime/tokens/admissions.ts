@@ -11,6 +11,7 @@ import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { checkSignature, signObject } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
+import type { OperatorLog } from './operator-log.ts';
 
 /** The wildcard for all nodes without a record of their own. */
 export const otherNodes = '*';
@@ -35,10 +36,10 @@ const domain = 'amp/1/admission';
 
 export class Admissions {
   readonly #core: PeerCore;
-  readonly #operators: readonly string[];
+  readonly #operators: OperatorLog;
   readonly #byNode = new CompactMap<string, NodeAdmission>();
 
-  constructor(core: PeerCore, operators: readonly string[]) {
+  constructor(core: PeerCore, operators: OperatorLog) {
     this.#core = core;
     this.#operators = operators;
     for (const { key, value } of core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER))
@@ -46,10 +47,10 @@ export class Admissions {
   }
 
   isOperator(node: string): boolean {
-    return node === this.#core.self || this.#operators.includes(node);
+    return node === this.#core.self || this.#operators.has(node);
   }
 
-  /** Returns whether a node is a member. Operators always are, since only local settings define them. */
+  /** Returns whether a node is a member. Operators always are. */
   admits(node: string): boolean {
     const record = this.#byNode.get(node) ?? this.#byNode.get(otherNodes);
     if (record === undefined || this.isOperator(node)) return true;

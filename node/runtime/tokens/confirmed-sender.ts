@@ -12,6 +12,8 @@ import { encodePacket, type PeerCore } from '../core/index.ts';
 export interface NodeConfirmation {
   /** Whether the node applied the update. */
   readonly follows: boolean;
+  /** Absent in replies of releases that ignore changes of operators. */
+  readonly hasOperatorLog?: boolean;
   /** The node's display name. */
   readonly name?: string | undefined;
 }
@@ -64,7 +66,7 @@ export class ConfirmedSender {
   /** Replies to a request packet with the result of `confirm`, or records a reply packet. */
   onPacket(
     from: NodeId,
-    { call, answers, follows, name }: JsonObject,
+    { call, answers, follows, name, hasOperatorLog }: JsonObject,
     confirm: () => NodeConfirmation,
   ): void {
     if (typeof call === 'string') return this.send(from, { ...confirm(), answers: call.slice(0, 16) });
@@ -72,7 +74,11 @@ export class ConfirmedSender {
     const open = this.#open.get(answers);
     if (open?.silent.delete(from) !== true) return;
     const shortName = typeof name === 'string' ? name.slice(0, limits.nameLengthMax) : undefined;
-    open.answers.set(from, { follows: follows === true, name: shortName });
+    open.answers.set(from, {
+      follows: follows === true,
+      name: shortName,
+      hasOperatorLog: hasOperatorLog === true,
+    });
     if (open.silent.size === 0) this.#finish(answers, open);
   }
 

@@ -1,13 +1,14 @@
 /**
  * Replicates the access tokens that operators issue. Every node that trusts the signing operator stores a token and
  * forwards it to its neighbours. Tokens are few and rarely change, so a new neighbour simply receives all of them. Node
- * admissions are replicated in the same way.
+ * admissions and changes of operators are replicated in the same way.
  */
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
+import type { OperatorRecord } from '../../../protocol/operator-record.ts';
 import { checkSignature, signObject } from '../../../protocol/signing.ts';
 import {
   checkToken,
@@ -21,6 +22,7 @@ import { type Access, readRights } from '../../permissions/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { type AdmissionChange, Admissions, type NodeAdmission } from './admissions.ts';
 import { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
+import { OperatorLog } from './operator-log.ts';
 
 export const tokenBucket = 'tokens';
 /** Heuristic: more tokens than people can manage. */
@@ -29,6 +31,7 @@ const tokensMax = 1_000;
 const recordsPerPacket = 50;
 
 export interface OperatorUpdate {
+  readonly operators?: readonly OperatorRecord[];
   readonly records?: readonly TokenRecord[];
   readonly admissions?: readonly NodeAdmission[];
 }
@@ -41,6 +44,7 @@ export interface TokenServiceInit {
 
 export class TokenService {
   readonly #core: PeerCore;
+  readonly operators: OperatorLog;
   readonly admissions: Admissions;
   readonly #rollCall: ConfirmedSender;
   readonly #nodeName: string;
@@ -50,7 +54,8 @@ export class TokenService {
 
   constructor(core: PeerCore, { operators = [], nodeName }: TokenServiceInit) {
     this.#core = core;
-    this.admissions = new Admissions(core, operators);
+    this.operators = new OperatorLog(core, operators);
+    this.admissions = new Admissions(core, this.operators);
     this.#rollCall = new ConfirmedSender(core, 'tokens');
     this.#nodeName = nodeName;
     for (const { key, value } of core.store.scan(tokenBucket, '', '', Number.MAX_SAFE_INTEGER))
@@ -106,7 +111,7 @@ export class TokenService {
       name,
       hash,
       may,
-      at: clock.nowMs(),
+      at: Math.max(clock.nowMs(), (this.#tokens.get(hash)?.at ?? 0) + 1),
       expiresAt,
       signer: self,
     } as const;
@@ -127,6 +132,7 @@ export class TokenService {
   // Replication between nodes.
 
   greet(node: NodeId): void {
+    this.#sendRecords(node, 'operators', this.operators.records);
     this.#sendRecords(node, 'records', [...this.#tokens.values()]);
     this.#sendRecords(node, 'admissions', this.admissions.list());
   }
@@ -148,25 +154,70 @@ export class TokenService {
     return records;
   }
 
+  /** Applies a change of operators and sends it to the neighbours. */
+  changeOperator(record: OperatorRecord): Checked<unknown> {
+    const applied = this.operators.receive(record);
+    if (applied.ok) this.#spread('operators', [record]);
+    return applied;
+  }
+
+  /**
+   * Signs the records of an operator again before it is removed, because nodes then refuse its signature. Admissions and
+   * revocations are always taken over, and valid tokens only with `keepsTokens`.
+   */
+  takeOverRecords(signer: string, keepsTokens: boolean): OperatorUpdate {
+    const admissions = this.admissions
+      .list()
+      .filter((record) => record.signer === signer)
+      .map(({ node, admitted, expiresAt }) => ({
+        node,
+        admitted,
+        ...(expiresAt === undefined ? {} : { expiresAt }),
+      }));
+    const records = this.list()
+      .filter((token) => token.signer === signer)
+      .map((token) => this.#sign(keepsTokens ? token : { ...token, revoked: true }))
+      .flatMap((signed) => (signed.ok ? [signed.value] : []));
+    return { admissions: this.admit(admissions), records };
+  }
+
   /** Sends an update directly to these nodes, neighbours or not, and reports which of them applied it. */
   confirm(
     nodes: readonly NodeId[],
-    { records = [], admissions = [] }: OperatorUpdate,
+    { operators = [], records = [], admissions = [] }: OperatorUpdate,
     done: (answers: Confirmations) => void,
   ): void {
-    for (const node of nodes) this.#sendRecords(node, 'admissions', admissions.slice(0, -recordsPerPacket));
-    this.#rollCall.call(nodes, { records, admissions: admissions.slice(-recordsPerPacket) }, done);
+    for (const node of nodes) {
+      this.#sendRecords(node, 'records', records.slice(0, -recordsPerPacket));
+      this.#sendRecords(node, 'admissions', admissions.slice(0, -recordsPerPacket));
+    }
+    const last = {
+      operators,
+      records: records.slice(-recordsPerPacket),
+      admissions: admissions.slice(-recordsPerPacket),
+    };
+    this.#rollCall.call(nodes, last, done);
   }
 
   onPacket(from: NodeId, body: JsonObject): void {
     const listed = (said: unknown): unknown[] => (Array.isArray(said) ? said.slice(0, recordsPerPacket) : []);
+    const operators = listed(body.operators).map((one) => this.operators.receive(one));
+    this.#spread(
+      'operators',
+      operators.flatMap((one) => (one.ok ? (one.value ?? []) : [])),
+      from,
+    );
     const tokens = listed(body.records).map((one) => this.#admitRecord(from, one));
     const admissions = listed(body.admissions).map((one) => this.admissions.receive(one));
     const news = admissions.flatMap((one) => (one.ok ? (one.value ?? []) : []));
     this.#spread('admissions', news, from);
-    const refusals = [...tokens, ...admissions].flatMap((one) => (one.ok ? [] : one.refusal));
+    const refusals = [...operators, ...tokens, ...admissions].flatMap((one) => (one.ok ? [] : one.refusal));
     for (const { code } of refusals) this.#core.countIgnored('tokens', code);
-    this.#rollCall.onPacket(from, body, () => ({ follows: refusals.length === 0, name: this.#nodeName }));
+    this.#rollCall.onPacket(from, body, () => ({
+      follows: refusals.length === 0,
+      name: this.#nodeName,
+      hasOperatorLog: true,
+    }));
   }
 
   #admitRecord(from: NodeId, said: unknown): Checked<unknown> {
