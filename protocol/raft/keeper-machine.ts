@@ -75,6 +75,8 @@ interface Admin<Service> {
   isLoaded: boolean;
   isOpen: boolean;
   isMoving: boolean;
+  /** When the merge began or last made progress. */
+  movedAtTick: number;
   /** During a merge: the target group, the entry that must be applied first, and the next key to transfer. */
   move?: { readonly group: KeeperGroup; readonly index: number; from: string };
 }
@@ -82,6 +84,8 @@ interface Admin<Service> {
 /** The row that holds this group's id once it has stopped in order to merge into another. */
 const movingKey = 'moving';
 const askAroundTicks = 25;
+/** A group whose merge has stalled for 30 s serves again, because its target may be gone or may wait for this group. */
+const stalledMergeTicks = 150;
 const absorbedMax = 64;
 const outsidersMax = 8;
 const recoveriesMax = 8;
@@ -202,8 +206,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
         this.outsiders.delete(input.node);
         return this.#finder.forget(input.node);
       case 'recovery-ordered':
-        if (this.mayRecover && (this.#keeper?.leader === undefined || this.#admin?.isMoving === true))
-          this.#next = { kind: 'recover' };
+        if (this.mayRecover && this.#keeper?.leader === undefined) this.#next = { kind: 'recover' };
         return;
       case 'leaving':
         return this.#finder.leave();
@@ -252,10 +255,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     if (other.absorbed.includes(own.id) && isLeftOver) {
       const last = other.recovered?.find(({ group }) => group === own.id)?.last;
       const isAhead = last !== undefined && this.disk.hasCopy && !isAsUpToDate(last, this.disk.last);
-      const mayMerge =
-        isAhead &&
-        atMs - createdAtMs(other) < lateMergeMs &&
-        this.disk.getRow(movingKey) !== JSON.stringify(own.id);
+      const mayMerge = isAhead && atMs - createdAtMs(other) < lateMergeMs;
       this.#next = { kind: mayMerge ? 'hand-over' : 'join', into: other };
       return;
     }
@@ -272,6 +272,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
       this.#finder.announceTo(other.leader, 'answer');
     } else {
       this.service?.beforeSeal(atMs);
+      if (!admin.isMoving) admin.movedAtTick = this.#tick;
       admin.isMoving = true;
       admin.rows.set(movingKey, own.id);
       const known = admin.move?.group.id === other.id ? admin.move : undefined;
@@ -295,6 +296,10 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     if (this.#tick % keeperTicks.heartbeat === 0) {
       if (isWanted) this.#finder.askAround();
       this.#sendRows();
+    }
+    if (admin?.isMoving === true && this.#tick - admin.movedAtTick > stalledMergeTicks) {
+      admin.rows.set(movingKey, undefined);
+      Object.assign(admin, { isMoving: false, move: undefined });
     }
     if (admin !== undefined) {
       const isWhole = this.disk.keepers.filter((node) => admin.leadership.isHeard(node)).length >= keepersMax;
@@ -346,6 +351,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
       service,
       isMoving,
       sinceTick: this.#tick,
+      movedAtTick: this.#tick,
       sealed: 0,
       isLoaded: false,
       isOpen: false,
@@ -438,6 +444,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     if (to === '') this.#next = { kind: 'join', into: { ...move.group, absorbed } };
     if (to <= move.from) return;
     move.from = to;
+    this.#admin!.movedAtTick = this.#tick;
     this.#sendRows();
   }
 

@@ -5,9 +5,14 @@ import { isLong, readFirstSeed } from '../tiers.ts';
 import { runAdministrationSeed } from './administration-seed.ts';
 
 const seeds = (count: number) => Array.from({ length: count }, (_, index) => readFirstSeed(1) + index);
+/** A leader that crashes during a merge, a recovery that repeats itself, and two groups that wait for each other. */
+const regressionSeeds = [414, 1_497, 1_545];
 
 test('no confirmed task is lost, and the queues answer in the end', () => {
-  const runs = seeds(isLong ? 2_000 : 100).map((seed) => ({ seed, ...runAdministrationSeed(seed) }));
+  const runs = [...seeds(isLong ? 2_000 : 60), ...regressionSeeds].map((seed) => ({
+    seed,
+    ...runAdministrationSeed(seed),
+  }));
   expect(runs.filter(({ broken }) => broken.length > 0)).toEqual([]);
   const totals = { ...runs[0]!.counts };
   for (const name of Object.keys(totals) as (keyof typeof totals)[])

@@ -19,6 +19,7 @@ interface Pending {
   /** How long the leader may hold the request as a long poll. */
   readonly waitMs: number;
   sendAtMs: number;
+  hasRecovered?: boolean;
 }
 
 const answerSchema = z.object({
@@ -136,11 +137,14 @@ export class CallRelay {
     return isOverdue;
   }
 
-  /** True if a `recover` request has had no response from any leader, so a working Raft group is never abandoned. */
-  isRecoveryDue(atMs: number): boolean {
-    return [...this.#pending.values()].some(
-      ({ message, sinceMs }) => message.do === 'recover' && atMs - sinceMs > recoverMs,
+  /** True, once for each `recover` request, if no leader has answered it. A working Raft group is never abandoned. */
+  takeDueRecovery(atMs: number): boolean {
+    const due = [...this.#pending.values()].filter(
+      ({ message, sinceMs, hasRecovered }) =>
+        message.do === 'recover' && !hasRecovered && atMs - sinceMs > recoverMs,
     );
+    for (const pending of due) pending.hasRecovered = true;
+    return due.length > 0;
   }
 
   /** Drops an agent's pending requests. Returns true if it had any. */

@@ -136,7 +136,7 @@ export class KeeperService implements TimerOwner {
     this.#files.tick(atMs);
     const isWanted = this.#relay.tick(this.machine.group, atMs);
     this.#step({ type: 'ticked', chance: this.#core.rng.uint32() / 2 ** 32, isWanted, atMs });
-    if (this.#relay.isRecoveryDue(atMs)) this.#step({ type: 'recovery-ordered', atMs });
+    if (this.#relay.takeDueRecovery(atMs)) this.#step({ type: 'recovery-ordered', atMs });
   }
 
   #hold(leader: NodeId, { files, agent }: RaftMessageOf<'hold'>): void {
