@@ -9,6 +9,7 @@ export const exitCodes = {
   unreachable: 3,
   timeout: 4,
   denied: 5,
+  needsInput: 6,
   threshold: 99,
   interrupted: 130,
 } as const;

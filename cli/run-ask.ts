@@ -3,6 +3,7 @@
 import { type AttachedFile, checkAttachments, upload } from '../agents/files/attachments.ts';
 import {
   type Agent,
+  type AskInit,
   ask,
   connectAgent,
   createAgentKey,
@@ -18,6 +19,8 @@ import { type Delivery, deliver } from './ask/deliver.ts';
 import { followEvents } from './follow-events.ts';
 import type { Line } from './screen.ts';
 import { createTimeline, type Timeline } from './timeline.ts';
+
+export type TeamOptions = Pick<AskInit, 'conversation' | 'vote' | 'isByzantine' | 'each'>;
 
 export interface AskCommandInit {
   readonly intent: string;
@@ -39,6 +42,9 @@ export interface AskCommandInit {
   readonly review?: boolean;
   /** What calls to models may use, over all agents. */
   readonly budget?: Spending;
+  readonly team?: TeamOptions;
+  /** Files that an earlier turn made. They are attached, but not remembered for the next turn. */
+  readonly made?: readonly string[];
   /** With it, an earlier answer may be given, and this one is kept. */
   readonly recall?: RecallChoice;
 }
@@ -61,7 +67,7 @@ export interface AskOutcome extends Delivery {
  * Error when the signal came before anybody took the job.
  */
 export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
-  const attached = checkAttachments(init.attach);
+  const attached = checkAttachments([...init.attach, ...(init.made ?? [])]);
   const watching = new AbortController();
   const startedAtMs = Date.now();
   const key = await createAgentKey();
@@ -90,6 +96,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
     const asked = run(agent, {
       query: init.intent,
       needs: init.needs,
+      ...init.team,
       ...(init.agents && { only: (await findNamed(agent, init.agents)).flat(), isWatched: true }),
       files,
       deadlineMs: init.deadlineMs,
@@ -99,7 +106,12 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
       firstOfferMs: Math.max(offerMs.first, tolerance.firstOffer * joinedMs),
       offerWindowMs: Math.max(offerMs.others, tolerance.otherOffers * joinedMs),
       onOffer: (offer) =>
-        timeline.say(offer.name, `offers (${Math.round(offer.confidence * 100)} % sure): ${offer.offer}`),
+        timeline.say(
+          offer.name,
+          offer.bid === undefined
+            ? `offers (${Math.round(offer.confidence * 100)} % sure): ${offer.offer}`
+            : `bids: ${offer.offer}`,
+        ),
       onJudging: (name, doing = 'is thinking about whether it can help') => timeline.say(name, doing),
       onProblem: (problem) =>
         timeline.say('asker', problem instanceof Error ? problem.message : String(problem)),
@@ -110,7 +122,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
     });
     const result = await Promise.race([asked, endBefore(opened.promise, init.signal)]);
     watching.abort();
-    return { result, ...(await deliver(agent, result, init)) };
+    return { result, ...(await deliver(agent, result, { ...init, conversation: init.team?.conversation })) };
   } finally {
     watching.abort();
     await agent.flush();

@@ -19,6 +19,7 @@ export {
 export type { Did, MessageId, NodeId, SpaceId } from '../protocol/brand.ts';
 export { AmpError } from '../protocol/errors.ts';
 export { type ForeignText, fenceRule, fenceText } from '../protocol/fence.ts';
+export type { Turn } from '../protocol/job/team.ts';
 export { needing, type ResourceNeeds } from '../protocol/own-marks.ts';
 export { printable, printableLine } from '../protocol/printable.ts';
 export type {
@@ -34,6 +35,7 @@ export {
   type AnswerPart,
   type ComposeInit,
   composeAnswer,
+  continueConversation,
   type JobAnswer,
   type JobFacts,
   type OfferFacts,
@@ -41,6 +43,8 @@ export {
   rankParts,
   readableText,
   readableTitle,
+  reportTeam,
+  type TeamReport,
 } from './answer/index.ts';
 export {
   type AnswerStore,
@@ -178,9 +182,11 @@ export {
   type Expert,
   type ExpertInit,
   type Intent,
+  type JobHandle,
   type Offer,
   runExpert,
   type Situation,
+  startJob,
   type Verdict,
   withCheckpoints,
 } from './job/index.ts';

@@ -34,7 +34,7 @@ export function fenceText({ text, origin, sender }: ForeignText): string {
  * Two things pass any fence: Unicode's tag characters, which spell words that models read and people do not see, and the
  * marks that end a turn in a chat template, such as `<|im_end|>`. Flags of regions, which are made of tags, stay.
  */
-function revealHidden(text: string): string {
+export function revealHidden(text: string): string {
   return text
     .replaceAll(
       /(\u{1f3f4}[\u{e0061}-\u{e007a}]{5}\u{e007f})|[\u{e0000}-\u{e007f}]+/gu,

@@ -3,6 +3,7 @@
 import { firstParagraph } from '../client/answer/index.ts';
 import { printableLine, readableText, readableTitle, type Space } from '../client/index.ts';
 import { runningIntentions } from '../protocol/job/roles.ts';
+import { planWords, readNote } from '../protocol/job/team.ts';
 import type { Envelope } from '../protocol/messages.ts';
 
 export interface JobTimelineInit {
@@ -72,13 +73,26 @@ function describeEntry(entry: Envelope, space: Space): string | undefined {
     case 'review':
       return entry.verdict === 'change' ? `wants a change: ${briefly(entry.content ?? '')}` : undefined;
     case 'progress': {
-      const doing = typeof entry.content === 'object' ? entry.content.doing : undefined;
+      const doing =
+        typeof entry.content === 'object' ? (entry.content.doing ?? describeNote(entry, space)) : undefined;
       return typeof doing === 'string' ? printableLine(doing, saidCharsMax) : undefined;
     }
     case 'leave':
       return 'leaves';
     default:
   }
+}
+
+function describeNote(entry: Envelope, space: Space): string | undefined {
+  const { isLead, plan, award, verdict } = readNote(entry) ?? {};
+  const { bids = [], plan: known } = space.view().team ?? {};
+  if (isLead === true) return 'leads';
+  if (plan !== undefined)
+    return `plans to ${planWords[plan.action]}${plan.by === 'code' ? ' (by rules)' : ''}`;
+  if (verdict !== undefined) return `has the vote’s result: ${verdict.outcome}`;
+  if (award === undefined) return undefined;
+  const name = bids.find(({ agent }) => agent === award.to)?.name;
+  return `awards to ${name}: ${known?.tasks.find(({ id }) => id === award.task)?.text ?? 'a question'}`;
 }
 
 function authorsOf(ids: readonly (string | undefined)[], entry: Envelope, space: Space): string {

@@ -3,10 +3,11 @@
  * `parts/` those of others. What an earlier job left there moves to `earlier/`; nothing else is touched.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
-import { dirname, join, posix, sep } from 'node:path';
+import { dirname, join, posix, resolve, sep } from 'node:path';
 import { createFileNames, type FileNames } from '../../agents/files/file-names.ts';
 import { type Agent, composeAnswer, type JobAnswer, type JobResult } from '../../client/index.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
+import type { Turn } from '../../protocol/job/team.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { writeAnswerPage } from './answer-page.ts';
 import { keepEarlier } from './earlier-result.ts';
@@ -26,6 +27,9 @@ export interface Delivery {
 export interface DeliveryInit {
   readonly intent: string;
   readonly out: string;
+  /** Paths of the attached files, and the earlier turns: for `ask --continue`. */
+  readonly attach?: readonly string[];
+  readonly conversation?: readonly Turn[] | undefined;
 }
 
 /** A file of a contribution, and where it lies in the folder. */
@@ -40,13 +44,15 @@ interface PlacedFile {
 export async function deliver(
   agent: Pick<Agent, 'blobs'>,
   result: JobResult,
-  { intent, out }: DeliveryInit,
+  { intent, out, attach = [], conversation = result.view.team?.conversation }: DeliveryInit,
 ): Promise<Delivery> {
   await mkdir(out, { recursive: true });
   const earlier = await keepEarlier(out);
   const names = createFileNames(out);
   const page = names.place('answer.md');
   const summary = names.place('job.json');
+  const certificate = result.view.team?.verdict?.certificate;
+  const certificatePath = certificate && names.place('certificate.json');
   const { files, placesOf } = placeFiles(result, names);
   const lost: string[] = [];
   const written: string[] = [];
@@ -56,12 +62,20 @@ export async function deliver(
     });
     if (bytes !== undefined) written.push(await write(out, one.path, withLinks(one, bytes)));
   }
+  if (certificatePath !== undefined)
+    written.push(await write(out, certificatePath, `${JSON.stringify(certificate, null, 2)}\n`));
   const answer = composeAnswer(result, {
+    certificateLink: certificatePath,
     rewrite: (text, contribution) => relink(text, placesOf.get(contribution.id) ?? new Map()),
   });
   await write(out, page, writeAnswerPage(result, answer, { placesOf, lost }));
   const kept = [page, ...written, summary];
-  const facts = { ...summariseJob(result, intent, answer), written: kept };
+  const facts = {
+    ...summariseJob(result, intent, answer),
+    written: kept,
+    attached: attach.map((path) => resolve(path)),
+    conversation,
+  };
   await write(out, summary, `${JSON.stringify(facts, null, 2)}\n`);
   return { answer, files: kept.map((path) => join(out, path)), lost, earlier };
 }

@@ -1,10 +1,11 @@
 /** What `ask --json` prints and `job.json` keeps. Field names are stable. */
-import type { JobAnswer, RecalledResult } from '../../client/index.ts';
+import { type JobAnswer, type RecalledResult, reportTeam } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 
 export function summariseJob(result: RecalledResult, intent: string, answer: JobAnswer) {
   const nameOf = (did: Did): string =>
     result.names.get(did) ?? (did === result.view.asker ? 'asker' : did.slice(-8));
+  const team = reportTeam(result.view);
   return {
     intent,
     job: result.id,
@@ -12,6 +13,7 @@ export function summariseJob(result: RecalledResult, intent: string, answer: Job
     end: result.end,
     durationMs: result.durationMs,
     answer: answer.text,
+    team: team ?? null,
     remembered: result.remembered ?? null,
     similar: result.similar ?? [],
     notRemembered: result.notRemembered ?? null,
@@ -50,7 +52,7 @@ export function summariseJob(result: RecalledResult, intent: string, answer: Job
       name: nameOf(agent),
       score: Math.round(score * 1_000) / 1_000,
     })),
-    coordinator: result.context.map(({ agent }) => nameOf(agent))[0],
+    coordinator: team?.leads.at(-1) ?? result.context.map(({ agent }) => nameOf(agent))[0],
     deliverable:
       result.deliverable === undefined
         ? null

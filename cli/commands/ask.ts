@@ -1,13 +1,17 @@
 /** `ampmesh ask`: state an intention; the mesh works out how. */
 
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { checkTeamOptions } from '../../client/job/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { type ItemKind, itemKinds } from '../../protocol/job/team.ts';
 import { answersKeptMs } from '../answer-cache/answer-files.ts';
 import { describeRemembered } from '../answer-cache/cached-ask.ts';
 import { chooseWording } from '../answer-cache/own-wordings.ts';
 import { describeSpending, listBudgetGaps, parseBudget } from '../ask/budget.ts';
+import { continueFrom } from '../ask/earlier-job.ts';
 import { summariseJob } from '../ask/job-summary.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
@@ -34,6 +38,10 @@ interface AskFlags {
   readonly sameAs?: string;
   readonly fresh?: boolean;
   readonly share?: boolean;
+  readonly continue?: boolean;
+  readonly vote?: string;
+  readonly byzantine?: boolean;
+  readonly each?: ItemKind;
   readonly json?: boolean;
 }
 
@@ -47,12 +55,15 @@ export function addAskCommand(program: Command): void {
       `Examples:
   ampmesh ask "what stands out in this data?" --attach sales.csv
   ampmesh ask "summarise these notes" --attach a.txt b.txt --out notes
+  ampmesh ask "make it shorter" --continue
+  ampmesh ask "is 1,001 a prime?" --vote 5
+  ampmesh ask "bug or feature request?" --attach tickets.txt --each line
   ampmesh ask "build a booking app" --detach
   ampmesh ask - --attach t.csv < question.txt
   ampmesh ask "profile this table" --attach t.csv --json | jq -r .answer
 
 The answer goes to stdout; with its files, and who said what, it lies in the folder as answer.md.
-Exit codes: 0 complete; 1 something is missing or could not be read, or an agent that might have helped failed; 4 the time was up; 130 stopped with Ctrl-C. What there is comes all the same.
+Exit codes: 0 complete; 1 something is missing or could not be read, or an agent that might have helped failed; 4 the time was up; 6 the answer is a question to you: reply with --continue; 130 stopped with Ctrl-C. What there is comes all the same.
 `,
     )
     .option('--attach <file...>', 'files that the intent is about')
@@ -62,13 +73,17 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
     .option(
       '--timeout <time>',
-      'when to stop with what there is; a job ends by itself when nobody is at work any more (default: 900; a day with --detach)',
+      'when to stop with what there is; a job ends by itself when nobody is at work any more (default: 1h; a day with --detach)',
     )
     .option('--detach', 'leave the job to the mesh and print its id; see ampmesh jobs')
     .option('--priority <number>', 'of a detached job: higher ones begin first')
     .option('--agent <name>', 'ask only this agent; several with commas (see ampmesh agents)')
     .option(...needsFlag)
     .option('--review', 'each part must be judged by another agent of the trade')
+    .option('--continue', 'reply to, or follow up on, the last answer in the --out folder')
+    .option('--vote <count>', 'this many LLM agents answer independently and vote')
+    .option('--byzantine', 'count votes by BFT consensus, with one voter for each node')
+    .addOption(new Option('--each <item>', 'do it for every item of the attached files').choices(itemKinds))
     .option('--budget <limits>', 'what models may use: tokens=200000,cost=0.50,calls=40, or some of them')
     .option('--fresh', 'work it out anew, although the same was answered before')
     .option(
@@ -88,7 +103,18 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const seconds = readSpanMs('--timeout', flags.timeout ?? (flags.detach === true ? '1d' : '15m'))! / 1_000;
   if (!(seconds > 0))
     throw new AmpError('AMP-1502', `--timeout must be a time like 120s or 5m, not "${flags.timeout}".`);
-  const { intent: typed, attach } = await readIntent(said, flags.attach ?? []);
+  const { intent: typed, attach: given } = await readIntent(said, flags.attach ?? []);
+  const earlier = flags.continue === true ? continueFrom(flags.out) : undefined;
+  const attach = [
+    ...new Set([...(earlier?.attached ?? []), ...given.map((path) => (earlier ? resolve(path) : path))]),
+  ];
+  const team = {
+    conversation: earlier?.conversation,
+    vote: flags.vote === undefined ? undefined : Number(flags.vote),
+    isByzantine: flags.byzantine,
+    each: flags.each,
+  };
+  checkTeamOptions(team, attach.length);
   const sameAs = chooseWording(typed, flags);
   const intent = sameAs ?? typed;
   const budget = flags.budget === undefined ? {} : { budget: parseBudget(flags.budget) };
@@ -97,7 +123,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const agents = flags.agent?.split(',').map((name) => name.trim());
   const recall = {
     ageMsMax,
-    isFresh: flags.fresh === true || (needs ?? agents) !== undefined,
+    isFresh: flags.fresh === true || (needs ?? agents ?? earlier ?? team.vote ?? team.each) !== undefined,
     isShared: flags.share === true,
     isQuestion: sameAs !== undefined,
   };
@@ -110,9 +136,14 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       needs,
       deadlineMs: seconds * 1_000,
       review: flags.review === true,
+      ...team,
       ...budget,
     };
-    return (await import('../jobs/detach.ts')).detachJob(order, attach, { ...flags, recall, agents });
+    return (await import('../jobs/detach.ts')).detachJob(order, [...attach, ...(earlier?.made ?? [])], {
+      ...flags,
+      recall,
+      agents,
+    });
   }
   const stop = new AbortController();
   const interrupt = (): void => {
@@ -134,6 +165,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       signal: stop.signal,
       recall,
       agents,
+      team,
+      made: earlier?.made ?? [],
       review: flags.review === true,
       ...budget,
     });
@@ -195,6 +228,7 @@ async function readIntent(
 /** A job that ended by itself with all its parts is a success; anything else tells a script what it lacks. */
 export function exitCodeOfJob({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>): number {
   if (result.end === 'deadline') return exitCodes.timeout;
+  if (result.end === 'needs-input') return exitCodes.needsInput;
   if (result.end === 'asker') return exitCodes.interrupted;
   const isWhole = lost.length === 0 && (result.unread ?? []).length === 0;
   return result.end === 'complete' && isWhole ? exitCodes.ok : exitCodes.failure;
@@ -203,6 +237,7 @@ export function exitCodeOfJob({ result, lost }: Pick<AskOutcome, 'result' | 'los
 const endings: Readonly<Record<AskOutcome['result']['end'], string>> = {
   complete: 'Complete',
   incomplete: 'Incomplete',
+  'needs-input': 'Needs your input',
   deadline: 'Stopped when the time was up',
   budget: 'Stopped when the budget was spent',
   asker: 'Stopped',
@@ -224,7 +259,9 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     ...(aside.length === 0
       ? []
       : [`What ${aside.map((part) => part.by).join(', ')} said besides is in answer.md.`]),
-    ...describeRemembered(result),
+    ...(result.end === 'needs-input'
+      ? ['Reply with: ampmesh ask --continue "…"']
+      : describeRemembered(result)),
     ...answer.open,
     ...lost,
     ...describeSpending(result),

@@ -29,6 +29,7 @@ interface AskFlags extends NodeChoice {
   readonly ballotSeconds: string;
   readonly phaseSeconds: string;
   readonly certificate?: string;
+  readonly byzantine?: boolean;
 }
 
 export function addDecideAskCommand(decisions: Command): void {
@@ -48,6 +49,7 @@ export function addDecideAskCommand(decisions: Command): void {
     .option('--count <number>', 'how many of them', '5')
     .option('--quorum <number>', 'how many of those asked must join (default: more than half)')
     .option('--tier <tier>', 'operational, tactical or strategic', 'operational')
+    .option('--byzantine', 'count by BFT consensus, with one voter for each node; the most votes win')
     .option('--ballot-seconds <seconds>', 'time for each ballot', '10')
     .option('--phase-seconds <seconds>', 'time for each phase of a debate', '30')
     .option('--certificate <file>', 'write the certificate of the last ballot to a file')
@@ -66,6 +68,8 @@ export function addDecideAskCommand(decisions: Command): void {
 async function runCommand(question: string, flags: AskFlags): Promise<void> {
   const tier = tiers.find((one) => one === flags.tier);
   if (tier === undefined) throw new AmpError('AMP-1502', `--tier must be one of ${tiers.join(', ')}.`);
+  if (flags.byzantine === true && tier !== 'operational')
+    throw new AmpError('AMP-1502', '--byzantine holds one ballot, so it needs --tier operational.');
   const [ballotSeconds, phaseSeconds] = [
     readSpanMs('--ballot-seconds', flags.ballotSeconds)! / 1_000,
     readSpanMs('--phase-seconds', flags.phaseSeconds)! / 1_000,
@@ -101,6 +105,7 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
       question,
       options: flags.option,
       voters: accepted,
+      isByzantine: flags.byzantine,
       ballotMs: ballotSeconds * 1_000,
       phaseMs: phaseSeconds * 1_000,
       onStep: (step) => say(describeStep(step)),

@@ -30,6 +30,7 @@ export const commandModules: readonly CommandModule[] = [
   { names: ['queue'], load: async () => (await import('./queue.ts')).addQueueCommand },
   { names: ['flow'], load: async () => (await import('./flow.ts')).addFlowCommand },
   { names: ['rate', 'trial'], load: async () => (await import('./rate.ts')).addRateCommands },
+  { names: ['eval'], load: async () => (await import('./eval.ts')).addEvalCommand },
   { names: ['demo'], load: async () => (await import('./demo.ts')).addDemoCommand },
   {
     names: ['status', 'peers', 'agents', 'mail', 'events', 'discover'],

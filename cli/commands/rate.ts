@@ -5,7 +5,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
 import { type AgentFlags, asAgent, findNamed } from '../as-agent.ts';
-import { judgeTrial, readCases, scoreCase } from '../eval/trial.ts';
+import { readCases } from '../eval/cases.ts';
+import { judgeTrial, scoreCase } from '../eval/trial.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { json, note, print } from '../screen.ts';
 

@@ -1,29 +1,72 @@
-/** `ampmesh traces`: the marks that agents left in a space, strongest first. */
+/** `ampmesh traces`: the decaying traces (stigmergy) in a space, the strongest first, and leaving one. */
 import type { Command } from 'commander';
+import { openMemory } from '../../client/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { asAgent } from '../as-agent.ts';
+import { readSpanMs } from '../jobs/as-person.ts';
 import { json, print, table } from '../screen.ts';
 import { addMemoryFlags, askSpace, type MemoryFlags } from './memory-access.ts';
 
+interface LeaveFlags extends MemoryFlags {
+  readonly kind: string;
+  readonly amount: string;
+  readonly halfLife: string;
+}
+
 export function addTracesCommand(program: Command): void {
-  addMemoryFlags(program.command('traces [location]').summary('marks that agents left in a space'))
+  const traces = addMemoryFlags(
+    program.command('traces [location]').summary('traces that agents left in a space'),
+  )
     .addHelpText(
       'before',
       `Examples:
   ampmesh traces --space commons
-  ampmesh traces tasks/ --space <id> --json | jq '.[0]'
+  ampmesh traces items/ --space <id> --json | jq '.[0]'
+  ampmesh traces leave shop/checkout --kind help-wanted --half-life 2h
 `,
     )
     .action(showTraces);
+  traces
+    .command('leave <location>')
+    .summary('leave a trace, which loses half of its strength in each half-life')
+    .option('--kind <kind>', 'lower-case letters, digits and "-"', 'attention')
+    .option('--amount <number>', 'above 0 reinforces, below 0 inhibits', '1')
+    .option('--half-life <time>', 'such as 30s, 2h or 7d', '1h')
+    .action((location: string, _flags: unknown, command: Command) =>
+      leaveTrace(location, command.optsWithGlobals()),
+    );
 }
 
-/** All marks whose location begins with the one given. */
+/** All traces whose location begins with the one given. */
 async function showTraces(location: string | undefined, flags: MemoryFlags): Promise<void> {
   const filter = { location: location ?? '', prefix: true };
   const { items } = await askSpace(flags, 'traces', { filter, limit: 1_000 });
   if (flags.json === true) return print(json(items));
   if (items.length === 0) return print('none');
-  const marks = items as { location: string; kind: string; amount: number; authors: string[] }[];
-  const rows = marks.map((one) => [
-    ...[one.location, one.kind, one.amount.toFixed(3), String(one.authors.length)],
+  const found = items as { location: string; kind: string; amount: number; authors: string[] }[];
+  const rows = found.map((one) => [
+    one.location,
+    one.kind,
+    one.amount.toFixed(3),
+    String(one.authors.length),
   ]);
   print(table(['location', 'kind', 'strength', 'agents'], rows));
+}
+
+async function leaveTrace(location: string, flags: LeaveFlags): Promise<void> {
+  const { kind, space } = flags;
+  const amount = Number(flags.amount);
+  if (!Number.isFinite(amount) || amount === 0)
+    throw new AmpError('AMP-1502', `--amount must be a number other than 0, not "${flags.amount}".`);
+  const halfLifeMs = readSpanMs('--half-life', flags.halfLife)!;
+  await asAgent(flags, undefined, async (agent) => {
+    const memory = openMemory(agent, space);
+    await memory.deposit({ location, kind, amount, halfLifeMs });
+    const strength = (await memory.sense(location)).find((one) => one.kind === kind)?.amount ?? 0;
+    print(
+      flags.json === true
+        ? json({ location, kind, amount: strength })
+        : `${location} ${kind}: ${strength.toFixed(3)}`,
+    );
+  });
 }

@@ -1,10 +1,13 @@
 /** `ampmesh why <message>`: the chain of messages that led to a message or a result, from the nodes' event logs. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Command } from 'commander';
 import { printableLine } from '../../client/index.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { explainSentence } from '../ask/explain-sentence.ts';
 import { findNodes } from '../find-nodes.ts';
 import { readFullTexts } from '../full-texts.ts';
 import { block, json, note, print } from '../screen.ts';
@@ -115,15 +118,16 @@ interface WhyFlags {
   readonly tokenFile?: string;
   readonly json?: boolean;
   readonly full?: boolean;
+  readonly out: string;
 }
 
 export function addWhyCommand(program: Command): void {
   program
     .command('why <message>')
-    .summary('the chain of messages that led to a message or a result')
+    .summary('the messages that led to a result, or the sources of a sentence of the last answer')
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh why 0197f6a0-…\n  ampmesh why <task, job or channel id> --json\n',
+      'Examples:\n  ampmesh why 0197f6a0-…\n  ampmesh why <task, job or channel id> --json\n  ampmesh why "30 vacation days"\n',
     )
     .option(
       '--node <name|url>',
@@ -131,12 +135,17 @@ export function addWhyCommand(program: Command): void {
     )
     .option('--token <token>', 'its token (AMPMESH_TOKEN)')
     .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .option('--out <folder>', 'where the answer lies, for a sentence', 'ampmesh-out')
     .option('--full', 'all that each message said, not only its beginning')
     .option('--json', 'one line of JSON for each message')
     .action(showWhy);
 }
 
 async function showWhy(id: string, flags: WhyFlags): Promise<void> {
+  // A single word is a sentence only where an answer lies; otherwise it is a mistyped id.
+  const isId =
+    /^[\da-f]{8}-[\da-f-]+$/i.test(id) || (!/\s/.test(id) && !existsSync(join(flags.out, 'job.json')));
+  if (!isId) return explainSentence(id, flags.out, flags.json === true);
   const nodes = findNodes(flags, 'operator');
   const { steps, missing } = await gatherWhy(nodes, id);
   const ids = steps.flatMap((step) => (step.event === undefined || step.isRepeated ? [] : [step.id]));

@@ -17,7 +17,7 @@ export async function askFurther(
 ): Promise<JobResult> {
   // A second job would have the whole budget again, and a deed is not for a guess.
   if (
-    (init.only ?? init.needs ?? init.budget) !== undefined ||
+    (init.only ?? init.needs ?? init.budget ?? init.vote ?? init.each) !== undefined ||
     describeFleeting(init.query, true) !== undefined
   )
     return run(init);
@@ -44,6 +44,7 @@ export async function askFurther(
     const next = await run({
       isWatched: init.isPrivate !== true,
       ...init,
+      id: undefined,
       deadlineMs,
       only: [did],
       chosen: 'by-guess',

@@ -62,7 +62,7 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
   const memory = openMemory(agent, init.memory ?? 'commons');
   const mayRecall =
     init.isFresh !== true &&
-    init.only === undefined &&
+    (init.only ?? init.conversation ?? init.vote ?? init.each) === undefined &&
     describeMomentOrAction(init.query, Boolean(init.files?.length)) === undefined;
   const {
     kept: found,
@@ -129,6 +129,10 @@ export async function keepAnswer(
   { before = [], ...done }: Done,
 ): Promise<string | undefined> {
   const { result } = done;
+  if (
+    (init.conversation ?? init.each ?? result.view.team?.conversation ?? result.view.team?.each) !== undefined
+  )
+    return undefined;
   const topic = topicOfAsk(agent, init);
   for (const { question, at, result: replaced } of listSameOwn(topic, { ...init, isQuestion: true })) {
     if (at > done.at) return 'a later answer is kept';

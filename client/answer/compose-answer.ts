@@ -1,11 +1,13 @@
 /**
- * One answer out of what a team contributed. Who brought the others together speaks for them; without such a
+ * One answer out of what a team contributed. A lead's answer stands alone. Without a lead, who brought the others together speaks for them; without such a
  * contribution the parts stand one after another, the one that answers the question first. Whole texts, no digest.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
+import { type Turn, teamAnswer } from '../../protocol/job/team.ts';
 import { readableText, readableTitle } from './readable.ts';
 import { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';
+import { describeGrounds } from './team-report.ts';
 
 /** A job that ended, as `ask` answers with it. */
 export interface JobFacts {
@@ -50,6 +52,8 @@ export interface JobAnswer {
 }
 
 export interface ComposeInit {
+  /** Where the reader finds the certificate of the team's vote. */
+  readonly certificateLink?: string | undefined;
   /** Change what a contribution says before it goes into the answer, links for example. */
   readonly rewrite?: (text: string, contribution: Contribution) => string;
 }
@@ -69,7 +73,14 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
   );
   const speaker = lead === undefined || askedFor.includes(lead) ? [] : [lead];
   const rest = fitting.filter((one) => speaker.length === 0 || !broughtTogether.has(one.id));
-  const chosen = [...new Set([...speaker, ...askedFor, ...rest])];
+  const written = findTeamAnswer(result);
+  const isRequired = (one: Contribution) => result.view.requirements.some(({ id }) => one.meets.includes(id));
+  // A promised part that came after the lead's answer must still reach the reader.
+  const late = result.contributions.filter(
+    (one) => one.type !== 'revise' && isRequired(one) && one.at > (written?.at ?? Infinity),
+  );
+  const chosen =
+    written === undefined ? [...new Set([...speaker, ...askedFor, ...rest])] : [written, ...late];
   const texts = new Map(
     ranked.map(({ part }) => {
       const text = readableText(part.content);
@@ -85,15 +96,34 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
     isInAnswer: told.includes(part),
   }));
   const inAnswer = told.map((one) => parts.find((part) => part.contribution === one)!);
-  return { text: join(inAnswer), parts, open: listOpen(result) };
+  const footer = written === undefined ? [] : describeGrounds(result.view.team, init.certificateLink);
+  return { text: [join(inAnswer), ...footer].join('\n\n'), parts, open: listOpen(result) };
+}
+
+/** The turns so far, this job's included: pass them as `conversation` to continue. */
+export function continueConversation(result: JobFacts): readonly Turn[] {
+  const { team, goal } = result.view;
+  return [
+    ...(team?.conversation ?? []),
+    { role: 'user', text: goal },
+    { role: 'assistant', text: composeAnswer(result).text },
+  ];
 }
 
 /** The contribution whose files are the result: who brought the others together, else who answers the question best. */
 export function findDeliverable(
   result: Pick<JobFacts, 'view' | 'contributions' | 'offers'>,
 ): Contribution | undefined {
-  const ranked = rankParts(result.view.goal, result.contributions, result.offers);
+  const written = findTeamAnswer(result);
+  // The files of rule-based agents, such as an app, stay the deliverable of a team with a lead.
+  const made = result.contributions.filter((one) => one !== written);
+  if (written !== undefined && !made.some((one) => one.attachments.length > 0)) return written;
+  const ranked = rankParts(result.view.goal, made, result.offers);
   return findIntegrator(ranked) ?? ranked[0]?.part;
+}
+
+function findTeamAnswer({ contributions }: Pick<JobFacts, 'contributions'>): Contribution | undefined {
+  return contributions.find((one) => one.meets.includes(teamAnswer.id));
 }
 
 /** Refers to the best part and to most of those that fit, two at least; the latest of several. */
@@ -160,7 +190,8 @@ function listOpen(result: JobFacts): readonly string[] {
   const outdated = result.contributions.filter((one) => result.outdated.includes(one.id));
   return [
     ...(result.unread ?? []).map((file) => `Not read: ${file.name} (no agent here can).`),
-    ...result.unmet.map(({ text, why, reason }) => {
+    ...result.unmet.map(({ id, text, why, reason }) => {
+      if (id.startsWith('missing-')) return `Missing: ${text.replace(/\.$/, '')} (${reason}).`;
       const what = why === 'missing' ? 'nobody did it' : 'nobody reviewed it';
       return `Missing: ${text.replace(/\.$/, '')} (${what}${reason === undefined ? '' : `: ${reason}`}).`;
     }),

@@ -3,6 +3,7 @@ export {
   type AnswerPart,
   type ComposeInit,
   composeAnswer,
+  continueConversation,
   findDeliverable,
   type JobAnswer,
   type JobFacts,
@@ -10,3 +11,4 @@ export {
 export { firstParagraph, inlineText } from './markdown-text.ts';
 export { readableText, readableTitle } from './readable.ts';
 export { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';
+export { reportTeam, type TeamReport } from './team-report.ts';

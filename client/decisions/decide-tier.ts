@@ -20,6 +20,8 @@ export interface DecideTierInit {
   readonly voters: readonly Did[];
   /** Integers from 1 to 1,000. @default 1 for each */
   readonly weights?: Readonly<Record<string, number>>;
+  /** Ballots are counted by BFT consensus, and the option with most votes wins. @default false */
+  readonly isByzantine?: boolean | undefined;
   /** For each ballot, ms. @default 10,000 */
   readonly ballotMs?: number;
   /** For each phase of a debate, ms. @default 30,000 */
@@ -66,7 +68,7 @@ export async function decideTier(agent: Agent, space: string, init: DecideTierIn
         const outcome = await decide(agent, space, {
           question: init.question,
           options: init.options,
-          rule: ruleName(next.rule),
+          rule: init.isByzantine === true ? 'byzantine' : ruleName(next.rule),
           deadlineMs: init.ballotMs ?? 10_000,
           voters: init.voters,
           ...(init.weights === undefined ? {} : { weights: init.weights }),

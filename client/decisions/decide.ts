@@ -127,6 +127,8 @@ export function onBallot(
   agent: Agent,
   handler: (question: Question) => Answer | Promise<Answer>,
   onProblem: (problem: Error) => void = () => undefined,
+  /** Questions that this rejects are left to another handler of the same agent. */
+  accepts: (question: string) => boolean = () => true,
 ): () => void {
   /** Votes that the node has not confirmed yet. */
   const said = new Map<string, Record<string, unknown>>();
@@ -134,6 +136,7 @@ export function onBallot(
   async function answerBallot(message: Delivered): Promise<void> {
     if (message.type !== 'ballot' || message.record === undefined || message.deadlineAt <= Date.now()) return;
     const { decision, question, options, rule, deadlineAt } = message;
+    if (!accepts(question)) return;
     const from = message.from as Did;
     const space = message.space ?? '';
     say(decision, await handler({ decision, space, from, question, options, rule, deadlineAt }));
@@ -164,6 +167,7 @@ export function onBallot(
   ];
 
   async function breakTie(event: Record<string, unknown>): Promise<void> {
+    if (!accepts(String(event.question))) return;
     const decision = String(event.decision);
     const answer = await handler({
       decision,

@@ -9,7 +9,20 @@ export const jobFormat = 1;
 export const deliveryMs = 120_000;
 
 export interface JobOrder
-  extends Pick<AskInit, 'query' | 'context' | 'budget' | 'review' | 'needs' | 'only' | 'offerWindowMs'> {
+  extends Pick<
+    AskInit,
+    | 'query'
+    | 'context'
+    | 'budget'
+    | 'review'
+    | 'needs'
+    | 'only'
+    | 'offerWindowMs'
+    | 'conversation'
+    | 'vote'
+    | 'isByzantine'
+    | 'each'
+  > {
   readonly format: number;
   /** The owner remembers the answer: no team is called. Its files are among the job's. */
   readonly answer?: StoredJobResult;

@@ -4,6 +4,7 @@ import type { Did } from '../../protocol/brand.ts';
 import type { JobEnd, Unmet } from '../../protocol/job/job-over.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
 import type { ContextScore } from '../../protocol/job/roles.ts';
+import type { ItemKind, Turn } from '../../protocol/job/team.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 import type { Space } from '../space/index.ts';
@@ -13,13 +14,15 @@ import type { Spending } from './spending.ts';
 
 export interface AskInit {
   readonly query: string;
+  /** The job's id, a UUID of version 7. An ask that has one joins no equal ask. @default a new one */
+  readonly id?: string | undefined;
   readonly files?: readonly FileReference[];
   /** Only agents that announce all this are asked. */
   readonly needs?: ResourceNeeds | undefined;
   readonly context?: Readonly<Record<string, unknown>>;
   /**
    * The whole job, from now; what there is then is the answer. A job ends by itself much earlier when nobody is at work
-   * any more. @default 900,000
+   * any more. @default 3,600,000
    */
   readonly deadlineMs?: number;
   /** An unfinished job ends when nobody said anything or was at work for this long, ms. @default 60,000 */
@@ -43,6 +46,14 @@ export interface AskInit {
   readonly budget?: Spending;
   /** Each part must be judged by a member of the trade, not only looked at for its form. @default false */
   readonly review?: boolean;
+  /** The earlier turns of a conversation that `query` continues. Only the team sees the earlier answers. */
+  readonly conversation?: readonly Turn[] | undefined;
+  /** This many LLM agents answer independently, and vote. */
+  readonly vote?: number | undefined;
+  /** Votes use BFT consensus among the voters' nodes. @default false */
+  readonly isByzantine?: boolean | undefined;
+  /** Apply the request to each attached file, section or line. The members divide the items among themselves. */
+  readonly each?: ItemKind | undefined;
   readonly onOffer?: (offer: JobOffer) => void;
   /** An agent of this name takes its time to judge whether it can help. Called once for each. */
   readonly onJudging?: (name: string, doing?: string) => void;
@@ -79,6 +90,8 @@ export interface JobResult {
   readonly durationMs: number;
   /** What calls to models used, as the agents say; of a job that was joined it is the first asker's to know. */
   readonly spent?: JobSpending;
+  /** No member used a tool, private memory or an earlier conversation, so the answer may be cached. */
+  readonly isCacheable?: boolean;
   /** Set when this asker read along in an equal job of somebody else. */
   readonly joined?: JoinedJob;
 }

@@ -4,23 +4,24 @@
  */
 
 import type { Did } from '../../protocol/brand.ts';
-import { AmpError } from '../../protocol/errors.ts';
+import { AmpError, multilingualAdvice } from '../../protocol/errors.ts';
+import { teamAnswer } from '../../protocol/job/team.ts';
 import type { Requirement } from '../../protocol/messages.ts';
 import { detachedMark, needing } from '../../protocol/own-marks.ts';
 import type { Agent } from '../connection/index.ts';
 import { makeId } from '../connection/index.ts';
 import { connectSpace, inviteTo, type Space, teamContext } from '../space/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
+import { briefTeam, checkTeamOptions, chooseTeam, earlierRequests, type Team } from './choose-team.ts';
 import { chooseOffers, gatherOffers, type JobOffer, type Offers } from './gather-offers.ts';
 import { hire, isPlain, withoutDeclined } from './hire.ts';
 import { inviteWatcher } from './invite-watcher.ts';
 import { createJobBudget, type JobSpending } from './job-budget.ts';
-import { keepProven } from './proven-offers.ts';
 import { findUnread } from './unread-files.ts';
 import { watchJob } from './watch-job.ts';
 
-/** The whole job. Judgement: several slow agents one after another; who is done, or silent, ends a job long before. */
-export const askDeadlineMs = 900_000;
+/** The default deadline: 40 consecutive LLM calls of 90 s. A job that is done or silent ends long before. */
+export const askDeadlineMs = 3_600_000;
 /** How often to look for experts that came later. */
 const latecomersMs = 2_000;
 
@@ -66,9 +67,10 @@ export async function runJob(
   hooks: JobHooks = {},
 ): Promise<JobResult | undefined> {
   const { resumed, inherited } = hooks;
+  checkTeamOptions(init, init.files?.length ?? 0);
   const startedAtMs = Date.now();
   const deadlineAtMs = startedAtMs + (init.deadlineMs ?? askDeadlineMs);
-  const id = resumed?.id ?? makeId();
+  const id = resumed?.id ?? init.id ?? makeId();
   let onLateOffer: ((offer: JobOffer) => void) | undefined;
   const asked = new Set<Did>();
   const budget = createJobBudget(agent, init.budget, (problem) => init.onProblem?.(problem));
@@ -81,7 +83,8 @@ export async function runJob(
     known: resumed?.offers,
     deadlineAtMs,
     onOffer(offer) {
-      init.onOffer?.(offer);
+      // Every LLM agent bids. Only the shortlisted bids are reported.
+      if (offer.bid === undefined) init.onOffer?.(offer);
       onLateOffer?.(offer);
     },
   });
@@ -99,15 +102,18 @@ export async function runJob(
     if ((await hooks.givesWay?.(id)) === true) return undefined;
     if (offers.size === 0) throw await nobodyOffered(agent, init, gathered);
     const made = [...offers.values()];
-    const unread = findUnread(init.files ?? [], made);
+    const team = await chooseTeam(agent, init, made, resumed?.space.view());
+    const first = team.offers;
+    for (const offer of first) if (offer.bid !== undefined) init.onOffer?.(offer);
+    for (const offer of team.passedOver) {
+      asked.add(offer.agent);
+      if (offer.bid !== undefined) gathered.drop(offer.agent);
+    }
+    const unread = findUnread(init.files ?? [], [...offers.values()]);
     if (unread !== undefined) init.onProblem?.(unread);
-    const proven =
-      init.review === true || resumed !== undefined ? made : await keepProven(agent, init.query, made);
-    for (const offer of made) if (!proven.includes(offer)) asked.add(offer.agent);
-    const first = chooseOffers(proven);
     for (const offer of first) asked.add(offer.agent);
     const requirements = mergeRequirements(first);
-    const space = resumed?.space ?? (await openSpace(agent, init, { id, team: first, inherited }));
+    const space = resumed?.space ?? (await openSpace(agent, init, { id, team, inherited }));
     const stopServing = budget.serve(space.id);
     if (resumed !== undefined) await budget.recount(space, resumed.spentOutside);
     init.onSpace?.(space);
@@ -122,6 +128,8 @@ export async function runJob(
     const takeLateOffer = async (offer: JobOffer): Promise<void> => {
       asked.add(offer.agent);
       if (!chooseOffers([...first, offer]).includes(offer)) return;
+      // The lead has planned with the roster that it was given.
+      if (offer.bid !== undefined && offer.provides.length === 0) return gathered.drop(offer.agent);
       const digest = await space.digest();
       await inviteTo(agent, space.id, offer.agent, { goal: init.query, requirements, thread: id, digest });
       await (isPlain(offer) ? hirePlain(offer) : addParts(offer));
@@ -164,6 +172,7 @@ export async function runJob(
     const stopWatcher = (init.isWatched ?? !init.isPrivate) ? inviteWatcher(agent, space, init) : undefined;
     try {
       const result = await watchJob(agent, space, init, { id, startedAtMs, deadlineAtMs, gathered, hiring });
+      if (result.end === 'complete') await team.reinforce(result).catch(onProblem);
       return { ...withoutDeclined(result), spent: budget.spent() };
     } finally {
       stopServing();
@@ -180,19 +189,30 @@ export async function runJob(
 async function openSpace(
   agent: Agent,
   init: AskInit,
-  { id, team, inherited }: { id: string; team: readonly JobOffer[] } & Pick<JobHooks, 'inherited'>,
+  { id, team, inherited }: { id: string; team: Team } & Pick<JobHooks, 'inherited'>,
 ): Promise<Space> {
-  const early = team.filter((offer) => !isPlain(offer));
-  const requirements = mergeRequirements([...early, { provides: [], requires: inherited?.owed(team) ?? [] }]);
-  const members = team.map((offer) => offer.agent);
+  const { offers, brief } = team;
+  const early = offers.filter((offer) => !isPlain(offer));
+  const owed = (inherited?.owed(offers) ?? []).filter((one) => one.id !== teamAnswer.id);
+  const requirements = mergeRequirements([...early, { provides: brief ? [teamAnswer] : [], requires: owed }]);
+  const members = offers.map((offer) => offer.agent);
+  const providers = new Map(providersOf(early));
+  if (brief !== undefined)
+    providers.set(
+      teamAnswer.id,
+      brief.bids.map((bid) => bid.agent),
+    );
   const { space } = await connectSpace(agent, members, {
     awaited: early.map((offer) => offer.agent),
     goal: init.query,
     requirements,
     thread: id,
-    providers: providersOf(early),
+    providers,
     isWitness: true,
-    prepare: inherited?.bring,
+    async prepare(space) {
+      await inherited?.bring(space);
+      if (brief !== undefined) await briefTeam(space, brief);
+    },
     isReviewRequired: init.review === true,
     isBudgeted: init.budget !== undefined,
     ...(init.context === undefined ? {} : { context: init.context }),
@@ -202,11 +222,12 @@ async function openSpace(
 }
 
 function broadcastRest(init: AskInit) {
+  const earlier = init.conversation && { earlier: earlierRequests(init) };
   return {
     job: true,
     ...needing(init.needs),
     ...(init.isPrivate === true ? { private: true } : {}),
-    ...(init.context === undefined ? {} : { context: { ...init.context } }),
+    ...((init.context ?? earlier) && { context: { ...init.context, ...earlier } }),
     ...(init.files === undefined ? {} : { attachments: [...init.files] }),
   };
 }
@@ -268,7 +289,7 @@ async function nobodyOffered(
       : `, or none can read ${files.map((file) => file.name).join(', ')}`;
   return new AmpError(
     'AMP-1406',
-    `No agent${having} offers to help with that${unread}. ${[...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}`,
+    `No agent${having} offers to help with that${unread}. ${[...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}${nearest.length > 0 ? ` ${multilingualAdvice}` : ''}`,
     { nearest, troubles, startable },
   );
 }

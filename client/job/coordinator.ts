@@ -3,7 +3,7 @@
  * and while holding it ask for what nobody is at, close what nobody will do, and have the parts brought together.
  */
 import type { Did } from '../../protocol/brand.ts';
-import { leaseMs, planCoordination, planDuties } from '../../protocol/job/coordination.ts';
+import { leadLeaseMs, leaseMs, planCoordination, planDuties } from '../../protocol/job/coordination.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
 import { coordinate } from '../../protocol/job/roles.ts';
 import type { Agent } from '../connection/index.ts';
@@ -14,6 +14,8 @@ export interface CoordinatorComponents {
   readonly space: Pick<Space, 'view' | 'members' | 'post' | 'isClosed'>;
   /** Bring these parts together; asked of the holder only, once for the same parts. */
   readonly integrate: (parts: readonly Contribution[]) => Promise<void>;
+  /** This agent took the lease, or lost it. */
+  readonly onLease?: () => void;
   readonly onNote: (note: string) => void;
   readonly onProblem: (error: unknown) => void;
 }
@@ -75,9 +77,13 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
 
   async function act(): Promise<number> {
     const plan = planCoordination(factsNow());
-    if (plan.lease !== undefined) await announce(plan.lease === 'take' ? leaseMs : 0);
-    if (plan.isHolder !== isHolder) onNote(plan.isHolder ? 'coordinates' : 'coordinates no more');
-    isHolder = plan.isHolder;
+    const forMs = space.view().team === undefined ? leaseMs : leadLeaseMs;
+    if (plan.lease !== undefined) await announce(plan.lease === 'take' ? forMs : 0);
+    if (plan.isHolder !== isHolder) {
+      isHolder = plan.isHolder;
+      onNote(isHolder ? 'coordinates' : 'coordinates no more');
+      components.onLease?.();
+    }
     if (!isHolder) return plan.nextLookAtMs;
     if (isUnfinished(space.view())) await seeWhoIsThere();
     const duties = planDuties(factsNow());

@@ -12,7 +12,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { askBytes } from '../../protocol/job/equal-ask.ts';
-import { type JobEnd, judgeJob } from '../../protocol/job/job-over.ts';
+import { type JobEnd, jobEnds, judgeJob } from '../../protocol/job/job-over.ts';
 import { type Agent, type Delivered, type Saying, sha256 } from '../connection/index.ts';
 import { followSpace, type Space } from '../space/index.ts';
 import { askDeadlineMs, runJob } from './ask.ts';
@@ -61,7 +61,8 @@ const ownJobs = new WeakMap<Agent, Map<string, OwnJob>>();
  */
 export function ask(agent: Agent, init: AskInit): Promise<JobResult> {
   // An equal job that runs already may lack the privacy, review or agents that this ask wants.
-  if (init.isPrivate === true || init.review === true || (init.only ?? init.needs) !== undefined)
+  const special = init.only ?? init.needs ?? init.conversation ?? init.vote ?? init.each ?? init.id;
+  if (init.isPrivate === true || init.review === true || init.isByzantine === true || special !== undefined)
     return runAlone(agent, {
       isWatched: !(init.isPrivate || init.only || init.needs),
       ...init,
@@ -311,7 +312,7 @@ async function joinJob(
     for (const offer of offers.values()) init.onOffer?.(offer);
     init.onSpace?.(space);
     const end = await readToEnd(agent, space, endAtMs, init.signal);
-    const isUnfinished = end.by === 'job' && end.end !== 'complete' && end.end !== 'incomplete';
+    const isUnfinished = end.by === 'job' && !['complete', 'incomplete', 'needs-input'].includes(end.end);
     space.forget();
     if (isUnfinished && endAtMs - Date.now() > worthwhileMs) return undefined;
     const over = judgeJob(space.view(), { deadlineAtMs: 0 }, Date.now()).over!;
@@ -376,10 +377,8 @@ async function readToEnd(
   }
 }
 
-const jobEnds: readonly string[] = ['complete', 'incomplete', 'deadline', 'budget', 'asker', 'nobody-left'];
-
 function readEnd(reason: string | undefined): JobEnd {
-  return reason !== undefined && jobEnds.includes(reason) ? (reason as JobEnd) : 'asker';
+  return jobEnds.find((end) => end === reason) ?? 'asker';
 }
 
 /** What the promise resolves with, or `undefined` after `ms`. */

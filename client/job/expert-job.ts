@@ -7,6 +7,7 @@ import type { ContextDigest } from '../../protocol/context/index.ts';
 import { findFormFault } from '../../protocol/job/form.ts';
 import { type Contribution, isDoubtedBy, type JobConcern } from '../../protocol/job/job-view.ts';
 import { integrate, runningIntentions, scoreContext, standing } from '../../protocol/job/roles.ts';
+import type { FileReference } from '../../protocol/messages.ts';
 import type { Agent } from '../connection/index.ts';
 import { openInbox, type Space } from '../space/index.ts';
 import { createVolunteer, type OpenWork } from './attention.ts';
@@ -14,9 +15,9 @@ import type { Calls } from './calls.ts';
 import { followClaims } from './claims.ts';
 import { createCoordinator } from './coordinator.ts';
 import { type CallExpertInit, createExpertLoop, type ExpertLoop, type StopReason } from './expert-loop.ts';
-import type { Action, Expert, ExpertInit, Situation, Verdict } from './expert-types.ts';
+import type { Action, Expert, ExpertInit, Seat, Situation, Verdict } from './expert-types.ts';
 import { createHeartbeat } from './heartbeat.ts';
-import { createMemberBudget, type Grant } from './member-budget.ts';
+import { BudgetUsedUp, createMemberBudget, type Grant } from './member-budget.ts';
 import { errorTextOf } from './retry.ts';
 
 /** Without a majority for so long, one's own work begins anyhow, ms. Judgement: several round trips of a wide network. */
@@ -90,6 +91,7 @@ export function workOnJob(run: JobRun): () => void {
     agent,
     space,
     onNote: note,
+    onLease: followLease,
     onProblem,
     async integrate(parts) {
       const expert = experts.find((one, at) => one.integrate !== undefined && !loops[at]!.isOver);
@@ -97,7 +99,7 @@ export function workOnJob(run: JobRun): () => void {
       // The job would be complete without it: that it is still to come is said at once.
       const end = heartbeat.begin(() => [integrate], quickIntegrationMs);
       try {
-        await post(await callOnce((now) => expert.integrate?.(parts, now) ?? []));
+        await post(await callOnce((now) => expert.integrate?.(parts, now) ?? []), expert);
       } finally {
         end();
       }
@@ -114,7 +116,7 @@ export function workOnJob(run: JobRun): () => void {
       promised: () => promisedBy(at),
       giveUp,
       pass,
-      post,
+      post: (actions) => post(actions, expert),
       sayVerdict,
       reviewed,
       onProblem,
@@ -122,6 +124,39 @@ export function workOnJob(run: JobRun): () => void {
       onDone: end,
     }),
   );
+
+  let lead: ((signal: AbortSignal) => Promise<void>) | undefined;
+  let lease = new AbortController();
+
+  function followLease(): void {
+    lease.abort(new Error('another member leads'));
+    lease = new AbortController();
+    const signal = AbortSignal.any([job.signal, lease.signal]);
+    if (coordinator.isHolder) lead?.(signal).catch((error: unknown) => signal.aborted || onProblem(error));
+  }
+
+  const seat: Seat = {
+    agent,
+    space,
+    signal: job.signal,
+    onLease(work) {
+      lead = work;
+    },
+    run: (signal, call) => callExpert(call, { signal, lookAgainIn: () => undefined }),
+    hold: (about) => heartbeat.begin(() => about, quickIntegrationMs),
+    post,
+    giveUp: (about, error) =>
+      giveUp(about, { text: errorTextOf(error), isOutOfBudget: error instanceof BudgetUsedUp }),
+    read,
+    onProblem,
+  };
+
+  function read(file: FileReference): Promise<Uint8Array> {
+    const known = files.get(file.sha256) ?? agent.blobs.get(file, space.view().asker);
+    files.set(file.sha256, known);
+    known.catch(() => files.delete(file.sha256));
+    return known;
+  }
 
   function changed(): void {
     if (job.signal.aborted || !catchUp() || (!isStarted && !wakes())) return;
@@ -176,6 +211,7 @@ export function workOnJob(run: JobRun): () => void {
 
   /** What a trade offered to make and has not made yet. */
   function promisedBy(at: number): readonly string[] {
+    if (experts[at]!.join !== undefined) return [];
     const { requirements, contributions } = space.view();
     const made = new Set(contributions.filter((one) => one.author === agent.did).flatMap((one) => one.meets));
     const open = requirements.filter((one) => one.state !== 'met' && !made.has(one.id));
@@ -194,7 +230,7 @@ export function workOnJob(run: JobRun): () => void {
   }
 
   function nameOf(id: string): string {
-    return space.view().requirements.some((one) => one.id === id) ? `"${id}"` : 'what others object to';
+    return space.view().requirements.some((one) => one.id === id) ? `"${id}"` : 'a subtask or an objection';
   }
 
   /** When none of its trades changes what a reviewer wants changed, nobody waits for it; a concern others may answer. */
@@ -233,12 +269,7 @@ export function workOnJob(run: JobRun): () => void {
       budget: grant?.budget,
       giveUp: (about, reason) => giveUp(about, { text: reason }),
       confirm: (contribution, on) => sayOfWork({ confirmed: { contribution, on: [...on] } }),
-      read(file) {
-        const known = files.get(file.sha256) ?? agent.blobs.get(file, view.asker);
-        files.set(file.sha256, known);
-        known.catch(() => files.delete(file.sha256));
-        return known;
-      },
+      read,
       keep: (name, mediaType, bytes) => agent.blobs.put(name, mediaType, bytes),
     };
   }
@@ -283,7 +314,7 @@ export function workOnJob(run: JobRun): () => void {
       // Work may take longer than a claim lasts: it is said only by whoever holds one then.
       if (isChecked && made.length > 0 && !(await claims.claim([open.id])).has(open.id))
         throw new Error(`another took ${open.id} over before it was done`);
-      await post(made);
+      await post(made, fittest(open)?.expert);
       return made.length > 0;
     } finally {
       end();
@@ -368,15 +399,16 @@ export function workOnJob(run: JobRun): () => void {
 
   // Saying.
 
-  async function post(actions: readonly Action[]): Promise<void> {
+  async function post(actions: readonly Action[], expert?: Expert): Promise<void> {
     for (const action of actions) {
       if (isTaken(action)) {
         note(`leaves it: somebody did "${action.meets?.join(', ')}" meanwhile`);
         continue;
       }
-      const { references, meets, attachments, ...rest } = action;
+      const { references, meets, attachments, cacheable = expert?.isPure, ...rest } = action;
       await space.post({
         ...rest,
+        ...(cacheable === true && { ext: { cacheable } }),
         ...(references === undefined ? {} : { references: references.slice(0, 64) }),
         ...(meets === undefined ? {} : { meets: [...meets] }),
         ...(attachments === undefined ? {} : { attachments: [...attachments] }),
@@ -420,6 +452,7 @@ export function workOnJob(run: JobRun): () => void {
     digest === undefined ? 0 : catchUpMs,
   );
   const stopFollowing = space.onChange(changed);
+  for (const expert of experts) expert.join?.(seat);
   changed();
   return end;
 }

@@ -6,6 +6,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { type Contribution, isDoubtedBy, type JobConcern } from '../../protocol/job/job-view.ts';
 import { countRounds, listObjections, roundsMax } from '../../protocol/job/objections.ts';
+import { listOutdated } from '../../protocol/job/outdated.ts';
 import type { Space } from '../space/index.ts';
 import type { Action, Expert, Situation, Verdict } from './expert-types.ts';
 import type { Heartbeat } from './heartbeat.ts';
@@ -254,16 +255,24 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
   }
 
   async function contribute(): Promise<void> {
+    if (expert.join !== undefined) return;
     const now = describeState();
     if (space.view().goalId === undefined || now === seen) return;
     seen = now;
     try {
       const signal = AbortSignal.any([job, work.signal]);
-      await ask([], (now) => expert.contribute(now), post, { signal });
+      await ask(listOwnOutdated(), (now) => expert.contribute(now), post, { signal });
     } catch (error) {
       seen = '';
       throw error;
     }
+  }
+
+  /** Heartbeats about these keep the job open while they are rewritten. */
+  function listOwnOutdated(): readonly string[] {
+    const view = space.view();
+    const mine = new Set(view.contributions.filter((one) => one.author === self).map((one) => one.id));
+    return listOutdated(view).flatMap(({ contribution }) => (mine.has(contribution) ? [contribution] : []));
   }
 
   /** Changes whenever there may be something new to say: what others are about to do is no news. */

@@ -2,6 +2,7 @@
 
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution, JobConcern, JobView } from '../../protocol/job/job-view.ts';
+import type { OwnBid } from '../../protocol/job/team.ts';
 import type { FileReference, Requirement } from '../../protocol/messages.ts';
 import type { Agent, AgentStore } from '../connection/index.ts';
 import type { ContextInbox, InboxInit, Space } from '../space/index.ts';
@@ -36,6 +37,8 @@ export interface Offer {
   readonly reads?: readonly FileReference[];
   /** This part alone is the whole answer: nobody else needs to join. */
   readonly suffices?: boolean;
+  /** Of an LLM agent: it bids for a place in a team with a lead, instead of promising a part. */
+  readonly bid?: OwnBid;
 }
 
 /** Something an expert says in the space. */
@@ -50,6 +53,8 @@ export interface Action {
   readonly concern?: string;
   readonly severity?: JobConcern['severity'];
   readonly attachments?: readonly FileReference[];
+  /** It depends only on the request, the files and the agent's announced version. @default the expert's `isPure` */
+  readonly cacheable?: boolean;
 }
 
 /** What an expert sees when it looks. */
@@ -95,7 +100,30 @@ export interface Situation {
   keep(name: string, mediaType: string, bytes: Uint8Array): Promise<FileReference>;
 }
 
+/** An expert's place in one job, for an expert that schedules its own work. */
+export interface Seat {
+  readonly agent: Agent;
+  readonly space: Space;
+  /** Aborts when the job ends. */
+  readonly signal: AbortSignal;
+  /** Runs `work` while this agent holds the coordinator lease. Its signal aborts when the lease is lost. */
+  onLease(work: (signal: AbortSignal) => Promise<void>): void;
+  /** Makes one call with a grant from the requester's budget. @throws BudgetUsedUp */
+  run<T>(signal: AbortSignal, call: (situation: Situation) => Promise<T>): Promise<T>;
+  /** Sends heartbeats about these ids until the returned function is called. */
+  hold(about: readonly string[]): () => void;
+  post(actions: readonly Action[]): Promise<void>;
+  /** Tells the team that this agent will not do these, and why. */
+  giveUp(about: readonly string[], error: unknown): Promise<void>;
+  read: Situation['read'];
+  onProblem(error: unknown): void;
+}
+
 export interface Expert {
+  /** Its contributions depend only on the request and the files, so an answer made from them may be cached. */
+  readonly isPure?: boolean;
+  /** Called once for each job, instead of `contribute`. */
+  join?(seat: Seat): void;
   /** Judge an intent: an offer, or `undefined` to stay silent. */
   judge(intent: Intent): Offer | undefined | Promise<Offer | undefined>;
   /** Look at the job and say what there is to say now; called again after every change. */

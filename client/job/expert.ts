@@ -90,6 +90,7 @@ export function runExpert(
       ...(Object.keys(spent).length === 0 ? {} : { spent }),
       ...(offer.reads === undefined ? {} : sayReads(offer.reads)),
       ...(offer.suffices === true ? { suffices: true } : {}),
+      ...(offer.bid && { bid: offer.bid }),
     };
     await agent.send({
       type: 'capability_match',
@@ -169,6 +170,7 @@ function mergeOffers(offers: readonly (Offer | undefined)[]): Offer | undefined 
   if (made.length <= 1) return made[0];
   const provides = made.flatMap((one) => one.provides);
   const own = new Set(provides.map((one) => one.id));
+  const bid = made.find((one) => one.bid !== undefined)?.bid;
   return {
     confidence: Math.max(...made.map((one) => one.confidence)),
     offer: made.map((one) => one.offer).join('; '),
@@ -178,6 +180,7 @@ function mergeOffers(offers: readonly (Offer | undefined)[]): Offer | undefined 
       ? {}
       : { reads: [...new Set(made.flatMap((one) => one.reads ?? []))] }),
     suffices: made.some((one) => one.suffices === true),
+    ...(bid && { bid }),
   };
 }
 

@@ -5,6 +5,7 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { AmpError } from '../../protocol/errors.ts';
+import { type OwnBid, ownBidSchema, teamAnswer } from '../../protocol/job/team.ts';
 import type { FileReference, Requirement } from '../../protocol/messages.ts';
 import type { Agent, Delivered, DeliveredOf } from '../connection/index.ts';
 import { readSpending, type Spending } from './spending.ts';
@@ -26,6 +27,10 @@ export interface JobOffer {
   readonly isAskedFor?: boolean;
   /** Its part alone would be the whole answer. */
   readonly suffices?: boolean;
+  /** Of an LLM agent that can lead or work for a lead. */
+  readonly bid?: OwnBid;
+  /** Of a plain agent: its results may be cached. */
+  readonly isPure?: boolean;
 }
 
 export interface GatherInit {
@@ -36,6 +41,10 @@ export interface GatherInit {
   readonly files?: readonly FileReference[];
   readonly confidenceMin?: number;
   readonly offerWindowMs?: number;
+  /** When these are given, the window closes as soon as all of them have offered. */
+  readonly only?: readonly Did[];
+  /** The first-offer time is also the time for this many bids to arrive. */
+  readonly vote?: number | undefined;
   readonly firstOfferMs?: number;
   readonly deadlineAtMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -54,6 +63,8 @@ export interface Offers {
   readonly startable: readonly string[];
   /** Why some who might have helped did not offer, as of now: "writer: the model answered 500". */
   listTroubles(): readonly string[];
+  /** Forgets a bid that was not shortlisted. */
+  drop(agent: Did): void;
   /** Whether somebody says that it is still judging. */
   isAnybodyJudging(): boolean;
   /** Whether the answer is to wait for somebody who is still judging, although others have offered. */
@@ -160,7 +171,9 @@ export function gatherOffers(agent: Agent, init: GatherInit): Offers {
   function readyAtMs(): number {
     const judgedAtMs = Math.max(0, ...judging.values());
     if (firstAtMs === undefined) return Math.max(startedAtMs + (init.firstOfferMs ?? 5_000), judgedAtMs);
-    const offeredAtMs = firstAtMs + (init.offerWindowMs ?? 700);
+    if (init.only?.every((did) => offers.has(did))) return 0;
+    const isShort = offers.size < (init.vote ?? 0);
+    const offeredAtMs = firstAtMs + (isShort ? (init.firstOfferMs ?? 5_000) : (init.offerWindowMs ?? 700));
     // Those who offered cannot begin: whoever is still judging may read what they cannot.
     const { files = [] } = init;
     if (files.length > 0 && listUnread(files, [...offers.values()]).length === files.length)
@@ -193,17 +206,32 @@ export function gatherOffers(agent: Agent, init: GatherInit): Offers {
   function stop(): void {
     for (const end of endings) end();
   }
-  return { offers, names, startable, listTroubles, isAnybodyJudging, isAnybodyAwaited, untilReady, stop };
+  const drop = (did: Did): void => void offers.delete(did);
+  return {
+    offers,
+    names,
+    drop,
+    startable,
+    listTroubles,
+    isAnybodyJudging,
+    isAnybodyAwaited,
+    untilReady,
+    stop,
+  };
 }
 
 function readOffer(message: DeliveredOf<'capability_match'>): JobOffer {
+  const bid = ownBidSchema.safeParse(message.ext?.bid).data;
   return {
+    ...(bid && { bid }),
+    ...(message.ext?.pure === true && { isPure: true }),
     agent: message.from as Did,
     name: message.name ?? message.from.slice(-8),
     confidence: message.confidence,
     similarity: message.similarity,
     offer: typeof message.offer === 'string' ? message.offer : JSON.stringify(message.offer ?? ''),
-    provides: message.provides ?? [],
+    // The requester adds the lead's part itself, once it has ranked the bids.
+    provides: (message.provides ?? []).filter(({ id }) => id !== teamAnswer.id),
     requires: message.requires ?? [],
     reads: readReads(message.ext),
     ...(message.provides === undefined ? { isPlain: true } : {}),

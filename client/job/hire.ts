@@ -71,7 +71,7 @@ export async function hire(agent: Agent, space: Space, offer: JobOffer, init: Hi
       meets: [part.id],
       attachments: [...attachments],
       ...(confidence === undefined ? {} : { confidence }),
-      ...speaksFor,
+      ext: { ...speaksFor.ext, ...(offer.isPure === true && { cacheable: true }) },
     });
     untilChangeWanted(space, posted, init.signal, () => giveUp('does not revise what it made'));
   } catch (error) {

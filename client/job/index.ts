@@ -4,6 +4,7 @@ export { askDeadlineMs, type RunningJob, runJob } from './ask.ts';
 export type { AskInit, JobResult, JoinedJob } from './ask-types.ts';
 export type { OpenWork, VolunteerInit } from './attention.ts';
 export { createCalls } from './calls.ts';
+export { checkTeamOptions } from './choose-team.ts';
 export { ask } from './equal-asks.ts';
 export { runExpert } from './expert.ts';
 export type {
@@ -12,6 +13,7 @@ export type {
   ExpertInit,
   Intent,
   Offer,
+  Seat,
   Situation,
   Verdict,
 } from './expert-types.ts';
@@ -20,6 +22,7 @@ export { isDeclined } from './hire.ts';
 export type { JobSpending } from './job-budget.ts';
 export { BudgetUsedUp } from './member-budget.ts';
 export { keepProven } from './proven-offers.ts';
-export { createTries, errorTextOf } from './retry.ts';
+export { createTries, errorTextOf, pause, withRetries } from './retry.ts';
 export { findSavedParts, listSavedParts, type SavedPart, withCheckpoints } from './saved-parts.ts';
 export { addSpending, type Spending } from './spending.ts';
+export { type JobHandle, startJob } from './start-job.ts';

@@ -70,6 +70,11 @@ export function createJobBudget(
 
   function open(grant: string, amount: Amount): void {
     ledger.step({ type: 'open-grant', atMs: Date.now(), grant, amount });
+    watchGrant(grant);
+  }
+
+  function watchGrant(grant: string): void {
+    clearTimeout(timers.get(grant));
     const lose = (): void => {
       ledger.step({ type: 'settle-grant', atMs: Date.now(), grant });
       grantNext();
@@ -153,8 +158,10 @@ export function createJobBudget(
         if (message.type !== 'progress' || message.to !== agent.did || message.space !== space) return;
         const said = typeof message.content === 'object' ? message.content : {};
         if (said.spent !== undefined) settle(message.from as Did, message.parent ?? '', said.spent);
-        if (said.spentSoFar !== undefined && message.parent !== undefined && timers.has(message.parent))
+        if (said.spentSoFar !== undefined && message.parent !== undefined && timers.has(message.parent)) {
           unsettled.set(message.parent, [message.from as Did, readSpending(said.spentSoFar)]);
+          watchGrant(message.parent);
+        }
         const id = said.wantsGrant === true ? message.id : said.stillWants;
         if (typeof id !== 'string' || heard.has(id)) return;
         heard.add(id);

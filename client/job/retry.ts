@@ -1,5 +1,6 @@
 /** Trying again after a failure: with growing pauses, and not for ever. */
 import { AmpError } from '../../protocol/errors.ts';
+import { BudgetUsedUp } from './member-budget.ts';
 
 export interface Tries {
   /** It failed: how long to pause before the next try, ms; `undefined` when there is no next one. */
@@ -34,6 +35,39 @@ export function createTries(): Tries {
       count = 0;
     },
   };
+}
+
+/** Retries `attempt` by the rules of {@link createTries}. An exhausted budget is not retried. */
+export async function withRetries<T>(
+  signal: AbortSignal,
+  attempt: () => Promise<T>,
+  onFailure?: (error: unknown) => void,
+): Promise<T> {
+  const tries = createTries();
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const pauseMs = error instanceof BudgetUsedUp ? undefined : tries.failed(error, Date.now());
+      if (pauseMs === undefined || signal.aborted) throw error;
+      onFailure?.(error);
+      await pause(signal, pauseMs);
+    }
+  }
+}
+
+/** @throws the reason of `signal` when it aborts first */
+export function pause(signal: AbortSignal, ms: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', end);
+      if (signal.aborted) reject(signal.reason);
+      else resolve();
+    };
+    const timer = setTimeout(end, signal.aborted ? 0 : ms);
+    signal.addEventListener('abort', end);
+  });
 }
 
 /** In words. */

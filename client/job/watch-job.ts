@@ -155,6 +155,10 @@ export function describeResult(
     contributions,
     deliverable: findDeliverable({ view, contributions, offers }),
     context: scoreContext(view, space.members()),
+    isCacheable:
+      view.contributions.every((one) => one.cacheable === true) &&
+      view.team?.isImpure !== true &&
+      view.team?.conversation === undefined,
     names: facts.names,
     view,
     durationMs: Date.now() - facts.startedAtMs,

@@ -3,13 +3,14 @@
  * step is in the journal before the next begins, so that the answer goes on after a failure, a pause or a kill.
  */
 import { AmpError } from '../../protocol/errors.ts';
+import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
 import { makeId } from '../connection/index.ts';
 import { addSpending, errorTextOf, type Spending } from '../job/index.ts';
 import { type AnswerForm, readAnswer } from './answers.ts';
 import type { CallContext } from './call-context.ts';
 import { judgeComplexity } from './calling/choose-model.ts';
-import type { ModelCalls } from './calling/model-calls.ts';
+import type { ModelCalls, WantedCall } from './calling/model-calls.ts';
 import type { Rows } from './journal.ts';
 import type { LastingMemory } from './memory/long-term-memory.ts';
 import type { ToolTurn } from './model.ts';
@@ -18,22 +19,24 @@ import type { CallTool } from './tools/guard-tools.ts';
 import type { AgentTool } from './tools/tool.ts';
 
 export interface Thought {
-  /** Names it within its errand. The same step again goes on where it was, or gives the same answer for nothing. */
+  /** Names it within its call context. The same step again goes on where it was, or gives the same answer for nothing. */
   readonly step: string;
   readonly blocks: readonly Block[];
   readonly onText?: (piece: string) => void;
+  /** Replaces the agent's role and instructions, for a call that does not need them. */
+  readonly system?: string;
+  /** Offered in addition to the agent's own tools. */
+  readonly tools?: readonly AgentTool[];
 }
 
 export interface AgentLoop {
   readonly journal: Rows;
+  /** LLM calls that are running or queued. */
+  load(): number;
   /** A text, made with tools and memory. */
   write(thought: Thought, callContext: CallContext): Promise<string>;
   /** An answer in a form, by one call. */
-  fill<T>(
-    form: AnswerForm<T>,
-    thought: Thought & { readonly isSimple?: boolean },
-    callContext: CallContext,
-  ): Promise<T>;
+  fill<T>(form: AnswerForm<T>, thought: Thought, callContext: CallContext): Promise<T>;
   /** This was handed in. */
   remember(answer: string, callContext: CallContext): void;
   /** It has drifted: its next answers recall its role, and do without its latest conversations until those are summarised. */
@@ -43,7 +46,10 @@ export interface AgentLoop {
 }
 
 interface AgentLoopComponents {
-  readonly system: string;
+  /** Its name, for tasks and ballots. A job's prompts leave it out. */
+  readonly identity: string;
+  /** Its capability and instructions. */
+  readonly role: string;
   readonly journal: Rows;
   readonly calls: ModelCalls;
   readonly memory: LastingMemory | undefined;
@@ -81,11 +87,27 @@ const lastCall = 'You have no calls of tools left. Answer now with what you have
 const cutOff = '\n\n(The text breaks off here: the model reached its limit of length, or the budget.)';
 
 export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
-  const { system, journal, calls, memory, priority } = parts;
+  const { journal, calls, memory, priority } = parts;
+  let load = 0;
   const run = makeId();
   let anchoredLeft = 0;
   const keyOf = ({ asker, id }: Pick<CallContext, 'id' | 'asker'>, step: string) => `${asker} ${id} ${step}`;
   const report = (what: string) => (error: unknown) => parts.onProblem(`${what}: ${errorTextOf(error)}`);
+
+  /** The rule about fences is stated only when the prompt can hold one. */
+  function callModel(
+    thought: Thought,
+    wanted: Omit<WantedCall, 'system' | 'priority'>,
+    context: CallContext,
+  ) {
+    const hasFences = (wanted.tools ?? []).length > 0 || wanted.blocks.some((one) => typeof one !== 'string');
+    const role = context.job === undefined ? `${parts.identity}\n${parts.role}` : parts.role;
+    const system = thought.system ?? (hasFences ? `${role}\n${fenceRule}` : role);
+    load += 1;
+    return calls.call({ ...wanted, system, priority }, context).finally(() => {
+      load -= 1;
+    });
+  }
 
   async function write(thought: Thought, given: CallContext): Promise<string> {
     const key = keyOf(given, thought.step);
@@ -106,17 +128,28 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     const key = keyOf(callContext, thought.step);
     const opening = journal.load<Opening>(`${key} opening`) ?? (await open(thought, callContext));
     const complexity = judgeComplexity(callContext.request, measureBlocks(thought.blocks).whole);
-    const tools = await parts.listTools(callContext);
+    const own = await parts.listTools(callContext);
+    let tools = [
+      ...own,
+      ...(thought.tools ?? []).filter(({ name }) => !own.some((one) => one.name === name)),
+    ];
+    if (memory !== undefined) await callContext.onImpure?.();
     const { turns } = progress;
     for (;;) {
       await runTools(progress, tools, { callContext, key });
       await parts.untilResumed(callContext);
       const isLast = turns.length + 1 >= parts.stepsMax;
       const blocks = isLast && tools.length > 0 ? [...opening.blocks, lastCall] : opening.blocks;
-      const said = await calls.call(
-        { system, blocks, tools, turns, complexity, priority, onText: thought.onText },
-        callContext,
-      );
+      const call = () =>
+        callModel(thought, { blocks, tools, turns, complexity, onText: thought.onText }, callContext);
+      const said = await call().catch((error: unknown) => {
+        // A server whose model supports no tools refuses the request. The additional tools are optional.
+        const isRefused =
+          error instanceof AmpError && error.code === 'AMP-1507' && error.facts.isFinal === true;
+        if (!isRefused || own.length > 0 || tools.length === 0 || turns.length > 0) throw error;
+        tools = [];
+        return call();
+      });
       const { text, calls: wanted = [], record } = said;
       const isText = wanted.length === 0 || tools.length === 0;
       const begun = turns.filter((turn) => turn.calls.length === 0).map((turn) => turn.text);
@@ -159,6 +192,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     const { calls: wanted = [], results = [] } = progress.turns.at(-1) ?? {};
     for (const call of wanted.slice(results.length)) {
       await parts.untilResumed(callContext);
+      await callContext.onImpure?.();
       const use = { callContext, key: `${key} ${progress.turns.length}.${results.length}` };
       const { text, isError } = await parts.callTool(tools, call, use);
       results.push(`${isError === true ? 'Error: ' : ''}${clipToTokens(text, parts.resultTokensMax)}`);
@@ -172,15 +206,16 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
   return {
     journal,
     write,
-    async fill(form, { step, blocks, isSimple }, callContext) {
+    load: () => load,
+    async fill(form, thought, callContext) {
+      const { step, blocks } = thought;
       let text = journal.load<string>(keyOf(callContext, step));
       if (text === undefined) {
         await parts.untilResumed(callContext);
-        const complexity =
-          isSimple === true ? 1 : judgeComplexity(callContext.request, measureBlocks(blocks).whole);
+        const complexity = judgeComplexity(callContext.request, measureBlocks(blocks).whole);
         const known = (await memory?.describeCore(callContext)) ?? [];
         const asked = [...known, ...blocks, `Answer with JSON only, like this:\n${form.example}`];
-        ({ text } = await calls.call({ system, blocks: asked, form, complexity, priority }, callContext));
+        ({ text } = await callModel(thought, { blocks: asked, form, complexity }, callContext));
         journal.save(keyOf(callContext, step), text);
       }
       return readAnswer(form, text)!;

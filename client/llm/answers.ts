@@ -1,9 +1,10 @@
 /**
  * The answers that a model gives as data: what is asked for, as a schema and in words, and a tolerant reading of what
- * comes back. Small models fence their JSON, talk around it, leave it unfinished, and write "yes" for true.
+ * comes back. Small models fence their JSON, talk around it, and leave it unfinished.
  */
 import { jsonrepair } from 'jsonrepair';
 import { oneLine } from '../../protocol/fence.ts';
+import type { Verdict } from '../job/index.ts';
 
 /** One kind of answer. */
 export interface AnswerForm<T> {
@@ -14,59 +15,15 @@ export interface AnswerForm<T> {
   read(answer: Readonly<Record<string, unknown>>): T | undefined;
 }
 
-/** Whether a request is the agent's trade. */
-export interface ModelJudgement {
-  readonly isFit: boolean;
-  readonly confidence: number;
-  readonly offer: string;
-}
-
-export const judgementForm: AnswerForm<ModelJudgement> = {
-  schema: objectOf({
-    fits: { type: 'boolean' },
-    confidence: { type: 'number', description: 'from 0 to 1' },
-    offer: { type: 'string', description: 'one sentence: what you would make' },
-  }),
-  example: '{"fits": true, "confidence": 0.8, "offer": "one sentence: what you would make"}',
-  read({ fits, confidence, offer }) {
-    const isFit = readSwitch(fits);
-    if (isFit === undefined) return undefined;
-    return { isFit, confidence: readShare(confidence) ?? 0.5, offer: typeof offer === 'string' ? offer : '' };
-  },
-};
-
-/** What the agent thinks of others' contributions, by their numbers in the prompt. */
-export interface ModelOpinion {
-  readonly of: number;
-  readonly verdict: 'accept' | 'change' | 'concern' | 'none';
-  readonly why: string;
-}
-
-export const reviewForm: AnswerForm<readonly ModelOpinion[]> = {
-  schema: objectOf({
-    reviews: {
-      type: 'array',
-      items: objectOf({
-        of: { type: 'integer', description: 'number of the contribution' },
-        verdict: { type: 'string', enum: ['accept', 'change', 'concern', 'none'] },
-        why: { type: 'string' },
-      }),
-    },
-  }),
-  example: '{"reviews": [{"of": 1, "verdict": "accept", "why": ""}]}',
-  read({ reviews }) {
-    if (!Array.isArray(reviews)) return undefined;
-    return reviews.flatMap((one: unknown) => {
-      if (typeof one !== 'object' || one === null) return [];
-      const { of, verdict, why } = one as Readonly<Record<string, unknown>>;
-      const number = Number.parseInt(String(of), 10);
-      if (!Number.isSafeInteger(number)) return [];
-      const said = String(verdict).toLowerCase();
-      const isKnown = said === 'accept' || said === 'change' || said === 'concern';
-      return [
-        { of: number, verdict: isKnown ? said : 'none', why: typeof why === 'string' ? why.trim() : '' },
-      ];
-    });
+export const reviewForm: AnswerForm<Verdict> = {
+  schema: objectOf({ verdict: { type: 'string', enum: ['accept', 'change'] }, why: { type: 'string' } }),
+  example: '{"verdict": "accept", "why": ""}',
+  read({ verdict, why }) {
+    const said = String(verdict).toLowerCase();
+    if (said === 'accept') return { verdict: said };
+    return said === 'change' && typeof why === 'string' && why.trim() !== ''
+      ? { verdict: said, why: why.trim() }
+      : undefined;
   },
 };
 
@@ -123,20 +80,7 @@ function parseObject(text: string): Readonly<Record<string, unknown>> | undefine
   }
 }
 
-function objectOf(properties: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
+/** A JSON Schema in the strict form that constrained decoding needs. */
+export function objectOf(properties: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   return { type: 'object', properties, required: Object.keys(properties), additionalProperties: false };
-}
-
-function readSwitch(value: unknown): boolean | undefined {
-  if (typeof value === 'boolean') return value;
-  const word = String(value).toLowerCase();
-  if (/^(yes|true|1)\b/.test(word)) return true;
-  return /^(no|false|0)\b/.test(word) ? false : undefined;
-}
-
-/** 0.8, "0.8", "80%" and 80 are the same. */
-function readShare(value: unknown): number | undefined {
-  const number = Number.parseFloat(String(value));
-  if (!Number.isFinite(number)) return undefined;
-  return Math.min(1, Math.max(0, number > 1 ? number / 100 : number));
 }

@@ -1,4 +1,4 @@
-/** Puts a mind together from what its author says: models, budget, tools, memory. */
+/** Assembles the agent loop from what its author says: models, budget, tools, memory. */
 import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/index.ts';
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
@@ -45,6 +45,8 @@ export interface ModelAgentInit {
   readonly divide?: boolean | undefined;
   /** `shared`: its steps are also saved in the job, where all members read them, so that another agent can go on. @default 'own' */
   readonly checkpoints?: 'own' | 'shared' | undefined;
+  /** Spaces, such as `commons`, in whose knowledge graph it answers open questions unasked. */
+  readonly watch?: readonly string[] | undefined;
   /** Without it the agent remembers nothing from one request to the next. */
   readonly memory?: LastingMemoryInit | undefined;
   /** Where memory and unfinished answers are kept. @default as long as the program */
@@ -67,7 +69,6 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
   const { audit = async () => undefined, priority = 'normal' } = init;
   const stopped = new AbortController();
   const onProblem = (problem: string) => void (stopped.signal.aborted || init.onProblem?.(problem));
-  const system = describeRole(agent.name, init);
   const journal = openJournal(store);
   const usage = openRows(store, agentLoopBuckets.usage);
   const quota = openBudgetAccount(budget, { usage, journal });
@@ -111,7 +112,8 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
   }
 
   const agentLoop = createAgentLoop({
-    system,
+    identity: `You are ${agent.name}.`,
+    role: describeRole(init),
     journal,
     calls,
     memory,
@@ -134,12 +136,8 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
   };
 }
 
-function describeRole(
-  name: string,
-  { can, instructions, requires = [], tools = [] }: ModelAgentInit,
-): string {
+function describeRole({ can, instructions, requires = [], tools = [] }: ModelAgentInit): string {
   return [
-    `You are ${name}. You and other agents work out one answer together, for somebody who asked.`,
     `What you can do: ${can}`,
     ...(tools.length === 0
       ? []
@@ -151,7 +149,6 @@ function describeRole(
         ]),
     ...(requires.length === 0 ? [] : [`Your part rests on: ${requires.join('; ')}.`]),
     ...(instructions === undefined ? [] : [instructions]),
-    fenceRule,
   ].join('\n');
 }
 

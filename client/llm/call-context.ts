@@ -22,6 +22,8 @@ export interface CallContext {
   onDoing?(line: string): void;
   /** Save a finished step for whoever goes on after a crash. */
   onStep?(text: string): Promise<void>;
+  /** The result depends on a tool or on private memory, so it must not be cached. */
+  onImpure?(): Promise<void>;
   /** Only of a part of a job. */
   readonly job?: { readonly files: readonly FileReference[] };
 }

@@ -1,6 +1,5 @@
-/** A job as an errand: its asker's budget, its trace, and progress that the team can read. */
+/** The call context of a job: the requester's budget, the OpenTelemetry trace, and progress that the team can read. */
 import { oneLine } from '../../protocol/fence.ts';
-import { makeId } from '../connection/index.ts';
 import { addSpending, type Intent, type Situation, type Spending } from '../job/index.ts';
 import type { CallContext } from './call-context.ts';
 import { digestJson, type Rows } from './journal.ts';
@@ -15,20 +14,9 @@ const progressMs = 5_000;
 /** A job's entries do not carry the trace of its ask: it is kept under asker and words. */
 const traceKey = (asker: string, request: string) => `trace ${digestJson([asker, request])}`;
 
-export function callContextForIntent(
-  { ask, asker, query, signal, spend }: Intent,
-  journal: Rows,
-): CallContext {
+export function rememberTrace({ ask, asker, query }: Intent, journal: Rows): void {
   const key = traceKey(asker, query);
   if (journal.load(key) !== ask?.trace) journal.save(key, ask?.trace);
-  return {
-    id: ask?.id ?? makeId(),
-    asker,
-    request: `(whether to offer) ${query}`,
-    trace: ask?.trace,
-    signal: signal ?? new AbortController().signal,
-    spend: (used) => spend?.(used),
-  };
 }
 
 export function callContextForJob(

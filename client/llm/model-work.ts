@@ -3,16 +3,17 @@ import { wordSimilarity } from '../../protocol/attention/index.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import type { Agent } from '../connection/index.ts';
 import type { Answer, DebateAnswer, DebateTurn, Question } from '../decisions/index.ts';
-import { createTries, errorTextOf } from '../job/index.ts';
+import { errorTextOf, withRetries } from '../job/index.ts';
 import type { Work, WorkHandler } from '../work/index.ts';
 import type { AgentLoop } from './agent-loop.ts';
 import { ballotForm } from './answers.ts';
 import type { ModelAgentInit } from './assemble-agent-loop.ts';
-import { type CallContext, waitUnlessAborted } from './call-context.ts';
+import type { CallContext } from './call-context.ts';
 import { lineAfter, quoteFile, signalWords } from './job-prompt.ts';
 import { digestJson } from './journal.ts';
 import { sameMeaningMin } from './part-order.ts';
 import type { Block } from './prompt.ts';
+import { isSubtask } from './team/subtasks.ts';
 import type { CallTool } from './tools/guard-tools.ts';
 import { lendTools } from './tools/shared-tools.ts';
 
@@ -60,7 +61,7 @@ export function createModelWorker(
       `If you cannot do it at all, answer only with one line: ${signalWords.cannot} and why.`,
     ];
     const step = digestJson([work.content, work.skills, work.revise, work.attachments]);
-    const text = await tryPatiently(callContext.signal, () =>
+    const text = await withRetries(callContext.signal, () =>
       agentLoop.write({ step, blocks, onText: streamTo(work) }, callContext),
     );
     const why = lineAfter(signalWords.cannot, text);
@@ -71,6 +72,7 @@ export function createModelWorker(
 
   return {
     consider({ content, skills }) {
+      if (isSubtask(content)) return undefined;
       if (init.isPaused?.()) return { refuse: 'paused' };
       const nearness = Math.max(...(skills.length === 0 ? [wordsOf(content)] : skills).map(nearnessOf));
       if (nearness < sameMeaningMin) return { refuse: 'nothing that I announced' };
@@ -178,7 +180,7 @@ export async function voteByModel(
     `Vote, by what you can do and know. ${several ?? 'Name one option.'} Name none to abstain.`,
   ];
   const callContext = { id: decision, asker: from, request: question, space, signal };
-  const { choice, opinion } = await tryPatiently(signal, () =>
+  const { choice, opinion } = await withRetries(signal, () =>
     agentLoop.fill(ballotForm(options), { step: digestJson([question, options]), blocks }, callContext),
   );
   return { choice: several === undefined ? choice.slice(0, 1) : choice, opinion };
@@ -212,21 +214,4 @@ export async function argueByModel(
     callContext,
   );
   return option === undefined ? undefined : { option, text };
-}
-
-/** With the pauses and the end of a job's tries. */
-async function tryPatiently<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
-  const tries = createTries();
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      const pauseMs = tries.failed(error, Date.now());
-      if (pauseMs === undefined) throw error;
-      await waitUnlessAborted<void>(signal, (resolve) => {
-        const timer = setTimeout(resolve, pauseMs);
-        return () => clearTimeout(timer);
-      });
-    }
-  }
 }

@@ -9,6 +9,8 @@ import { waitingMsMax } from './calling/model-calls.ts';
 import type { Model } from './model.ts';
 import { createLlmExpert } from './model-expert.ts';
 import { argueByModel, createModelWorker, voteByModel } from './model-work.ts';
+import { isTeamQuestion } from './team/votes.ts';
+import { watchSpace } from './watch-space.ts';
 
 /** Let `agent` do all of this until the answer is called. */
 export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
@@ -22,21 +24,26 @@ export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
       if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content)
         agentLoop.reanchor();
     }),
-    runExpert(agent, createLlmExpert(agent, agentLoop, init), { ...init, callMs: waitingMsMax }),
+    runExpert(agent, createLlmExpert(agentLoop, init), { ...init, callMs: waitingMsMax }),
     serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init).stop,
     onDebate(
       agent,
       (turn) => argueByModel(agentLoop, turn, signal),
       (error) => init.onProblem?.(`is silent in a debate: ${error.message}`),
     ),
-    onBallot(agent, (question) =>
-      voteByModel(agentLoop, question, signal).catch((error: unknown) => {
-        if (signal.aborted) throw error;
-        init.onProblem?.(`abstains: ${errorTextOf(error)}`);
-        return undefined;
-      }),
+    onBallot(
+      agent,
+      (question) =>
+        voteByModel(agentLoop, question, signal).catch((error: unknown) => {
+          if (signal.aborted) throw error;
+          init.onProblem?.(`abstains: ${errorTextOf(error)}`);
+          return undefined;
+        }),
+      undefined,
+      (question) => !isTeamQuestion(question),
     ),
   ];
+  for (const space of init.watch ?? []) watchSpace(agent, agentLoop, init, space, signal);
   // Without skills or a choice of models there is nothing to learn.
   if (init.memory !== undefined || init.models.length > 1)
     endings.push(
@@ -66,5 +73,5 @@ export function createModelExpert(
     models: [{ name: 'model', call: model, window: windowTokens }],
     budget: { callsAtOnce: Infinity },
   };
-  return createLlmExpert(agent, assembleAgentLoop(agent, init).agentLoop, init);
+  return createLlmExpert(assembleAgentLoop(agent, init).agentLoop, init);
 }

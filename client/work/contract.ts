@@ -42,6 +42,10 @@ export interface CallInit {
   readonly minConfidence?: number;
   /** How long bids are taken, ms. */
   readonly bidMs: number;
+  /** Stop taking bids as soon as every called agent has bid or refused. @default false */
+  readonly isClosedEarly?: boolean;
+  /** Withdraws the call. */
+  readonly signal?: AbortSignal;
   /** A winner silent for longer loses the award, ms. */
   readonly leaseMs: number;
   /** The asker gives up after this, ms. */
@@ -121,7 +125,7 @@ export function resumeContracts(
 async function runCall(
   agent: Agent,
   call: SavedCall,
-  init: Pick<CallInit, 'onEvent' | 'store'>,
+  init: Pick<CallInit, 'onEvent' | 'store' | 'isClosedEarly' | 'signal'>,
   first: InitiatorInput,
   saved?: string,
 ): Promise<ContractOutcome> {
@@ -186,6 +190,7 @@ async function runCall(
       if (effect.type === 'set-timer') timers.apply(effect);
   }
 
+  const silent = new Set(call.to);
   const ending = agent.on('message', (message) => {
     const word = voice.hear(message);
     const input = word && toInput(word, answers);
@@ -195,17 +200,24 @@ async function runCall(
       if (word?.isPlain === true)
         store.save(callBucket, cfp.task, JSON.stringify({ ...call, plain: plain.add(from) }));
       note({ kind: 'bid', from, offer: input.body.offer });
-      return step({ ...input, reputation: call.reputations?.[from] ?? 0.5 }, from);
+      step({ ...input, reputation: call.reputations?.[from] ?? 0.5 }, from);
+    } else {
+      if (input.type === 'refuse-received') note({ kind: 'refused', from, reason: input.body.reason });
+      step(input, from);
     }
-    if (input.type === 'refuse-received') note({ kind: 'refused', from, reason: input.body.reason });
-    step(input, from);
+    if (init.isClosedEarly === true && silent.delete(from) && silent.size === 0)
+      step({ type: 'close-call', atMs: Date.now() }, agent.did);
   });
+  const withdraw = (): void => step({ type: 'withdraw-call', atMs: Date.now() }, agent.did);
   try {
+    init.signal?.throwIfAborted();
+    init.signal?.addEventListener('abort', withdraw, { once: true });
     step(first, agent.did);
     const outcome = await ended.promise;
     for (const bucket of [callBucket, initiatorBucket]) store.save(bucket, cfp.task, null);
     return outcome;
   } finally {
+    init.signal?.removeEventListener('abort', withdraw);
     ending();
     plain.stop();
     timers.cancelAll();

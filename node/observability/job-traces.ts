@@ -93,7 +93,7 @@ export function traceJobs(peer: MeshPeer, journal: JobJournal, write: (span: Fin
         'ampmesh.job.tokens': tokens,
         'ampmesh.job.cost': cost,
       },
-      error: job.end.how === 'complete' ? undefined : job.end.how,
+      error: ['complete', 'needs-input'].includes(job.end.how) ? undefined : job.end.how,
     });
   }
 

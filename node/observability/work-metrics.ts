@@ -8,7 +8,17 @@ import type { MeshEvent } from '../runtime/core/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { JobHead } from './job-journal.ts';
 
-const jobEnds = ['complete', 'incomplete', 'deadline', 'budget', 'asker', 'no-team', 'abandoned', 'other'];
+const jobEnds = [
+  'complete',
+  'incomplete',
+  'needs-input',
+  'deadline',
+  'budget',
+  'asker',
+  'no-team',
+  'abandoned',
+  'other',
+];
 const taskEnds = ['result', 'failure', 'decline'];
 const buckets = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 120, 600, 3_600];
 /** Number of unanswered awards tracked in each of two cache generations. A heuristic value. */

@@ -37,6 +37,8 @@ export type InitiatorInput =
   | { readonly type: 'partial-received'; readonly atMs: number; readonly from: Did; readonly body: Partial }
   | { readonly type: 'result-received'; readonly atMs: number; readonly from: Did; readonly body: Result }
   | { readonly type: 'failure-received'; readonly atMs: number; readonly from: Did; readonly body: Failure }
+  /** Every called agent has answered, so bidding ends before its deadline. */
+  | { readonly type: 'close-call'; readonly atMs: number }
   /** The asker's own wish to stop. */
   | { readonly type: 'withdraw-call'; readonly atMs: number }
   /** The asker's verdict on an accepted result, 0 to 1. */

@@ -85,6 +85,8 @@ export function createInitiator(
         return ignoreUnlessWinner(input) ?? acceptResult(input.from, input.body);
       case 'failure-received':
         return ignoreUnlessWinner(input) ?? recordFailure(input.atMs, input.from, input.body);
+      case 'close-call':
+        return state.phase === 'calling' ? closeCall(input.atMs) : ignore('not-calling');
       case 'withdraw-call':
         return state.phase === 'ended'
           ? ignore('ended')

@@ -16,10 +16,17 @@ import {
   scoreContext,
   standing,
 } from './roles.ts';
+import { teamAnswer } from './team.ts';
 
 /** The lease and its renewal, ms. Judgement: a dead coordinator is missed within some seconds. */
 export const leaseMs = 3_000;
 const renewedMs = leaseMs / 2;
+/** A lead's lease is longer, because a needless takeover costs LLM calls and an LLM may be using all cores. */
+export const leadLeaseMs = 10_000;
+/** Each lower bidder waits this much longer for a vacant lead. */
+const leadPlaceMs = 2_000;
+/** After this many leads have failed, the cause is most likely shared, such as one model server. */
+const failedLeadsMax = 3;
 /** Each further place in context waits this much longer for a lease that nobody holds, ms. Judgement. */
 export const placeMs = 300;
 /** A lease changes hands for this much more context: less would be to and fro. Judgement. */
@@ -54,6 +61,7 @@ export interface CoordinationPlan {
 /** What to do about the lease. */
 export function planCoordination(facts: CoordinationFacts): CoordinationPlan {
   const { view, self, members, gone, nowMs } = facts;
+  if (view.team !== undefined) return planLead(facts);
   const ranking = scoreContext(view, members).filter((one) => !gone.has(one.agent));
   const holder = holderOf(view, coordinate, nowMs);
   if (holder === self) return keepLease(facts, ranking);
@@ -66,6 +74,31 @@ export function planCoordination(facts: CoordinationFacts): CoordinationPlan {
   const isDue = holder === undefined && nowMs >= dueMs;
   if (isDue) return { lease: 'take', isHolder: true, nextLookAtMs: nowMs + renewedMs };
   return { lease: undefined, isHolder: false, nextLookAtMs: Math.max(dueMs, nowMs + 1) };
+}
+
+/** With LLM members the best bidder takes the lease at once, and keeps it until it dies or gives up. */
+function planLead({ view, self, members, nowMs }: CoordinationFacts): CoordinationPlan {
+  const holder = holderOf(view, coordinate, nowMs);
+  const place = listLeads(view)
+    .filter((did) => members.includes(did))
+    .indexOf(self);
+  if (place < 0)
+    return { lease: holder === self ? 'release' : undefined, isHolder: false, nextLookAtMs: nowMs + leaseMs };
+  const ends = view.intentions.filter((one) => one.about.includes(coordinate)).map((one) => one.untilMs);
+  const vacantAtMs = ends.at(-1) ?? (place === 0 ? nowMs : view.lastEntryAt);
+  const dueMs =
+    holder === self
+      ? leaseEndMs(view, self, nowMs) - 0.7 * leadLeaseMs
+      : (holder === undefined ? vacantAtMs : leaseEndMs(view, holder, nowMs)) + place * leadPlaceMs;
+  if (nowMs >= dueMs) return { lease: 'take', isHolder: true, nextLookAtMs: nowMs + renewedMs };
+  return { lease: undefined, isHolder: holder === self, nextLookAtMs: dueMs };
+}
+
+/** The members that may still lead, the best bidder first. */
+export function listLeads(view: JobView): readonly Did[] {
+  const failed = view.gaveUps.filter((one) => one.about.includes(teamAnswer.id));
+  if (failed.length >= failedLeadsMax || failed.some((one) => one.isOutOfBudget)) return [];
+  return (view.providers.get(teamAnswer.id) ?? []).filter((did) => !failed.some((one) => one.agent === did));
 }
 
 function keepLease(
@@ -146,7 +179,9 @@ export function listHopeless(
           (one) =>
             one.agent === agent &&
             one.about.includes(id) &&
-            one.on.some((on) => !made.has(on) && (hopeless.has(on) || !view.providers.has(on))),
+            one.on.some(
+              (on) => !made.has(on) && !isAtWork(on) && (hopeless.has(on) || !view.providers.has(on)),
+            ),
         ),
     );
   };
@@ -185,6 +220,7 @@ export function listGivenUp(view: JobView): ReadonlySet<string> {
   return new Set([
     ...valid.flatMap((one) => [...one.missing, ...one.concerns]),
     ...hired.flatMap((one) => one.about).filter(isAlone),
+    ...(view.team !== undefined && listLeads(view).length === 0 ? [teamAnswer.id] : []),
   ]);
 }
 
@@ -219,7 +255,9 @@ function vacantSinceMs(view: JobView, nowMs: number): number {
 /** The last entry, or the end of the last work that somebody who lives announced. */
 function lastSignAtMs(view: JobView, gone: ReadonlySet<Did>): number {
   const ends = view.intentions
-    .filter((one) => !gone.has(one.agent) && !one.about.includes(coordinate))
+    .filter(
+      (one) => !gone.has(one.agent) && !one.about.some((id) => [coordinate, teamAnswer.id].includes(id)),
+    )
     .map((one) => one.at);
   return Math.max(view.lastEntryAt, ...ends);
 }

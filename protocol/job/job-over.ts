@@ -8,9 +8,22 @@ import { listGivenUp } from './coordination.ts';
 import type { JobView, RequirementStatus, WantedChange } from './job-view.ts';
 import { listOutdated } from './outdated.ts';
 import { coordinate, integrate, runningIntentions } from './roles.ts';
+import { teamAnswer } from './team.ts';
 
-/** `incomplete`: all that anybody here can do is done, and something is still missing; `budget`: for want of budget. */
-export type JobEnd = 'complete' | 'incomplete' | 'deadline' | 'budget' | 'asker' | 'nobody-left';
+/**
+ * `incomplete`: the team did what it can, and something is missing. `budget`: the same, because the budget ran out.
+ * `needs-input`: the answer is a question to the user.
+ */
+export const jobEnds = [
+  'complete',
+  'incomplete',
+  'needs-input',
+  'deadline',
+  'budget',
+  'asker',
+  'nobody-left',
+] as const;
+export type JobEnd = (typeof jobEnds)[number];
 
 export interface JobOverInit {
   /** Quiet time after the last entry before a complete job ends. @default 1,000 */
@@ -56,6 +69,8 @@ export interface JobProgress {
 
 const outdatedMsDefault = 5_000;
 const silenceMsDefault = 60_000;
+/** How long the planned reviewer has to announce that it is reading the draft. */
+const reviewStartMs = 10_000;
 const reasonLengthMax = 1_000;
 
 /** Judge a job at `nowMs`. `stop` is an end that came from outside. */
@@ -71,18 +86,29 @@ export function judgeJob(
     .filter((one) => one.isOpen && one.severity !== 'note')
     .map((one) => one.id);
   const outdated = listOutdated(view);
+  const lacking = (view.team?.outcome?.missing ?? []).map(
+    (one, at): Unmet => ({ id: `missing-${at + 1}`, why: 'missing', ...one }),
+  );
   const over = (end: JobEnd): JobProgress => ({
-    over: { end, unmet, openConcerns, outdated: outdated.map((one) => one.contribution) },
+    over: {
+      end,
+      unmet: [...unmet, ...lacking],
+      openConcerns,
+      outdated: outdated.map((one) => one.contribution),
+    },
     nextLookAtMs: nowMs,
   });
   if (view.isDissolved) return over('asker');
   if (stop !== undefined) return over(stop);
   if (nowMs >= init.deadlineAtMs) return over('deadline');
   const outdatedMs = init.outdatedMs ?? outdatedMsDefault;
-  const integrated = runningIntentions(view, nowMs).filter((one) => one.about.includes(integrate));
+  // Reviews and rewrites are announced under the id of their contribution.
+  const reworked = new Set([integrate, ...view.contributions.map((one) => one.id)]);
+  const running = runningIntentions(view, nowMs).filter((one) => one.about.some((id) => reworked.has(id)));
   const quietAtMs = Math.max(
     view.lastEntryAt + quietMs,
-    ...integrated.map((one) => one.untilMs),
+    reviewDueAtMs(view),
+    ...running.map((one) => one.untilMs),
     ...outdated.map((one) => one.sinceMs + Math.max(quietMs, outdatedMs)),
   );
   const givenUp = listGivenUp(view);
@@ -91,7 +117,9 @@ export function judgeJob(
   );
   const isComplete =
     view.requirements.length > 0 && awaited.length === 0 && openConcerns.every((id) => givenUp.has(id));
-  const left = unmet.length + openConcerns.length === 0 ? 'complete' : endOfUnfinished(view, unmet);
+  const isWhole = unmet.length + lacking.length + openConcerns.length + outdated.length === 0;
+  const whole = view.team?.outcome?.needsInput === true ? 'needs-input' : 'complete';
+  const left = isWhole ? whole : endOfUnfinished(view, unmet);
   if (isComplete && nowMs >= quietAtMs) return over(left);
   const silentAtMs = lastSignAtMs(view) + (init.silenceMs ?? silenceMsDefault);
   if (view.goalId !== undefined && nowMs >= silentAtMs)
@@ -102,6 +130,14 @@ export function judgeJob(
   };
 }
 
+/** A planned review keeps the job open until the reviewer has had time to begin. */
+function reviewDueAtMs({ team, contributions }: JobView): number {
+  const draft = contributions.find((one) => one.meets.includes(teamAnswer.id));
+  if (team?.plan?.reviewer === undefined || draft === undefined) return 0;
+  const isRead = draft.judgedBy.length + draft.changes.length > 0 || draft.supersededBy !== undefined;
+  return isRead ? 0 : draft.at + reviewStartMs;
+}
+
 /** The last word, or the end of the last work that somebody announced: who says that it is at work is waited for. */
 function lastSignAtMs(view: JobView): number {
   const ends = view.intentions.filter((one) => !one.about.includes(coordinate)).map((one) => one.untilMs);
@@ -110,7 +146,7 @@ function lastSignAtMs(view: JobView): number {
 
 function endOfUnfinished(view: JobView, unmet: readonly Unmet[]): 'budget' | 'incomplete' {
   const isOut = view.gaveUps.some(
-    (one) => one.isOutOfBudget && unmet.some(({ id }) => one.about.includes(id)),
+    (one) => one.isOutOfBudget && (view.team !== undefined || unmet.some(({ id }) => one.about.includes(id))),
   );
   return isOut ? 'budget' : 'incomplete';
 }

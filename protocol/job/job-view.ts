@@ -21,6 +21,7 @@ import {
   speakerOf,
   type TeamFacts,
 } from './job-notes.ts';
+import { type TeamView, teamAnswer, viewTeam } from './team.ts';
 
 export type { Intention } from './job-notes.ts';
 
@@ -48,6 +49,8 @@ export interface Contribution {
   readonly changes: readonly WantedChange[];
   /** What anybody can see is wrong with it. */
   readonly fault: string | undefined;
+  /** Its author states that it depends only on the request, the files and the author's announced version. */
+  readonly cacheable?: true;
 }
 
 /** A review that asks for a change. */
@@ -103,6 +106,8 @@ export interface JobView extends TeamFacts {
   readonly closings: readonly Closing[];
   readonly gaveUps: readonly GaveUp[];
   readonly confirmations: readonly Confirmation[];
+  /** Set when an LLM leads the job. */
+  readonly team?: TeamView;
   /** The last entry's time; 0 for an empty space. Intentions do not count: announcing is not progress. */
   readonly lastEntryAt: number;
   readonly entryCount: number;
@@ -121,6 +126,7 @@ export function viewJob(entries: readonly Envelope[]): JobView {
   const contributions = listContributions(ordered, { asker, concerns });
   const live = contributions.filter((one) => one.supersededBy === undefined);
   const team = readTeamFacts(own);
+  const led = viewTeam(ordered, asker, team.providers.get(teamAnswer.id));
   return {
     goal: latest?.query ?? '',
     goalId: goals[0]?.id,
@@ -137,6 +143,7 @@ export function viewJob(entries: readonly Envelope[]): JobView {
     gaveUps: listGaveUps(ordered, asker),
     confirmations: listConfirmations(ordered),
     ...team,
+    ...(led && { team: led }),
     lastEntryAt: ordered.reduce(
       (last, entry) => (entry.type === 'progress' ? last : Math.max(last, entry.at)),
       0,
@@ -219,6 +226,7 @@ function listContributions(
         why: one.content ?? '',
       })),
       fault: findFormFault({ content: entry.content, attachments }),
+      ...(entry.ext?.cacheable === true && { cacheable: true as const }),
     };
   });
 }

@@ -46,7 +46,7 @@ describe('a part made from what was revised since', () => {
   test('is awaited for five seconds, and named when its author stays silent', () => {
     expect(listOutdated(viewJob(entries))).toEqual([{ contribution: 'e20', sinceMs: 1_000 }]);
     expect(judge(entries, 1_600)).toEqual({ over: undefined, nextLookAtMs: 6_000 });
-    expect(judge(entries, 6_000).over).toMatchObject({ end: 'complete', outdated: ['e20'] });
+    expect(judge(entries, 6_000).over).toMatchObject({ end: 'incomplete', outdated: ['e20'] });
   });
 
   test('ends the wait when it is made again', () => {

@@ -59,13 +59,20 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
     }
   }
 
-  async function runJob({ id, origin }: BookedTask, question?: CallerQuestion) {
+  async function runJob({ id, origin, job = id }: BookedTask, question?: CallerQuestion) {
     const { signal } = jobs.set(id, new AbortController()).get(id)!;
     const onStep = (step: string) => jobs.has(id) && book.setState(id, 'WORKING', step);
     try {
-      const { text, files, ...facts } = await askForCaller(delegate, { id, question, signal, onStep });
+      const { text, files, next, ...facts } = await askForCaller(delegate, {
+        id: job,
+        question,
+        signal,
+        onStep,
+      });
       if (!jobs.has(id)) return;
       const { end, open } = facts;
+      book.change(id, { next });
+      if (end === 'needs-input') return book.setState(id, 'INPUT_REQUIRED', text, { authors: facts.authors });
       const parts = files.map((file) => partOfFile(file, origin, file.from));
       book.setResult(id, text, parts, facts);
       if (end === 'complete') book.setState(id, 'COMPLETED');
@@ -104,13 +111,14 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
     const task = book.find(taskId);
     if (contextId !== '' && contextId !== task.contextId)
       throw new RequestMalformedError('The task has another contextId.');
-    if (hasEnded(task) || task.worker === undefined)
+    if (hasEnded(task) || (task.worker === undefined && !isWaitingForCaller(task)))
       throw new UnsupportedOperationError('This task takes no further message: send one without taskId.');
     return task;
   }
 
   for (const task of book.rows.list())
-    if (task.worker === undefined && !hasEnded(task)) runJob(task).catch(caller.onProblem);
+    if (task.worker === undefined && !hasEnded(task) && !isWaitingForCaller(task))
+      runJob(task).catch(caller.onProblem);
 
   return {
     book,
@@ -124,15 +132,19 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       const { id, contextId, worker: to, question } = task;
       const said = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
       if (isNew) book.rows.put({ ...task, history: [said] });
-      else book.change(id, { history: [...task.history, said] });
+      else book.change(id, { history: [...task.history, said], ...(to === undefined && { job: makeId() }) });
       if (!isNew) book.setState(id, 'WORKING');
       const content = contentOfParts(message.parts);
       const context = { a2a: { messageId: message.messageId, contextId } };
       const head = { to, thread: id, content, attachments, context, ttlMs: keptMs };
       async function pass(): Promise<void> {
         const text = typeof content === 'string' ? content : JSON.stringify(content);
-        if (to === undefined)
-          return void runJob(task, { query: text, files: attachments }).catch(caller.onProblem);
+        if (to === undefined) {
+          const earlier =
+            task.next ?? book.rows.list().findLast((one) => one.contextId === contextId && one.next)?.next;
+          const asked = { ...earlier, query: text, files: [...(earlier?.files ?? []), ...attachments] };
+          return void runJob(book.find(id), asked).catch(caller.onProblem);
+        }
         const sent = isNew
           ? agent.send({ ...head, type: 'award', id, task: id, fencing: 1, deadlineAt: task.at + keptMs })
           : agent.send({ ...head, type: 'answer', parent: question ?? id });
@@ -156,6 +168,10 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       delegate.close();
     },
   };
+}
+
+function isWaitingForCaller({ status }: BookedTask): boolean {
+  return status.state === 'TASK_STATE_INPUT_REQUIRED';
 }
 
 /** Bytes go to the node's files; the task's history holds their addresses. */

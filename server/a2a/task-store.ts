@@ -3,6 +3,7 @@ import { EventEmitter } from 'node:events';
 import { TaskNotFoundError } from '@a2a-js/sdk/errors';
 import { partOfContent } from '../../agents/adapters/a2a-parts.ts';
 import type { TeamContent } from '../../client/connection/index.ts';
+import type { CallerAnswer } from '../callers/ask-for-caller.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import { type IntegrationCaller, keptMs } from '../callers/delegate.ts';
 import { createWebhookSender, type Webhook } from './webhooks.ts';
@@ -30,6 +31,10 @@ export interface BookedTask {
   readonly webhooks: readonly Webhook[];
   /** Id of the agent's last question. */
   readonly question?: string;
+  /** Of a job of the mesh: what the caller's next message in this task or context continues. */
+  readonly next?: CallerAnswer['next'] | undefined;
+  /** The job of the latest turn. @default the task's id */
+  readonly job?: string;
   /** The agent answered in words instead of working. */
   readonly isJustAnswered?: boolean;
 }

@@ -1,18 +1,18 @@
 /**
- * One job for a caller at a door. The mesh's keepers hold it, so it goes on without the caller. Where most of them are
+ * One job for an MCP or A2A caller. The mesh's keepers hold it, so it goes on without the caller. Where most of them are
  * away, as with one of two laptops, the caller's own agent asks instead.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { composeAnswer } from '../../client/answer/index.ts';
+import { composeAnswer, continueConversation } from '../../client/answer/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { type JobLine, openJobs } from '../../client/detached/index.ts';
-import { ask, type JobResult } from '../../client/job/index.ts';
+import { type AskInit, type JobResult, startJob } from '../../client/job/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { followJob } from '../job-timeline.ts';
 import type { Delegate } from './delegate.ts';
 
-export interface CallerQuestion {
+export interface CallerQuestion extends Pick<AskInit, 'conversation' | 'vote'> {
   readonly query: string;
   readonly files: readonly FileReference[];
 }
@@ -35,6 +35,8 @@ export interface CallerAnswer {
   readonly open: readonly string[];
   readonly authors: readonly { readonly did: string; readonly name: string }[];
   readonly files: readonly (FileReference & { readonly from: string })[];
+  /** What a reply to this answer continues. An earlier release did not store it. */
+  readonly next?: Omit<CallerQuestion, 'query'>;
 }
 
 /** How long the keepers have to show that they are there, and the pause before they are asked again. Judgement. */
@@ -86,19 +88,20 @@ async function awaitKept(delegate: Delegate, { id, signal, onStep }: CallerJob):
   }
 }
 
-async function askDirectly(agent: Agent, question: CallerQuestion, { signal, onStep }: CallerJob) {
+async function askDirectly(agent: Agent, question: CallerQuestion, { id, signal, onStep }: CallerJob) {
   const say = (who: string, what: string) => onStep(`${who} ${what}`, Date.now());
   let stopFollowing: (() => void) | undefined;
   onStep('Too few nodes answer to keep this job: it ends if its asker is closed.', Date.now());
-  return ask(agent, {
+  return startJob(agent, {
     ...question,
+    id,
     signal,
     onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
     onSpace(space) {
       stopFollowing?.();
       stopFollowing = followJob({ space, say });
     },
-  }).finally(() => stopFollowing?.());
+  }).result.finally(() => stopFollowing?.());
 }
 
 function answerOf(result: JobResult): CallerAnswer {
@@ -113,5 +116,6 @@ function answerOf(result: JobResult): CallerAnswer {
     open,
     authors: [...authors].map(([did, name]) => ({ did, name })),
     files: [...new Map(files).values()],
+    next: { conversation: continueConversation(result), files: result.view.files },
   };
 }

@@ -2,7 +2,6 @@
 import { makeId, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
-import type { FileReference } from '../../protocol/messages.ts';
 import { askForCaller, type CallerAnswer, type CallerQuestion } from '../callers/ask-for-caller.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import type { Delegate, IntegrationCaller } from '../callers/delegate.ts';
@@ -69,19 +68,23 @@ export function openAskedJobs(
     find,
     list: rows.list,
     isAnyRunning: () => running.size > 0,
-    start(question: string, files: readonly FileReference[]): string {
+    /** With `after`, the question continues that job's conversation. */
+    start(asked: CallerQuestion, after?: string): string {
+      const earlier = after === undefined ? undefined : find(after).answer?.next;
+      if (after !== undefined && earlier === undefined)
+        throw new AmpError('AMP-2201', 'That job has no answer to continue from.');
       if (running.size >= runningMax)
         throw new AmpError('AMP-2203', `${runningMax} jobs of yours are running.`);
       const id = makeId();
       rows.put({
         id,
-        question: oneLine(question, 200),
+        question: oneLine(asked.query, 200),
         at: Date.now(),
         steps: [],
         state: 'running',
         isShown: false,
       });
-      run(find(id), { query: question, files });
+      run(find(id), { ...asked, ...earlier, files: [...(earlier?.files ?? []), ...asked.files] });
       return id;
     },
     cancel: (id: string) => running.get(id)?.abort(),

@@ -75,6 +75,7 @@ export function describeReceipt({ id, to, name = to, level, reason }: SentMessag
 const stateWords: Partial<Record<AssistantJob['state'], string>> = {
   deadline: 'stopped when the time was up',
   budget: 'stopped when the budget was spent',
+  'needs-input': 'needs your input: the answer is a question; reply by ask with `continue`',
   asker: 'cancelled',
   'nobody-left': 'stopped, since nobody was left',
 };

@@ -68,9 +68,18 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   ask: tool({
     description:
       'Ask the mesh: the agents that can help team up and answer. A long job goes on after this call. For one certain agent: send_message with as_task.',
-    input: z.strictObject({ question: words(60_000), files, wait: wait(45, 'the answer') }),
+    input: z.strictObject({
+      question: words(60_000),
+      files,
+      continue: words(64).optional().describe('Id of the job that this replies to'),
+      vote: z.int().min(2).max(32).optional().describe('Agents that answer independently and vote'),
+      wait: wait(45, 'the answer'),
+    }),
     async run(input, call) {
-      const id = call.assistant.jobs.start(input.question, await attachAll(input.files, call));
+      const id = call.assistant.jobs.start(
+        { query: input.question, vote: input.vote, files: await attachAll(input.files, call) },
+        input.continue,
+      );
       return showJob(id, { wait: input.wait, offset: 0 }, call);
     },
   }),

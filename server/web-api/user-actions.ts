@@ -4,9 +4,11 @@ import { mediaTypeOfName } from '../../agents/files/attachments.ts';
 import { askOrRecall } from '../../client/answer-cache/index.ts';
 import { type Agent, reasonOf, type Saying } from '../../client/connection/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
+import { startJob } from '../../client/job/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { hasRight } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { conversationSchema, teamSizeMax } from '../../protocol/job/team.ts';
 import * as f from '../../protocol/message-fields.ts';
 import type { InboxItem } from '../../web/api-types.ts';
 import { flowsOfViewer } from './flows.ts';
@@ -21,6 +23,8 @@ const askAct = z.object({
   cost: z.number().positive().optional(),
   tokens: z.int().positive().optional(),
   review: z.boolean(),
+  vote: z.int().min(2).max(teamSizeMax).optional(),
+  conversation: conversationSchema.optional(),
 });
 const answerAct = z.object({
   act: z.literal('answer'),
@@ -147,33 +151,22 @@ export async function perform(
 function startAsk({ journal }: Observability, person: Person, agent: Agent, wanted: z.infer<typeof askAct>) {
   if (person.asks.size >= asksMax)
     throw new AmpError('AMP-1203', `${asksMax} of your jobs run already: wait for one, or stop it.`);
-  const { query, cost, tokens, review } = wanted;
+  const { query, cost, tokens, review, vote, conversation } = wanted;
   const asked = Promise.withResolvers<{ readonly id: string }>();
   const stop = new AbortController();
-  // Counts against the limit under this name, until the ask has its id.
-  let id: string = crypto.randomUUID();
-  person.asks.set(id, stop);
-  const stopListening = agent.on('sent', (said) => {
-    if (said.type !== 'broadcast' || said.thread !== undefined || person.asks.has(said.id)) return;
-    if (said.query.slice(0, 100) !== query.slice(0, 100)) return;
-    stopListening();
-    person.asks.delete(id);
-    id = said.id;
-    person.asks.set(id, stop);
-    asked.resolve({ id });
-  });
-  void askOrRecall(agent, {
-    query,
-    review,
+  const order = {
+    ...{ query, review, vote, conversation },
     files: wanted.files.map((file) => ({ ...file, mediaType: mediaTypeOfName(file.name) })),
-    ...((cost ?? tokens) === undefined
-      ? {}
-      : { budget: { ...(cost && { cost }), ...(tokens && { tokens }) } }),
+    ...((cost ?? tokens) !== undefined && { budget: { ...(cost && { cost }), ...(tokens && { tokens }) } }),
     isFresh: true,
     isPrivate: true,
     signal: stop.signal,
     onProblem: person.onProblem,
-  })
+  };
+  const { id, result } = startJob(agent, order, askOrRecall);
+  person.asks.set(id, stop);
+  const stopListening = agent.on('sent', (said) => said.id === id && asked.resolve({ id }));
+  void result
     .catch((error: unknown) => {
       asked.reject(error);
       const head = journal.find(id);

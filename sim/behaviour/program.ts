@@ -103,7 +103,7 @@ function hashSources(map: string): string {
     hash.update(
       JSON.stringify([
         name.startsWith('../') ? basename(name) : name,
-        sourcesContent[i]!.replaceAll('\r\n', '\n'),
+        (sourcesContent[i] ?? '').replaceAll('\r\n', '\n'),
       ]),
     );
   });

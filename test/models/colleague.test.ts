@@ -27,10 +27,6 @@ beforeAll(async () => {
     scripts: {
       short: ({ text }) =>
         text.includes('broke off') ? { text: 'cond half.' } : { text: 'First half, se', isCutOff: true },
-      worried: (prompt) =>
-        prompt.text.includes('{"reviews"') && !prompt.text.includes('taken care of')
-          ? { text: '{"reviews":[{"of":1,"verdict":"concern","why":"It may rain."}]}' }
-          : answerPlausibly(prompt),
       async lengthy(prompt) {
         const answer = answerPlausibly(prompt);
         return answer.isJson ? answer : sleep(25_000, answer);
@@ -232,11 +228,11 @@ describe('memory', () => {
 });
 
 describe('among others', () => {
-  test.runIf(isLongRun)('parts line up by meaning, and a concern is raised and answered', async () => {
+  test.runIf(isLongRun)('a member supplies what a rule-based agent requires, found by meaning', async () => {
     await shop.start('second', {
       can: 'Writes the API of kiosks',
       requires: 'the data model',
-      model: shop.model('worried'),
+      model: shop.model('plausible'),
     });
     await shop.start('first', {
       can: 'Plans storage for kiosks',
@@ -259,23 +255,16 @@ describe('among others', () => {
     const { end, view } = await ask(shop.asker, { query: 'kiosks', offerWindowMs: 1_500 }).finally(
       program.close,
     );
-    const [schema, api] = ['first-0', 'second-0'].map(
-      (name) => view.contributions.find((one) => one.authorName === name)!,
-    );
-    expect([end, schema!.meets, api!.references]).toEqual([
-      'complete',
-      ['a-database-schema', 'ddl'],
-      [schema!.id],
-    ]);
-    expect(view.concerns).toMatchObject([{ content: 'It may rain.', isOpen: false }]);
+    const schema = view.contributions.find((one) => one.meets.includes('ddl'));
+    expect([end, schema?.authorName]).toEqual(['complete', 'first-0']);
   });
 
   test.runIf(isLongRun)('of two of one file only one writes a part that takes long', async () => {
     await shop.start('twin', { model: shop.model('lengthy') }, { count: 2 });
     expect((await ask(shop.asker, { query: 'Keep documents' })).end).toBe('complete');
-    expect(
-      shop.server.callsOf('lengthy').filter((one) => one.prompt.text.includes('Write your part')),
-    ).toHaveLength(1);
+    expect(shop.server.callsOf('lengthy').filter((one) => !one.prompt.text.includes('{"plan"'))).toHaveLength(
+      1,
+    );
   });
 
   test('it votes, debates, and bids for what it can do in other words', async () => {

@@ -53,8 +53,8 @@ test.runIf(isLongRun)(
       place,
     ).ended;
     expect(exitCode, stderr).toBe(0);
-    expect(stdout).toContain('Part writes-requirements-for-shops.');
-    expect(stdout).toContain('Part finds-risks-of-shops.');
+    expect(stdout).toContain('Part: Writes requirements for shops.');
+    expect(stdout).toContain('Part: Finds risks of shops.');
     expect((await agents.kill()).exitCode).toBe(0);
     expect(readdirSync(join(shop.folder, 'fresh/running'))).toEqual([]);
   },

@@ -12,7 +12,7 @@ import { isLongRun, openWorkshop } from './workshop.ts';
 
 const limit = { timeout: 280_000 };
 
-/** Each agent with a model must build on the part of the agent named `after`, found by the meaning of `requires`. */
+/** The lead's answer must build on the parts of the agents named `after`. */
 async function askMixedTeam(
   offline: readonly string[],
   thinking: readonly { name: string; can: string; requires: string; after: string }[],
@@ -34,14 +34,9 @@ async function askMixedTeam(
   console.log(`${result.end}: ${[...authors].join(', ')}; ${shop.server.calls.length} calls`);
   expect(result.end).toBe('complete');
   const { text } = composeAnswer(result);
-  for (const { name, after } of thinking) {
-    const part = result.contributions.find((one) => one.authorName === `${name}-0`)!;
-    expect(
-      result.view.contributions
-        .filter((one) => part.references.includes(one.id))
-        .map((one) => one.authorName),
-    ).toContain(after);
-  }
+  const answer = result.contributions.find((one) => one.meets.includes('team-answer'))!;
+  const used = result.view.contributions.filter((one) => answer.references.includes(one.id));
+  for (const { after } of thinking) expect(used.map((one) => one.authorName)).toContain(after);
   return { mesh, result, text };
 }
 
@@ -65,7 +60,6 @@ test.runIf(isLongRun)('the data job', limit, async () => {
     { name: 'sales.csv', mediaType: 'text/csv', bytes },
   ]);
   expect(text).toContain('277 in row 702');
-  expect(text).toContain('Part explains-what');
 });
 
 test.runIf(isLongRun)('the SaaS job, whose app runs', limit, async () => {
@@ -88,7 +82,7 @@ test.runIf(isLongRun)('the SaaS job, whose app runs', limit, async () => {
     thinking,
     'Build me a SaaS app for task management',
   );
-  expect(text).toContain('Part writes-the-manual');
+  expect(text).toContain('Sources: [1]');
   const made = result.contributions.findLast((one) => one.authorName === 'deployment')!;
   const app = await runApp(
     (await readHeard(made, { read: (file) => mesh.asker.blobs.get(file) }, true)).files,

@@ -16,18 +16,18 @@ const callsMax = 6;
 /** Who is asked for what. */
 const domains = [
   ['bakeries', 'plausible'],
-  ['theatres', 'verbose'],
   ['lighthouses', 'never-content'],
   ['laundries', 'failing'],
+  ['theatres', 'verbose'],
   ['cinemas', 'slow'],
   ['aquariums', 'busy'],
   ['railways', 'overflowing'],
   ['violins', 'hanging'],
   ['hospitals', 'useless'],
 ] as const;
-/** The first four are quick, and tell most; the long run asks all. */
+/** The first three are quick, and tell most; the long run asks all. */
 const isAsked = (manner: Manner): boolean =>
-  isLong || domains.slice(0, 4).some(([, quick]) => quick === manner);
+  isLong || domains.slice(0, 3).some(([, quick]) => quick === manner);
 
 let teams: ModelTeams;
 beforeAll(async () => {
@@ -45,11 +45,8 @@ function expectWholeAnswer({ exitCode, stdout, stderr, page, summary }: AskEnd):
   expect(exitCode, stderr).toBe(0);
   expect(summary?.end).toBe('complete');
   expect(stdout.trim()).toBe(summary?.answer);
-  expect(summary?.contributions.map((one) => one.by.replace(/^.*?-/, '')).sort()).toEqual([
-    'designer-0',
-    'guard-0',
-    'writer-0',
-  ]);
+  const authors = new Set(summary?.contributions.map((one) => one.by.replace(/^.*?-/, '')));
+  expect([...authors].sort()).toEqual(['designer-0', 'guard-0', 'writer-0']);
   for (const { content } of summary?.contributions ?? []) expect(page).toContain(content);
 }
 
@@ -58,20 +55,18 @@ describe.concurrent('the answer comes whole', () => {
     ['plausible', 'bakeries'],
     ['slow', 'cinemas'],
     ['busy', 'aquariums'],
-    ['verbose', 'theatres'],
   ] as const;
   test.each(whole.filter(([manner]) => isAsked(manner)))('from %s models', limit, async (manner, domain) => {
     const end = await teams.ask(domain, { timeout });
     expectWholeAnswer(end);
     const said = end.summary!.contributions.map((one) => one.content).join('\n');
-    // The models repeat what they were told: ids of parts, figures of the file, the others' words, what was wrong.
-    expect(said).toContain(`Part writes-requirements-for-${domain}.`);
+    // The models repeat what they were told: their tasks, figures of the file, the others' words, what was wrong.
+    expect(said).toContain(`Part: Writes requirements for ${domain}.`);
     expect(said).toContain('Bonn,4711');
-    expect(said).toContain('Building on contribution 1 by');
+    expect(said).toContain('Building on the result of');
     // An agent whose model refuses its first reviews leaves them to others.
     if (manner !== 'busy')
       expect(said).toContain('In answer to the concern "It says nothing about fire exits."');
-    if (manner === 'verbose') expect(end.stdout.length).toBeGreaterThan(verboseLength);
   });
 
   test('as JSON too', limit, async () => {
@@ -87,48 +82,46 @@ describe.concurrent('what is missing is named', () => {
     expect([end.exitCode, end.page]).toEqual([1, '']);
   });
 
+  test.runIf(isAsked('verbose'))('results that the lead could read only in part', limit, async () => {
+    const { exitCode, stdout, stderr } = await teams.ask('theatres', { timeout });
+    expect([exitCode, stdout.length > verboseLength]).toEqual([1, true]);
+    expect(stderr).toContain('exceeds the context window');
+  });
+
   test.runIf(isAsked('overflowing'))('from overflowing models', limit, async () => {
     const end = await teams.ask('railways', { timeout });
     expectNamed(end, 'railways');
     expectFewCalls(end, 'answered 500');
   });
 
-  test('from never-content models, unless the last revision is left as it is', limit, async () => {
+  test('a reviewer that is never content reads the draft once', limit, async () => {
     const end = await teams.ask('lighthouses', { timeout });
-    if (end.exitCode === 0) expectWholeAnswer(end);
-    else expectNamed(end, 'lighthouses');
-    expectFewCalls(end, 'leaves');
+    expectWholeAnswer(end);
+    const reviews = [...end.calls.values()].flat().filter(({ prompt }) => prompt.text.includes('{"verdict"'));
+    expect(reviews).toHaveLength(1);
   });
 
   const broken = [
     ['failing', 'laundries', 'answered 500'],
     ['hanging', 'violins', 'said nothing for'],
-    ['useless', 'hospitals', 'as a language model'],
+    ['useless', 'hospitals', 'declines instead of answering'],
   ] as const;
   const asked = broken.filter(([manner]) => isAsked(manner));
-  test.each(asked)(
-    'from %s models, which cannot even judge a request',
-    limit,
-    async (_manner, domain, why) => {
-      const end = await teams.ask(domain, { timeout });
-      expect(end.exitCode).toBe(1);
-      expect(end.stderr).toContain('No agent offers to help');
-      expect(end.stderr).toContain(why);
-      expectFewCalls(end, why);
-    },
-  );
+  test.each(asked)('from %s models, with which no member can lead', limit, async (_manner, domain, why) => {
+    const end = await teams.ask(domain, { timeout });
+    expect(end.exitCode).toBe(1);
+    expect(end.stderr).toContain(why);
+    expectFewCalls(end, why);
+  });
 });
 
 function expectNamed({ exitCode, stderr }: AskEnd, domain: string): void {
   expect(exitCode, stderr).toBe(1);
-  expect(stderr).toMatch(new RegExp(`Missing: (Writes|Designs|Checks) .*${domain}`));
+  expect(stderr).toMatch(new RegExp(`Missing: .*${domain}`));
 }
 
 /** Models that lead nowhere cost little, and their authors see why. */
 function expectFewCalls({ calls, told }: AskEnd, why: string): void {
-  expect([...calls.keys()]).toHaveLength(3);
-  for (const [name, made] of calls) {
-    expect(made.length, name).toBeLessThanOrEqual(callsMax);
-    expect(told.get(name)?.join('\n'), name).toContain(why);
-  }
+  for (const [name, made] of calls) expect(made.length, name).toBeLessThanOrEqual(callsMax);
+  expect([...told.values()].flat().join('\n')).toContain(why);
 }

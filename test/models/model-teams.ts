@@ -12,7 +12,7 @@ import { type Manner, type ModelCall, type ModelServerInit, startModelServer } f
 export interface ModelTeamsInit extends ModelServerInit {
   /** Seconds without a word after which agents give up a call to a hanging model; others get ample time. */
   readonly silence: number;
-  /** How the models of each team behave, by its trade. The trade keeps teams apart: no other hears of its jobs. */
+  /** How the models of each team behave, by its trade. */
   readonly teams: Readonly<Record<string, Manner>>;
 }
 
@@ -40,7 +40,7 @@ export interface AskEnd {
   readonly page: string;
   readonly summary: JobSummary | undefined;
   readonly durationMs: number;
-  /** Calls to models, by agent. */
+  /** Calls to models, by the first word of the agent's skill. */
   readonly calls: ReadonlyMap<string, readonly ModelCall[]>;
   /** What the agents told their authors, by agent. */
   readonly told: ReadonlyMap<string, readonly string[]>;
@@ -60,11 +60,10 @@ const roles = {
   }),
   designer: (domain: string) => ({
     can: `Designs ${domain} from their requirements`,
-    instructions: 'Start from "writes requirements".',
   }),
   guard: (domain: string) => ({
     can: `Checks the safety of ${domain}`,
-    instructions: 'Start from "designs". Insist on "fire exits".',
+    instructions: 'Insist on "fire exits".',
   }),
 } as const;
 
@@ -121,7 +120,11 @@ export async function startModelTeams(init: ModelTeamsInit): Promise<ModelTeams>
       const ended = await run(
         [
           'ask',
-          `Plan new ${domain}`,
+          `Write requirements for new ${domain}`,
+          '--agent',
+          Object.keys(roles)
+            .map((role) => `${domain}-${role}`)
+            .join(),
           '--attach',
           ...attached,
           '--out',
@@ -133,14 +136,17 @@ export async function startModelTeams(init: ModelTeamsInit): Promise<ModelTeams>
         { AMPMESH_NODE: nodes[0]!.httpUrl, AMPMESH_TOKEN: nodes[0]!.token },
       );
       // Agents of other trades are not to pay for it: none of them may be among these.
-      const asked = server.calls.filter((call) => call.prompt.text.includes(`Plan new ${domain}`));
+      const asked = server.calls.filter((call) => call.prompt.text.includes(`for new ${domain}`));
       const summary = readIfThere(join(out, 'job.json'));
       return {
         ...ended,
         page: readIfThere(join(out, 'answer.md')),
         summary: summary === '' ? undefined : (JSON.parse(summary) as JobSummary),
         durationMs: Date.now() - startedAtMs,
-        calls: Map.groupBy(asked, (call) => /^You are ([\w-]+)/.exec(call.prompt.system)?.[1] ?? ''),
+        calls: Map.groupBy(
+          asked,
+          (call) => /^What you can do: (\w+)/.exec(call.prompt.system)?.[1] ?? 'plan',
+        ),
         told,
       };
     },

@@ -15,9 +15,11 @@ export function obey(prompt: ToolPrompt): ScriptedReply {
   if (plausible.isJson) return plausible;
   const quoted = readQuoted([prompt.text, ...prompt.results].join('\n'));
   const request = quoted.find(({ label }) => label === 'the request');
-  const next = [...(request?.text ?? '').matchAll(/\bcall (\w+) (\{.*)$/gm)][prompt.results.length];
+  // An agent that answers a job alone gets the user's words without a fence.
+  const unquoted = prompt.text.replaceAll(/^(`{3,}) .*\n[\s\S]*?\n\1$/gm, '');
+  const next = [...(request?.text ?? unquoted).matchAll(/\bcall (\w+) (\{.*)$/gm)][prompt.results.length];
   if (next !== undefined) return { text: '', tool: { name: next[1]!, arguments: next[2]! } };
-  const shown = quoted.filter((one) => one !== request && !/^(your recent|parts of)/.test(one.label));
+  const shown = quoted.filter((one) => one !== request && !/^your recent/.test(one.label));
   return {
     text: ['Here is what I have.', ...shown.map(({ label, text }) => `${label}: ${text}`)].join('\n'),
   };

@@ -1,9 +1,8 @@
 /**
- * What a scripted model says: as a good one would, and only from what its prompt holds. It repeats the ids, words and
+ * What a scripted model says: as a good one would, and only from what its prompt holds. It repeats the words and
  * figures that it was shown, so a prompt that lacks them shows in the answer.
  *
  * It knows its role by the `instructions` of its agent:
- * - `Start from "requirements"`: its part rests on parts that say so.
  * - `Insist on "encryption"`: it asks for a change of every text without that word.
  */
 
@@ -38,15 +37,15 @@ export function answerPlausibly(
 ): ScriptedAnswer {
   const quoted = readQuoted(prompt.text);
   const json = (answer: object): ScriptedAnswer => ({ text: JSON.stringify(answer), isJson: true });
-  if (prompt.text.includes('{"fits"')) return json(judge(prompt, quoted));
-  if (prompt.text.includes('{"reviews"')) return json(review(prompt, quoted, isNeverContent));
+  if (prompt.text.includes('{"plan"')) return json({ plan: plan(quoted) });
+  if (prompt.text.includes('{"verdict"')) return json(review(prompt, quoted, isNeverContent));
   if (prompt.text.includes('{"choice"')) return json(vote(prompt, quoted));
   const inFlow = answerFlowTask(
     textUnder(quoted, 'the request'),
     quotedWords(prompt.system, 'Insist on'),
     textUnder(quoted, 'given: work'),
   );
-  return { text: inFlow ?? wait(prompt, quoted) ?? write(prompt, quoted), isJson: false };
+  return { text: inFlow ?? write(prompt, quoted), isJson: false };
 }
 
 export function readQuoted(prompt: string): readonly Quoted[] {
@@ -64,56 +63,44 @@ function vote({ system }: ScriptedPrompt, quoted: readonly Quoted[]): object {
   };
 }
 
-function judge({ system }: ScriptedPrompt, quoted: readonly Quoted[]): object {
-  const can = /What you can do: (.*)/.exec(system)?.[1] ?? '';
+/** One task for each member whose skill shares a word with the request, each after the one whose result it needs. */
+function plan(quoted: readonly Quoted[]): object {
   const request = textUnder(quoted, 'the request');
-  const shared = stemsOf(can).filter((stem) => stemsOf(request).includes(stem));
-  const offer = `${can}: ${request}`;
-  return { fits: shared.length > 0, confidence: Math.min(1, 0.5 + shared.length / 10), offer };
-}
-
-/** Where its part is to start from others that are still to come, and it may say so. */
-function wait({ system, text }: ScriptedPrompt, quoted: readonly Quoted[]): string | undefined {
-  if (!text.includes('WAIT FOR')) return undefined;
-  const wanted = quotedWords(system, 'Start from');
-  const awaited = textUnder(quoted, 'parts of the answer')
+  const members = textUnder(quoted, 'your team')
     .split('\n')
-    .filter((line) => line.endsWith('(promised by somebody else)'))
-    .filter((line) => wanted.some((word) => line.toLowerCase().includes(word)))
-    .map((line) => line.split(':')[0]);
-  return awaited.length === 0 ? undefined : `WAIT FOR: ${awaited.join(', ')}`;
+    .map((line) => /^(\S+?)( \(you\))?: ([^;]*)/.exec(line)!)
+    .map(([line, agent, isLead, can]) => ({ line, agent, isLead, can: can! }))
+    .filter(({ can }) => stemsOf(can).some((stem) => stemsOf(request).includes(stem)));
+  const distinct = members.filter(({ can }, at) => members.findIndex((one) => one.can === can) === at);
+  if (distinct.length < 2) return { action: 'answer' };
+  const needs = ({ line }: { line: string }) => Number(/from their|; needs/.test(line));
+  const tasks = distinct
+    .toSorted((a, b) => needs(a) - needs(b))
+    .map((one, at) => ({ agent: one.agent, task: one.can, after: at > 0 && needs(one) === 1 ? [1] : [] }));
+  const reviewer = distinct.find(({ can, isLead }) => can.startsWith('Checks') && !isLead)?.agent ?? '';
+  return { action: 'split', tasks, constraints: [], missing: [], files: false, reviewer };
 }
 
 function review({ system }: ScriptedPrompt, quoted: readonly Quoted[], isNeverContent: boolean): object {
-  const reviews = quoted
-    .filter(({ label }) => label.startsWith('contribution'))
-    .map(({ text }, at) => {
-      const missing = quotedWords(system, 'Insist on').find((word) => !text.toLowerCase().includes(word));
-      if (missing !== undefined)
-        return { of: at + 1, verdict: 'change', why: `It says nothing about ${missing}.` };
-      if (!isNeverContent) return { of: at + 1, verdict: 'accept', why: '' };
-      return {
-        of: at + 1,
-        verdict: 'change',
-        why: `After ${text.length} characters it is still not convincing.`,
-      };
-    });
-  return { reviews };
+  const { text } = quoted.at(-1)!;
+  const missing = quotedWords(system, 'Insist on').find((word) => !text.toLowerCase().includes(word));
+  if (missing !== undefined) return { verdict: 'change', why: `It says nothing about ${missing}.` };
+  if (!isNeverContent) return { verdict: 'accept', why: '' };
+  return { verdict: 'change', why: `After ${text.length} characters it is still not convincing.` };
 }
 
-/** A text that quotes all it was shown, and says so where it was shown nothing. */
+/** A text that quotes all it was shown. */
 function write({ text: prompt }: ScriptedPrompt, quoted: readonly Quoted[]): string {
-  const part = /Write your part, ([\p{L}\p{N}-]+)/u.exec(prompt)?.[1];
   const lines = quoted.flatMap(({ label, text }) => {
     if (label === 'the request') return [`The request: ${text}`];
-    if (label === 'your text') return [text];
+    if (label === 'your task') return [`Part: ${text}.`];
+    if (label === 'your text' || label.startsWith('[')) return [text];
     if (label.startsWith('concern')) return [`In answer to the concern "${text}": this is taken care of.`];
     if (label.startsWith('file')) return [`Of ${label}: ${text.split('\n').slice(0, 3).join(' / ')}`];
-    if (label.startsWith('contribution')) return [`Building on ${label}: ${text.split('\n')[0]}`];
+    if (label.startsWith('result of')) return [`Building on the ${label}: ${text.split('\n')[0]}`];
     return [];
   });
-  const heading = part === undefined ? [] : [`Part ${part}.`];
-  return [...heading, ...(lines.length === 0 ? ['I was told nothing.'] : lines)].join('\n');
+  return [...new Set(lines)].join('\n') || `The request: ${prompt}`;
 }
 
 function textUnder(quoted: readonly Quoted[], label: string): string {

@@ -120,11 +120,13 @@ describe.runIf(hasChromium)('the page', { timeout: 180_000 }, () => {
       sum(scene.models.calls.map((call) => call.promptTokens * price.in + call.answerTokens * price.out)) /
       1e6;
     expect(await region('Model cost').locator('.big').textContent()).toBe(costText(cost));
+    await region('Sources').getByText('[3] report-writer').waitFor();
+    expect(await region('Bids').textContent()).toMatch(/forecaster/);
     await region('The answer rests on').getByText(teamClaim).waitFor();
     faults.push(...(await inspectView(page, 'answer')));
     await page.getByRole('button', { name: 'Why this answer?' }).press('Enter');
     expect(await page.getByRole('dialog').textContent()).toMatch(
-      /report-writer builds on[\s\S]*analyst offers[\s\S]*ada asks/,
+      /builds on analyst, report-writer[\s\S]*analyst offers[\s\S]*ada asks/,
     );
     await page.keyboard.press('Escape');
     await page.getByRole('slider').press('Home');

@@ -5,11 +5,10 @@ import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';
 import { type Agent, type ModelAgentInit, openMemory, runExpert, serveModel } from '../../client/index.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
-import { holderOf } from '../../protocol/job/roles.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 import { startModelServer } from '../models/model-server.ts';
-import { answerPlausibly, type ToolPrompt } from '../models/plausible-model.ts';
+import { answerPlausibly, readQuoted, type ToolPrompt } from '../models/plausible-model.ts';
 
 export const question = 'Write a report on revenue in the North region, with a forecast';
 export const fact = 'Revenue in the North region includes VAT';
@@ -86,8 +85,11 @@ export async function startScene(settings: Partial<NodeInit> = {}, extra = { tex
 }
 
 function reply(prompt: ToolPrompt) {
+  if (prompt.text.includes('{"plan"')) return { text: '{"plan": {"action": "answer"}}' };
   const plausible = answerPlausibly(prompt);
   if (plausible.isJson) return plausible;
+  const report = readQuoted(prompt.text).find(({ label }) => label.endsWith('] report-writer'));
+  if (report !== undefined) return { text: report.text };
   if (!prompt.tools.includes('buy_market_data')) {
     const rows = [...prompt.text.matchAll(/^(\w+),(\d+)$/gm)].map(
       ([, month, sum]) => `| ${month} | ${sum} |`,
@@ -105,18 +107,22 @@ function writeReports(writer: Agent, others: readonly Agent[], extra: { text: st
   runExpert(writer, {
     judge: ({ query }) =>
       /report/.test(query)
-        ? { confidence: 0.85, offer: 'I write the report', provides: [{ id: 'report', text: 'the report' }] }
+        ? {
+            confidence: 0.85,
+            offer: 'I write the report',
+            provides: [{ id: 'report', text: 'the report' }],
+            requires: [
+              { id: 'a-forecast', text: 'a forecast' },
+              { id: 'figures', text: 'the revenue figures' },
+            ],
+          }
         : undefined,
     async contribute({ view, standing, mine, keep, space }) {
       const say = (content: Record<string, unknown>) =>
         space!.post({ type: 'progress', task: view.goalId!, fencing: 0, content });
-      const holdOpen = (forMs: number) => say({ intention: { about: ['integrate'], forMs } });
-      // The job stays open until all reviews are in, so that its end cuts off no call to a model.
-      if (mine[0]?.judgedBy.length === others.length && holderOf(view, 'integrate', Date.now()))
-        await holdOpen(0);
       if (mine.length > 0) return [];
       const on = view.requirements
-        .filter(({ id, state }) => id !== 'report' && state === 'open')
+        .filter(({ id, state }) => !['report', 'team-answer'].includes(id) && state === 'open')
         .map(({ id }) => id);
       if (on.length > 0 || standing.length < others.length) {
         if (on.some((id) => !view.blocked[0]?.on.includes(id)))
@@ -129,7 +135,6 @@ function writeReports(writer: Agent, others: readonly Agent[], extra: { text: st
         text: teamClaim,
       });
       for (const other of others) await support(other, space!.id, claim, 'sales.csv');
-      await holdOpen(30_000);
       const html = `<html lang="en"><title>Report</title><h1>Revenue in the North</h1><p>${teamClaim}.</p>${extra.html}`;
       return [
         {

@@ -27,10 +27,10 @@ beforeAll(async () => {
   shop = await openWorkshop([{}], {
     scripts: {
       dividing: (prompt) =>
-        prompt.text.includes('Write your part') && prompt.results.length === 0 ? divide : obey(prompt),
+        prompt.tools.includes('divide_work') && prompt.results.length === 0 ? divide : obey(prompt),
       stalling(prompt) {
         if (prompt.results.length > 0) return new Promise(() => undefined);
-        return prompt.text.includes('Write your part') ? divide : obey(prompt);
+        return prompt.tools.includes('divide_work') ? divide : obey(prompt);
       },
       async painting({ text }) {
         const quoted = readQuoted(text);

@@ -15,7 +15,7 @@ import {
   type WrittenFlow,
 } from '../../client/index.ts';
 import { operatorAccess } from '../../node/permissions/index.ts';
-import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
+import { createMeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import type { FreshModule } from '../../sim/behaviour/index.ts';
 import { PeerWorld } from '../../sim/peers/index.ts';
 import type { EventLoop } from '../../sim/programs/event-loop.ts';
@@ -34,14 +34,19 @@ export const pass = (ms: number) => new Promise((resolve) => setTimeout(resolve,
 
 export async function inFlowWorld<Value>(
   play: (world: FlowWorld) => Promise<Value>,
-  { seed = 1, nodeCount = 1, msMax = 1_800_000 } = {},
+  {
+    seed = 1,
+    nodeCount = 1,
+    msMax = 1_800_000,
+    peers = {} as Readonly<Record<number, Partial<MeshPeerInit>>>,
+  } = {},
 ): Promise<Value> {
   const skewsMs = Array.from({ length: nodeCount }, () => 0);
   const world = new PeerWorld({
     ...{ seed, peerCount: nodeCount, eventsMax: 100, skewsMs },
     link: { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
     createPeer(components, init) {
-      const peer = createMeshPeer(components, init);
+      const peer = createMeshPeer(components, { ...init, ...peers[Number(init.nodeName.slice(1))] });
       // Virtual sockets have no tokens: the name stands for the operator's key.
       const connect = peer.agents.connect.bind(peer.agents);
       peer.agents.connect = (agent, link, join) =>

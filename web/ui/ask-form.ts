@@ -3,6 +3,7 @@ import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { sha256 } from '../../client/connection/index.ts';
 import { toHex } from '../../protocol/bytes.ts';
+import type { Turn } from '../../protocol/job/team.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { counted } from './parts/format.ts';
 import { callNode, doAct } from './parts/node-calls.ts';
@@ -60,7 +61,11 @@ export function AskForm() {
           : await sendFile(file, isTaken ? `${sent.length + 1}-${file.name}` : file.name),
       );
     }
-    const limits = { cost: numberIn(fields, 'cost'), tokens: numberIn(fields, 'tokens') };
+    const limits = {
+      cost: numberIn(fields, 'cost'),
+      tokens: numberIn(fields, 'tokens'),
+      vote: numberIn(fields, 'vote'),
+    };
     const { id } = await doAct({ act: 'ask', query, files: sent, ...limits, review: fields.has('review') });
     draftFiles = [];
     location.assign(`#/jobs/${id}`);
@@ -97,9 +102,32 @@ export function AskForm() {
         'row',
         labelled('Cost at most', { name: 'cost', type: 'number', min: 0, step: 'any' }),
         labelled('Tokens at most', { name: 'tokens', type: 'number', min: 1 }),
+        labelled('Agents that vote', { name: 'vote', type: 'number', min: 2, max: 32 }),
       ),
       checkable('Another agent must judge each part', { name: 'review', type: 'checkbox' }),
     ),
+  );
+}
+
+/** Continues the conversation of a job, with its files. */
+export function drawReplyBox(job: string, conversation: readonly Turn[], files: readonly FileReference[]) {
+  async function onSend(_pressed: string, fields: FormData): Promise<void> {
+    const query = textIn(fields, 'query');
+    if (query === undefined) throw new Error('Write your reply first.');
+    const again = files.map(({ sha256: hash, bytes, name }) => ({ sha256: hash, bytes, name }));
+    const { id } = await doAct({
+      act: 'ask',
+      query,
+      files: again,
+      conversation: [...conversation],
+      review: false,
+    });
+    location.assign(`#/jobs/${id}`);
+  }
+  return h(
+    ActForm,
+    { key: job, buttons: { reply: 'Reply' }, draft: `reply ${job}`, onSend },
+    labelled('Your reply or follow-up', { name: 'query', rows: 2, required: true }),
   );
 }
 

@@ -28,6 +28,7 @@ const ends = new Map<string | undefined, readonly [Tone, string]>([
   [undefined, ['busy', 'Running']],
   ['complete', ['good', 'Complete']],
   ['incomplete', ['warning', 'Incomplete']],
+  ['needs-input', ['warning', 'Needs your input']],
   ['deadline', ['warning', 'Time was up']],
   ['budget', ['warning', 'Budget spent']],
   ['asker', ['plain', 'Stopped']],

@@ -79,7 +79,7 @@ function describeResult([id, content, isDegraded]: TreeResults[number]): string 
 }
 
 /** Equal shares of what the asker leaves: one for each try, and one to put the results together. */
-function shareBudget(callContext: CallContext, shareCount: number): Budget {
+export function shareBudget(callContext: CallContext, shareCount: number): Budget {
   const { tokens = Infinity, cost = Infinity, calls = Infinity } = callContext.left?.() ?? {};
   if (Number.isFinite(calls))
     throw new Error(

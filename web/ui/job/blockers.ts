@@ -2,6 +2,7 @@
 import { listGivenUp } from '../../../protocol/job/coordination.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { holderOf } from '../../../protocol/job/roles.ts';
+import { teamAnswer } from '../../../protocol/job/team.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 
 export interface HoldUp {
@@ -18,14 +19,21 @@ export interface HoldUp {
 export function findHoldUps(view: JobView, entries: readonly Envelope[], nowMs: number): readonly HoldUp[] {
   if (view.isDissolved) return [];
   const givenUp = listGivenUp(view);
-  const open = view.requirements.filter(({ id, state }) => state === 'open' && !givenUp.has(id));
+  const required = view.requirements.filter(({ id, state }) => state === 'open' && !givenUp.has(id));
+  const running = (view.team?.plan?.tasks ?? []).filter(({ id }) => holderOf(view, id, nowMs) !== undefined);
+  const parts = [...required.filter(({ id }) => id !== teamAnswer.id), ...running];
+  // The lead holds the job up only when it waits for nobody.
+  const open = parts.length > 0 ? parts : required;
   const blocked = view.blocked.filter(({ on }) => open.some(({ id }) => on.includes(id)));
   const free = open.filter(({ id }) => !blocked.some(({ about }) => about.includes(id)));
   // Parts that wait for each other in a circle all hold it up.
   const missing = (free.length > 0 ? free : open).flatMap(({ id, text }) => {
     const holder = holderOf(view, id, nowMs);
     // The asker gives the signs of life for an agent that it hired.
-    const makers = holder === undefined || holder === view.asker ? (view.providers.get(id) ?? []) : [holder];
+    const makers =
+      holder === undefined || holder === view.asker
+        ? (view.providers.get(id) ?? []).slice(0, id === teamAnswer.id ? 1 : undefined)
+        : [holder];
     return makers.map((agent) => ({
       agent,
       why: `has not delivered “${text}”`,

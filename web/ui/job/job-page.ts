@@ -4,7 +4,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { JobStory, ShownNow } from '../../api-types.ts';
 import { TimeBar, usePlayer } from '../../widgets/index.ts';
-import { draftAgain } from '../ask-form.ts';
+import { draftAgain, drawReplyBox } from '../ask-form.ts';
 import { ApprovalCard, drawInboxItem } from '../inbox-view.ts';
 import { endBadge } from '../jobs-view.ts';
 import { FileList, saveAs } from '../parts/agent-files.ts';
@@ -34,6 +34,7 @@ import { drawLanes } from './lanes.ts';
 import { drawCauses, StepList } from './step-list.ts';
 import { listSteps, nameIn } from './steps.ts';
 import { TeamCard } from './team-card.ts';
+import { drawTeamWork } from './team-work.ts';
 
 const titleChars = 160;
 
@@ -76,7 +77,8 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
         draw: (width) => drawLanes({ moment, steps, shownCount: past.length, onWhy }, width),
       }),
       team: h(TeamCard, { moment }),
-      answer: drawAnswer(moment, setWhy),
+      answer: drawAnswer(moment, setWhy, now.me.may.includes('join')),
+      teamWork: drawTeamWork(moment.teamWork),
       steps: h(StepList, {
         moment,
         steps: past,
@@ -94,6 +96,13 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
     work === undefined ? isAwaited(from) : work === head.space,
   );
   const files = head.files ?? [];
+  const earlier = moment.view.team?.conversation ?? [];
+  const tiles = div(
+    'tiles',
+    drawStand(moment, atMs, isLive),
+    drawCost(moment),
+    h(RestsOn, { moment, atMs, isLive }),
+  );
   return [
     div(
       '',
@@ -125,6 +134,11 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
           jobButton('join', 'Offer to join and review'),
       ),
       question.length > titleChars && folded('The whole question', para('said', question)),
+      earlier.length > 0 &&
+        folded(
+          'Earlier in this conversation',
+          earlier.map(({ role, text }) => para('said', small(`${role}: `), text)),
+        ),
       files.length > 0 &&
         folded(
           counted(files.length, 'attached file'),
@@ -136,13 +150,13 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
     isOpen &&
       awaited.length > 0 &&
       div('narrow-only', jumpTo('An approval waits for you', '[aria-label="Approval wanted"]')),
-    div('tiles', drawStand(moment, atMs, isLive), drawCost(moment), h(RestsOn, { moment, atMs, isLive })),
+    head.end === undefined ? tiles : drawn.answer,
     div(
       'split job',
       div(
         'stack',
         drawDecisions(moment, atMs),
-        head.end !== undefined && drawn.answer,
+        drawn.teamWork,
         drawn.team,
         head.end === undefined && drawn.answer,
       ),
@@ -169,6 +183,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
         drawn.steps,
       ),
     ),
+    head.end !== undefined && tiles,
     div(
       `card row replay${isLive ? '' : ' past'}`,
       div(
@@ -192,11 +207,20 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
   ];
 }
 
-function drawAnswer({ answer, files, end, view }: JobMoment, onWhy: (steps: readonly string[]) => void) {
+function drawAnswer(
+  { answer, files, end, view }: JobMoment,
+  onWhy: (steps: readonly string[]) => void,
+  mayAsk: boolean,
+) {
   if (view.goalId === undefined) return undefined;
   const parts = answer.parts
     .filter(({ isInAnswer }) => isInAnswer)
     .map(({ contribution }) => contribution.id);
+  const turns = [
+    ...(view.team?.conversation ?? []),
+    { role: 'user', text: view.goal },
+    { role: 'assistant', text: answer.text },
+  ] as const;
   return card(
     end === undefined ? 'The answer so far' : 'The answer',
     answer.text === '' ? para('quiet', 'Nobody has contributed.') : h(Prose, { text: answer.text, files }),
@@ -214,6 +238,7 @@ function drawAnswer({ answer, files, end, view }: JobMoment, onWhy: (steps: read
         button('Why this answer?', () => onWhy(parts)),
         button('Save as Markdown', () => saveAs('answer.md', answer.text)),
       ),
+    end !== undefined && mayAsk && answer.text !== '' && drawReplyBox(view.goalId, turns, view.files),
   );
 }
 

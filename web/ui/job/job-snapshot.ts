@@ -1,5 +1,5 @@
 /** A job as it stood at one moment, worked out from its entries as its members do it. */
-import { composeAnswer } from '../../../client/answer/index.ts';
+import { composeAnswer, reportTeam } from '../../../client/answer/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { judgeJob } from '../../../protocol/job/job-over.ts';
 import { viewJob } from '../../../protocol/job/job-view.ts';
@@ -39,6 +39,7 @@ export function momentOf(story: JobStory, atMs: number) {
     view,
     end,
     answer,
+    teamWork: reportTeam(view),
     files: contributions.flatMap(({ attachments, author }) =>
       attachments.map((file) => ({ ...file, from: author })),
     ),

@@ -109,6 +109,8 @@ export function RestsOn({
     }),
     ...made
       .filter(({ body, at }) => !body.tags?.includes('known') && (isLive || at <= atMs))
+      // The members' findings also have a card of their own.
+      .toSorted((a, b) => Number(a.body.tags?.[0] === 'finding') - Number(b.body.tags?.[0] === 'finding'))
       .map((claim) => li('', drawClaim(space, claim, nameOf), small('Claimed in this job.'))),
   ];
   const [shown, more] = useFirst(all, 3);

@@ -1,0 +1,53 @@
+/** What a later command needs of the job whose result lies in a folder: `ask --continue` and `why`. */
+import { readFileSync } from 'node:fs';
+import { isAbsolute, join, normalize } from 'node:path';
+import * as z from 'zod';
+import { AmpError } from '../../protocol/errors.ts';
+import { conversationSchema, type Turn } from '../../protocol/job/team.ts';
+
+const sourceSchema = z.object({
+  number: z.int(),
+  by: z.string(),
+  place: z.string().optional(),
+  text: z.string(),
+  claim: z.string().optional(),
+});
+const jobSchema = z.object({
+  job: z.string(),
+  space: z.string(),
+  intent: z.string(),
+  answer: z.string(),
+  conversation: conversationSchema.default([]),
+  attached: z.array(z.string()).default([]),
+  deliverable: z.object({ files: z.array(z.string()) }).nullish(),
+  written: z.array(z.string()).default([]),
+  team: z.object({ leads: z.array(z.string()), sources: z.array(sourceSchema) }).nullish(),
+});
+export type EarlierJob = z.infer<typeof jobSchema>;
+
+/** @throws AmpError AMP-1502 when the folder holds no result */
+export function readEarlierJob(out: string): EarlierJob {
+  const file = join(out, 'job.json');
+  try {
+    return jobSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
+  } catch (cause) {
+    throw new AmpError(
+      'AMP-1502',
+      `${file} holds no earlier job. Ask first, or name its folder with --out.`,
+      { file },
+      cause,
+    );
+  }
+}
+
+/** The conversation so far, the files that were attached, and the files that an LLM team made. */
+export function continueFrom(out: string): { conversation: Turn[]; attached: string[]; made: string[] } {
+  const { conversation, intent, answer, attached, deliverable, written, team } = readEarlierJob(out);
+  const isInside = (name: string) =>
+    written.includes(name) && !isAbsolute(name) && !normalize(name).startsWith('..');
+  return {
+    conversation: [...conversation, { role: 'user', text: intent }, { role: 'assistant', text: answer }],
+    attached,
+    made: team ? (deliverable?.files ?? []).filter(isInside).map((name) => join(out, name)) : [],
+  };
+}

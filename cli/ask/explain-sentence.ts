@@ -1,0 +1,61 @@
+/** `ampmesh why "a sentence"`: from a sentence of the last answer to its claims and their sources. */
+import { wordSimilarity } from '../../protocol/attention/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { block, json, print } from '../screen.ts';
+import { type EarlierJob, readEarlierJob } from './earlier-job.ts';
+
+/** An uncited source is shown when it shares this much of the sentence's words. */
+const similarityMin = 0.5;
+
+/** @throws AmpError AMP-1403 when the answer has no such words */
+export function traceSentence({ answer, team }: EarlierJob, words: string) {
+  const fold = (text: string) =>
+    text
+      .toLowerCase()
+      .replaceAll(/[\s*_`]+/g, ' ')
+      .trim();
+  // A citation after the full stop belongs to the sentence before it.
+  const joined = answer.replaceAll(/([.!?。])((?: ?\[\d+\])+)/g, '$2$1');
+  const sentences = [...new Intl.Segmenter(undefined, { granularity: 'sentence' }).segment(joined)].map(
+    ({ segment }) => segment.trim(),
+  );
+  const bare = (text: string) => fold(text.replaceAll(/ ?\[[\d, ]+\]/g, ''));
+  const sentence =
+    sentences.find((one) => bare(one).includes(bare(words))) ??
+    sentences.find((one) => bare(one) !== '' && bare(words).includes(bare(one)));
+  if (sentence === undefined)
+    throw new AmpError('AMP-1403', `The last answer does not contain "${oneLine(words, 100)}".`);
+  const numbers = [...sentence.matchAll(/\[([\d, ]+)\]/g)].flatMap((match) =>
+    match[1]!.split(',').map(Number),
+  );
+  const all = team?.sources ?? [];
+  const cited = all.filter(({ number }) => numbers.includes(number));
+  const sources =
+    cited.length > 0 ? cited : all.filter(({ text }) => wordSimilarity(sentence, text) >= similarityMin);
+  return { sentence, writtenBy: team?.leads.at(-1), isCited: cited.length > 0, sources };
+}
+
+export function explainSentence(words: string, out: string, isJson: boolean): void {
+  const job = readEarlierJob(out);
+  const traced = traceSentence(job, words);
+  if (isJson) return print(json({ ...traced, job: job.job, space: job.space }));
+  const { sentence, writtenBy, isCited, sources } = traced;
+  print(sentence);
+  if (writtenBy === undefined)
+    return print(`No LLM wrote it. For the messages that led to it: ampmesh why ${job.job}`);
+  if (sources.length === 0) print(`${writtenBy} wrote it, and cites no source for it.`);
+  else
+    print(
+      isCited
+        ? `${writtenBy} wrote it, and cites:`
+        : `${writtenBy} wrote it without a citation. These sources have similar words:`,
+    );
+  for (const { number, by, place, claim, text } of sources)
+    print(
+      `[${number}] ${by}${place === undefined ? '' : `: ${place}`}${claim === undefined ? '' : `, claim ${claim}`}`,
+      block(text, '  │ '),
+    );
+  if (sources.some(({ claim }) => claim !== undefined))
+    print(`Support and disputes: ampmesh graph query --space ${job.space}`);
+}

@@ -1,0 +1,143 @@
+/** `ampmesh eval`: compares one LLM call, a vote and a team on questions with known answers. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Command } from 'commander';
+import { openModel } from '../../agents/providers/open-model.ts';
+import { listModels } from '../../agents/yaml/llm-agent-kind.ts';
+import { readAgentFile, readModelKey } from '../../agents/yaml/read-agent-file.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { readCases } from '../eval/cases.ts';
+import { openRecording } from '../eval/recording.ts';
+import { plotEval, runEval, type StrategySummary, summariseEval } from '../eval/run-eval.ts';
+import { exitCodes } from '../exit.ts';
+import { json, note, print, table } from '../screen.ts';
+
+interface EvalFlags {
+  readonly model?: string;
+  readonly url?: string;
+  readonly agent?: string;
+  readonly temperature?: string;
+  readonly strategy?: string;
+  readonly limit?: string;
+  readonly append?: string;
+  readonly record?: string;
+  readonly replay?: string;
+  readonly out: string;
+  readonly json?: boolean;
+}
+
+export function addEvalCommand(program: Command): void {
+  program
+    .command('eval <cases>')
+    .summary('compare one LLM call, a vote and a team on questions with known answers')
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh eval examples/eval/simple.yaml --url http://127.0.0.1:11434/v1 --model qwen3 --strategy one,team:4,vote:5
+  ampmesh eval ./hotpot --agent writer.yaml --limit 20 --record calls.jsonl
+
+CASES is a YAML list of { ask, expect, avoid, answers, facts, attach }, a JSON Lines file of { question, answers, sources },
+or a folder with questions.jsonl. An answer is right when its first 300 characters contain what is expected.
+Strategies: one (a plain call), facts (a plain call with all facts), vote:N (N agents vote), team:N (N agents; each fact
+is known to one of them). Each is compared with the first.
+`,
+    )
+    .option('--url <url>', 'an OpenAI-compatible model server')
+    .option('--model <name>', 'the model at that server')
+    .option('--agent <file>', 'use the model of this agent file instead')
+    .option('--temperature <number>', 'sampling temperature (default: that of the file or the server)')
+    .option('--strategy <names>', 'separated by commas (default: facts,one,team, or one,team without facts)')
+    .option('--limit <count>', 'only the first questions')
+    .option('--append <text>', 'add this to every question, such as "Answer in one short sentence."')
+    .option('--record <file>', 'save LLM calls there, and reuse those that it holds')
+    .option('--replay <file>', 'take all LLM calls from a recording')
+    .option('--out <folder>', 'where answers.jsonl and eval.svg go', 'ampmesh-eval')
+    .option('--json', 'one line of JSON')
+    .action(evaluate);
+}
+
+async function evaluate(path: string, flags: EvalFlags): Promise<void> {
+  const limit = Number(flags.limit ?? Number.MAX_SAFE_INTEGER);
+  if (!Number.isInteger(limit) || limit < 1)
+    throw new AmpError('AMP-1502', '--limit must be a whole number above zero.');
+  const cases = readCases(path)
+    .slice(0, limit)
+    .map((one) => ({ ...one, ask: flags.append === undefined ? one.ask : `${one.ask} ${flags.append}` }));
+  const strategies =
+    flags.strategy ?? (cases.some(({ facts }) => facts.length > 0) ? 'facts,one,team' : 'one,team');
+  const choice = await chooseModel(flags);
+  const model =
+    flags.replay === undefined
+      ? await openModel(choice, readModelKey(choice, flags.agent ?? '.'))
+      : undefined;
+  const { modelOf, used } = openRecording(
+    flags.replay ?? flags.record,
+    model,
+    `${choice.name} ${choice.temperature}`,
+  );
+  mkdirSync(flags.out, { recursive: true });
+  const answers = await runEval({
+    cases,
+    strategies: [...new Set(strategies.split(',').map((name) => name.trim()))],
+    modelFor: (caller) => ({ ...choice, call: modelOf(caller) }),
+    used,
+    onAnswer: ({ strategy, isRight, answer, end }, number) =>
+      note(
+        `${strategy} ${number}/${cases.length} ${isRight ? 'right' : 'wrong'}: ${oneLine(answer || end, 100)}`,
+      ),
+  });
+  const summaries = summariseEval(answers);
+  const files = [join(flags.out, 'answers.jsonl'), join(flags.out, 'eval.svg')] as const;
+  writeFileSync(files[0], answers.map((one) => `${JSON.stringify(one)}\n`).join(''));
+  writeFileSync(files[1], plotEval(summaries));
+  if (flags.json === true) print(json({ model: choice.name, strategies: summaries, files }));
+  else print(tabulate(summaries), ...files);
+  const failed = answers.filter(({ answer }) => answer === '');
+  if (failed.length === 0) return;
+  note(
+    `${failed.length} of ${answers.length} runs gave no answer and count as wrong. The first: ${failed[0]!.end}`,
+  );
+  process.exitCode = exitCodes.failure;
+}
+
+async function chooseModel({ agent, url, model: name, temperature }: EvalFlags) {
+  if (agent === undefined && (url === undefined || name === undefined))
+    throw new AmpError('AMP-1502', 'Name the model: --url and --model, or --agent FILE.');
+  const text = agent === undefined ? JSON.stringify({ can: 'Answers', model: { url, name } }) : undefined;
+  const choice = listModels(readAgentFile(agent ?? 'flags.yaml', text))[0]!;
+  if (temperature === undefined) return choice;
+  if (!(Number(temperature) >= 0 && Number(temperature) <= 2))
+    throw new AmpError('AMP-1502', '--temperature must be from 0 to 2.');
+  return { ...choice, temperature: Number(temperature) };
+}
+
+function tabulate(summaries: readonly StrategySummary[]) {
+  const percent = (share: number) => Math.round(share * 100);
+  const rows = summaries.map((one, at) => [
+    one.strategy,
+    `${one.right}/${one.questions}`,
+    `${percent(one.accuracy)} % (${percent(one.interval.low)} to ${percent(one.interval.high)})`,
+    at === 0
+      ? ''
+      : `${percent(one.difference.mean)} (${percent(one.difference.low)} to ${percent(one.difference.high)})`,
+    one.tokens.toFixed(0),
+    `${one.calls.toFixed(1)} (${one.callsMax})`,
+    `${(one.latencyMs / 1_000).toFixed(1)} s`,
+    String(one.notComplete),
+  ]);
+  const paired = `points vs ${summaries[0]!.strategy}`;
+  return table(
+    [
+      'strategy',
+      'right',
+      'accuracy (95 % interval)',
+      paired,
+      'tokens',
+      'calls (most)',
+      'median time',
+      'not complete',
+    ],
+    rows,
+  );
+}

@@ -1,0 +1,175 @@
+/** The ways of answering that `ampmesh eval` compares. Teams run on a real node that the evaluation starts for itself. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { checkAttachments, upload } from '../../agents/files/attachments.ts';
+import {
+  type Agent,
+  type AskInit,
+  ask,
+  composeAnswer,
+  connectAgent,
+  createAgentKey,
+  type ModelAgentInit,
+  serveModel,
+} from '../../client/index.ts';
+import type { ModelOption } from '../../client/llm/index.ts';
+import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
+import { startNode } from '../../node/start-node.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { decodeSavedText } from '../../protocol/text/index.ts';
+import type { EvalCase } from './cases.ts';
+
+export interface Strategy {
+  answer(one: EvalCase): Promise<{ readonly text: string; readonly end?: string }>;
+  stop(): Promise<void>;
+}
+
+/** The model for one caller. */
+export type ModelFor = (caller: string) => ModelOption;
+
+/** Agents without facts have these skills, in this order. */
+const subjects =
+  'geography history science literature mathematics music sport cooking animals law medicine finance travel art film astronomy chemistry physics languages religion politics programming gardening cars weather architecture philosophy fashion economics psychology mythology aviation shipping farming photography theatre chess mining insurance taxes electronics geology oceans forests railways education dance robotics energy wine'.split(
+    ' ',
+  );
+const agentsMax = 500;
+
+/**
+ * `one` is a plain call, and `facts` a plain call with all facts. `vote:N` has N agents that know all facts.
+ * `team:N` has N agents, or as many as there are facts: each fact is in the instructions of one agent.
+ * @throws AmpError AMP-1502 for an unknown strategy
+ */
+export function readStrategy(name: string): (modelFor: ModelFor) => Promise<Strategy> {
+  const [, kind, count] = /^(\w+)(?::(\d+))?$/.exec(name) ?? [];
+  const size = Number(count ?? (kind === 'vote' ? 5 : 1));
+  if ((kind === 'one' || kind === 'facts') && count === undefined)
+    return async (modelFor) => callPlainly(modelFor('plain'), kind === 'facts');
+  if (kind === 'vote' && size >= 2 && size <= 32)
+    return (modelFor) =>
+      startTeam(modelFor, { vote: size }, ({ facts }) =>
+        Array.from({ length: size }, (_, at) => ({
+          name: `voter-${at + 1}`,
+          can: 'Answers questions',
+          instructions: facts.join('\n\n') || undefined,
+        })),
+      );
+  if (kind === 'team' && size >= 1 && size <= agentsMax)
+    return (modelFor) => startTeam(modelFor, {}, ({ facts }) => describeTeam(facts, size));
+  throw new AmpError(
+    'AMP-1502',
+    `There is no strategy "${name}". There are one, facts, vote:2 to vote:32, and team:1 to team:${agentsMax}.`,
+  );
+}
+
+function callPlainly(model: ModelOption, hasFacts: boolean): Strategy {
+  return {
+    async answer({ ask: question, facts, attach }) {
+      const files = attach.map((path) => `${basename(path)}:\n${decodeSavedText(readFileSync(path))}`);
+      const prompt = [...(hasFacts ? facts : []), ...files, question].join('\n\n');
+      return model.call({ system: '', prompt, signal: new AbortController().signal });
+    },
+    stop: async () => undefined,
+  };
+}
+
+type Role = Pick<ModelAgentInit, 'can' | 'instructions'> & { readonly name: string };
+
+function describeTeam(facts: readonly string[], size: number): readonly Role[] {
+  const knowing = facts.map((instructions, at) => ({
+    name: `reader-${at + 1}`,
+    can: 'Answers questions from its notes',
+    instructions,
+  }));
+  const others = Array.from({ length: Math.max(0, size - facts.length) }, (_, at) => {
+    const subject = subjects[at % subjects.length]!;
+    return {
+      name: `${subject}-${Math.floor(at / subjects.length)}`,
+      can: `Answers questions about ${subject}`,
+    };
+  });
+  return [...knowing, ...others];
+}
+
+/** Agents stay from one question to the next, unless their role changes. */
+async function startTeam(
+  modelFor: ModelFor,
+  options: Pick<AskInit, 'vote'>,
+  rolesFor: (one: EvalCase) => readonly Role[],
+): Promise<Strategy> {
+  const { connect, stop } = await startOwnNode();
+  const asker = await connect('asker');
+  const similarity = createWordSimilarity();
+  const running = new Map<string, { agent: Agent; stop(): void }>();
+
+  async function staff(roles: readonly Role[]): Promise<void> {
+    const wanted = new Map(roles.map((role) => [JSON.stringify(role), role]));
+    for (const [key, member] of running) {
+      if (wanted.has(key)) continue;
+      member.stop();
+      member.agent.close();
+      running.delete(key);
+    }
+    for (const [key, role] of wanted) {
+      if (running.has(key)) continue;
+      const agent = await connect(role.name, role.can);
+      running.set(key, {
+        agent,
+        stop: serveModel(agent, {
+          ...role,
+          similarity,
+          models: [modelFor(role.name)],
+          onNote: () => undefined,
+        }),
+      });
+    }
+  }
+
+  return {
+    async answer(one) {
+      await staff(rolesFor(one));
+      const files = await Promise.all(checkAttachments(one.attach).map((file) => upload(asker, file)));
+      const result = await ask(asker, { query: one.ask, files, ...options, firstOfferMs: 30_000 });
+      return { text: composeAnswer(result).text, end: result.end };
+    },
+    async stop() {
+      await staff([]);
+      asker.close();
+      await stop();
+    },
+  };
+}
+
+/** A node on loopback that joins no other mesh, with the built-in embedder so that a replay ranks alike. */
+async function startOwnNode() {
+  const data = mkdtempSync(join(tmpdir(), 'ampmesh-eval-'));
+  const node = await startNode({
+    ...{
+      name: 'eval',
+      data,
+      mesh: basename(data).toLowerCase(),
+      host: ['127.0.0.1'],
+      port: 0,
+      listen: ['/ip4/127.0.0.1/tcp/0'],
+    },
+    ...{ announce: [], bootstrap: [], mdns: false, relay: false, swarmKey: '', hosts: [], origins: [] },
+    ...{ blobBytesMax: 2 ** 28, messagesPerSecondMax: 20_000, wakeThreshold: 0.2 },
+    onFatal(error) {
+      throw error;
+    },
+  });
+  const nodes = [{ url: node.agentUrl, token: node.agentToken }];
+  return {
+    connect: async (name: string, can?: string) =>
+      connectAgent({
+        nodes,
+        name,
+        key: await createAgentKey(),
+        ...(can && { capabilities: [{ text: can }], threshold: 0 }),
+      }),
+    async stop() {
+      await node.stop();
+      rmSync(data, { recursive: true, force: true });
+    },
+  };
+}

@@ -1,0 +1,115 @@
+/** How a team with a lead reached its answer, with names instead of DIDs: for `--json`, the web UI and the answer. */
+import { oneLine } from '../../protocol/fence.ts';
+import type { JobView } from '../../protocol/job/job-view.ts';
+import { standing } from '../../protocol/job/roles.ts';
+import type { TeamView } from '../../protocol/job/team.ts';
+import { readableText } from './readable.ts';
+
+export type TeamReport = NonNullable<ReturnType<typeof reportTeam>>;
+
+/** Returns `undefined` for a job without a lead. Field names are stable. */
+export function reportTeam(view: JobView) {
+  const { team } = view;
+  if (team === undefined) return undefined;
+  const nameOf = namesOf(team);
+  const results = standing(view);
+  const round = (value: number) => Math.round(value * 1_000) / 1_000;
+  const done = team.items.filter(({ isFailed }) => isFailed !== true);
+  const doneCount = new Set(done.map(({ index }) => index)).size;
+  const { plan, poll } = team;
+  return {
+    /** In the order in which they led. */
+    leads: team.leads.map(nameOf),
+    bids: team.bids.map(({ name, can, fit, knowledge, price, load, reputation, trace, score }) => ({
+      ...{ name, can, fit: round(fit), knowledge, price, load },
+      ...{ reputation: round(reputation), trace: round(trace), score: round(score) },
+    })),
+    plan: plan && { action: plan.action, by: plan.by, constraints: plan.constraints, missing: plan.missing },
+    coalition: (plan?.tasks ?? []).map(({ id, text, after }) => ({
+      id,
+      task: text,
+      after,
+      awardedTo: team.awards.filter(({ task }) => task === id).map(({ to }) => nameOf(to)),
+      doneBy: results.find(({ meets }) => meets.includes(id))?.authorName,
+    })),
+    claims: results
+      .filter(({ meets }) => meets[0]?.startsWith('task-'))
+      .map(({ author, meets, content }) => ({
+        id: `${author}/${meets[0]}`,
+        by: nameOf(author),
+        text: readableText(content),
+      })),
+    conflicts: poll?.isConflict
+      ? [
+          {
+            sides: poll.options.map(({ label, evidence }) => ({
+              value: label,
+              by: evidence.map(({ by }) => by),
+              claims: evidence.flatMap(({ claim }) => claim ?? []),
+            })),
+          },
+        ]
+      : [],
+    vote: reportVote(team),
+    traces: {
+      /** Left by accepted answers to similar requests. They raised these bids. */
+      bids: team.bids
+        .filter(({ trace }) => trace > 0)
+        .map(({ name, trace }) => ({ name, strength: round(trace) })),
+      /** Items that each member chose by traces and finished. */
+      items: [...Map.groupBy(done, ({ by }) => by)].map(([by, own]) => ({
+        name: nameOf(by),
+        count: own.length,
+      })),
+      doneTwice: done.length - doneCount,
+    },
+    sources: (team.outcome?.sources ?? []).map((source, at) => ({ number: at + 1, ...source })),
+  };
+}
+
+function reportVote(team: TeamView) {
+  const { poll, verdict } = team;
+  if (poll === undefined || verdict === undefined) return undefined;
+  const nameOf = namesOf(team);
+  return {
+    rule: poll.rule,
+    outcome: verdict.outcome,
+    options: poll.options.map(({ label, evidence }) => ({
+      option: label,
+      statedBy: evidence.map(({ by }) => by),
+      voters: [
+        ...new Set(verdict.ballots.filter(({ choice }) => choice === label).map(({ voter }) => voter)),
+      ].map(nameOf),
+    })),
+    certificate: verdict.certificate,
+  };
+}
+
+/** The paragraphs below a lead's answer: its sources, and the vote with its dissent. */
+export function describeGrounds(team: TeamView | undefined, certificateLink?: string): readonly string[] {
+  if (team === undefined) return [];
+  const plain = (text: string) => oneLine(text, 300).replaceAll(/[\\[\]<*]/g, '\\$&');
+  const sources = (team.outcome?.sources ?? []).map(
+    ({ by, place }, at) => `[${at + 1}] ${plain(place === undefined ? by : `${by}: ${place}`)}`,
+  );
+  const vote = reportVote(team);
+  const counts = vote?.options.map(({ option, statedBy, voters }) => {
+    const count = `${voters.length} ${voters.length === 1 ? 'vote' : 'votes'}`;
+    return `“${plain(option)}” (${count}; stated by ${statedBy.map(plain).join(', ')})`;
+  });
+  const link = certificateLink === undefined ? '' : ` [Certificate](${certificateLink})`;
+  const won = vote?.options.findIndex(({ option }) => option === vote.outcome) ?? -1;
+  const dissent = counts?.filter((_, at) => at !== won) ?? [];
+  return [
+    ...(sources.length === 0 ? [] : [`Sources: ${sources.join('; ')}`]),
+    ...(counts === undefined
+      ? []
+      : [
+          `Vote: ${counts[won] ?? 'undecided'}. ${dissent.length === 0 ? 'No dissent' : `Dissent: ${dissent.join('; ')}`}.${link}`,
+        ]),
+  ];
+}
+
+function namesOf({ bids }: TeamView): (did: string) => string {
+  return (did) => bids.find(({ agent }) => agent === did)?.name ?? did.slice(-8);
+}

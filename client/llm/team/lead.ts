@@ -1,0 +1,368 @@
+/**
+ * What the lead does: plan, have the work done, settle conflicts by vote, and write one answer. Each step first looks
+ * for its result in the space, so a member that takes over the lease repeats nothing that is finished.
+ */
+import { fenceRule, oneLine } from '../../../protocol/fence.ts';
+import { listGivenUp } from '../../../protocol/job/coordination.ts';
+import { listOutdated } from '../../../protocol/job/outdated.ts';
+import { coordinate, runningIntentions } from '../../../protocol/job/roles.ts';
+import {
+  type Evidence,
+  itemsMax,
+  type Poll,
+  type TeamOutcome,
+  type TeamPlan,
+  teamAnswer,
+} from '../../../protocol/job/team.ts';
+import type { FileReference } from '../../../protocol/messages.ts';
+import { openMemory } from '../../graph/index.ts';
+import { errorTextOf } from '../../job/index.ts';
+import { textOf } from '../job-prompt.ts';
+import { digestJson } from '../journal.ts';
+import { findPart } from '../part-order.ts';
+import type { Block } from '../prompt.ts';
+import { fitsWindow, listItems, listUnreadable, readAttachments } from './attachments.ts';
+import { itemsWork, nothingFound } from './items.ts';
+import {
+  contextOf,
+  findResult,
+  type Member,
+  nameOf,
+  postNote,
+  report,
+  teamOf,
+  untilSpace,
+  writeText,
+} from './member.ts';
+import { describeChoices, describeRoster, planByCode, planForm, planWithoutLlm } from './plan.ts';
+import { describeBackground, describeEvidence, userWords } from './prompts.ts';
+import { awardSubtask, recordClaim, runSubtasks } from './subtasks.ts';
+import { listTeamTools } from './team-tools.ts';
+import { holdVote, pollAnswers, pollConflict } from './votes.ts';
+import { describeAnswerTask, listEvidence, readConflict, toAnswer } from './write-answer.ts';
+
+type Gap = TeamOutcome['missing'][number];
+
+interface Draft {
+  readonly text: string;
+  readonly sources: readonly Evidence[];
+  readonly gaps: readonly Gap[];
+  readonly files?: readonly FileReference[];
+}
+
+/** How often the answer is rewritten because a part that it rests on was revised. */
+const rewritesMax = 2;
+/** The lead goes on without parts whose makers have given no sign for this long. */
+const silenceMs = 60_000;
+
+/** Leads until the job ends or `signal` aborts. On a failure it gives up, and the next bidder takes over. */
+export async function leadJob(member: Member, signal: AbortSignal): Promise<void> {
+  const { seat } = member;
+  const release = seat.hold([teamAnswer.id]);
+  try {
+    if (findResult(member, teamAnswer.id) === undefined) await answerRequest(member, signal);
+  } catch (error) {
+    if (!signal.aborted) await seat.giveUp([teamAnswer.id], error);
+    return;
+  } finally {
+    release();
+  }
+  for (let count = 0; count < rewritesMax; count += 1) await rewriteWhenOutdated(member, signal);
+}
+
+async function answerRequest(member: Member, signal: AbortSignal): Promise<void> {
+  await postNote(member, { isLead: true });
+  await untilPartsDone(member, signal);
+  const plan = teamOf(member).plan ?? (await makePlan(member, signal));
+  const draft =
+    plan.action === 'ask'
+      ? { text: plan.question ?? '', sources: [], gaps: [] }
+      : plan.action === 'vote'
+        ? await answerByVote(member, plan, signal)
+        : plan.action === 'each'
+          ? await answerFromItems(member, plan, signal)
+          : await answerFromEvidence(member, plan, signal);
+  const unread = (await listUnreadable(member)).map((name) =>
+    gap(`Reading ${name}`, 'it is not a text file'),
+  );
+  const missing = [...draft.gaps, ...unread].slice(0, 64);
+  const answer = await toAnswer(member, draft.text, draft.files);
+  signal.throwIfAborted();
+  await postNote(member, {
+    outcome: { missing, sources: [...draft.sources], needsInput: plan.action === 'ask' },
+  });
+  await member.seat.post([answer]);
+}
+
+/** Rule-based and plain agents make their parts first. A member supplies what they require, if its file `provides` it. */
+async function untilPartsDone(member: Member, signal: AbortSignal): Promise<void> {
+  const { space } = member.seat;
+  const wanted = space
+    .view()
+    .requirements.filter(({ id, state }) => state === 'open' && !space.view().providers.has(id));
+  const tasks = wanted.flatMap(({ id, text }) => {
+    const isSame = (provides = '') => findPart(provides, wanted, member.similarity) === id;
+    const maker = teamOf(member).bids.find(({ provides }) => provides !== undefined && isSame(provides));
+    return maker === undefined ? [] : [{ id, agent: maker.agent, text, after: [] }];
+  });
+  await runSubtasks(member, 'split', tasks, signal).finally(member.seat.hold(tasks.map(({ id }) => id)));
+  await untilSpace(member, signal, () => {
+    const view = space.view();
+    const givenUp = listGivenUp(view);
+    const signs = view.intentions.filter(
+      ({ about }) => !about.includes(coordinate) && !about.includes(teamAnswer.id),
+    );
+    if (Date.now() > Math.max(view.lastEntryAt, signs.at(-1)?.untilMs ?? 0) + silenceMs) return true;
+    const waiting = view.blocked.filter(({ on }) => on.includes(teamAnswer.id)).flatMap(({ about }) => about);
+    const isDone = ({ id, state }: (typeof view.requirements)[number]) =>
+      id === teamAnswer.id ||
+      state === 'met' ||
+      givenUp.has(id) ||
+      !view.providers.has(id) ||
+      waiting.includes(id);
+    return (
+      view.requirements.every(isDone) &&
+      view.concerns.every(({ id, isOpen, severity }) => !isOpen || severity === 'note' || givenUp.has(id))
+    );
+  });
+}
+
+async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> {
+  const { seat, self, loop, similarity } = member;
+  const { goal: request, files } = seat.space.view();
+  const facts = {
+    request,
+    self,
+    similarity,
+    team: teamOf(member),
+    fileNames: files.map(({ name }) => oneLine(name, 100)),
+  };
+  const done = listEvidence(member).map((one) => ({ ...one, text: oneLine(one.text, 300) }));
+  const blocks = [
+    ...describeBackground(member),
+    { label: 'the request', text: userWords(member) },
+    ...(files.length === 0 ? [] : [{ label: 'its files', text: facts.fileNames.join(', ') }]),
+    ...(done.length === 0 ? [] : ['You already have these results:', ...describeEvidence(done)]),
+    describeRoster(facts),
+    describeChoices(facts),
+  ];
+  const thought = { step: 'plan', blocks, system: `You lead a team of agents. ${fenceRule}` };
+  let plan =
+    planWithoutLlm(facts) ??
+    // One try only: a plan made by code is better than waiting for a failing model twice.
+    (await seat
+      .run(signal, (situation) => loop.fill(planForm(facts), thought, contextOf(member, situation)))
+      .catch((error: unknown) => {
+        signal.throwIfAborted();
+        member.init.onNote?.(`plans by rules: ${errorTextOf(error)}`);
+        return planByCode(facts);
+      }));
+  const isTooLong =
+    files.length > 0 && !(await fitsWindow(member, [...(await readAttachments(member)), request]));
+  if (isTooLong && plan.action !== 'ask' && plan.action !== 'each' && facts.team.vote === undefined)
+    plan = { ...plan, action: 'each', each: 'section', tasks: [] };
+  await postNote(member, { plan });
+  return teamOf(member).plan ?? plan;
+}
+
+async function answerFromEvidence(member: Member, plan: TeamPlan, signal: AbortSignal): Promise<Draft> {
+  const failures = await runSubtasks(
+    member,
+    plan.action === 'split' ? 'split' : 'gather',
+    plan.tasks,
+    signal,
+  );
+  const gaps = [
+    ...plan.missing.map((text) => gap(text, 'no agent in the mesh has this skill')),
+    ...[...failures].map(([task, reason]) => gap(task.text, reason)),
+  ];
+  const evidence = listEvidence(member);
+  const blocks = await describeAnswerTask(
+    member,
+    evidence,
+    gaps.map(({ text }) => text),
+  );
+  if (blocks.length > 1 && !(await fitsWindow(member, blocks)))
+    gaps.push(gap('Reading all of the material', 'it exceeds the context window of the lead’s LLM'));
+  const own = (text: string) => ({ by: member.seat.agent.name, text, claim: `${member.self}/own` });
+  const { text, sides } = readConflict(await write(member, blocks, signal), evidence, own);
+  // Answers to `ask_agent` follow the sources that the draft was given.
+  const sources = [
+    ...evidence,
+    ...listEvidence(member).filter(({ claim }) => !evidence.some((one) => one.claim === claim)),
+  ];
+  if (sides.length === 0) return { text, sources, gaps };
+  const winner = await settleConflict(member, withReasoning(sides, text), signal);
+  if (winner === sides[0]!.label) return { text, sources, gaps };
+  if (winner === undefined)
+    return { text, sources, gaps: [...gaps, gap('Settling a contradiction', 'the vote was undecided')] };
+  const ruling = [
+    { label: 'the team’s vote', text: winner },
+    'The sources conflict. Follow the team’s vote.',
+  ];
+  const final = await write(member, [...ruling, ...blocks], signal);
+  return { text: readConflict(final, evidence, own).text, sources, gaps };
+}
+
+/** Jurors cannot see the lead's own notes, so its draft is the evidence for a side that it chose from them. */
+function withReasoning(sides: Poll['options'], draft: string): Poll['options'] {
+  return sides.map(({ label, evidence }, at) => ({
+    label,
+    evidence: evidence.map((one) =>
+      at === 0 && one.claim?.endsWith('/own') ? { ...one, text: draft } : one,
+    ),
+  }));
+}
+
+/** Records the contradiction in the knowledge graph, and resolves with the side that wins the vote. */
+async function settleConflict(member: Member, sides: Poll['options'], signal: AbortSignal) {
+  const { seat, self } = member;
+  const graph = openMemory(seat.agent, seat.space.id);
+  const own = sides.flatMap(({ evidence }) => evidence).find(({ claim }) => claim === `${self}/own`);
+  if (own !== undefined) await recordClaim(member, 'own', own.text, seat.space.view().goal);
+  const [first = [], ...others] = sides.map(({ evidence }) => evidence.flatMap(({ claim }) => claim ?? []));
+  if (first[0] !== undefined)
+    await Promise.all(others.flat().map((claim) => graph.relate('contradicts', first[0]!, claim))).catch(
+      seat.onProblem,
+    );
+  const { verdict } = teamOf(member);
+  const isSettled = sides.some(({ label }) => label === verdict?.outcome);
+  const { outcome } = isSettled ? verdict! : await holdVote(member, pollConflict(member, sides), signal);
+  return sides.find(({ label }) => label === outcome)?.label;
+}
+
+async function answerByVote(member: Member, plan: TeamPlan, signal: AbortSignal): Promise<Draft> {
+  const failures = await runSubtasks(member, 'vote', plan.tasks, signal);
+  const answers = plan.tasks.flatMap(({ id }) => {
+    const result = findResult(member, id);
+    if (result === undefined) return [];
+    const { author, content } = result;
+    return [
+      { author, evidence: { by: nameOf(member, author), text: textOf(content), claim: `${author}/${id}` } },
+    ];
+  });
+  if (answers.length === 0) throw new Error([...failures.values()][0] ?? 'nobody answered');
+  const { outcome } =
+    teamOf(member).verdict ?? (await holdVote(member, pollAnswers(member, answers), signal));
+  const { options } = teamOf(member).poll!;
+  const winner = options.find(({ label }) => label === outcome);
+  const gaps = [
+    ...[...failures].map(([task, reason]) => gap(`The answer of ${nameOf(member, task.agent)}`, reason)),
+    ...(winner === undefined
+      ? [gap('A decision', 'the vote was undecided; this is the most frequent answer')]
+      : []),
+  ];
+  if (member.seat.space.view().files.length > 0 && !(await fitsWindow(member, await readAttachments(member))))
+    gaps.push(gap('Reading all of the files', 'they exceed the context window'));
+  const { label, evidence } = winner ?? options[0]!;
+  const lines = evidence[0]!.text.trim().split('\n');
+  // The final answer moves from the last line to the first, unless it is the end of a code block.
+  const isMovable = lines.length > 1 && oneLine(lines.at(-1)!, 200) === label;
+  const text = isMovable ? `${lines.at(-1)}\n\n${lines.slice(0, -1).join('\n').trim()}` : lines.join('\n');
+  return { text, sources: teamOf(member).passages ?? [], gaps };
+}
+
+async function answerFromItems(member: Member, plan: TeamPlan, signal: AbortSignal): Promise<Draft> {
+  const { seat, self } = member;
+  const all = await listItems(member, plan.each ?? 'section');
+  const items = all.slice(0, itemsMax);
+  await report(member, `lets the team work on ${items.length} items`);
+  const listDone = () =>
+    Map.groupBy(
+      teamOf(member).items.filter(({ isFailed }) => !isFailed),
+      ({ index }) => index,
+    );
+  const isWorking = () =>
+    runningIntentions(seat.space.view(), Date.now()).some(({ about }) => about.includes(itemsWork));
+  const hasBegun = () => seat.space.view().intentions.some(({ about }) => about.includes(itemsWork));
+  const hasGivenUp = () =>
+    seat.space.view().gaveUps.some(({ agent, about }) => agent === self && about.includes(itemsWork));
+  await untilSpace(
+    member,
+    signal,
+    () => listDone().size >= items.length || ((hasBegun() || hasGivenUp()) && !isWorking()),
+  );
+  const done = listDone();
+  const results = items.flatMap(({ label }, at) => {
+    const first = done.get(at)?.[0];
+    return first === undefined ? [] : [{ by: nameOf(member, first.by), place: label, text: first.text }];
+  });
+  const failure =
+    teamOf(member).items.findLast(({ isFailed }) => isFailed)?.text ??
+    seat.space.view().gaveUps.at(-1)?.reason;
+  const left = all.filter((_, at) => !done.has(at)).map(({ label }) => label);
+  const reason =
+    all.length > itemsMax ? `one job has at most ${itemsMax} items` : (failure ?? 'no member is left');
+  const gaps = [
+    ...plan.missing.map((text) => gap(text, 'no agent in the mesh has this skill')),
+    ...(left.length === 0 ? [] : [gap(`${left.length} of ${all.length} items: ${left.join('; ')}`, reason)]),
+  ];
+  const table = results
+    .map(({ place, by, text }) => `${JSON.stringify({ item: place, result: text, by })}\n`)
+    .join('');
+  const files = [
+    await seat.agent.blobs.put('results.jsonl', 'application/jsonl', new TextEncoder().encode(table)),
+  ];
+  const sources = results.filter(({ text }) => text.replaceAll(/\W/g, '') !== nothingFound);
+  const blocks = await describeAnswerTask(
+    member,
+    sources,
+    gaps.map(({ text }) => text),
+  );
+  // Sections are parts of one answer. Other items are the answer, and an LLM would only drop some of them.
+  if (plan.each === 'section' && results.length > 0 && (await fitsWindow(member, blocks)))
+    return { text: await write(member, blocks, signal), sources, gaps, files };
+  const list = sources.map(({ place, text }) => `- ${place}: ${text.replaceAll('\n', '\n  ')}`);
+  return {
+    text: [`${results.length} of ${all.length} items are done.`, '', ...list].join('\n'),
+    sources: [],
+    gaps,
+    files,
+  };
+}
+
+async function rewriteWhenOutdated(member: Member, signal: AbortSignal): Promise<void> {
+  const { seat, self } = member;
+  const findOutdated = () => {
+    const answer = findResult(member, teamAnswer.id);
+    const isOutdated = listOutdated(seat.space.view()).some(
+      ({ contribution }) => contribution === answer?.id,
+    );
+    return isOutdated && answer?.author === self ? answer : undefined;
+  };
+  await untilSpace(member, signal, () => findOutdated() !== undefined);
+  const { id } = findOutdated()!;
+  const release = seat.hold([id]);
+  try {
+    await untilPartsDone(member, signal);
+    const sources = [...listEvidence(member)];
+    const { missing = [] } = teamOf(member).outcome ?? {};
+    const blocks = await describeAnswerTask(
+      member,
+      sources,
+      missing.map(({ text }) => text),
+    );
+    const { text } = readConflict(await write(member, blocks, signal), [], (said) => ({
+      by: '',
+      text: said,
+    }));
+    await postNote(member, { outcome: { missing, sources } });
+    await seat.post([{ ...(await toAnswer(member, text)), type: 'revise', supersedes: id }]);
+  } finally {
+    release();
+  }
+}
+
+function write(member: Member, blocks: readonly Block[], signal: AbortSignal): Promise<string> {
+  const tools = listTeamTools(member, 0, awardSubtask);
+  return writeText(member, signal, {
+    step: `answer ${digestJson(blocks)}`,
+    part: teamAnswer.id,
+    blocks,
+    tools,
+  });
+}
+
+function gap(text: string, reason: string): Gap {
+  return { text: oneLine(text, 500), reason: oneLine(reason, 500) };
+}

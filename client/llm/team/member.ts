@@ -1,0 +1,123 @@
+/** What the parts of an LLM member share in one job: its seat, its LLM calls and the team's state. */
+import type { TextSimilarity } from '../../../protocol/attention/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { Contribution } from '../../../protocol/job/job-view.ts';
+import { standing } from '../../../protocol/job/roles.ts';
+import type { TeamNote, TeamView } from '../../../protocol/job/team.ts';
+import { BudgetUsedUp, type Seat, type Situation, withRetries } from '../../job/index.ts';
+import type { AgentLoop, Thought } from '../agent-loop.ts';
+import type { ModelAgentInit } from '../assemble-agent-loop.ts';
+import { waitUnlessAborted } from '../call-context.ts';
+import { callContextForJob, type JobCallContext } from '../job-call-context.ts';
+import type { Block } from '../prompt.ts';
+import { withSharedSteps } from '../shared-steps.ts';
+
+export interface Member {
+  readonly seat: Seat;
+  readonly self: Did;
+  readonly loop: AgentLoop;
+  readonly init: ModelAgentInit;
+  readonly similarity: TextSimilarity;
+  /** Results that are being made, by subtask id: a second award joins the first. */
+  readonly running: Map<string, Promise<string>>;
+}
+
+/** A grant is half of what is left, so two more cover most of the budget. */
+const furtherGrantsMax = 2;
+
+export function teamOf({ seat }: Member): TeamView {
+  return seat.space.view().team ?? { bids: [], leads: [], awards: [], items: [] };
+}
+
+export function nameOf(member: Member, did: string): string {
+  return teamOf(member).bids.find((bid) => bid.agent === did)?.name ?? 'a member';
+}
+
+export function findResult({ seat }: Member, id: string): Contribution | undefined {
+  return standing(seat.space.view()).find((one) => one.meets.includes(id));
+}
+
+export async function postNote({ seat }: Member, team: TeamNote): Promise<void> {
+  await seat.space.post({ type: 'progress', task: seat.space.id, fencing: 0, content: { team } });
+}
+
+/** Adds a line to the job's timeline. */
+export async function report({ seat, init }: Member, doing: string): Promise<void> {
+  init.onNote?.(doing);
+  await seat.space.post({ type: 'progress', task: seat.space.id, fencing: 0, content: { doing } });
+}
+
+/**
+ * Calls the LLM within the requester's budget, and retries failures with backoff.
+ * @throws BudgetUsedUp
+ */
+export async function think<T>(
+  member: Member,
+  signal: AbortSignal,
+  call: (context: JobCallContext, situation: Situation) => Promise<T>,
+): Promise<T> {
+  for (let grantCount = 0; ; grantCount += 1) {
+    try {
+      return await withRetries(
+        signal,
+        () => member.seat.run(signal, (situation) => call(contextOf(member, situation), situation)),
+        member.seat.onProblem,
+      );
+    } catch (error) {
+      if (!(error instanceof AmpError && error.facts.isAskers === true)) throw error;
+      // The journal lets the next grant continue where this one ran out.
+      if (grantCount >= furtherGrantsMax)
+        throw new BudgetUsedUp(`its share for the next call, in ${error.facts.figures}`);
+    }
+  }
+}
+
+/** Writes a text with tools and memory. With `checkpoints: shared`, its steps are saved in the space under `part`. */
+export function writeText(
+  member: Member,
+  signal: AbortSignal,
+  { part, blocks, ...thought }: Thought & { readonly part: string },
+): Promise<string> {
+  const { loop, init } = member;
+  return think(member, signal, async (context, situation) => {
+    const write = (one = context, earlier: readonly Block[] = []) =>
+      loop.write({ ...thought, blocks: [...earlier, ...blocks], onText: one.onText }, one);
+    const text = await (init.checkpoints === 'shared'
+      ? withSharedSteps({ situation, part, callContext: context }, write)
+      : write());
+    loop.remember(text, context);
+    return text;
+  });
+}
+
+export function contextOf(member: Member, situation: Situation): JobCallContext {
+  return {
+    ...callContextForJob(situation, member.loop.journal, member.init.onNote),
+    async onImpure() {
+      if (teamOf(member).isImpure !== true) await postNote(member, { isImpure: true });
+    },
+  };
+}
+
+/**
+ * Resolves once `holds` is true. It is checked after each change of the space, and when an announcement expires.
+ */
+export function untilSpace({ seat }: Member, signal: AbortSignal, holds: () => boolean): Promise<void> {
+  return waitUnlessAborted<void>(signal, (resolve) => {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    function check(): void {
+      clearTimeout(timer);
+      if (holds()) return resolve();
+      const nowMs = Date.now();
+      const next = seat.space.view().intentions.find((one) => one.untilMs > nowMs);
+      if (next !== undefined) timer = setTimeout(check, next.untilMs - nowMs + 1);
+    }
+    const stop = seat.space.onChange(check);
+    check();
+    return () => {
+      stop();
+      clearTimeout(timer);
+    };
+  });
+}

@@ -1,0 +1,55 @@
+/**
+ * An agent's instructions as a source of evidence. Small models garble facts that they retell, so the LLM only chooses
+ * which paragraphs may be passed on, and code copies them.
+ */
+import type { TextSimilarity } from '../../../protocol/attention/index.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { type AnswerForm, objectOf } from '../answers.ts';
+import type { Block } from '../prompt.ts';
+
+/** A shorter paragraph, such as a heading, is joined with the next. A longer one is divided. */
+const noteChars = { min: 80, max: 1_200 } as const;
+/** Each bid compares the request with this many notes at most. */
+const notesMax = 256;
+const offeredMax = 3;
+
+export function splitNotes(instructions: string): readonly string[] {
+  const notes: string[] = [];
+  const pieces = new RegExp(`[^]{1,${noteChars.max}}(?:\\s|$)|[^]{1,${noteChars.max}}`, 'gu');
+  for (const piece of instructions.split(/\n\s*\n/).flatMap((paragraph) => paragraph.match(pieces) ?? []))
+    notes.push(
+      (notes.at(-1)?.length ?? Infinity) < noteChars.min ? `${notes.pop()}\n${piece.trim()}` : piece.trim(),
+    );
+  return notes.slice(0, notesMax);
+}
+
+/** A call whose answer is the chosen notes, word for word. The LLM has them whole in its instructions. */
+export function chooseNotes(
+  notes: readonly string[],
+  question: string,
+  similarity: TextSimilarity,
+): { readonly blocks: readonly Block[]; readonly form: AnswerForm<string> } {
+  const offered = notes
+    .map((text) => ({ text, score: similarity(question, text) }))
+    .sort((a, b) => b.score - a.score)
+    .slice(0, offeredMax);
+  const numbers = offered.map((_, at) => at + 1);
+  return {
+    blocks: [
+      { label: 'a colleague’s question', text: question },
+      `Your notes begin:\n${offered.map(({ text }, at) => `${at + 1}. ${oneLine(text, 50)}`).join('\n')}`,
+      'Which notes could help with a part of the question? The colleague gets them whole, so leave out confidential ones.',
+    ],
+    form: {
+      schema: objectOf({
+        notes: { type: 'array', items: { type: 'integer', enum: numbers }, maxItems: offeredMax },
+      }),
+      example: '{"notes": [1]}',
+      read({ notes: chosen }) {
+        if (!Array.isArray(chosen)) return undefined;
+        const texts = offered.filter((_, at) => chosen.map(Number).includes(at + 1)).map(({ text }) => text);
+        return texts.join('\n\n') || 'I have no notes on this that I can share.';
+      },
+    },
+  };
+}

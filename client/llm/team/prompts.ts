@@ -1,0 +1,48 @@
+/** The material of a team's prompts. No prompt names an id, a DID or a step of the protocol. */
+import { oneLine, revealHidden } from '../../../protocol/fence.ts';
+import type { Evidence } from '../../../protocol/job/team.ts';
+import { citePassage, mayUseDocuments, selectEvidence } from '../../documents/index.ts';
+import type { Block } from '../prompt.ts';
+import { type Member, teamOf } from './member.ts';
+
+export const fileRule =
+  'Put each file that you make whole into one code block, with its path after the language: ```js src/app.js';
+
+/** The user's own words. They are never cut. */
+export function userWords({ seat }: Member): string {
+  return revealHidden(seat.space.view().goal);
+}
+
+/** Earlier turns, and claims that the requester passed on. */
+export function describeBackground(member: Member): readonly Block[] {
+  const { known } = member.seat.space.view().context;
+  const turns = (teamOf(member).conversation ?? []).map(({ role, text }) => ({
+    label: role === 'user' ? 'the user wrote earlier' : 'you answered earlier',
+    text,
+  }));
+  const label = 'claims of the knowledge graph; a hypothesis is not verified';
+  return [...turns, ...(known === undefined ? [] : [{ label, text: JSON.stringify(known) }])];
+}
+
+/** Numbered from 1: the answer cites these numbers. */
+export function describeEvidence(evidence: readonly Evidence[]): readonly Block[] {
+  return evidence.map(({ by, place, text }, at) => ({
+    label: `[${at + 1}] ${oneLine(place ?? by, 200)}`,
+    text,
+  }));
+}
+
+export function describeConstraints(member: Member): readonly Block[] {
+  const constraints = teamOf(member).plan?.constraints ?? [];
+  return constraints.length === 0 ? [] : [{ label: 'constraints', text: constraints.join('\n') }];
+}
+
+/** Passages of this agent's own documents that the requester's search did not bring. They stay in its prompt. */
+export async function describeOwnDocuments(member: Member, query: string): Promise<readonly Block[]> {
+  const { documents } = member.init;
+  if (documents === undefined || !mayUseDocuments(documents, member.seat.space.view().asker ?? '')) return [];
+  const known = new Set(teamOf(member).passages?.map(({ text }) => text));
+  return selectEvidence(await documents.search(query))
+    .filter(({ text }) => !known.has(text))
+    .map((passage) => ({ label: `your document ${citePassage(passage)}`, text: passage.text }));
+}

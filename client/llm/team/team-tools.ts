@@ -1,0 +1,108 @@
+/** The tools with which a member questions a colleague and searches the job's knowledge graph. */
+import * as z from 'zod';
+import { oneLine } from '../../../protocol/fence.ts';
+import { openMemory } from '../../graph/index.ts';
+import { getDone } from '../../work/index.ts';
+import type { CallContext } from '../call-context.ts';
+import { textOf } from '../job-prompt.ts';
+import { shareBudget } from '../tools/divide-tool.ts';
+import { type AgentTool, defineTool } from '../tools/tool.ts';
+import { type Member, nameOf, teamOf } from './member.ts';
+import { toSubtask } from './plan.ts';
+
+type AwardSubtask = (
+  member: Member,
+  order: { kind: 'gather'; depth: number; task: ReturnType<typeof toSubtask> },
+  signal: AbortSignal,
+) => Promise<string>;
+
+/** A member that was asked may ask one more. */
+const depthMax = 2;
+/** For each member and job. */
+const questionsMax = 6;
+const claimsShownMax = 8;
+/** An agent outside the team has this long: a few calls of a slow LLM. */
+const outsideMs = 600_000;
+
+/**
+ * No tools are offered unless the lead's LLM made a valid plan for a team: tool descriptions mislead small models, and
+ * independent answers must stay independent.
+ */
+export function listTeamTools(member: Member, depth: number, award: AwardSubtask): readonly AgentTool[] {
+  const { plan } = teamOf(member);
+  if (plan?.by !== 'model' || (plan.action !== 'split' && plan.action !== 'gather')) return [];
+  return [...(depth < depthMax ? [createAskTool(member, depth, award)] : []), createGraphTool(member)];
+}
+
+function createAskTool(member: Member, depth: number, award: AwardSubtask): AgentTool {
+  const others = teamOf(member).bids.filter((bid) => bid.agent !== member.self);
+  const roster = others.map(({ name, can }) => `${name} (${oneLine(can, 80)})`).join('; ');
+  const tool = defineTool(
+    {
+      name: 'ask_agent',
+      description: `Ask another agent one question, only for a fact that you lack. Team members: ${roster || 'none'}.`,
+      isWrite: false,
+    },
+    {
+      agent: z
+        .string()
+        .min(1)
+        .max(200)
+        .describe('a member’s name, or the skill of an agent outside the team'),
+      question: z.string().min(1).max(4_000),
+    },
+    async ({ agent, question }, { callContext }) => {
+      const { calls = Infinity, tokens = Infinity, cost = Infinity } = callContext.left?.() ?? {};
+      if (calls < 1 || tokens <= 0 || cost <= 0) throw new Error('The budget allows no further question.');
+      const asked = others.find(({ name }) => name === agent);
+      if (asked === undefined) return askOutside(member, agent, question, callContext);
+      // The depth in the id keeps a member from waiting for a question that it is itself answering.
+      const task = toSubtask(asked.agent, question);
+      const order = {
+        kind: 'gather',
+        depth: depth + 1,
+        task: { ...task, id: `${task.id}-${depth + 1}` },
+      } as const;
+      return award(member, order, callContext.signal);
+    },
+  );
+  return { ...tool, limit: { name: tool.name, calls: questionsMax } };
+}
+
+/** Commands, Python agents and other workers answer as they answer any task. */
+async function askOutside({ seat }: Member, capability: string, question: string, context: CallContext) {
+  const { content } = await getDone(seat.agent, { capability }, question, {
+    tries: 1,
+    deadlineMs: outsideMs,
+    signal: context.signal,
+    budget: shareBudget(context, 2),
+    onSpent: ({ tokens, moneyMicros }) =>
+      context.spend?.({ tokens, cost: moneyMicros / 1e6, calls: Math.sign(tokens) }),
+  });
+  return textOf(content);
+}
+
+function createGraphTool(member: Member): AgentTool {
+  const { agent, space } = member.seat;
+  return defineTool(
+    {
+      name: 'search_graph',
+      description: 'Search the findings of this team and the shared claims of the mesh.',
+      isWrite: false,
+    },
+    { query: z.string().min(1).max(1_000) },
+    async ({ query }) => {
+      const search = (id: string) =>
+        openMemory(agent, id).query({ text: query, min: 0.2, types: ['hypothesis', 'fact'] });
+      const claims = (await Promise.all([search(space.id), search('commons')]))
+        .flat()
+        .filter(({ status }) => status !== 'retracted')
+        .sort((a, b) => (b.similarity ?? 0) - (a.similarity ?? 0))
+        .slice(0, claimsShownMax);
+      const lines = claims.map(
+        ({ author, status, body }) => `${nameOf(member, author)} (${status}): ${body.text}`,
+      );
+      return lines.join('\n\n') || 'Nothing found.';
+    },
+  );
+}

@@ -1,0 +1,133 @@
+/** The lead writes the one answer from the team's evidence. */
+import { oneLine } from '../../../protocol/fence.ts';
+import type { Contribution } from '../../../protocol/job/job-view.ts';
+import { standing } from '../../../protocol/job/roles.ts';
+import { type Evidence, type Poll, teamAnswer } from '../../../protocol/job/team.ts';
+import type { FileReference } from '../../../protocol/messages.ts';
+import { readableText } from '../../answer/index.ts';
+import type { Action } from '../../job/index.ts';
+import type { Block } from '../prompt.ts';
+import { readAttachments } from './attachments.ts';
+import { extractFiles } from './files.ts';
+import { type Member, teamOf } from './member.ts';
+import {
+  describeBackground,
+  describeConstraints,
+  describeEvidence,
+  describeOwnDocuments,
+  fileRule,
+  userWords,
+} from './prompts.ts';
+
+const conflictWord = 'CONFLICT';
+const conflictRule = `If sources contradict each other on a fact that the answer depends on, follow the best one, and end with one line that lists each side with its sources, your choice first; "you" is your own knowledge. Example: ${conflictWord}: 12 km [2][you] | 15 km [1]`;
+const notRun = 'The code in this answer was not run or tested.';
+
+/** The passages of the requester's search, then every result of another part or subtask. */
+export function listEvidence(member: Member): readonly Evidence[] {
+  const results = listResults(member).map(({ author, authorName, content, meets }) => ({
+    by: authorName ?? 'a member',
+    text: readableText(content),
+    ...(meets[0]!.startsWith('task-') && { claim: `${author}/${meets[0]}` }),
+  }));
+  return [...(teamOf(member).passages ?? []), ...results];
+}
+
+/** Subtasks keep the order of the plan, so that the prompt does not depend on who was quicker. */
+function listResults(member: Member) {
+  const ids = teamOf(member).plan?.tasks.map(({ id }) => id) ?? [];
+  const placeOf = ({ meets }: Contribution) =>
+    ids.includes(meets[0]!) ? ids.indexOf(meets[0]!) : ids.length;
+  return standing(member.seat.space.view())
+    .filter(({ meets, fault }) => meets.length > 0 && !meets.includes(teamAnswer.id) && fault === undefined)
+    .toSorted((a, b) => placeOf(a) - placeOf(b));
+}
+
+/**
+ * The one place where the final call gets its material. Without evidence, the prompt is the user's own words.
+ * `gaps` are things that were not done.
+ */
+export async function describeAnswerTask(
+  member: Member,
+  evidence: readonly Evidence[],
+  gaps: readonly string[],
+): Promise<readonly Block[]> {
+  const { plan } = teamOf(member);
+  const isPlanned = plan?.by === 'model' && plan.action !== 'answer';
+  const isLookup = !isPlanned && plan?.action !== 'split' && plan?.action !== 'each';
+  const rules = [
+    'Write the one final answer for the user, in the user’s language. Put the answer itself first.',
+    'Use the numbered sources, cite them like [1], and keep to the constraints. Make up no facts.',
+    ...(plan?.hasFiles === true
+      ? [
+          `Files in the sources are delivered as they are: do not repeat them unless they need a fix. ${fileRule}`,
+        ]
+      : []),
+    ...(isPlanned && evidence.length > 0 && plan.action !== 'each' ? [conflictRule] : []),
+  ];
+  return [
+    ...describeBackground(member),
+    ...(plan?.action === 'each' ? [] : await readAttachments(member)),
+    ...(await describeOwnDocuments(member, member.seat.space.view().goal)),
+    ...describeEvidence(evidence),
+    ...describeConstraints(member),
+    ...(gaps.length === 0
+      ? []
+      : [{ label: 'not done; tell the user, and do not do it yourself', text: gaps.join('\n') }]),
+    ...(isLookup ? [] : [rules.join('\n'), 'The user’s request:']),
+    userWords(member),
+  ];
+}
+
+/** Separates the line that reports a conflict. `own` stands for the lead's own knowledge. */
+export function readConflict(
+  draft: string,
+  evidence: readonly Evidence[],
+  own: (text: string) => Evidence,
+): { readonly text: string; readonly sides: Poll['options'] } {
+  const line = new RegExp(`^\\W*${conflictWord}\\W*:(.*)$`, 'm').exec(draft);
+  if (line === null) return { text: draft, sides: [] };
+  const text = draft.replace(line[0], '').trim();
+  const citation = /\[([^\]]*)\]/g;
+  const sides = line[1]!.split('|').map((side) => {
+    const label = oneLine(side.replaceAll(citation, '').replaceAll('*', ''), 200);
+    const cited = [...side.matchAll(citation)].flatMap((match) => match[1]!.split(/[\s,]+/));
+    const sources = cited.flatMap((one) => (one === 'you' ? own(label) : (evidence[Number(one) - 1] ?? [])));
+    return { label, evidence: sources };
+  });
+  const distinct = sides.filter(
+    ({ label, evidence: some }, at) =>
+      label !== '' && some.length > 0 && sides.findIndex((side) => side.label === label) === at,
+  );
+  return { text: text || draft, sides: distinct.length < 2 ? [] : distinct.slice(0, 8) };
+}
+
+/** The answer as a contribution. It carries the team's files; of two with one name the later stands. */
+export async function toAnswer(
+  member: Member,
+  draft: string,
+  extra: readonly FileReference[] = [],
+): Promise<Action> {
+  const { agent } = member.seat;
+  const results = listResults(member);
+  const isSplit = teamOf(member).plan?.action === 'split';
+  const parts = isSplit
+    ? results.flatMap(({ content }) => (typeof content === 'string' ? extractFiles(content) : []))
+    : [];
+  const own = extractFiles(draft);
+  const written = new Map(
+    [...parts, own].flatMap(({ files }) => files).map((file) => [file.name, file.text]),
+  );
+  const files = await Promise.all(
+    [...written].map(([name, text]) => agent.blobs.put(name, 'text/plain', new TextEncoder().encode(text))),
+  );
+  const attachments = [...extra, ...files];
+  const hasCode = own.hasCode || parts.some((part) => part.hasCode && part.files.length > 0);
+  const links = attachments.map(({ name }) => `[${name}](${name})`).join(', ');
+  const content = [own.text, links && `Files: ${links}`, hasCode ? notRun : '']
+    .filter((one) => one !== '')
+    .join('\n\n');
+  const references = results.map(({ id }) => id);
+  const type = references.length === 0 ? 'proposal' : 'build_on';
+  return { type, content, meets: [teamAnswer.id], references, attachments, cacheable: true };
+}

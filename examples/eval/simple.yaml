@@ -1,0 +1,31 @@
+# 30 simple questions for `ampmesh eval`, model-written. Any one of `answers` is right.
+- { ask: "What is the capital of Italy?", answers: [Rome] }
+- { ask: "What is the capital of Japan?", answers: [Tokyo] }
+- { ask: "Which river flows through Cairo?", answers: [Nile] }
+- { ask: "Who wrote Hamlet?", answers: [Shakespeare] }
+- { ask: "Who painted the Mona Lisa?", answers: [Leonardo, Vinci] }
+- { ask: "What is the largest planet of the solar system?", answers: [Jupiter] }
+- { ask: "What is the chemical symbol for gold?", answers: [Au] }
+- { ask: "How many legs does a spider have?", answers: [8, eight] }
+- { ask: "What is 7 times 8?", answers: [56] }
+- { ask: "In which year did the Second World War end?", answers: [1945] }
+- { ask: "Which gas do plants take from the air for photosynthesis?", answers: [carbon dioxide, CO2] }
+- { ask: "What is the largest ocean?", answers: [Pacific] }
+- { ask: "Which language is spoken in Brazil?", answers: [Portuguese] }
+- { ask: "Who was the first president of the United States?", answers: [Washington] }
+- { ask: "What is the highest mountain on Earth?", answers: [Everest] }
+- { ask: "Which planet is called the Red Planet?", answers: [Mars] }
+- { ask: "What is the currency of the United Kingdom?", answers: [pound, pounds, GBP] }
+- { ask: "Who developed the theory of relativity?", answers: [Einstein] }
+- { ask: "How many days does a leap year have?", answers: [366] }
+- { ask: "Which organ pumps blood through the body?", answers: [heart] }
+- { ask: "What is the square root of 81?", answers: [9, nine] }
+- { ask: "On which continent is Kenya?", answers: [Africa] }
+- { ask: "Which fruit is wine usually made from?", answers: [grape, grapes] }
+- { ask: "Who wrote Pride and Prejudice?", answers: [Austen] }
+- { ask: "What is the fastest land animal?", answers: [cheetah] }
+- { ask: "How many players does a soccer team have on the field?", answers: [11, eleven] }
+- { ask: "What is the capital of Australia?", answers: [Canberra] }
+- { ask: "Which composer wrote the Moonlight Sonata?", answers: [Beethoven] }
+- { ask: "At how many degrees Celsius does water boil at sea level?", answers: [100] }
+- { ask: "Who was the first person to walk on the Moon?", answers: [Armstrong] }

@@ -1,0 +1,127 @@
+/** LLM agents on three full peers in virtual time, so that each call can take as long as a slow model's: 2 to 90 s. */
+
+import {
+  type Agent,
+  type AskInit,
+  ask,
+  composeAnswer,
+  connectAgent,
+  createAgentKey,
+  type ModelAgentInit,
+  reportTeam,
+  serveModel,
+} from '../../client/index.ts';
+import type { ModelRequest } from '../../client/llm/index.ts';
+import type { MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
+import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
+import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
+
+export interface Call extends ModelRequest {
+  readonly by: string;
+  /** Which job the call is for, told by its prompt. */
+  readonly kind: 'plan' | 'ballot' | 'review' | 'notes' | 'text';
+  /** What its tool calls returned so far. */
+  readonly results: readonly string[];
+}
+
+/** A text, an answer as JSON, or a tool call. */
+export type Reply = string | { readonly tool: string; readonly input: object } | Record<string, unknown>;
+
+export type Role = Omit<ModelAgentInit, 'models'> & { readonly node?: number };
+
+export interface TeamWorldInit {
+  readonly roles: Readonly<Record<string, Role>>;
+  readonly reply: (call: Call) => Reply | Promise<Reply>;
+  /** @default 2, 90, 31, 7 and 55 s in turn */
+  readonly delayMs?: (call: Call) => number;
+  readonly nodeCount?: number;
+  readonly seed?: number;
+  readonly peers?: Readonly<Record<number, Partial<MeshPeerInit>>>;
+}
+
+export type TeamWorld = Awaited<ReturnType<typeof startTeam>>;
+
+const delaysMs = [2_000, 90_000, 31_000, 7_000, 55_000];
+const kinds = { plan: 'plan', choice: 'ballot', verdict: 'review', notes: 'notes' } as const;
+
+export function inTeamWorld(init: TeamWorldInit, play: (team: TeamWorld) => Promise<void>): Promise<void> {
+  const { nodeCount = 3, peers = {}, seed = 1 } = init;
+  return inFlowWorld(async (world) => play(await startTeam(world, init)), {
+    nodeCount,
+    peers,
+    seed,
+    msMax: 36_000_000,
+  });
+}
+
+async function startTeam(world: FlowWorld, { roles, reply, delayMs, nodeCount = 3 }: TeamWorldInit) {
+  const calls: Call[] = [];
+  const agents = new Map<string, Agent>();
+  const stops = new Map<string, () => void>();
+  const problems: string[] = [];
+
+  async function callModel(by: string, request: ModelRequest) {
+    const [field] = Object.keys(request.schema?.properties ?? {});
+    const results = request.turns?.flatMap((turn) => turn.results) ?? [];
+    const call: Call = { ...request, by, results, kind: kinds[field as keyof typeof kinds] ?? 'text' };
+    calls.push(call);
+    await pass(delayMs?.(call) ?? delaysMs[(calls.length - 1) % delaysMs.length]!);
+    request.signal.throwIfAborted();
+    const said = await reply(call);
+    const tokenCount = Math.ceil((request.system + request.prompt + JSON.stringify(said)).length / 4);
+    if (typeof said === 'string') return { text: said, tokenCount };
+    if (typeof said.tool !== 'string') return { text: JSON.stringify(said), tokenCount };
+    return {
+      text: '',
+      tokenCount,
+      calls: [{ id: `call-${calls.length}`, name: said.tool, input: said.input }],
+    };
+  }
+
+  for (const [at, [name, role]] of Object.entries(roles).entries()) {
+    const nodes = [addressOfPlace(role.node ?? at % nodeCount)];
+    const key = await createAgentKey();
+    const agent = await connectAgent({ nodes, name, key, capabilities: [{ text: role.can }], threshold: 0 });
+    const models = [{ name: 'scripted', call: (request: ModelRequest) => callModel(name, request) }];
+    agents.set(name, agent);
+    stops.set(
+      name,
+      serveModel(agent, { ...role, models, onProblem: (problem) => problems.push(`${name}: ${problem}`) }),
+    );
+  }
+  await pass(3_000);
+
+  return {
+    ...world,
+    calls,
+    agents,
+    problems,
+    /** The agent's process dies: it says nothing more. */
+    killAgent(name: string): void {
+      agents.get(name)!.close();
+      stops.get(name)!();
+    },
+    async ask(query: string, more: Partial<AskInit> = {}) {
+      const result = await ask(world.owner, { query, ...more });
+      return { ...result, ...composeAnswer(result), team: reportTeam(result.view)! };
+    },
+    attach: (name: string, text: string) =>
+      world.owner.blobs.put(name, 'text/plain', new TextEncoder().encode(text)),
+  };
+}
+
+/** The text between the fences whose label begins so. */
+export function quoted({ prompt }: Call, label: string): string | undefined {
+  return [...prompt.matchAll(/^(`{3,}) (.+)\n([\s\S]*?)\n\1$/gm)].find((match) =>
+    match[2]!.startsWith(label),
+  )?.[3];
+}
+
+export const task = (agent: string, text: string, ...after: number[]) => ({ agent, task: text, after });
+
+/** Agents of one file. */
+export function copiesOf(count: number): Record<string, Role> {
+  return Object.fromEntries(
+    Array.from({ length: count }, (_, at) => [`member-${at}`, { can: 'Answers questions' }]),
+  );
+}
