@@ -75,7 +75,12 @@ export async function startAgent(
       ...(init.patienceMs === undefined ? {} : { patienceMs: init.patienceMs }),
     }),
   );
-  const stop = runExpert(agent, experts, { onNote: (note) => init.onNote?.(agent.name, note) });
+  // Their parts depend only on the request and its files.
+  const stop = runExpert(
+    agent,
+    experts.map((one) => ({ ...one, isPure: true })),
+    { onNote: (note) => init.onNote?.(agent.name, note) },
+  );
   const stopVoting = onBallot(agent, ({ question, options }) =>
     modules.map((one) => one.votes?.(question, options)).find((choice) => choice !== undefined),
   );

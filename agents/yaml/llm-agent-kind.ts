@@ -61,7 +61,7 @@ export async function openModelKind(
     threshold: 0,
     place: (nodes) => placeAgents(file, nodes),
     serve(seat) {
-      const { agent, store, folder, note: onNote, warn: onProblem } = seat;
+      const { agent, store, folder, note: onNote, warn: onProblem, onDrain } = seat;
       const shared = knowledge && serveFolder(seat, knowledge);
       if (shared === undefined) announceRecords(agent, store, []);
       writeFileSync(lastFileOf(folder), text, { mode: 0o600 });
@@ -84,6 +84,7 @@ export async function openModelKind(
         sandbox: file.code === true ? runInSandbox : undefined,
         audit: log.record,
       });
+      onDrain(async () => isPaused() || stop.drain());
       return async () => {
         stop();
         await shared?.stop();

@@ -11,12 +11,11 @@ import {
   type Remembered,
   type SimilarAnswer,
 } from '../../client/index.ts';
-import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 import { createTableSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { note } from '../screen.ts';
 import { openAnswerFiles } from './answer-files.ts';
 
-export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared' | 'isQuestion' | 'ageMsMax'>;
+export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared' | 'ageMsMax'>;
 
 /** Only a job's asker may rate it, and each `ampmesh ask` has a key of its own: so the key is kept. */
 export interface AskedJob {
@@ -24,8 +23,6 @@ export interface AskedJob {
   readonly key: string;
   readonly job: RatedJob;
   readonly asked: Pick<AskInit, 'query' | 'files'>;
-  /** Of the last job: how it was put this time. */
-  readonly wording?: string;
 }
 
 const bucket = 'asked-1';
@@ -37,7 +34,6 @@ const shown = { linesMax: 12, charsMax: 1_200 } as const;
 export function openOwnAnswers() {
   return {
     answers: openAnswerFiles(),
-    synonyms: openSynonyms(),
     similarity: createTableSimilarity(),
     onSimilar: (similar: readonly SimilarAnswer[]) =>
       note(
@@ -78,7 +74,7 @@ export async function noteAsked(
     // A remembered answer is rated as the job that worked it out.
     const text = answers.load(bucket, result.remembered?.job ?? id) ?? JSON.stringify(asked);
     answers.save(bucket, id, text);
-    answers.save(bucket, 'last', JSON.stringify({ ...JSON.parse(text), wording: init.query }));
+    answers.save(bucket, 'last', text);
   } catch (problem) {
     init.onProblem?.(`cannot keep the job for \`ampmesh rate\`: ${String(problem)}`);
   }

@@ -88,7 +88,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--fresh', 'work it out anew, although the same was answered before')
     .option(
       '--max-age <time>',
-      'how old a remembered answer may be: 2h, 7d, at most 30d (default: 1d; AMPMESH_MAX_AGE)',
+      'how old a cached answer may be, like 2h; never from an earlier day (AMPMESH_MAX_AGE)',
     )
     .option(
       '--same-as <question>',
@@ -125,7 +125,6 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     ageMsMax,
     isFresh: flags.fresh === true || (needs ?? agents ?? earlier ?? team.vote ?? team.each) !== undefined,
     isShared: flags.share === true,
-    isQuestion: sameAs !== undefined,
   };
   const isJson = flags.json === true;
   if (flags.detach === true) {

@@ -53,18 +53,9 @@ async function rate(said: string, flags: AgentFlags & { readonly job?: string })
         'AMP-2404',
         `No ${flags.job === undefined ? 'last job' : `job ${flags.job}`} of yours is known for the mesh ${agent.mesh}.`,
       );
-    const { job, asked, wording = asked.query } = found;
-    await rateAnswer(agent, { ...job, remembered: { question: asked.query } }, score, {
-      ...asked,
-      query: wording,
-      answers: openAnswerFiles(),
-    });
+    const { job, asked } = found;
+    await rateAnswer(agent, job, score, { ...asked, answers: openAnswerFiles() });
     if (flags.json === true) print(json({ job: job.id, score }));
-    else if (score < 0.5 && wording !== asked.query)
-      print(
-        `Your question is no longer taken for "${asked.query.slice(0, 200)}". Ask it again.`,
-        `If the answer is bad for that question too: ampmesh rate bad --job ${job.id}`,
-      );
     else
       print(
         `Rated ${score}${score < 0.5 ? ', and forgotten' : ''}: the answer to "${asked.query.slice(0, 200)}"`,

@@ -4,7 +4,6 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import { askDeadlineMs, isDeclined, type JobResult } from '../job/index.ts';
 import type { RecallInit } from './find-earlier.ts';
-import { describeFleeting } from './question/index.ts';
 
 /** Agents that are tried after the first job, and how near each must be. Judgement: a person waits. */
 const further = { countMax: 2, similarityMin: 0.1 } as const;
@@ -15,12 +14,8 @@ export async function askFurther(
   init: RecallInit,
   { makers, run }: { readonly makers: readonly string[]; run(init: RecallInit): Promise<JobResult> },
 ): Promise<JobResult> {
-  // A second job would have the whole budget again, and a deed is not for a guess.
-  if (
-    (init.only ?? init.needs ?? init.budget ?? init.vote ?? init.each) !== undefined ||
-    describeFleeting(init.query, true) !== undefined
-  )
-    return run(init);
+  // A second job would have the whole budget again.
+  if ((init.only ?? init.needs ?? init.budget ?? init.vote ?? init.each) !== undefined) return run(init);
   const startedAtMs = Date.now();
   const first = await run(init).catch(keepNobodyOffered);
   if (!(first instanceof AmpError || isDeclinedByAll(first))) return first;

@@ -1,4 +1,7 @@
-/** `ask` with a memory: look for the answer first, give the team what is known, write the job down, keep its answer. */
+/**
+ * `ask` with the answer cache. An answer is reused only for the same text, files, claims, agent versions and date, and only if
+ * its job reports `isCacheable`. The wording of a request never decides.
+ */
 import { AmpError } from '../../protocol/errors.ts';
 import { composeAnswer } from '../answer/index.ts';
 import type { Agent } from '../connection/index.ts';
@@ -10,14 +13,14 @@ import {
   forgetOwn,
   type KeptAnswer,
   listOwnQuestions,
+  loadOwn,
   type Remembered,
   saveOwn,
   shareAnswer,
   topicOfAsk,
 } from './cached-answers.ts';
-import { findEarlier, listSameOwn, type RecallInit, type SimilarAnswer } from './find-earlier.ts';
+import { findEarlier, listSimilar, type RecallInit, type SimilarAnswer } from './find-earlier.ts';
 import { findKnown, type GivenClaim } from './known-claims.ts';
-import { describeFleeting, describeMomentOrAction, isAboutAsker, listSimilar } from './question/index.ts';
 import { recordJob } from './record-job.ts';
 
 export interface RecalledResult extends JobResult {
@@ -47,12 +50,14 @@ export async function askOrRecall(agent: Agent, init: RecallInit): Promise<Recal
     throw new AmpError('AMP-2402', 'A private ask cannot be shared.');
   const { earlier, doubt, similar = [], makers = [], restsOn, given } = await recallAnswer(agent, init);
   if (earlier !== undefined) return earlier;
+  const before = (init.answers ?? init.isShared) ? await listMakers(agent).catch(tellTo(init)) : undefined;
+  const at = Date.now();
   const run = (asked: RecallInit) => workOut(agent, asked, given.context === undefined ? [] : restsOn);
   const result = await askFurther(agent, { ...init, ...given }, { makers, run }).catch((error: unknown) => {
     if (!(error instanceof AmpError) || similar.length === 0) throw error;
     throw new AmpError(error.code, error.what, { ...error.facts, similar }, error);
   });
-  const unkept = await keepAnswer(agent, init, { result, restsOn, at: Date.now() }).catch(tellTo(init));
+  const unkept = await keepAnswer(agent, init, { result, restsOn, at, before }).catch(tellTo(init));
   const notRemembered = unkept ?? doubt;
   return { ...result, ...(notRemembered && { notRemembered }), similar };
 }
@@ -60,10 +65,7 @@ export async function askOrRecall(agent: Agent, init: RecallInit): Promise<Recal
 export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Recalled> {
   const startedAtMs = Date.now();
   const memory = openMemory(agent, init.memory ?? 'commons');
-  const mayRecall =
-    init.isFresh !== true &&
-    (init.only ?? init.conversation ?? init.vote ?? init.each) === undefined &&
-    describeMomentOrAction(init.query, Boolean(init.files?.length)) === undefined;
+  const mayRecall = init.isFresh !== true && !isSpecial(init);
   const {
     kept: found,
     doubt,
@@ -118,8 +120,8 @@ async function workOut(agent: Agent, init: RecallInit, known: readonly GivenClai
 }
 
 interface Done extends Pick<KeptAnswer, 'result' | 'restsOn' | 'at'> {
-  /** The agents as they were when the job began, for an answer that is fetched later. */
-  readonly before?: readonly Maker[];
+  /** The agents as they were when the job began: one that is edited meanwhile must not count as the author. */
+  readonly before?: readonly Maker[] | undefined;
 }
 
 /** The answer replaces earlier ones, and is kept only when it is whole. Resolves with why it is not kept. */
@@ -129,20 +131,20 @@ export async function keepAnswer(
   { before = [], ...done }: Done,
 ): Promise<string | undefined> {
   const { result } = done;
-  if (
-    (init.conversation ?? init.each ?? result.view.team?.conversation ?? result.view.team?.each) !== undefined
-  )
-    return undefined;
+  // A detached job's options are known only from its result.
+  const isExcluded = isSpecial(init) || isSpecial(result.view.team ?? {});
+  if (isExcluded && init.isShared !== true) return undefined;
   const topic = topicOfAsk(agent, init);
-  for (const { question, at, result: replaced } of listSameOwn(topic, { ...init, isQuestion: true })) {
-    if (at > done.at) return 'a later answer is kept';
-    forgetOwn(init.answers!, topic, question);
-    if (init.isFresh === true && composeAnswer(replaced).text !== composeAnswer(result).text)
+  const earlier = init.answers && !isExcluded ? loadOwn(init.answers, topic, init.query) : undefined;
+  if (earlier !== undefined) {
+    if (earlier.at > done.at) return 'a later answer is kept';
+    forgetOwn(init.answers!, topic, init.query);
+    if (init.isFresh === true && composeAnswer(earlier.result).text !== composeAnswer(result).text)
       forgetSimilar(topic, init);
   }
-  // The answer to what may be an order is kept for its asker alone, to be shown beside a similar request.
-  const describeUnkept = init.isShared === true ? describeFleeting : describeMomentOrAction;
-  const flaw = describeUnkept(init.query, Boolean(init.files?.length)) ?? describeFlaw(result);
+  const flaw = isExcluded
+    ? 'it continues a conversation, or asks for a vote or for items'
+    : describeFlaw(result);
   if (flaw !== undefined) {
     if (init.isShared === true)
       init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));
@@ -150,7 +152,9 @@ export async function keepAnswer(
   }
   const judges = new Set(result.contributions.flatMap((one) => one.judgedBy));
   const verifiedBy = [...judges].map((did) => result.names.get(did) ?? did);
-  const authors = result.contributions.map(({ author }) => author);
+  // Members that supplied facts or votes shaped the answer too, without a contribution of their own.
+  const members = result.context.map((one) => one.agent).filter((did) => did !== result.view.asker);
+  const authors = [...result.contributions.map(({ author }) => author), ...members];
   const known = [...before, ...(await listMakers(agent, authors))];
   const makers = [...new Set(authors)].flatMap((author) => known.find(({ did }) => did === author) ?? []);
   await save(agent, init, { ...done, question: init.query, verifiedBy, makers });
@@ -158,13 +162,25 @@ export async function keepAnswer(
 }
 
 /** An answer that came out differently shows that something has changed: those to similar questions may be stale too. */
-function forgetSimilar(topic: string, { answers, query, similarity }: RecallInit): void {
+function forgetSimilar(topic: string, init: RecallInit): void {
+  const { answers } = init;
   for (const question of listOwnQuestions(answers!, topic))
-    if (listSimilar(query, [question], similarity).length > 0) forgetOwn(answers!, topic, question);
+    if (listSimilar(init, [question]).length > 0) forgetOwn(answers!, topic, question);
+}
+
+/** These options change the answer, and are not part of the cache key. */
+function isSpecial({
+  conversation,
+  vote,
+  isByzantine,
+  each,
+}: Pick<AskInit, 'conversation' | 'vote' | 'isByzantine' | 'each'>): boolean {
+  return Boolean(conversation?.length || vote || isByzantine || each);
 }
 
 function describeFlaw({
   end,
+  isCacheable,
   openConcerns,
   outdated,
   unread = [],
@@ -174,18 +190,16 @@ function describeFlaw({
   if (openConcerns.length > 0) return 'a concern is open';
   if (outdated.length > 0) return 'a part builds on one that was replaced';
   if (unread.length > 0) return 'a file was not read';
-  return troubles.length > 0 ? 'an agent failed' : undefined;
+  if (troubles.length > 0) return 'an agent failed';
+  return isCacheable === true
+    ? undefined
+    : 'an agent used a tool or private context, or is not declared pure';
 }
 
 async function save(agent: Agent, init: RecallInit, kept: KeptAnswer): Promise<void> {
   const topic = topicOfAsk(agent, init);
   if (init.answers !== undefined) saveOwn(init.answers, topic, kept);
   if (init.isShared !== true) return;
-  if (isAboutAsker(kept.question))
-    throw new AmpError(
-      'AMP-2402',
-      'The answer is not shared: "I", "me" and "my" mean somebody else to a colleague. Name the person.',
-    );
   const memory = openMemory(agent, init.memory ?? 'commons');
   const entity = await shareAnswer(memory, topic, { ...kept, sharerName: init.sharerName });
   if (init.answers !== undefined) saveOwn(init.answers, topic, { ...kept, entity });

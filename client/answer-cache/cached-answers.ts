@@ -12,7 +12,6 @@ import type { Known, Memory } from '../graph/index.ts';
 import type { AskInit, JobResult } from '../job/index.ts';
 import type { Maker } from './answer-authors.ts';
 import type { GivenClaim } from './known-claims.ts';
-import { rewordedCharsMax } from './question/index.ts';
 
 export type AnswerStore = Pick<AgentStore, 'load' | 'save'>;
 
@@ -46,11 +45,12 @@ export interface KeptAnswer extends Remembered {
 /** The version is part of the names: a release reads only what it knows. */
 const bucket = 'answer-2';
 const listBucket = 'questions-2';
-const apartBucket = 'apart-1';
 const predicatePrefix = 'answer-2/';
 /** Of a shared answer as JSON: every node of the mesh keeps it. */
 const sharedBytesMax = 24 * 1024;
 
+/** Longer questions are cached, but not compared for suggestions. */
+export const comparedCharsMax = 500;
 /** Of one topic, the latest. A word-for-word repeat of an older one is still found. */
 const questionsMax = 200;
 
@@ -68,21 +68,14 @@ export function listOwnQuestions(store: AnswerStore, topic: string): readonly st
   return JSON.parse(store.load(listBucket, topic) ?? '[]');
 }
 
-/** The asker says that these two wordings ask different things. */
-export function keepApart(store: AnswerStore, one: string, other: string): void {
-  for (const pair of [
-    [one, other],
-    [other, one],
-  ])
-    store.save(apartBucket, keyOf('', JSON.stringify(pair)), 'true');
-}
-
-export function isKeptApart(store: AnswerStore, one: string, other: string): boolean {
-  return store.load(apartBucket, keyOf('', JSON.stringify([one, other]))) !== undefined;
-}
-
 export function forgetOwn(store: AnswerStore, topic: string, question: string): void {
   store.save(bucket, keyOf(topic, question), null);
+}
+
+/** Deletes the answers that were stored before `beforeMs`. */
+export function pruneAnswers(store: AgentStore, beforeMs: number): void {
+  for (const key of store.keys(bucket))
+    if (JSON.parse(store.load(bucket, key)!).at < beforeMs) store.save(bucket, key, null);
 }
 
 export function saveOwn(store: AnswerStore, topic: string, kept: KeptAnswer): void {
@@ -94,7 +87,7 @@ export function saveOwn(store: AnswerStore, topic: string, kept: KeptAnswer): vo
     deliverable: deliverable?.id,
   };
   store.save(bucket, keyOf(topic, kept.question), JSON.stringify({ ...kept, result }));
-  if (kept.question.length > rewordedCharsMax) return;
+  if (kept.question.length > comparedCharsMax) return;
   const questions = new Set([kept.question, ...listOwnQuestions(store, topic)]);
   store.save(listBucket, topic, JSON.stringify([...questions].slice(0, questionsMax)));
 }
@@ -113,6 +106,8 @@ const sharedSchema = z.object({
   space: f.spaceId,
   answer: z.string(),
   sharerName: f.line.optional(),
+  /** Absent in answers that an earlier release shared. */
+  isCacheable: z.boolean().default(false),
   files: z.array(z.object({ sha256: f.sha256, bytes: f.count, mediaType: f.line, name: f.line })),
   makers: z.array(z.object({ did: f.did, name: z.string(), edition: z.string() })),
   restsOn: z.array(z.object({ id: z.string(), text: z.string(), status: z.string() })),
@@ -133,6 +128,7 @@ export async function shareAnswer(
     files,
     restsOn,
     makers,
+    isCacheable: result.isCacheable === true,
     ...(sharerName && { sharerName }),
   };
   if (utf8(JSON.stringify([question, value])).length > sharedBytesMax)
@@ -178,7 +174,7 @@ export async function findShared(
 function readShared({ id, author, at, body, attestations, support }: Known): KeptAnswer[] {
   const read = sharedSchema.safeParse(body.value);
   if (!read.success || body.predicate?.startsWith(predicatePrefix) !== true) return [];
-  const { job, space, answer, files, restsOn, makers, sharerName } = read.data;
+  const { job, space, answer, files, restsOn, makers, sharerName, isCacheable } = read.data;
   const deliverable: Contribution = {
     id: job,
     author: author as Did,
@@ -202,6 +198,7 @@ function readShared({ id, author, at, body, attestations, support }: Known): Kep
     id: job,
     space,
     end: 'complete',
+    isCacheable,
     unmet: [],
     openConcerns: [],
     outdated: [],

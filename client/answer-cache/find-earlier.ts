@@ -1,5 +1,4 @@
-/** Find an earlier answer to the same question, and see whether it still holds. */
-
+/** Finds the cached answer to the same request and checks that it still holds. Answers to similar requests are only suggested. */
 import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/index.ts';
 import { composeAnswer } from '../answer/index.ts';
 import type { Agent } from '../connection/index.ts';
@@ -8,8 +7,8 @@ import type { AskInit } from '../job/index.ts';
 import { describeEdit } from './answer-authors.ts';
 import {
   type AnswerStore,
+  comparedCharsMax,
   findShared,
-  isKeptApart,
   type KeptAnswer,
   listOwnQuestions,
   loadOwn,
@@ -17,164 +16,131 @@ import {
   topicOfAsk,
 } from './cached-answers.ts';
 import { describeChange, findClaimedSince, findKnown } from './known-claims.ts';
-import {
-  createMatcher,
-  isAboutAsker,
-  listBases,
-  listSimilar,
-  rewordedCharsMax,
-  type Synonyms,
-} from './question/index.ts';
 
-/** The answer to a question that may be the same. It still holds; the asker decides whether it fits. */
+/** An earlier answer that is not reused. The user decides whether it fits. */
 export interface SimilarAnswer extends Remembered {
   readonly job: string;
   readonly answer: string;
-  /** What keeps the two questions apart: their words without a counterpart, or what else differs. */
+  /** Why it is not reused, such as "its wording". */
   readonly difference: string;
 }
 
-/** An answer to give, or why none is given. */
 interface Earlier {
+  /** The answer to reuse. */
   readonly kept?: KeptAnswer;
+  /** Why the earlier answer to this request is not reused. */
   readonly doubt?: string | undefined;
   readonly similar?: readonly SimilarAnswer[];
-  /** Who answered this or a similar question. */
+  /** The agents that answered this or a similar request. */
   readonly makers?: readonly string[];
 }
 
 export interface RecallInit extends AskInit {
-  /** Where this asker's own answers are kept; give each person a store of their own. @default nowhere */
+  /** The requester's own cache. Give each person a separate store. @default no cache */
   readonly answers?: AnswerStore;
-  /** The space whose claims and shared answers are looked at. @default 'commons' */
+  /** The space whose claims and shared answers are used. @default 'commons' */
   readonly memory?: string;
-  /** Which words may stand for each other: `openSynonyms()` of `ampmesh/node`. @default the common ones */
-  readonly synonyms?: Synonyms;
-  /** Finds a similar earlier question: `createWordSimilarity()` of `ampmesh/node`. @default by shared words */
+  /** @deprecated Ignored: only the same text is answered from the cache. */
+  readonly synonyms?: (one: string, other: string) => boolean;
+  /** Finds similar earlier questions, such as `createWordSimilarity()` of `ampmesh/node`. @default by shared words */
   readonly similarity?: TextSimilarity;
-  /** Called before the job begins, with the nearest first. */
+  /** Called before the job begins, with the most similar first. */
   readonly onSimilar?: (similar: readonly SimilarAnswer[]) => void;
-  /** It asks for knowledge, although it may read as an order: "petg nozzle temp". */
+  /** @deprecated Ignored: what the agents did decides whether an answer is cached. */
   readonly isQuestion?: boolean;
-  /** Work it out anew. */
+  /** Run the job even if an answer is cached. */
   readonly isFresh?: boolean;
-  /** Write question and answer into that memory, for all who read it. */
+  /** Write the question and the answer to `memory`, for all its members. */
   readonly isShared?: boolean;
   /** The name under which it is shared. */
   readonly sharerName?: string | undefined;
-  /** An older answer is not given again. @default a day */
+  /** An older answer is not reused. An answer from another calendar day never is. */
   readonly ageMsMax?: number | undefined;
-  /** What is given to the team, and why an earlier answer was not taken, in words. */
+  /** Receives the claims that are given to the team, and why an earlier answer was not reused. */
   readonly onNote?: (note: string) => void;
 }
 
-/** Earlier questions that are compared word by word, which takes a millisecond or more each: those with most words in common. */
-const comparedMax = 24;
-/** The nearest may be the very opposite of what is asked, and the next the one that was meant. */
+/** Chosen on model-written rewordings: a lower limit finds few more of them, and many unrelated questions. */
+const similarityMin = 0.5;
+/** The most similar question may be the opposite of what is asked, so several are shown. */
 const similarMax = 3;
-/** Attached files are searched for two synonyms up to this size in all. */
-const searchedBytesMax = 8 * 2 ** 20;
 
-/** The asker's own answer before anybody else's, and of those the latest. */
+/** Prefers the requester's own answer, then the latest shared one. */
 export async function findEarlier(agent: Agent, memory: Memory, init: RecallInit): Promise<Earlier> {
+  const { answers, query } = init;
   const topic = topicOfAsk(agent, init);
-  const fromMs = Math.max(0, Math.ceil(Date.now() - (init.ageMsMax ?? 24 * 3_600_000)));
-  const match = matcherOf(init);
-  const own = listSameOwn(topic, init);
-  const shared = await findShared(memory, topic, init.query, fromMs);
-  const others = isAboutAsker(init.query) ? [] : shared.filter(({ question }) => !isAboutAsker(question));
+  const shared = (await findShared(memory, topic, query, 0)).toSorted((a, b) => b.at - a.at);
+  const listAnswers = (question: string) => [
+    ...[(answers && loadOwn(answers, topic, question)) ?? []].flat(),
+    ...shared.filter((one) => one.question === question),
+  ];
   const doubtOf = async (kept: KeptAnswer) =>
     kept.entity !== undefined && !shared.some((one) => one.entity === kept.entity)
       ? 'it was retracted or disputed'
       : findDoubt(agent, memory, init, kept);
-  const kept = [own, others.filter(({ question }) => match(question).difference === undefined)]
-    .flatMap((some) => some.toSorted((a, b) => b.at - a.at))
-    .find(({ at }) => at >= fromMs);
+
+  const kept = listAnswers(query).find((one) => describeDifference(one, init) === undefined);
   if (kept !== undefined) {
-    const doubt = (await findTwoThings(agent, init, match(kept.question).exchanged)) ?? (await doubtOf(kept));
+    const doubt = await doubtOf(kept);
     if (doubt !== undefined)
       return {
-        doubt: `the earlier answer is not taken: ${doubt}`,
+        doubt: `the earlier answer is not reused: ${doubt}`,
         makers: kept.makers.map(({ did }) => did),
       };
-    const claimedSince = await findClaimedSince(
-      memory,
-      [kept.question, composeAnswer(kept.result).text],
-      kept.at,
-    );
+    const claimedSince = await findClaimedSince(memory, [query, composeAnswer(kept.result).text], kept.at);
     return { kept: { ...kept, claimedSince } };
   }
-  const { answers } = init;
+
   const questions = [
     ...(answers ? listOwnQuestions(answers, topic) : []),
-    ...others.map((one) => one.question),
+    ...shared.map((one) => one.question),
   ];
-  const near = listSimilar(init.query, [...new Set(questions)], init.similarity)
-    .slice(0, comparedMax)
-    .flatMap(
-      (text) =>
-        (answers && loadOwn(answers, topic, text)) ?? others.find((one) => one.question === text) ?? [],
-    );
-  const shown = (own.length > 0 ? own : near).slice(0, similarMax);
+  const shown = [...new Set([query, ...listSimilar(init, questions).slice(0, 2 * similarMax)])]
+    .flatMap((question) => listAnswers(question).slice(0, 1))
+    .slice(0, similarMax);
   const doubts = await Promise.all(shown.map(doubtOf));
   const similar = shown
     .filter((_, at) => doubts[at] === undefined)
-    .map(({ result, makers: _makers, ...source }) => ({
-      ...source,
-      job: result.id,
-      answer: composeAnswer(result).text,
-      difference: match(source.question).difference ?? 'its time: that answer is older than --max-age allows',
-    }));
-  const makers = shown.flatMap((one) => one.makers.map(({ did }) => did));
-  if (own.length > 0) return { similar, makers, doubt: 'the earlier answer is too old' };
+    .map((one) => {
+      const { result, makers: _makers, ...source } = one;
+      return {
+        ...source,
+        job: result.id,
+        answer: composeAnswer(result).text,
+        difference: describeDifference(one, init)!,
+      };
+    });
   const [first] = similar;
-  const doubt =
-    first &&
-    `an earlier question differs in ${first.difference}. If it asks the same, add --same-as with its words: "${first.question}"`;
-  return { similar, makers, doubt };
+  const doubt = first && `the answer to "${first.question}" is not reused: it differs in ${first.difference}`;
+  return { similar, doubt, makers: shown.flatMap((one) => one.makers.map(({ did }) => did)) };
 }
 
-/** The asker's answers to this question in any wording. */
-export function listSameOwn(topic: string, init: RecallInit): readonly KeptAnswer[] {
-  const { answers, query } = init;
-  if (answers === undefined) return [];
-  const match = matcherOf(init);
-  const nearest = listOwnQuestions(answers, topic)
-    .map((text) => ({ text, nearness: wordSimilarity(query.slice(0, rewordedCharsMax), text) }))
-    .sort((a, b) => b.nearness - a.nearness)
-    .slice(0, comparedMax);
-  return [...new Set([query, ...nearest.map(({ text }) => text)])]
-    .filter((question) => match(question).difference === undefined)
-    .flatMap((question) => loadOwn(answers, topic, question) ?? []);
+/** Returns the questions that are similar to the query, the most similar first. */
+export function listSimilar(
+  { query, similarity = wordSimilarity }: RecallInit,
+  questions: readonly string[],
+): readonly string[] {
+  if (query.length > comparedCharsMax) return [];
+  return questions
+    .filter((text) => text.length <= comparedCharsMax)
+    .map((text) => ({ text, score: similarity(query, text) }))
+    .filter(({ score }) => score >= similarityMin)
+    .sort((a, b) => b.score - a.score)
+    .map(({ text }) => text);
 }
 
-function matcherOf({ answers, query, synonyms, isQuestion, files = [] }: RecallInit) {
-  const match = createMatcher(query, { synonyms, isQuestion, hasFiles: files.length > 0 });
-  return (earlier: string): ReturnType<typeof match> =>
-    answers !== undefined && isKeptApart(answers, earlier, query)
-      ? { difference: 'what it asks, by your rating', exchanged: [] }
-      : match(earlier);
-}
-
-/** A table may have a column "client" and a column "customer": words that both stand in the files are no synonyms. */
-async function findTwoThings(
-  agent: Agent,
-  { files = [] }: RecallInit,
-  exchanged: readonly (readonly [string, string])[],
-): Promise<string | undefined> {
-  if (exchanged.length === 0 || files.length === 0) return undefined;
-  const isSmall = files.reduce((sum, file) => sum + file.bytes, 0) <= searchedBytesMax;
-  const contents = isSmall ? await Promise.all(files.map((file) => agent.blobs.get(file))) : [];
-  // Without the zeros, English words of UTF-16 read as those of UTF-8.
-  const text = contents
-    .map((bytes) => new TextDecoder().decode(bytes))
-    .join(' ')
-    .replaceAll('\0', '')
-    .toLowerCase();
-  const isSearchable = isSmall && !text.includes('\x01');
-  const mayOccur = (word: string) => !isSearchable || listBases(word).some((base) => text.includes(base));
-  const pair = exchanged.find((words) => words.every(mayOccur));
-  return pair && `"${pair[0]}" and "${pair[1]}" may be two things in the files`;
+function describeDifference(
+  { question, at, result, makers }: KeptAnswer,
+  init: RecallInit,
+): string | undefined {
+  const { query, only, ageMsMax = Infinity } = init;
+  if (question !== query) return 'its wording';
+  if (result.isCacheable !== true)
+    return 'its origin: an earlier release did not record whether tools were used';
+  if (new Date(at).toDateString() !== new Date().toDateString()) return 'its date';
+  if (Date.now() - at > ageMsMax) return 'its age, which is above --max-age';
+  const isByOthers = makers.length === 0 || makers.some(({ did }) => !only?.some((one) => one === did));
+  return only !== undefined && isByOthers ? 'its agents' : undefined;
 }
 
 async function findDoubt(

@@ -8,7 +8,7 @@
 export { listMakers, type Maker } from './answer-authors.ts';
 export { askOrRecall, keepAnswer, type RecalledResult, recallAnswer } from './ask-or-recall.ts';
 export { type BeliefInit, type BeliefResult, type Opinion, runBeliefRounds } from './belief-rounds.ts';
-export type { AnswerStore, Remembered } from './cached-answers.ts';
+export { type AnswerStore, pruneAnswers, type Remembered } from './cached-answers.ts';
 export type { RecallInit, SimilarAnswer } from './find-earlier.ts';
 export type { GivenClaim } from './known-claims.ts';
 export { type RatedJob, rateAnswer } from './rate-answer.ts';

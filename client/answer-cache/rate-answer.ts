@@ -3,7 +3,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import { openMemory } from '../graph/index.ts';
 import type { JobResult } from '../job/index.ts';
-import { findShared, forgetOwn, keepApart, topicOfAsk } from './cached-answers.ts';
+import { findShared, forgetOwn, topicOfAsk } from './cached-answers.ts';
 import type { RecallInit } from './find-earlier.ts';
 
 export type RatedJob = Pick<JobResult, 'id' | 'space'> & {
@@ -13,8 +13,7 @@ export type RatedJob = Pick<JobResult, 'id' | 'space'> & {
 
 /**
  * `score`: 0 useless, 1 all that was asked. With `asked`, what was given to `askOrRecall`, an answer below 0.5 is
- * forgotten, and its shared claim retracted, or disputed when it is another's. If it was remembered from another wording,
- * the match takes the blame instead: the two are kept apart, and the answer and its agents are left alone.
+ * forgotten, and its shared claim retracted, or disputed when it is another's.
  * @throws AmpError AMP-1502 for another score; AMP-1505 without a node.
  */
 export async function rateAnswer(
@@ -25,9 +24,6 @@ export async function rateAnswer(
 ): Promise<void> {
   if (!(score >= 0 && score <= 1))
     throw new AmpError('AMP-1502', `A score lies between 0 and 1, not at ${score}.`);
-  const earlier = job.remembered?.question;
-  if (score < 0.5 && asked?.answers !== undefined && earlier !== undefined && earlier !== asked.query)
-    return keepApart(asked.answers, earlier, asked.query);
   for (const author of new Set(job.contributions.map((one) => one.author)))
     if (author !== agent.did && !agent.tellNode({ type: 'judge', task: job.space, agent: author, score }))
       throw new AmpError('AMP-1505', 'There is no node to tell the score to.');

@@ -23,12 +23,19 @@ const repeatedMs = 500;
 /** Asks remembered: each is judged once, however often it comes. */
 const judgedMax = 1_024;
 
+/** Stops at once. */
+export interface StopServing {
+  (): void;
+  /** Takes no more work, and resolves when the running work has ended. Stop afterwards. */
+  drain(): Promise<void>;
+}
+
 /** Let `agent` act as `expert`, or as several experts at once, until the answer is called. */
 export function runExpert(
   agent: Agent,
   expert: Expert | readonly Expert[],
   init: ExpertInit = {},
-): () => void {
+): StopServing {
   const experts: readonly Expert[] = 'judge' in expert ? [expert] : expert;
   const jobs = new Map<string, () => void>();
   /** When each ask was heard last, integer Unix ms; forgotten after `repeatedMs`, or when its team forms. */
@@ -37,6 +44,7 @@ export function runExpert(
   const calls = createCalls(init);
   const kept = keepOpenJobs(agent, init.store);
   const stopped = new AbortController();
+  let drained: PromiseWithResolvers<void> | undefined;
   const tellAuthor = tellOnce(
     init.onProblem ??
       (init.onNote === undefined
@@ -66,7 +74,7 @@ export function runExpert(
     if (message.job !== true || message.space !== undefined || message.delivery?.history === true) return;
     const ask = message.thread ?? message.id;
     // An ask is broadcast again for latecomers; this agent judges it only once.
-    if (judged.has(ask)) return;
+    if (judged.has(ask) || drained !== undefined) return;
     if (isRepeated(message)) return note(`was asked that a moment ago: "${message.query.slice(0, 60)}"`);
     remember(ask, []);
     const intent = {
@@ -141,6 +149,7 @@ export function runExpert(
     const onEnd = (): void => {
       stopWatching();
       jobs.delete(space.id);
+      if (jobs.size === 0) drained?.resolve();
       if (!stopped.signal.aborted) kept.forget(space.id);
     };
     jobs.set(space.id, workOnJob({ agent, experts, space, init, calls, provides, onTrouble, digest, onEnd }));
@@ -161,7 +170,11 @@ export function runExpert(
     agent.on('over', stop),
   ];
   kept.resume(enter, (error) => note(`cannot go on with an earlier job: ${errorTextOf(error)}`));
-  return stop;
+  async function drain(): Promise<void> {
+    drained ??= Promise.withResolvers();
+    if (jobs.size > 0) await drained.promise;
+  }
+  return Object.assign(stop, { drain });
 }
 
 /** One agent makes one offer, whatever its trades: all of their parts, with the confidence of the surest. */

@@ -6,7 +6,7 @@ export type { OpenWork, VolunteerInit } from './attention.ts';
 export { createCalls } from './calls.ts';
 export { checkTeamOptions } from './choose-team.ts';
 export { ask } from './equal-asks.ts';
-export { runExpert } from './expert.ts';
+export { runExpert, type StopServing } from './expert.ts';
 export type {
   Action,
   Expert,

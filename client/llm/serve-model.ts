@@ -1,7 +1,7 @@
 /** A whole colleague made of language models: it works in jobs, serves tasks, votes, and learns from how it is judged. */
 import type { Agent } from '../connection/index.ts';
 import { onBallot, onDebate } from '../decisions/index.ts';
-import { type Expert, errorTextOf, runExpert } from '../job/index.ts';
+import { type Expert, errorTextOf, runExpert, type StopServing } from '../job/index.ts';
 import { serveWork } from '../work/index.ts';
 import { assembleAgentLoop, type ModelAgentInit } from './assemble-agent-loop.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
@@ -13,7 +13,7 @@ import { isTeamQuestion } from './team/votes.ts';
 import { watchSpace } from './watch-space.ts';
 
 /** Let `agent` do all of this until the answer is called. */
-export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
+export function serveModel(agent: Agent, init: ModelAgentInit): StopServing {
   const { agentLoop, callTool, signal, stop } = assembleAgentLoop(agent, init);
   const endings = [
     stop,
@@ -24,8 +24,12 @@ export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
       if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content)
         agentLoop.reanchor();
     }),
-    runExpert(agent, createLlmExpert(agentLoop, init), { ...init, callMs: waitingMsMax }),
-    serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init).stop,
+  ];
+  const expert = runExpert(agent, createLlmExpert(agentLoop, init), { ...init, callMs: waitingMsMax });
+  const work = serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init);
+  endings.push(
+    expert,
+    work.stop,
     onDebate(
       agent,
       (turn) => argueByModel(agentLoop, turn, signal),
@@ -42,7 +46,7 @@ export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
       undefined,
       (question) => !isTeamQuestion(question),
     ),
-  ];
+  );
   for (const space of init.watch ?? []) watchSpace(agent, agentLoop, init, space, signal);
   // Without skills or a choice of models there is nothing to learn.
   if (init.memory !== undefined || init.models.length > 1)
@@ -52,9 +56,12 @@ export function serveModel(agent: Agent, init: ModelAgentInit): () => void {
           agentLoop.learn({ id: String(outcome.task), asker: String(outcome.rater) }, Number(outcome.score));
       }),
     );
-  return () => {
+  const stopAll = () => {
     for (const end of endings.splice(0)) end();
   };
+  return Object.assign(stopAll, {
+    drain: async () => void (await Promise.all([expert.drain(), work.drain()])),
+  });
 }
 
 export interface ModelExpertInit extends Pick<ModelAgentInit, 'can' | 'instructions' | 'onProblem'> {

@@ -60,9 +60,15 @@ export async function offerPlainly(
   isPure = false,
 ) {
   const { from, id, thread = id, delivery } = asked;
-  // An asker's guess does not overrule a threshold that was raised.
+  // An asker's guess does not overrule a raised threshold. Nor does it reach a worker with side effects that does not fit.
   const chosen = asked.to === agent.did ? asked.ext?.chosen : undefined;
-  const isChosen = chosen === 'by-name' || (chosen === 'by-guess' && min <= fitMin);
+  const isChosen =
+    chosen === 'by-name' ||
+    (chosen === 'by-guess' &&
+      min <= fitMin &&
+      (isPure ||
+        (await findOwnSkills(agent, [asked.query.slice(0, 500).toWellFormed()], min).catch(() => [])).length >
+          0));
   // Where the node cannot compare, its waking the agent decides.
   if (
     min > 0 &&

@@ -117,12 +117,18 @@ class Agent:
         return Memory(self._connection, space)
 
     async def ask(
-        self, content: Content, *, to: str | None = None, files: Iterable[str | os.PathLike[str]] = (), timeout: float = 960
+        self,
+        content: Content,
+        *,
+        to: str | None = None,
+        files: Iterable[str | os.PathLike[str]] = (),
+        timeout: float = 960,
+        fresh: bool = False,
     ) -> Answer:
         """Ask the mesh, or give a task `to` one agent, by name or DID. Raises `AmpError` when nothing comes of it."""
         node = self._joined.node if self._joined else self._find()[0]
         try:
-            return await asyncio.wait_for(ask(node, content, to, files), timeout)
+            return await asyncio.wait_for(ask(node, content, to, files, fresh), timeout)
         except asyncio.TimeoutError:
             raise AmpError("AMP-1505", f"No answer came within {timeout} s.") from None
 

@@ -25,7 +25,7 @@ class Answer:
     """What is missing or doubted, a line each."""
 
 
-async def ask(node: Node, content: Content, to: str | None, files: Iterable[str | os.PathLike[str]]) -> Answer:
+async def ask(node: Node, content: Content, to: str | None, files: Iterable[str | os.PathLike[str]], fresh: bool) -> Answer:
     base = "/a2a" if to is None else f"/a2a/agents/{quote(to, safe='')}"
 
     async def call(method: str, path: str, body: Message | None = None) -> Message:
@@ -36,7 +36,7 @@ async def ask(node: Node, content: Content, to: str | None, files: Iterable[str 
     for path in map(Path, files):
         raw = base64.b64encode(path.read_bytes()).decode()
         parts.append({"raw": raw, "filename": path.name, "mediaType": media_type_of(path.name)})
-    message = {"messageId": new_id(), "role": "ROLE_USER", "parts": parts}
+    message = {"messageId": new_id(), "role": "ROLE_USER", "parts": parts, "metadata": {"fresh": fresh}}
     request = {"message": message, "configuration": {"returnImmediately": True}}
     sending = asyncio.create_task(call("POST", f"{base}/message:send", request))
     pause = 0.02

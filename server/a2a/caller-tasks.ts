@@ -142,7 +142,12 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
         if (to === undefined) {
           const earlier =
             task.next ?? book.rows.list().findLast((one) => one.contextId === contextId && one.next)?.next;
-          const asked = { ...earlier, query: text, files: [...(earlier?.files ?? []), ...attachments] };
+          const asked = {
+            ...earlier,
+            isFresh: message.metadata?.fresh === true,
+            query: text,
+            files: [...(earlier?.files ?? []), ...attachments],
+          };
           return void runJob(book.find(id), asked).catch(caller.onProblem);
         }
         const sent = isNew

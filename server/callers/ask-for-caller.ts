@@ -4,6 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { composeAnswer, continueConversation } from '../../client/answer/index.ts';
+import { keepAnswer, listMakers, recallAnswer } from '../../client/answer-cache/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { type JobLine, openJobs } from '../../client/detached/index.ts';
 import { type AskInit, type JobResult, startJob } from '../../client/job/index.ts';
@@ -15,6 +16,8 @@ import type { Delegate } from './delegate.ts';
 export interface CallerQuestion extends Pick<AskInit, 'conversation' | 'vote'> {
   readonly query: string;
   readonly files: readonly FileReference[];
+  /** Run the job even if its answer is cached. */
+  readonly isFresh?: boolean | undefined;
 }
 
 interface CallerJob {
@@ -35,6 +38,8 @@ export interface CallerAnswer {
   readonly open: readonly string[];
   readonly authors: readonly { readonly did: string; readonly name: string }[];
   readonly files: readonly (FileReference & { readonly from: string })[];
+  /** Set for an answer from the cache: when its job ran, in Unix ms. */
+  readonly cachedAt?: number;
   /** What a reply to this answer continues. An earlier release did not store it. */
   readonly next?: Omit<CallerQuestion, 'query'>;
 }
@@ -47,18 +52,34 @@ const hasCode = (error: unknown, ...codes: ErrorCode[]) =>
 
 /** @throws Error whose message begins with AMP-1406 when nobody can help; AmpError AMP-2003 for a dead or cancelled job */
 export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<CallerAnswer> {
-  const { id, question, onStep } = job;
-  if (question !== undefined) {
-    const agent = await delegate.agent();
-    // Keepers that are there answer that they do not know the id.
-    const probe = await openJobs(agent, { patienceMs: timeoutMs })
-      .show(id)
-      .catch((error: unknown) => error);
-    if (!hasCode(probe, 'AMP-2002')) return answerOf(await askDirectly(agent, question, job));
-    const { keeperCount } = await openJobs(agent).start({ id, ...question });
-    onStep(`The job is kept by ${keeperCount} of the mesh's nodes.`, Date.now());
-  }
-  return answerOf(await awaitKept(delegate, job));
+  if (job.question === undefined) return answerOf(await awaitKept(delegate, job));
+  const { isFresh = false, ...question } = job.question;
+  const agent = await delegate.agent();
+  const { answers, onProblem } = delegate;
+  const init = { ...question, isFresh, answers, onProblem };
+  const { earlier, restsOn, given } = await recallAnswer(agent, init);
+  if (earlier !== undefined) return { ...answerOf(earlier), cachedAt: earlier.remembered!.at };
+  const begun = { at: Date.now(), restsOn, before: await listMakers(agent) };
+  const result = await runJob(delegate, { ...question, ...given }, job);
+  // The agent may have attached again during a long job.
+  await delegate
+    .agent(false)
+    .then((current) => keepAnswer(current, init, { ...begun, result }))
+    .catch(onProblem);
+  return answerOf(result);
+}
+
+async function runJob(delegate: Delegate, question: CallerQuestion, job: CallerJob): Promise<JobResult> {
+  const { id, onStep } = job;
+  const agent = await delegate.agent();
+  // Keepers that are there answer that they do not know the id.
+  const probe = await openJobs(agent, { patienceMs: timeoutMs })
+    .show(id)
+    .catch((error: unknown) => error);
+  if (!hasCode(probe, 'AMP-2002')) return askDirectly(agent, question, job);
+  const { keeperCount } = await openJobs(agent).start({ id, ...question });
+  onStep(`The job is kept by ${keeperCount} of the mesh's nodes.`, Date.now());
+  return awaitKept(delegate, job);
 }
 
 async function awaitKept(delegate: Delegate, { id, signal, onStep }: CallerJob): Promise<JobResult> {

@@ -1,4 +1,6 @@
 /** The agent that speaks in the mesh for a caller of another protocol. It outlives its connections. */
+
+import { type AnswerStore, pruneAnswers } from '../../client/answer-cache/index.ts';
 import {
   type Agent,
   type AgentInit,
@@ -29,6 +31,9 @@ export interface DelegateInit {
 }
 
 export interface Delegate {
+  /** The caller's own answer cache. */
+  readonly answers: AnswerStore;
+  onProblem(problem: unknown): void;
   /** The attached agent; joins first where needed. @throws AmpError why it cannot join */
   agent(isAwaited?: boolean): Promise<Agent>;
   /** Do something that no call waits for; a failure goes to `onProblem`. */
@@ -46,6 +51,7 @@ export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Del
   let joined: Agent | undefined;
   let retry: NodeJS.Timeout | undefined;
   let isClosed = false;
+  pruneAnswers(caller.store, Date.now() - keptMs);
 
   async function join(isAwaited: boolean): Promise<Agent> {
     try {
@@ -101,6 +107,8 @@ export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Del
   }
 
   return {
+    answers: caller.store,
+    onProblem: caller.onProblem,
     agent,
     meanwhile(act) {
       agent()

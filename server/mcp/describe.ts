@@ -104,7 +104,7 @@ export async function describeJob(job: AssistantJob, offset: number, locate: Loc
   const list = (origin: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : [fenceText({ origin, text: lines.map((one) => oneLine(one, 600)).join('\n') })];
   return [
-    head,
+    answer.cachedAt === undefined ? head : `${head} Cached since ${new Date(answer.cachedAt).toISOString()}.`,
     text === ''
       ? 'No answer came of it.'
       : fencePage(

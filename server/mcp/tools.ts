@@ -73,11 +73,17 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
       files,
       continue: words(64).optional().describe('Id of the job that this replies to'),
       vote: z.int().min(2).max(32).optional().describe('Agents that answer independently and vote'),
+      fresh: z.boolean().optional().describe('Skip the answer cache'),
       wait: wait(45, 'the answer'),
     }),
     async run(input, call) {
       const id = call.assistant.jobs.start(
-        { query: input.question, vote: input.vote, files: await attachAll(input.files, call) },
+        {
+          query: input.question,
+          vote: input.vote,
+          isFresh: input.fresh,
+          files: await attachAll(input.files, call),
+        },
         input.continue,
       );
       return showJob(id, { wait: input.wait, offset: 0 }, call);

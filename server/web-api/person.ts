@@ -145,6 +145,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
     answered: () => rows.list().flatMap(({ done, text }) => (done === undefined ? [] : { ...done, text })),
     sayJudging,
     agent: () => delegate.agent(),
+    answers: delegate.answers,
     onProblem: caller.onProblem,
     skill: () => skill,
     async setSkill(text: string): Promise<void> {

@@ -23,6 +23,7 @@ const askAct = z.object({
   cost: z.number().positive().optional(),
   tokens: z.int().positive().optional(),
   review: z.boolean(),
+  fresh: z.boolean().default(false),
   vote: z.int().min(2).max(teamSizeMax).optional(),
   conversation: conversationSchema.optional(),
 });
@@ -148,7 +149,13 @@ export async function perform(
 }
 
 /** Resolves once the mesh is asked; the job goes on at the node, also when the page is closed. */
-function startAsk({ journal }: Observability, person: Person, agent: Agent, wanted: z.infer<typeof askAct>) {
+function startAsk(
+  observability: Observability,
+  person: Person,
+  agent: Agent,
+  wanted: z.infer<typeof askAct>,
+): Promise<{ readonly id: string }> {
+  const { journal } = observability;
   if (person.asks.size >= asksMax)
     throw new AmpError('AMP-1203', `${asksMax} of your jobs run already: wait for one, or stop it.`);
   const { query, cost, tokens, review, vote, conversation } = wanted;
@@ -158,7 +165,8 @@ function startAsk({ journal }: Observability, person: Person, agent: Agent, want
     ...{ query, review, vote, conversation },
     files: wanted.files.map((file) => ({ ...file, mediaType: mediaTypeOfName(file.name) })),
     ...((cost ?? tokens) !== undefined && { budget: { ...(cost && { cost }), ...(tokens && { tokens }) } }),
-    isFresh: true,
+    isFresh: wanted.fresh,
+    answers: person.answers,
     isPrivate: true,
     signal: stop.signal,
     onProblem: person.onProblem,
@@ -167,6 +175,14 @@ function startAsk({ journal }: Observability, person: Person, agent: Agent, want
   person.asks.set(id, stop);
   const stopListening = agent.on('sent', (said) => said.id === id && asked.resolve({ id }));
   void result
+    // A cached answer opens the job that produced it. If the node no longer has that job, it runs again.
+    .then((cached) => {
+      if (cached.id === id) return;
+      const isKnown = journal.find(cached.id) !== undefined;
+      asked.resolve(
+        isKnown ? { id: cached.id } : startAsk(observability, person, agent, { ...wanted, fresh: true }),
+      );
+    })
     .catch((error: unknown) => {
       asked.reject(error);
       const head = journal.find(id);

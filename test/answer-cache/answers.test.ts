@@ -16,7 +16,6 @@ import {
   runExpert,
 } from '../../client/index.ts';
 import { offerForAsks, serveWork } from '../../client/work/index.ts';
-import { openSynonyms } from '../../node/adapters/embedders/open-synonyms.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
@@ -31,6 +30,7 @@ async function startExpert(name: string, can: string, confidence = 0.9): Promise
   const expert = await mesh.attach(0, name, [{ text: can }]);
   stops.push(
     runExpert(expert, {
+      isPure: true,
       judge: () => ({
         confidence,
         offer: can,
@@ -75,13 +75,13 @@ const quick = {
 const ask = (agent: Agent, query: string, more: Partial<RecallInit> = {}) =>
   askOrRecall(agent, { query, ...quick, ...more });
 
-test.concurrent('a reworded question is answered from memory until the claim that it rests on is retracted', async () => {
+test.concurrent('a repeated question is answered from the cache until the claim that it rests on is retracted', async () => {
   const commons = openMemory(bob, 'commons');
   const fact = await commons.claim({ type: 'fact', text: 'The price of a loaf of bread is 3 euros' });
   const own = { answers: createMemoryStore() };
   const first = await ask(ann, 'What is the average price of bread?', own);
   expect(composeAnswer(first).text).toContain('3 euros');
-  const second = await ask(ann, 'Please tell me the mean bread price', own);
+  const second = await ask(ann, 'What is the average price of bread?', own);
   expect(second).toMatchObject({
     id: first.id,
     remembered: { question: first.view.goal, restsOn: [{ id: fact }] },
@@ -91,11 +91,11 @@ test.concurrent('a reworded question is answered from memory until the claim tha
   const { earlier, similar } = await recallAnswer(ann, near);
   expect(earlier).toBeUndefined();
   expect(similar).toMatchObject([
-    { job: first.id, answer: composeAnswer(first).text, difference: '"rye" (only now)' },
+    { job: first.id, answer: composeAnswer(first).text, difference: 'its wording' },
   ]);
   await commons.retract(fact);
   expect((await recallAnswer(ann, near)).similar).toEqual([]);
-  const third = await ask(ann, 'Please tell me the mean bread price', own);
+  const third = await ask(ann, 'What is the average price of bread?', own);
   expect(third.remembered).toBeUndefined();
   expect(composeAnswer(third).text).not.toContain('3 euros');
 
@@ -140,23 +140,17 @@ test.concurrent('other files, another context, another order of names and `isFre
   expect(results.map((one) => one.remembered !== undefined)).toEqual([true, false, false, false, false]);
 }, 90_000);
 
-test.concurrent('synonyms that both stand in the file, an edited agent and the moment each cost a job, and say so', async ({
-  expect,
-}) => {
+test.concurrent('an edited agent is asked again, and the result says why', async ({ expect }) => {
   const text = 'Knows lawyers, attorneys and courts';
   const clerk = await startExpert('clerk', text);
-  const file = await ann.blobs.put('a.csv', 'text/csv', new TextEncoder().encode('Lawyer,Attorney'));
-  const own = { answers: createMemoryStore(), synonyms: openSynonyms(), files: [file] };
+  const own = { answers: createMemoryStore() };
   const whyNot = async (query: string) => (await ask(ann, query, own)).notRemembered;
-  await ask(ann, 'How do I choose a lawyer?', own);
-  expect((await ask(ann, 'How do I select a lawyer?', own)).remembered).toBeDefined();
-  expect(await whyNot('How do I choose an attorney?')).toContain('may be two things');
+  await ask(ann, 'How do I choose an attorney?', own);
   clerk.announce({ text, version: { name: '2', trafficShare: 1 } });
   await expect
     .poll(() => ann.listAgents([clerk.did]), { timeout: 30_000 })
     .toMatchObject([{ versions: ['2'] }]);
   expect(await whyNot('How do I choose an attorney?')).toContain('clerk has been edited');
-  expect(await whyNot('Which lawyer is in court today?')).toContain('with "today"');
 }, 90_000);
 
 test.concurrent('a worker that knows no spaces gets the known claims with its task', async () => {
@@ -181,7 +175,7 @@ const run = (...words: string[]) => runCommand(mesh.nodes[0]!, ...words);
 test.concurrent('at the command line: remembered with its source, rated bad, and then another agent is taken', async () => {
   const out = join(mesh.folder, 'out');
   expect((await run('ask', 'How do I tune a piano?', '--out', out)).text).toContain('boaster knows');
-  const again = await run('ask', 'how can I tune a piano', '--out', out);
+  const again = await run('ask', 'How do I tune a piano?', '--out', out);
   expect(again.text).toMatch(
     /Remembered from your job .* s ago: "How do I tune a piano\?"\s+Verified by nobody/,
   );
@@ -227,7 +221,7 @@ test('the rating of a detached job counts against its agent, and the key for tha
 test('a script that is edited while it serves is asked anew', async () => {
   const script = join(mesh.folder, 'smith.sh');
   writeFileSync(script, 'echo iron');
-  const kind = (await memberWay.open({ can: ['Forges horseshoes'] }, ['/bin/sh', script]))!;
+  const kind = (await memberWay.open({ can: ['Forges horseshoes'], pure: true }, ['/bin/sh', script]))!;
   const agent = await mesh.attach(0, 'smith', kind.capabilities);
   stops.push(
     kind.serve({
@@ -246,25 +240,14 @@ test('a script that is edited while it serves is asked anew', async () => {
   await expect.poll(answer, { timeout: 20_000, interval: 300 }).toContain('steel');
 }, 90_000);
 
-test('what may be an order is done again, with its last answer shown, until the asker says that it is a question', async () => {
-  const order = 'Rig the sailing boat';
-  const say = async (...flags: string[]) =>
-    (await run('ask', order, '--out', join(mesh.folder, 'rig'), ...flags)).text;
-  await say();
-  const second = await say();
-  expect(second).toMatch(/A similar question was answered[\s\S]*> sailor knows[\s\S]*may be an order/);
-  expect(second).not.toContain('Remembered from');
-  expect(await say('--same-as', order)).toContain('Remembered from');
-}, 90_000);
-
-test('a bad rating parts two wordings and spares the first; an age needs its unit', async () => {
+test('a rewording is asked again and shown the earlier answer; an age needs its unit', async () => {
   const say = async (...words: string[]) =>
-    (await run('ask', ...words, '--out', join(mesh.folder, 'apart'))).text;
+    (await run('ask', ...words, '--timeout', '120s', '--out', join(mesh.folder, 'apart'))).text;
   const [first, second] = ['How do I fix a sailing boat?', 'How can I repair a sailing boat?'];
   await say(first);
-  expect(await say(second, '--max-age', '1w')).toContain('Remembered from');
-  expect((await run('rate', 'bad')).text).toContain('no longer taken for');
-  expect(await say(second)).not.toContain('Remembered from');
-  expect(await say(first)).toMatch(/Remembered from .*"How do I fix/);
+  const reworded = await say(second);
+  expect(reworded).toMatch(/A similar question was answered[\s\S]*> sailor knows/);
+  expect(reworded).not.toContain('Remembered from');
+  expect(await say(first, '--max-age', '1w')).toContain('Remembered from');
   expect(await say(first, '--max-age', '7')).toContain('needs a unit');
 }, 90_000);

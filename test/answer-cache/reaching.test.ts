@@ -22,7 +22,7 @@ let asker: Agent;
 let farrier: Agent;
 
 async function startScript(name: string, can: string, script: string): Promise<Agent> {
-  const kind = (await memberWay.open({ can: [can] }, ['sh', '-c', script]))!;
+  const kind = (await memberWay.open({ can: [can], pure: true }, ['sh', '-c', script]))!;
   const agent = await mesh.attach(0, name, kind.capabilities);
   const folder = join(mesh.folder, name);
   stops.push(
@@ -62,7 +62,7 @@ test.concurrent('a script is asked by name, then for a similar question; its ans
   expect(composeAnswer(next).text).toBe('Tuesday');
   const recall = (more = {}) => recallAnswer(asker, { query, ...own, ...more });
   expect((await recall({ query: 'Where is the invoice audit?' })).similar).toHaveLength(2);
-  expect(await recall({ ageMsMax: 1 })).toMatchObject({ similar: [{ question: query }] });
+  expect((await recall({ ageMsMax: 1 })).similar?.[0]).toMatchObject({ question: query });
   const id = await openMemory(asker, 'commons').claim({ type: 'fact', text: 'We are shut each Tuesday' });
   expect((await recall()).earlier?.remembered?.claimedSince).toMatchObject([{ id }]);
 }, 60_000);

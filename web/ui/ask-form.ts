@@ -66,7 +66,14 @@ export function AskForm() {
       tokens: numberIn(fields, 'tokens'),
       vote: numberIn(fields, 'vote'),
     };
-    const { id } = await doAct({ act: 'ask', query, files: sent, ...limits, review: fields.has('review') });
+    const { id } = await doAct({
+      act: 'ask',
+      query,
+      files: sent,
+      ...limits,
+      review: fields.has('review'),
+      fresh: fields.has('fresh'),
+    });
     draftFiles = [];
     location.assign(`#/jobs/${id}`);
   }
@@ -105,6 +112,7 @@ export function AskForm() {
         labelled('Agents that vote', { name: 'vote', type: 'number', min: 2, max: 32 }),
       ),
       checkable('Another agent must judge each part', { name: 'review', type: 'checkbox' }),
+      checkable('Run again even if cached', { name: 'fresh', type: 'checkbox' }),
     ),
   );
 }
@@ -121,6 +129,7 @@ export function drawReplyBox(job: string, conversation: readonly Turn[], files: 
       files: again,
       conversation: [...conversation],
       review: false,
+      fresh: true,
     });
     location.assign(`#/jobs/${id}`);
   }
