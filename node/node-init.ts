@@ -4,6 +4,7 @@ import { AmpError } from '../protocol/errors.ts';
 import type { EmbedderChoice } from './adapters/embedders/index.ts';
 import type { TimeSource } from './adapters/system-clock.ts';
 import type { OpenIntegrations } from './http/integrations.ts';
+import type { TlsSettings } from './http/tls.ts';
 import type { ModelSettings } from './llm-scheduler/index.ts';
 import type { MaintenanceSettings } from './maintenance/index.ts';
 import type { ObservabilitySettings } from './observability/index.ts';
@@ -11,7 +12,7 @@ import type { MeshEvent } from './runtime/core/index.ts';
 import type { VoteFault } from './runtime/decisions/index.ts';
 import type { IndexChoice } from './runtime/discovery/index.ts';
 
-export interface NodeInit extends ModelSettings, MaintenanceSettings, ObservabilitySettings {
+export interface NodeInit extends TlsSettings, ModelSettings, MaintenanceSettings, ObservabilitySettings {
   readonly name: string;
   /** Folder of everything that the node keeps. */
   readonly data: string;

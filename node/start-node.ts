@@ -24,6 +24,7 @@ import { lazyIntegrations } from './http/integrations.ts';
 import { createNodeMetrics } from './http/metrics.ts';
 import { createPageSessions } from './http/page-sessions.ts';
 import { createHttpApp, listen } from './http/server.ts';
+import { readTlsFiles } from './http/tls.ts';
 import { createModelService, readModelSettings } from './llm-scheduler/index.ts';
 import { cardOf, createMaintenance, prepareMemory, sortFramesByMesh } from './maintenance/index.ts';
 import { ownDid } from './node-identity.ts';
@@ -138,6 +139,7 @@ async function startOn(
   { onAhead, onDetachedWork }: NodeHooks,
 ): Promise<StartedNode> {
   checkObservabilitySettings(init);
+  const tls = readTlsFiles(init);
   const modelRules = readModelSettings(init);
   const clock = createSystemClock({ time: init.time, onAhead });
   const rng = createSecureRng();
@@ -318,7 +320,7 @@ async function startOn(
     },
     { blobBytesMax: init.blobBytesMax },
   );
-  const servers = await listen(app, init.host, init.port).catch(async (error: unknown) => {
+  const servers = await listen(app, init.host, init.port, tls).catch(async (error: unknown) => {
     await stopParts(parts);
     throw error;
   });

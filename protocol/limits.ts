@@ -28,6 +28,8 @@ export const limits = {
   /** How long a message may wait for an offline agent. */
   mailboxMs: 24 * 3_600_000,
   attachmentLifetimeMs: 24 * 3_600_000,
+  /** How long other nodes list a transient agent after its last renewal. Longer than the tolerated clock skew. */
+  transientAttachmentMs: 10 * 60_000,
   /** Spaces with up to this many nodes use direct sends instead of gossip, so non-members do not see their traffic. */
   directSpaceNodesMax: 32,
 } as const;

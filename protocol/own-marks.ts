@@ -68,3 +68,6 @@ export const noSummaryTag = 'no-summary';
 
 /** Among a node's features, followed by its setting `embedder`: agents that index documents use the same model. */
 export const embedderFeature = 'embedder/';
+
+/** A `join` feature: the agent's key is used for one short program, so nodes need not remember the agent. */
+export const transientFeature = 'transient';

@@ -40,6 +40,7 @@ function startRunner(node: RunningNode, { what, name, onProblem }: RunnerInit): 
       nodes: by(node.token),
       name: name.slice(0, 64),
       key: await createAgentKey(),
+      transient: true,
     });
     try {
       const worker = serve(runner, {

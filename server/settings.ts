@@ -74,6 +74,13 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     about: 'port for agents and HTTP; 0 takes a free one',
     must: { be: 'at most 65535', fits: (text) => Number(text) <= 65_535 },
   },
+  tlsCert: {
+    kind: 'text',
+    fallback: '',
+    about: 'PEM certificate chain for that port; other machines must then use TLS',
+    isPath: true,
+  },
+  tlsKey: { kind: 'text', fallback: '', about: 'PEM file with its private key', isPath: true },
   listen: {
     kind: 'list',
     fallback: ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],

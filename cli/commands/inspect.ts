@@ -265,7 +265,9 @@ async function discover(
   const agent = await connectAgent({
     nodes: [{ url: node.agentUrl, token: node.token }],
     name: 'discover',
+    reachMs: 5_000,
     key: await createAgentKey(),
+    transient: true,
   });
   try {
     const wanted = { limit: Number(flags.limit), ...(flags.via === undefined ? {} : { via: flags.via }) };

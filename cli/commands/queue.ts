@@ -29,6 +29,7 @@ interface QueueFlags
   readonly state?: QueuedState;
   readonly wait?: boolean;
   readonly dead?: boolean;
+  readonly all?: boolean;
   readonly paused?: boolean;
 }
 
@@ -42,6 +43,7 @@ interface Asked {
 
 /** Rows of a table for people; `--json` lists all. */
 const shownMax = 200;
+const endedStates = ['done', 'dead', 'cancelled'] as const;
 const progressMs = 5_000;
 
 export function addQueueCommand(program: Command): void {
@@ -106,8 +108,31 @@ export function addQueueCommand(program: Command): void {
     .option('--wait', 'without an id: first wait until no task is open')
     .option('--out <folder>', 'where files go: a folder for each task, named after its value', 'ampmesh-out');
   add('cancel <queue> [id]', 'end a task, or dismiss a dead one', (asked) =>
-    changeTasks(asked, asked.queue.cancel),
-  ).option('--dead', 'all dead letters');
+    asked.flags.all === true
+      ? clearTasks(asked, ['waiting', 'working'], 'cancelled')
+      : changeTasks(asked, asked.queue.cancel),
+  )
+    .option('--dead', 'all dead letters')
+    .addOption(
+      new Option('--all', "all your waiting and working tasks; with --operator, everybody's").conflicts(
+        'dead',
+      ),
+    );
+  add('purge <queue>', "delete your ended tasks and their results; with --operator, everybody's", (asked) =>
+    clearTasks(asked, asked.flags.state === undefined ? endedStates : [asked.flags.state], 'deleted'),
+  ).addOption(new Option('--state <state>', 'only these').choices(endedStates));
+  addPersonCommand(
+    parent,
+    'delete <queue>',
+    'delete a queue with all its tasks, schedules and settings',
+  ).action((name: string, flags: QueueFlags) =>
+    asPerson({ ...flags, operator: true }, async (agent, init) => {
+      const queue = agent.queue(name, init);
+      await checkQueueExists({ agent, queue });
+      await queue.delete();
+      print(flags.json === true ? json({ deleted: name }) : `Deleted ${name}.`);
+    }),
+  );
   add('retry <queue> [id]', 'send a task again', retry).option('--dead', 'all dead letters');
   add('rollback <queue> <id>', 'go back to a checkpoint', async ({ queue, id, flags }) =>
     printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
@@ -283,4 +308,16 @@ async function configure({ queue, flags }: Asked): Promise<void> {
       ? json(set)
       : table(['lease', 'tries', 'pause', 'keep', 'concurrency', 'paused'], [row.map(String)]),
   );
+}
+
+async function clearTasks(
+  { agent, queue, id, flags }: Asked,
+  states: readonly QueuedState[],
+  verb: string,
+): Promise<void> {
+  if (id !== '') throw new AmpError('AMP-1502', 'Name one task or use --all, not both.');
+  await checkQueueExists({ agent, queue });
+  let count = 0;
+  for (const state of states) count += await queue.clear(state);
+  print(flags.json === true ? json({ [verb]: count }) : `Tasks ${verb}: ${count}.`);
 }

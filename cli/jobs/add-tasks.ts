@@ -5,10 +5,11 @@ import { bulkhead } from 'cockatiel';
 import { checkAttachments, checkTaskFiles, upload } from '../../agents/files/attachments.ts';
 import { saveResultFiles } from '../../agents/files/task-files.ts';
 import type { Agent } from '../../client/connection/index.ts';
-import type { Queue } from '../../client/queue/index.ts';
+import { isPassing, type Queue, QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseJsonExactly } from '../../protocol/json.ts';
-import type { ScheduleOverlap } from '../../protocol/queue/task-record.ts';
+import { queueLimits } from '../../protocol/queue/requests.ts';
+import type { QueueStats, ScheduleOverlap } from '../../protocol/queue/task-record.ts';
 import { decodeText } from '../../protocol/text/index.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
@@ -76,6 +77,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
       const set = await queue.schedule(id!, { cron, timezone, overlap }, value, { ...terms, files, label });
       return print(flags.json === true ? json(set) : `${set.name}: next at ${showMoment(set.nextAt)}`);
     }
+    if (texts.length > addedAtOnce) await checkCapacity(agent, texts.length);
     const awaited: string[] = [];
     const uploads = bulkhead(uploadedAtOnce, withFilesAtOnce);
     const beganAtMs = Date.now();
@@ -91,13 +93,26 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
           own === undefined ? files : [await uploads.execute(() => upload(agent, own)), ...files],
         ),
       );
-      const ids = await Promise.all(
+      const added = await Promise.allSettled(
         some.map(({ value, label }, at) =>
           queue.add(value, { ...terms, id, delayMs, files: carried[at], label }),
         ),
       );
+      const ids = added.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
+      const failure = added.find((one) => one.status === 'rejected');
       if (flags.wait === true) awaited.push(...ids);
-      else print(...ids.map((one) => (flags.json === true ? json({ id: one }) : one)));
+      const shown = flags.wait !== true ? ids : failure === undefined ? [] : awaited;
+      for (const one of shown) print(flags.json === true ? json({ id: one }) : one);
+      if (failure === undefined) continue;
+      const storedCount = texts.length - tasks.length - some.length + ids.length;
+      const doubt = isPassing(failure.reason)
+        ? ' Up to 500 more may have been stored without a confirmation.'
+        : '';
+      if (texts.length > 1)
+        note(
+          `Stored ${storedCount} of ${texts.length} tasks, whose ids are printed. Value number ${texts.length - tasks.length - some.length + added.indexOf(failure) + 1} is the first that failed.${doubt}`,
+        );
+      throw failure.reason;
     }
     if (flags.wait === true)
       note(`Added ${texts.length}; waiting for workers. They stay in the queue if you stop here.`);
@@ -116,6 +131,22 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
         }
       }
   });
+}
+
+/** Refuses a list that cannot fit, before any of it is stored. A guest token may not read the counts. */
+async function checkCapacity(agent: Agent, count: number): Promise<void> {
+  const stats = await Array.fromAsync(new QueueLink(agent, undefined).page<QueueStats>('stats', {})).catch(
+    (error: AmpError) => {
+      if (error.code !== 'AMP-1212') throw error;
+    },
+  );
+  const limit = stats === undefined ? queueLimits.openOfGuestMax : queueLimits.openMax;
+  const openCount = (stats ?? []).reduce((sum, { waiting, working }) => sum + waiting + working, 0);
+  if (openCount + count > limit)
+    throw new AmpError(
+      'AMP-2005',
+      `Nothing was added: ${count} new and ${openCount} open tasks exceed the limit of ${limit}.`,
+    );
 }
 
 /** Waits for the task's end. @throws AmpError when it has no result. */

@@ -34,6 +34,7 @@ export async function asPerson(
     nodes: nodes.map((node) => ({ url: node.agentUrl, token: node.token })),
     name: 'asker',
     key: await createAgentKey(),
+    transient: true,
     reachMs: 5_000,
   });
   try {

@@ -23,6 +23,7 @@ export async function serveCommand(name: string, words: readonly string[], flags
     nodes: findNodes(flags, 'agent').map(followAddress),
     name: `${hostname().slice(0, 50)}-${process.pid}`,
     key: await createAgentKey(),
+    transient: true,
     reachMs: 5_000,
     reconnectMs: Number.POSITIVE_INFINITY,
   });

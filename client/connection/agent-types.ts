@@ -59,6 +59,8 @@ export interface AgentInit {
   readonly reconnectMs?: number;
   /** How long to look for a node at first, ms. @default `reconnectMs` */
   readonly reachMs?: number;
+  /** The key is used for this one program, so the mesh forgets the agent when it closes. @default false */
+  readonly transient?: boolean;
   /** Hears all that the node says, once, from the welcome on: also what comes before anybody can listen. */
   readonly hear?: (message: Readonly<Record<string, unknown>>) => void;
 }

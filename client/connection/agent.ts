@@ -52,6 +52,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     threshold: init.threshold,
     reconnectMs: init.reconnectMs,
     reachMs: init.reachMs,
+    isTransient: init.transient === true,
     onMessage: dispatch,
     onWelcome,
     onDown: (reason) => emit('down', reason),

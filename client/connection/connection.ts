@@ -4,9 +4,11 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url, readUtf8, toBase64Url, utf8 } from '../../protocol/bytes.ts';
+import { findCertificateError } from '../../protocol/certificate-error.ts';
 import { AmpError, type ErrorCode, errorTable } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
+import { transientFeature } from '../../protocol/own-marks.ts';
 import type { AgentKey } from './agent-key.ts';
 import type { ResumeSecrets } from './resume-secrets.ts';
 
@@ -30,6 +32,7 @@ export interface ConnectionInit {
   /** Give up when no node could be joined for this long. @default 30,000 */
   readonly reconnectMs?: number | undefined;
   readonly reachMs?: number | undefined;
+  readonly isTransient?: boolean;
   readonly onMessage: (message: Record<string, unknown>) => void;
   readonly onWelcome: (welcome: Welcome, isFirst: boolean) => void;
   readonly onDown: (reason: string) => void;
@@ -131,7 +134,7 @@ export function openConnection(init: ConnectionInit): Connection {
           token: node().token,
           ...identity,
           acknowledge: true,
-          features: [longFeature],
+          features: init.isTransient ? [longFeature, transientFeature] : [longFeature],
           capabilities: init.capabilities().slice(0, joinCapabilitiesMax),
           ...(init.threshold === undefined ? {} : { threshold: init.threshold }),
         }),
@@ -240,7 +243,7 @@ export function openConnection(init: ConnectionInit): Connection {
     const isRefused = lastRefusal !== undefined && fatal.has(lastRefusal.code);
     const usualMs = isFirst ? (init.reachMs ?? reconnectMs) : reconnectMs;
     const timeoutMs = lateCount > 0 ? lateFactor * usualMs : usualMs;
-    if (isRefused || performance.now() - downSinceMs > timeoutMs) return lose();
+    if (isRefused || performance.now() - downSinceMs > timeoutMs) return void lose();
     at += 1;
     const waitMs = Math.min(
       retryCapMs,
@@ -250,11 +253,13 @@ export function openConnection(init: ConnectionInit): Connection {
     retryTimer = setTimeout(open, waitMs * (0.5 + Math.random() / 2));
   }
 
-  function lose(): void {
+  async function lose(): Promise<void> {
     isClosed = true;
     init.secrets.release();
+    const secure = init.nodes.find(({ url }) => url.startsWith('wss:'));
     const error =
       lastRefusal ??
+      (secure === undefined ? undefined : await probeCertificate(secure.url)) ??
       new AmpError('AMP-1503', `No node answers at ${init.nodes.map((one) => one.url).join(', ')}.`);
     first.reject(error);
     up.reject(error);
@@ -308,4 +313,13 @@ export function toError(message: Record<string, unknown>): AmpError {
     about: message.about,
     ...(message.facts as object | undefined),
   });
+}
+
+/** A WebSocket does not say why its handshake failed, but an HTTPS request to the same port does. */
+function probeCertificate(socketUrl: string): Promise<AmpError | undefined> {
+  const url = new URL('/livez', socketUrl.replace(/^ws/, 'http'));
+  return fetch(url, { signal: AbortSignal.timeout(joinTimeoutMs) }).then(
+    () => undefined,
+    (error: unknown) => findCertificateError(error, url.origin),
+  );
 }

@@ -1,7 +1,8 @@
 /** One queue of the mesh, by name. It exists as soon as somebody uses it. */
 import { AmpError } from '../../protocol/errors.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
-import type { QueueVerb, QueueWith } from '../../protocol/queue/requests.ts';
+import { type QueueVerb, type QueueWith, taskStates } from '../../protocol/queue/requests.ts';
+import type { QueuedState } from '../../protocol/queue/task-record.ts';
 import { checkedPart } from './attempt.ts';
 import { createEndWaiter } from './await-ends.ts';
 import { createBatches } from './batches.ts';
@@ -37,8 +38,24 @@ export function openQueue<Value, Result>(
     return id;
   }
 
+  async function clear(state: QueuedState): Promise<number> {
+    const counts = await Array.fromAsync(link.page<number>('clear', { state }));
+    return counts.reduce((sum, count) => sum + count, 0);
+  }
+
+  async function deleteQueue(): Promise<void> {
+    // The first request checks the permission before any task is touched, and stops the schedules.
+    await ask('delete', {}).catch((error: AmpError) => {
+      if (error.code !== 'AMP-2004') throw error;
+    });
+    for (const state of taskStates) await clear(state);
+    await ask('delete', {});
+  }
+
   return {
     name,
+    clear,
+    delete: deleteQueue,
     add,
     async addAll(values, terms) {
       const ids: string[] = [];

@@ -88,7 +88,7 @@ export class QueueLink {
   }
 
   async *page<Item>(
-    verb: 'list' | 'stats',
+    verb: 'list' | 'clear' | 'stats',
     said: Omit<QueueWith<'list'>, 'after'> | object,
   ): AsyncIterable<Item> {
     let after: string | undefined;

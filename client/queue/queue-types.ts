@@ -98,6 +98,10 @@ export interface Queue<Value = unknown, Result = unknown> {
   /** The oldest first. `dead` are the dead letters. */
   list(state: QueuedState): AsyncIterable<TaskRecord>;
   cancel(id: string): Promise<TaskShown>;
+  /** Cancels all of the caller's waiting or working tasks, or deletes all in an ended state. Returns their number. */
+  clear(state: QueuedState): Promise<number>;
+  /** Deletes the queue with all its tasks, results, schedules and settings. Needs the operator's token. */
+  delete(): Promise<void>;
   /** Send a dead, cancelled or degraded task again, with all its tries, from its last checkpoint. */
   retry(id: string): Promise<TaskShown>;
   /** Begin again from a checkpoint, or from 0. Later checkpoints and the result are marked superseded. */

@@ -13,6 +13,7 @@ import type { JsonObject } from '../../protocol/json.ts';
 import { limits } from '../../protocol/limits.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
+import { transientFeature } from '../../protocol/own-marks.ts';
 import type { Attachment } from '../../protocol/records.ts';
 import type { BlobPorts } from '../blobs/blob-port.ts';
 import { type Access, authorizeJoin, hasRight, noAccess } from '../permissions/index.ts';
@@ -80,6 +81,7 @@ export function runSession(
     | undefined;
   let acknowledges = false;
   let handlesLong = false;
+  let isTransient = false;
   let isPaused = false;
   let isClosed = false;
   let bad = { count: 0, sinceMs: 0 };
@@ -196,7 +198,10 @@ export function runSession(
     clearTimeout(joinTimer);
     clearTimeout(drainTimer);
     clearTimeout(renewalTimer);
-    if (agent !== undefined) peer.agents.disconnect(agent, link, hasLeft);
+    if (agent === undefined) return;
+    const isLastLink = agent.link === link;
+    peer.agents.disconnect(agent, link, hasLeft);
+    if (isTransient && hasLeft && isLastLink) peer.agents.leaveElsewhere(agent);
   }
 
   function sendError(refusal: Refusal, about?: string): void {
@@ -290,16 +295,19 @@ export function runSession(
   }
 
   function askForAttachment(message: EdgeMessageOf<'join'>): void {
-    const record = peer.local.proposeAttachment(
-      message.did as Did,
-      message.name ?? (message.did as string).slice(-8),
-      message.seq ?? 0,
-    );
+    isTransient = message.features?.includes(transientFeature) === true;
+    const record = propose(message.did as Did, message.name ?? message.did!.slice(-8), message.seq ?? 0);
     proposal = { record, join: message };
     const bytes = toBase64Url(attachmentBytes(record));
     socket.send(
       JSON.stringify({ type: 'sign_request', request: record.epoch, purpose: 'attachment', bytes }),
     );
+  }
+
+  function propose(did: Did, name: string, seq: number): Omit<Attachment, 'sig'> {
+    const record = peer.local.proposeAttachment(did, name, seq);
+    if (!isTransient) return record;
+    return { ...record, expiresAt: Math.min(record.expiresAt, record.at + limits.transientAttachmentMs) };
   }
 
   function finish(message: EdgeMessageOf<'signature'>): void {
@@ -324,7 +332,7 @@ export function runSession(
 
   function askForRenewal(): void {
     if (agent === undefined || isClosed) return;
-    const record = peer.local.proposeAttachment(agent.did, agent.name, agent.attachment.seq + 1);
+    const record = propose(agent.did, agent.name, agent.attachment.seq + 1);
     proposal = { record, join: { type: 'join' } };
     const bytes = toBase64Url(attachmentBytes(record));
     socket.send(

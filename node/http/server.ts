@@ -2,6 +2,7 @@
 
 import { createServer, type Server } from 'node:http';
 import { pipeline } from 'node:stream/promises';
+import type { TlsOptions } from 'node:tls';
 import express, {
   type Express,
   type NextFunction,
@@ -26,6 +27,7 @@ import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
 import type { IntegrationHandler, IntegrationName } from './integrations.ts';
 import { allowPageFiles } from './page-files.ts';
 import type { createPageSessions } from './page-sessions.ts';
+import { addTls } from './tls.ts';
 
 const approvalRequest = z.strictObject({
   verdict: z.enum(['approve', 'deny']),
@@ -223,11 +225,13 @@ export async function listen(
   app: Express,
   hosts: readonly string[],
   port: number,
+  tls?: TlsOptions,
 ): Promise<readonly Server[]> {
   const servers: Server[] = [];
   let boundPort = port;
   for (const host of hosts) {
     const server = createServer(httpLimits, app);
+    if (tls !== undefined) addTls(server, tls);
     try {
       boundPort = await bind(server, host, boundPort);
       servers.push(server);

@@ -1,4 +1,5 @@
 /** Reads a node's HTTP side for the command line. */
+import { findCertificateError } from '../../protocol/certificate-error.ts';
 import { AmpError, type ErrorCode, errorTable } from '../../protocol/errors.ts';
 import type { NodeAccess } from './local-nodes.ts';
 
@@ -16,11 +17,14 @@ export async function request(node: NodeAccess, path: string, init: RequestInit 
       headers: { ...init.headers, authorization: `Bearer ${node.token}` },
     });
   } catch (error) {
-    throw new AmpError(
-      'AMP-1503',
-      `The node ${node.name} at ${node.httpUrl} does not answer.`,
-      { node: node.name },
-      error,
+    throw (
+      findCertificateError(error, node.httpUrl) ??
+      new AmpError(
+        'AMP-1503',
+        `The node ${node.name} at ${node.httpUrl} does not answer.`,
+        { node: node.name },
+        error,
+      )
     );
   }
   if (response.ok) return response;

@@ -7,8 +7,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { Gauge, type Registry } from 'prom-client';
 import * as z from 'zod';
 import { AmpError, accept, type Checked, refuse } from '../../protocol/errors.ts';
+import { limits } from '../../protocol/limits.ts';
 import type { Clock } from '../../protocol/ports.ts';
 import { keeperBuckets } from '../../protocol/raft/index.ts';
+import type { Attachment } from '../../protocol/records.ts';
 import type { FallbackEmbedder } from '../adapters/embedders/index.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import { copyStore, type SqliteStore } from '../adapters/sqlite-store.ts';
@@ -130,7 +132,9 @@ export function createMaintenance(
       .list()
       .filter(
         ({ link, isHosted, attachment }) =>
-          link === undefined && !isHosted && attachment.expiresAt < before(init.keepAgentsDays),
+          link === undefined &&
+          !isHosted &&
+          attachment.expiresAt < (isTransient(attachment) ? clock.nowMs() : before(init.keepAgentsDays)),
       );
     for (const agent of stale) forget(agent);
     const removed = {
@@ -256,4 +260,8 @@ function dropArchivedRows(store: SqliteStore): void {
     rows = store.scan(bucket, '', '', 10_000)
   )
     store.commit(rows.map(({ key }) => ({ bucket, key, value: null })));
+}
+
+function isTransient({ at, expiresAt }: Attachment): boolean {
+  return expiresAt - at === limits.transientAttachmentMs;
 }

@@ -104,3 +104,23 @@ export function listTasks(
   }
   return { items, next: ended[lookedAtMax - 1]?.key };
 }
+
+/** Cancels one page of open tasks or deletes one page of ended ones. The answer's one item is their number. */
+export function clearTasks(
+  book: QueueStateMachine,
+  call: QueueCall,
+  { state, after }: QueueWith<'clear'>,
+  atMs: number,
+): QueueAnswer {
+  const mayChange = ({ owner }: { readonly owner: string }) => owner === call.owner || mayForAll(call);
+  if (state === 'waiting' || state === 'working') {
+    const open = book.line.open.values().filter((task) => task.state === state && mayChange(task));
+    const page = open.take(lookedAtMax).toArray();
+    for (const task of page) book.stop(task, 'cancelled', atMs);
+    return { items: [page.length], next: page.length === lookedAtMax ? String(page.at(-1)!.seq) : undefined };
+  }
+  const ended = book.rows.listEnded(state, after, lookedAtMax);
+  const own = ended.filter(mayChange);
+  for (const { id } of own) book.rows.forget(book.find(id)!);
+  return { items: [own.length], next: ended[lookedAtMax - 1]?.key };
+}

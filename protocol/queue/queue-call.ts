@@ -47,12 +47,23 @@ const leastRoles: Readonly<Record<QueueVerb, QueueRole>> = {
   schedule: 'agent',
   unschedule: 'agent',
   cancel: 'operator',
+  clear: 'operator',
+  delete: 'operator',
   retry: 'operator',
   rollback: 'operator',
   tell: 'operator',
   recover: 'operator',
 };
-const ownersVerbs: readonly QueueVerb[] = ['results', 'show', 'list', 'cancel', 'retry', 'rollback', 'tell'];
+const ownersVerbs: readonly QueueVerb[] = [
+  'results',
+  'show',
+  'list',
+  'cancel',
+  'clear',
+  'retry',
+  'rollback',
+  'tell',
+];
 
 /** May the caller do this to tasks that are not its own? Jobs are their owners' and the operators' alone. */
 export function mayForAll(

@@ -14,7 +14,7 @@ import {
 } from '../raft/index.ts';
 import { adoptedForms } from './adopted-rows.ts';
 import { FileGate } from './file-gate.ts';
-import { answerAboutTask, listTasks } from './owner-requests.ts';
+import { answerAboutTask, clearTasks, listTasks } from './owner-requests.ts';
 import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import { QueueRows, rowPrefixes } from './queue-rows.ts';
 import { QueueStateMachine } from './queue-state.ts';
@@ -101,7 +101,8 @@ export class QueueService implements ReplicatedService {
       if (samples.length > samplesMax) samples.shift();
       if (!isUnused(queue)) continue;
       this.#queues.delete(name);
-      if (book.rows.head.seq > 0) this.#parts.rows.set(book.rows.keyOf('queue'), undefined);
+      const key = book.rows.keyOf('queue');
+      if (this.#parts.rows.getText(key) !== undefined) this.#parts.rows.set(key, undefined);
     }
   }
 
@@ -197,6 +198,12 @@ export class QueueService implements ReplicatedService {
         return answerAboutTask(book, call, request.with.id, atMs);
       case 'list':
         return accept(listTasks(book, call, request.with));
+      case 'clear':
+        if (isMeshQueue(book.name))
+          return refuse('AMP-1212', 'Jobs and workflow runs are cancelled one at a time.');
+        return accept(clearTasks(book, call, request.with, atMs));
+      case 'delete':
+        return deleteQueue(queue);
       case 'configure':
         book.configure(request.with);
         return all([book.settings]);
@@ -274,6 +281,17 @@ export class QueueService implements ReplicatedService {
 }
 
 const stillCopying = refuse('AMP-2007', 'The keepers are still copying the files.');
+
+/** The next tick removes the queue's last row, unless a worker still serves it. */
+function deleteQueue({ book, schedules }: OpenQueue): Checked<QueueAnswer> {
+  const { kept } = book.rows.head;
+  const count = book.line.open.size + kept.done + kept.dead + kept.cancelled;
+  for (const name of [...schedules.byName.keys()]) schedules.remove(name);
+  if (count > 0)
+    return refuse('AMP-2004', `The queue ${book.name} still has ${count} tasks. Its schedules are removed.`);
+  book.resetSettings();
+  return accept({ items: [true] });
+}
 
 function isUnused({ book, schedules, waiting }: OpenQueue): boolean {
   const { kept, settings } = book.rows.head;

@@ -53,6 +53,12 @@ export class QueueStateMachine {
     this.rows.saveHead();
   }
 
+  resetSettings(): void {
+    this.rows.head.settings = {};
+    this.settings = defaultSettingsOf(this.name);
+    this.rows.saveHead();
+  }
+
   find(id: string): TaskRecord | undefined {
     return this.line.open.get(id) ?? this.rows.findEnded(id);
   }

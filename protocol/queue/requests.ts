@@ -84,6 +84,10 @@ export const queueRequests = {
   show: z.strictObject({ id: word }),
   list: z.strictObject({ state: z.enum(taskStates), after: f.line.optional() }),
   cancel: z.strictObject({ id: word }),
+  /** Cancels one page of open tasks, or deletes one page of ended ones. Only the caller's own, unless it is an operator. */
+  clear: z.strictObject({ state: z.enum(taskStates), after: f.line.optional() }),
+  /** Removes the schedules and settings of a queue that has no tasks. */
+  delete: z.strictObject({}),
   retry: z.strictObject({ id: word }),
   rollback: z.strictObject({ id: word, to: f.count }),
   /** A note for whoever carries a flow. A flow that rests is due at once. */

@@ -97,7 +97,11 @@ export function listAgents({
     known.push(body);
     records.set(body.agent, known);
   }
-  return registry.list().map(({ agent, node, name, expiresAt }) => {
+  // This node has forgotten such an agent, although its attachment record has not expired yet.
+  const known = registry
+    .list()
+    .filter(({ agent, node }) => node !== core.self || local.get(agent as never) !== undefined);
+  return known.map(({ agent, node, name, expiresAt }) => {
     const mine = node === core.self ? local.get(agent as never) : undefined;
     const load = capabilities.index.loadOf(agent, node, core.clock.nowMs());
     const offered = records.get(agent) ?? [];
