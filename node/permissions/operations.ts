@@ -216,6 +216,7 @@ export const commands = {
   flow: 'say queue',
   rate: 'say judge',
   trial: 'say broadcast',
+  eval: 'say broadcast',
   agents: 'GET /agents',
   events: 'GET /events',
   discover: 'query discover',
