@@ -1,6 +1,6 @@
 /**
- * Byzantine agreement on one core: complete decisions of n members with real Ed25519, every message written to
- * JSON once and read, checked and verified by each receiver, against the bare cost of the same signatures.
+ * Benchmarks BFT consensus on one core with real Ed25519 signatures. Each message is serialized once, then parsed and
+ * verified by every receiver. The baseline is the cost of the signature operations alone.
  */
 
 import { createEd25519Keys } from '../node/adapters/ed25519-keys.ts';
@@ -36,7 +36,7 @@ export interface ConsensusBenchOptions {
   readonly halfMs?: number;
 }
 
-/** Judgement: the machine, JSON, schemas and counting together may cost as much as the signatures. */
+/** Chosen goal: the state machine, JSON, schemas and vote counting together may cost as much as the signatures. */
 const shareGoal = 0.5;
 
 export async function runConsensusBench(options: ConsensusBenchOptions = {}): Promise<BenchReport> {
@@ -94,7 +94,7 @@ function measure(n: number, pairCount: number, halfMs: number): Measured {
   };
 }
 
-/** Per second of processor time, of all threads, so that other work on the machine does not count. */
+/** Calls per CPU second (all threads), so that other load on the machine does not affect the result. */
 function ratePerSecond(work: () => unknown, leastMs: number): number {
   const start = process.cpuUsage();
   let count = 0;
@@ -108,7 +108,7 @@ function ratePerSecond(work: () => unknown, leastMs: number): number {
   return (count / usedMs) * 1_000;
 }
 
-/** What a decision signed and checked, to do just that again. */
+/** The signatures that one decision created and verified. The baseline repeats them. */
 interface Transcript {
   readonly signed: { readonly signer: Did; readonly bytes: Uint8Array }[];
   readonly checked: SignatureClaim[];
@@ -189,7 +189,7 @@ function sign(keys: Keys, signer: Did, record: SignEffect['record'], transcript:
   return { type: 'signed', atMs: 0, record: signed as Extract<ConsensusInput, { type: 'signed' }>['record'] };
 }
 
-/** The runtime's way in: form, news, every signature. */
+/** Processes a message like the runtime: decodes it, checks that it is relevant, and verifies every signature. */
 function readMessage(
   keys: Keys,
   instance: ConsensusInstance,

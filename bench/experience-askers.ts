@@ -1,4 +1,7 @@
-/** Two askers for `bench experience`: one on a full peer, and a hundred times faster one that has only the peer's playbook. */
+/**
+ * Two requesters for `bench experience`: one runs on a full peer, the other uses only the team history and is 100 times
+ * faster.
+ */
 import { keepProven } from '../client/job/index.ts';
 import { createTeamHistory } from '../discovery/learning/index.ts';
 import type { VectorSource } from '../discovery/vector-source.ts';
@@ -22,7 +25,10 @@ const alike = { confidence: 0.9, provides: [], suffices: true } as const;
 /** Virtual time that a job takes on the peer: eight messages. */
 const jobMs = 80;
 
-/** The peer is not told the kind of a job. While it rests it is off, so what it learned must last on disk. */
+/**
+ * A requester on a full peer, which does not know the job kinds. The peer stops during rests, so it must persist what
+ * it learned.
+ */
 export function createPeerAsker(vectors: VectorSource, workerCount: number, seed: number): LearningAsker {
   const random = createRandom(seed);
   const world = new PeerWorld({

@@ -1,7 +1,8 @@
 /**
- * Whether `ask` learns whom to take: 200 jobs of five kinds in a week of virtual time. Six agents offer alike for each
- * job, the choice is `ask`'s own, and the asker rates the answer good or bad. One week is mostly luck, so thousands are
- * played on the playbook alone; the first of them also on a full peer, which must choose the same.
+ * Measures whether `ask` learns which agent to choose, over 200 jobs of five kinds in a week of virtual time. Six
+ * agents make identical offers for each job, and the requester rates each answer good or bad. A single week is noisy,
+ * so thousands are run on the team history alone. The first weeks also run on a full peer, which must make the same
+ * choices.
  */
 import { openWordVectors } from '../node/adapters/embedders/index.ts';
 import { createRandom } from '../sim/clock/random.ts';
@@ -9,13 +10,13 @@ import { meanOf } from '../sim/scenario/statistics.ts';
 import { createBookAsker, createPeerAsker, type LearningAsker } from './experience-askers.ts';
 import { atLeast, type BenchReport, describeMachine } from './report.ts';
 
-/** Chances of a good answer, dealt to the six agents anew for each kind. Fixed before the first run. */
+/** Probabilities of a good answer, shuffled among the six agents for each job kind. Fixed before the first run. */
 const spreads = {
   wide: [0.1, 0.26, 0.42, 0.58, 0.74, 0.9],
   narrow: [0.4, 0.48, 0.56, 0.64, 0.72, 0.8],
   'one-expert': [0.4, 0.4, 0.4, 0.4, 0.4, 0.9],
 } as const;
-/** Nobody tells the node the kind of a job: it goes by these words. */
+/** Two phrasings per job kind. The node sees only the text, not the kind. */
 const kinds = [
   ['Translate this contract into French', 'Translate the contract to French, please'],
   ['Find out why the database query is slow', 'Why is this database query so slow?'],
@@ -23,10 +24,10 @@ const kinds = [
   ['Plan a trip with flights and hotels', 'Find flights and a hotel for my trip'],
   ['Suggest a vegetarian dinner recipe', 'A recipe for a vegetarian dinner'],
 ] as const;
-/** Nothing was chosen on the seeds from here on. */
+/** Seeds from this value on were not used for tuning. */
 const freshSeed = 100_001;
 const jobCount = 200;
-/** In between the asker rests: a week of a node's idle timers would cost minutes. */
+/** The requester stops between batches, because simulating a week of idle timers would take minutes. */
 const jobsAtATime = 20;
 const weekMs = 7 * 24 * 3_600_000;
 
@@ -68,7 +69,7 @@ export async function runExperienceBench({
   return { bench: 'experience', machine: describeMachine(), figures, goals };
 }
 
-/** Who was taken for each job, and its skill at that. */
+/** Returns the agent chosen for each job, and its success probability for that job. */
 async function runWeek(asker: LearningAsker, skills: readonly number[], seed: number) {
   const random = createRandom(seed);
   const dealt = kinds.map(() =>

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 
 let collect = globalThis.gc as (() => void) | undefined;
 
-/** More than once: what finalizers hold goes with the next one. */
+/** Collects several times, because objects held by finalizers are freed only by the next collection. */
 export function collectGarbage(): void {
   if (collect === undefined) {
     setFlagsFromString('--expose-gc');

@@ -1,11 +1,11 @@
 /**
- * `bench gossip`: verified envelopes a second over 50 libp2p nodes in one process (memory transport, Noise,
- * gossipsub with StrictSign). The gossip desk, which puts all envelopes of one loop turn into one publication,
- * against one publication for each envelope. Every receiver checks every envelope's signature on both sides.
+ * `bench gossip`: verified envelopes per second across 50 libp2p nodes in one process (memory transport, Noise,
+ * gossipsub with StrictSign). It compares the gossip service, which batches all envelopes of one event loop turn, with
+ * one publication per envelope. In both cases every receiver verifies every signature.
  *
- * Both sides are closed loops with 16 envelopes outstanding at each publishing node: one is outstanding until all
- * other nodes have verified it. To stay within minutes on two cores, a fifth of the nodes publishes at a time;
- * all nodes relay and verify, and the processor is saturated on both sides.
+ * Each publisher keeps 16 envelopes in flight; an envelope is in flight until all other nodes have verified it. To
+ * finish within minutes on two cores, a fifth of the nodes publishes at a time. All nodes relay and verify, and the CPU
+ * is saturated in both cases.
  */
 
 import { createEd25519Keys } from '../node/adapters/ed25519-keys.ts';
@@ -35,7 +35,7 @@ export interface GossipBenchOptions {
   readonly nodeCount?: number;
   /** Nodes that publish at a time. @default 10 */
   readonly publisherCount?: number;
-  /** Envelopes outstanding at each. @default 16 */
+  /** Envelopes in flight per publisher. @default 16 */
   readonly outstanding?: number;
   /** Envelopes of one publisher in one half of a pair, batched and single. @default 64 and 16 */
   readonly envelopesPerPublisher?: { readonly batched: number; readonly single: number };
@@ -101,7 +101,7 @@ export async function runGossipBench(options: GossipBenchOptions = {}): Promise<
   }
 }
 
-/** Counts who has verified what; resolves an envelope when all others have. */
+/** Counts verifications per envelope, and calls its callback once all receivers have verified it. */
 function createArrivals(receiverCount: number) {
   const waiting = new Map<string, { count: number; done: () => void }>();
   const totals = { sent: 0, complete: 0, twice: 0 };
@@ -221,7 +221,7 @@ function attach(
   });
 }
 
-/** So long that the whole signed envelope has 1 KiB. */
+/** Padding that makes the signed envelope exactly 1 KiB. */
 function contentFor(empty: SealedEnvelope): string {
   return 'x'.repeat(envelopeBytes - empty.text.length);
 }
@@ -252,7 +252,7 @@ interface Wave {
   readonly turn: number;
 }
 
-/** Each publisher keeps `outstanding` on their way until it has said all. */
+/** Each publisher keeps `outstanding` envelopes in flight until it has sent all of them. */
 async function runWave(
   wave: Wave,
 ): Promise<{ readonly perSecond: number; readonly waitsMs: readonly number[] }> {
@@ -288,10 +288,10 @@ async function runWave(
   return { perSecond: waitsMs.length / seconds, waitsMs };
 }
 
-/** Fifty nodes share this process: what still echoes of one envelope must not be counted against the next. */
+/** Pause between envelopes, so that leftover traffic of one does not delay the next in the shared process. */
 const lightPauseMs = 100;
 
-/** One envelope at a time on an idle mesh, the sides in turn: ms until all have it. */
+/** Measures latency on an idle mesh: the milliseconds until all nodes have an envelope, alternating both modes. */
 async function runLight(
   nodes: readonly BenchNode[],
   arrivals: Arrivals,

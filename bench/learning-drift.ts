@@ -1,4 +1,4 @@
-/** The second question of `learning.ts`: how soon is an agent that drifts noticed? */
+/** The second experiment of `learning.ts`: how quickly is a drifting agent detected? */
 
 import { createDriftWatch, rankWorkers } from '../discovery/learning/index.ts';
 import type { Did } from '../protocol/brand.ts';
@@ -43,7 +43,7 @@ function runDrift(seed: number, field: readonly Did[]) {
   for (let task = 0; task < 1_600; task++) {
     const options = field.map((agent, i) => ({
       agent,
-      // Equal agents: who is free first is chance.
+      // The agents are equal, so a small random term decides which one is chosen.
       expectation: { mean: 0.8 + 0.1 * draw.unit(), deviation: 0, evidence: 10 },
       cost: 0.1,
       rankFactor: factors[i]!,
@@ -85,7 +85,7 @@ function unit(vector: readonly number[]): number[] {
   return vector.map((value) => value / norm);
 }
 
-/** What is left of a vector at right angles to a direction. */
+/** Returns the component of a vector that is orthogonal to a direction. */
 function removeAlong(vector: readonly number[], direction: readonly number[]): number[] {
   const along = vector.reduce((sum, value, i) => sum + value * direction[i]!, 0);
   return vector.map((value, i) => value - along * direction[i]!);

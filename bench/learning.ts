@@ -37,7 +37,7 @@ export interface LearningBenchOptions {
 
 const taskCount = 200;
 const minuteMs = 60_000;
-/** What a success is worth, in the unit of the costs: how every policy weighs the two. */
+/** The value of a success, in the unit of the costs. Every policy uses it to weigh success against cost. */
 const successWorth = 2;
 const agents = Array.from({ length: 16 }, (_, i) => `did:key:agent${String(i).padStart(2, '0')}` as Did);
 
@@ -306,7 +306,7 @@ export function enterPlay(
   return made;
 }
 
-/** Its signature is not what is measured. */
+/** Wraps a record without signing it, because signatures are not measured here. */
 function sealedOf(body: TeamRecord): Verified<SealedTeamRecord> {
   const id = `${body.asker} ${body.coalition}`;
   return { body, id, bytes: new Uint8Array() } as Verified<SealedTeamRecord>;

@@ -1,4 +1,4 @@
-/** The other side of `bench queue`: BullMQ on a Redis of its own that syncs each write, and keeps each result. */
+/** The baseline of `bench queue`: BullMQ on a dedicated Redis that fsyncs each write and stores each result. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ export interface QueueLoad {
   readonly values: readonly object[];
 }
 
-/** By a name that the bundler does not follow: the package does not ship it. */
+/** The name is computed so that the bundler does not include BullMQ in the package. */
 const library = ['bullmq'].join();
 const batchSize = 500;
 

@@ -1,6 +1,7 @@
 /**
- * `bench queue`: tasks that do nothing, added in batches and done by twenty workers, from the first add to the last
- * accepted result. Five nodes that each sync to disk stand beside BullMQ on one Redis that does. Then the leader is killed.
+ * `bench queue`: throughput of no-op tasks, added in batches and run by twenty workers, from the first add to the last
+ * accepted result. Five nodes that fsync are compared with BullMQ on one Redis that also does. Finally the leader is
+ * killed.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -107,7 +108,10 @@ async function measureMs(
   return tookMs;
 }
 
-/** Three askers at three nodes, the first with ten times the others' backlog; then an urgent task behind them all. */
+/**
+ * Measures fairness among three producers, one with ten times the backlog of the others, then the wait of an urgent
+ * task.
+ */
 async function measureOrder(agents: readonly Agent[]): Promise<readonly BenchGoal[]> {
   const [taskMs, countedTasks] = [500, 200];
   const queues = agents.map((agent) => agent.queue<number | 'urgent'>('order'));

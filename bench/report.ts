@@ -1,4 +1,4 @@
-/** What every benchmark answers with, and how it is shown. */
+/** The report that every benchmark returns, with goal and statistics helpers. */
 import { cpus, totalmem } from 'node:os';
 
 export interface BenchGoal {

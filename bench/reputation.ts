@@ -1,11 +1,11 @@
 /**
- * Does ranking by reputation pick agents that can do the work when others bid falsely high? Four ways to choose
- * see the same bids of the same agents, each learning from its own choices.
+ * Measures whether ranking by reputation picks capable agents when others overstate their confidence. Four selection
+ * policies see the same bids, and each learns from its own choices.
  *
- * Stated quality: 50 agents, 5 capabilities. An honest agent (70 %) is capable of each with probability 0.3 and
- * then succeeds with probability 0.85 to 0.98, else with 0.05 to 0.45; it bids its own probability with an error
- * of ±0.05, at most 0.98. A liar (30 %) is capable of nothing, succeeds with 0.05 to 0.45, and bids 0.9 to 1 for everything.
- * A task is done or not; a choice is right when the agent is truly capable.
+ * There are 50 agents and 5 capabilities. An honest agent (70 %) has each capability with probability 0.3. It then
+ * succeeds with probability 0.85 to 0.98, otherwise 0.05 to 0.45, and it bids that probability ±0.05, at most 0.98. A
+ * malicious agent (30 %) has no capability, succeeds with 0.05 to 0.45, and always bids 0.9 to 1. A choice is correct
+ * if the agent has the capability.
  */
 
 import { createHash } from 'node:crypto';
@@ -33,9 +33,9 @@ export interface ReputationBenchOptions {
 type Settings = Required<ReputationBenchOptions>;
 
 /**
- * `steady`: nothing changes. `praise`: liars also publish false praise of each other and false blame of the best.
- * `drift`: in the middle of the run half of the capable lose each capability and as many others gain it.
- * `renaming`: liars take a new name every 5 rounds.
+ * `steady`: nothing changes. `praise`: malicious agents also publish false ratings of each other and of honest agents.
+ * `drift`: halfway through, half of the capable agents lose each capability and as many others gain it. `renaming`:
+ * malicious agents take a new identity every 5 rounds.
  */
 const allScenarios = ['steady', 'praise', 'drift', 'renaming'] as const;
 type Scenario = (typeof allScenarios)[number];
@@ -144,7 +144,7 @@ function createPicker(chooser: Chooser, askers: readonly Agent[], random: () => 
   return { pick: (_, __, bids) => bestBy(bids, (bid) => bid.confidence), ...forgetful };
 }
 
-/** Each asker keeps its own book, trusts only itself beforehand, and hears every published outcome. */
+/** Each requester has a reputation table, initially trusts only itself, and receives every published outcome. */
 function createOurs(askers: readonly Agent[]): Picker {
   const books = new Map(askers.map((agent) => [agent.did, new ReputationTable({ trusted: [agent.did] })]));
   return {
@@ -170,7 +170,7 @@ function createOurs(askers: readonly Agent[]): Picker {
   };
 }
 
-/** The best share of successes so far, never forgotten, from everybody's outcomes; unknown agents by their bid. */
+/** Baseline: picks the best all-time success rate over all outcomes. Unknown agents are ranked by their bid. */
 function createBestSoFar(): Picker {
   const known = new Map<string, { good: number; count: number }>();
   const keyOf = (did: string, capability: string) => `${did} ${capability}`;
@@ -238,7 +238,7 @@ function renameAttackers(agents: readonly Agent[], round: number, seed: number):
     if (agent.isLiar) agent.did = didOf(`${seed} ${number} since ${round}`);
 }
 
-/** Each liar praises another liar and blames an honest agent, in signed outcomes. */
+/** Each malicious agent publishes signed outcomes that praise an accomplice and blame an honest agent. */
 function slander(
   agents: readonly Agent[],
   picker: Picker,
@@ -283,7 +283,7 @@ function makeOutcome(
     at,
     sig: '',
   };
-  // Signatures are checked before the book sees an outcome; here nothing is at stake in them.
+  // The runtime verifies signatures before the table sees an outcome, so this benchmark needs none.
   return { body, bytes: new Uint8Array(), id: task } as Verified<SealedOutcome>;
 }
 

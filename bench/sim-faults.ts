@@ -1,4 +1,6 @@
-/** How fast full peers are on virtual time while links lose packets, islands part and nodes crash, all checkers on. */
+/**
+ * Measures simulation speed for full peers under packet loss, partitions and crashes, with all invariant checkers on.
+ */
 
 import { type PeersScenario, runPeers } from '../sim/peers/index.ts';
 import { openScenario } from '../sim/scenario/built-in.ts';
@@ -7,7 +9,7 @@ import { atLeast, type BenchGoal, type BenchPart, cpuSeconds, round } from './re
 
 /** A wall clock that may be read inside a run, where the ambient one is forbidden. */
 const readWallMs = performance.now.bind(performance);
-/** Runs of the standard workload: the first finds everything cold, and the best is the code's own speed. */
+/** Runs of the standard workload. The first is a cold start; the best one shows the speed of the code. */
 const runCount = 5;
 
 /** Virtual seconds per second. */
@@ -16,18 +18,19 @@ interface Speed {
   readonly whileFaultsLast: number;
 }
 
-/** The same run by two clocks: all threads' processor time, and the clock on the wall. */
+/** The speed of one run, measured in CPU time (all threads) and in wall-clock time. */
 interface Run {
   readonly cpu: Speed;
   readonly wall: Speed;
 }
 
 /**
- * Two workloads under the faults, crashes and skewed clocks of the built-in scenario `peers-faults`: the published
- * standard workload, and the scenario's own, which adds moves, letters to nobody, questions, entries, slow readers
- * and a job with a vote every second instead of every five. Each run joins, works while the faults last, and
- * heals; the faults' part is the dearest and is shown beside the whole. The standard workload runs five times with
- * one seed: the best counts, and the first is shown beside it.
+ * Runs two workloads under the faults, crashes and clock skew of the scenario `peers-faults`. One is the standard
+ * workload. The other is the scenario's heavier one, which adds agent moves, undeliverable messages, queries, graph
+ * writes, slow readers, and a job with a vote every second instead of every five.
+ *
+ * The fault phase is the most expensive, so it is also reported separately. The standard workload runs five times with
+ * one seed, and both the best and the first run are reported.
  */
 export function measureFaultyPeers(peers: number): BenchPart {
   const heavy = resolveScenario(openScenario('peers-faults'), { peers }) as PeersScenario;
@@ -70,7 +73,7 @@ function isFast(what: string, run: Run, part: keyof Speed): BenchGoal[] {
 
 const timesRealTimeMin = 30;
 
-/** Each figure's best: which of the runs it was disturbed in is chance. */
+/** Takes the best value of each metric, because noise from other processes hits runs at random. */
 function bestOf(runs: readonly Run[]): Run {
   const best = (clock: keyof Run, part: keyof Speed) => Math.max(...runs.map((run) => run[clock][part]));
   const speedBy = (clock: keyof Run): Speed => ({

@@ -1,4 +1,4 @@
-/** How fast and how large full peers are on virtual time, on the standard workload, and under faults. */
+/** Measures simulation speed and memory for full peers, on the standard workload and under faults. */
 
 import { helpfulAgent } from '../sim/peers/helpful-agent.ts';
 import { PeerWorld } from '../sim/peers/index.ts';
@@ -12,7 +12,7 @@ export interface FullPeersOptions {
   readonly isLong?: boolean;
   /** Sizes of the mesh, smallest first. Default 100 and 300, long also 1,000. */
   readonly peerCounts?: readonly number[];
-  /** The same for a mesh whose directory knows who is where (`index: dht`). Default 300 and 900, long also 3,000 and 10,000. */
+  /** Mesh sizes for `index: dht`. Default 300 and 900, long also 3,000 and 10,000. */
   readonly directoryPeerCounts?: readonly number[];
   /** Virtual seconds measured after all have joined. Default 20, long 60. */
   readonly virtualSeconds?: number;
@@ -22,8 +22,8 @@ export interface FullPeersOptions {
 }
 
 /**
- * Time is processor time of this process: what else runs on the machine makes it at most a third longer. The
- * whole run is judged against the virtual time of its work alone: joining gets no time of its own.
+ * Times are CPU time of this process; other load inflates them by at most a third. The total, which includes joining,
+ * is compared with the virtual time of the workload alone.
  */
 export function measureFullPeers(options: FullPeersOptions = {}): BenchPart {
   const figures: Record<string, number> = {};
@@ -73,7 +73,7 @@ export function measureFullPeers(options: FullPeersOptions = {}): BenchPart {
   }
 }
 
-/** The power of the number of peers with which a figure grows: 1 is linear. */
+/** The exponent with which a metric grows in the number of peers: 1 is linear. */
 function growth(counts: readonly number[], first: number, last: number): number {
   return counts.length < 2 ? 0 : round(Math.log(last / first) / Math.log(counts.at(-1)! / counts[0]!));
 }

@@ -7,7 +7,7 @@ import { AmpError } from '../protocol/errors.ts';
 
 export interface SpawnNodeInit {
   readonly name: string;
-  /** Folder of what it keeps. A second spawn on the same folder is a restart. */
+  /** Data folder. Spawning again with the same folder restarts the node. */
   readonly data: string;
   readonly mesh: string;
   readonly bootstrap?: readonly string[];
@@ -55,13 +55,13 @@ interface ReadyLine {
   readonly readyMs: number;
 }
 
-/** The flags of Node that the command's first line asks for: a spawned node runs as people run it. */
+/** The Node.js flags from the command's shebang line, so that a spawned node runs as it does for users. */
 export function commandFlags(): readonly string[] {
   const [first = ''] = readFileSync(cloneCommand, 'utf8').split('\n', 1);
   return first.split(' ').filter((word) => word.startsWith('--'));
 }
 
-/** Start `ampmesh node`, on loopback unless its flags say where, and wait until it says that it is ready. */
+/** Starts `ampmesh node` and waits until it is ready. It listens on loopback unless the flags set an address. */
 export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
   const isToldWhere = init.flags?.some((flag) => flag === '--listen' || flag === '--join');
   const child = spawn(
@@ -115,7 +115,7 @@ export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
   };
 }
 
-/** The first line that says `ready`; what comes after it is read and dropped, so that the pipe never fills. */
+/** Resolves with the `ready` log line. Later output is read and discarded, so that the pipe never fills. */
 function readyLine(child: ChildProcess, name: string): Promise<ReadyLine> {
   const { promise, resolve, reject } = Promise.withResolvers<ReadyLine>();
   const said: string[] = [];

@@ -17,9 +17,9 @@ import { createRandom } from '../sim/clock/random.ts';
 import { atLeast, type BenchReport, describeMachine, median, spread } from './report.ts';
 
 export interface TeamsBenchOptions {
-  /** Random instances per comparison; 200 unless told. */
+  /** Random instances per comparison. @default 200 */
   readonly instanceCount?: number;
-  /** Rounds of the throughput measurement; 7 unless told. */
+  /** Rounds of the throughput measurement. @default 7 */
   readonly roundCount?: number;
 }
 
@@ -44,7 +44,7 @@ export async function runTeamsBench(options: TeamsBenchOptions = {}): Promise<Be
   };
 }
 
-/** Also the same tasks awarded one after the other, each to the best agent left: what joint allocation gains. */
+/** Compares joint allocation with the optimum, and with greedily awarding each task to the best remaining agent. */
 function measureAllocation(instances: number) {
   const shares: number[] = [];
   const greedyShares: number[] = [];

@@ -7,7 +7,7 @@ import { WebSocket } from 'ws';
 
 export interface DriverRun {
   readonly url: string;
-  /** Of the node; a relay asks for none. */
+  /** The node's access token. A relay needs none. */
   readonly token?: string;
   readonly messageCount: number;
   readonly outstandingMax: number;
@@ -18,7 +18,7 @@ export interface DriverRun {
 
 export interface DriverResult {
   readonly perSecond: number;
-  /** Messages of which the sender heard that they are delivered; only a node says so. */
+  /** Messages for which the sender received a delivery receipt. Relays send no receipts. */
   readonly deliveredCount: number;
   readonly errorCount: number;
 }

@@ -1,7 +1,6 @@
 /**
- * What `bench ws` compares the node with, in a process of its own: a relay between two sockets that parses each
- * message, checks it against the same schema, canonicalises and signs it once, and nothing else; or, as `bare`,
- * one that hands on the text. Prints its port on stdout.
+ * The baseline process of `bench ws`: a WebSocket relay that only parses, validates, canonicalizes and signs each
+ * message. With the argument `bare` it forwards the text unchanged. Prints its port on stdout.
  */
 
 import { type WebSocket, WebSocketServer } from 'ws';

@@ -34,7 +34,7 @@ export async function runWsBench(options: WsBenchOptions = {}): Promise<BenchRep
     name: 'bench',
     data: join(folder, 'node'),
     mesh: `bench-ws-${process.pid}`,
-    // As it is published.
+    // Run the bundled command, as in the published package.
     command: await buildCommand(join(folder, 'package')),
     flags: ['--messages-per-second-max', '1000000'],
     ...(options.execArgv === undefined ? {} : { execArgv: options.execArgv }),

@@ -26,7 +26,7 @@ export interface AgentSearchData {
   readonly queries: readonly LabelledQuery[];
 }
 
-/** All that may be indexed: `id` and `domain` are label keys and stay out. */
+/** The text to index for an agent. It excludes `id` and `domain`, which would leak the labels. */
 export function searchableText(agent: Pick<LabelledAgent, 'name' | 'description' | 'tags'>): string {
   return `${agent.name}. ${agent.description}${agent.tags.length > 0 ? ` ${agent.tags.join(', ')}.` : ''}`;
 }

@@ -1,4 +1,4 @@
-/** Okapi BM25 (Robertson and Zaragoza 2009), k1 1.2, b 0.75: what meaning-based search is measured against. */
+/** Okapi BM25 (Robertson and Zaragoza 2009) with k1 = 1.2 and b = 0.75: the baseline for semantic search. */
 
 const k1 = 1.2;
 const b = 0.75;

@@ -27,9 +27,9 @@ export interface DhtBenchOptions {
   readonly warmUpMs?: number;
   readonly settings?: Partial<DhtSettings>;
   readonly seed?: number;
-  /** Of the texts that the model reads beforehand. */
+  /** Seed of the texts that are embedded before the run. */
   readonly textSeed?: number;
-  /** What nodes have beside the lexicon. */
+  /** What nodes use besides the lexicon: word vectors or the embedding model. */
   readonly layers?: 'words' | 'model';
   readonly progress?: ((line: string) => void) | undefined;
 }
@@ -63,7 +63,9 @@ export async function runDhtBench(options: DhtBenchOptions = {}): Promise<BenchR
 
 type Texts = Pick<DhtSimulationInit, 'makeText' | 'sentences'>;
 
-/** The model cannot be asked in virtual time: it reads a text for each agent beforehand, and newcomers take them again. */
+/**
+ * Embeds one text per agent before the run, because the model cannot run in virtual time. New agents reuse the texts.
+ */
 async function embedTexts(
   nodeCount: number,
   { agentsPerNode = 5, textSeed = 1, progress }: DhtBenchOptions,

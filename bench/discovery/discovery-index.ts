@@ -63,7 +63,9 @@ export async function runDiscoveryIndexBench(options: DiscoveryIndexBenchOptions
   };
 }
 
-/** No filter; one that most records pass; one that few pass, so that the search cannot stop weighing early. */
+/**
+ * Three cases: no filter, a filter that most records pass, and one that few pass (which prevents early termination).
+ */
 const filters: Readonly<Record<string, SearchQuery['filter']>> = {
   none: undefined,
   most: { loadMax: 0.8, cost: { amountMax: 9, unit: 'EUR' } },
@@ -115,7 +117,7 @@ function timePairs(setting: PairSetting) {
   return pairs;
 }
 
-/** The yardstick: four sums, one pass, nothing else. */
+/** The baseline: a single pass of dot products, unrolled four times. */
 function scanFloat32(matrix: Float32Array, query: Float32Array, dimensions: number, out: Float64Array): void {
   for (let row = 0; row < out.length; row++) {
     const start = row * dimensions;
@@ -133,7 +135,7 @@ function scanFloat32(matrix: Float32Array, query: Float32Array, dimensions: numb
   }
 }
 
-/** The way not taken: int8 with integer arithmetic. */
+/** A rejected alternative, for comparison: int8 with integer arithmetic. */
 function scanInt8(matrix: Int8Array, query: Int8Array, dimensions: number, out: Float64Array): void {
   for (let row = 0; row < out.length; row++) {
     const start = row * dimensions;

@@ -1,4 +1,4 @@
-/** `bench discovery`: a node's search with the sentence model and without, and each layer of its vectors alone. */
+/** `bench discovery`: measures search quality with and without the embedding model, and for each vector layer alone. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { examplesOf } from '../../discovery/capability-record.ts';
@@ -27,7 +27,7 @@ import { chosenModel, embedByModel } from './model-vectors.ts';
 
 const sets = fileURLToPath(new URL('../../test/data/agent-search/', import.meta.url));
 
-/** Without a folder: the queries of the unseen trades, among the agents of all sets. */
+/** Without a folder, runs the queries of the held-out domains against the agents of all data sets. */
 export async function runLayersBench(
   folder?: string,
   progress?: (line: string) => void,
@@ -92,7 +92,7 @@ export async function runLayersBench(
     if (name.startsWith('recall5.')) figures[name] = value;
   for (const name of ['without-model', 'lexicon-alone'] as const)
     [figures[`${name}.woken.right`], figures[`${name}.woken.wrong`]] = countWoken(data, others[name]);
-  // How hard somebody else's set is, is not known here: it has the lower goals of the lexicon.
+  // The difficulty of a user's data set is unknown, so the lower goals of the lexicon apply.
   const goals =
     folder !== undefined
       ? goalsFor(figures)
@@ -116,7 +116,7 @@ function readUnseen(): AgentSearchData {
   };
 }
 
-/** The shares of the agents of grade 3, and of those without a grade, that a query wakes as a broadcast. */
+/** The shares of highly relevant (grade 3) and of irrelevant agents that a broadcast of the query would activate. */
 function countWoken(
   { agents, queries }: AgentSearchData,
   embed: (text: string) => Int8Array,

@@ -12,7 +12,7 @@ import {
 } from './agent-search-data.ts';
 import { createBm25 } from './bm25.ts';
 
-/** Any embedder, at once or later: one vector per text, in order. */
+/** A synchronous or asynchronous embedder that returns one vector per text, in order. */
 export interface BenchEmbedder {
   readonly space: string;
   readonly dimensions: number;
@@ -49,7 +49,7 @@ export async function runDiscoveryBench(options: DiscoveryBenchOptions): Promise
   return { bench: 'discovery', machine: describeMachine(), figures, goals: goalsFor(figures, embedder) };
 }
 
-/** The built-in embedder in the bench's shape. */
+/** Adapts the built-in embedder to {@link BenchEmbedder}. */
 export function wrapBuiltin(embedder = createBuiltinEmbedder()): BenchEmbedder {
   return { ...embedder, embedAll: (texts) => texts.map((text) => embedder.embed(text)) };
 }
@@ -76,7 +76,7 @@ async function rankSemantically(
   );
 }
 
-/** The figures of one way to make vectors. */
+/** Computes the search quality metrics of one embedding function. */
 export function judgeVectors(
   data: AgentSearchData,
   embed: (text: string) => Int8Array,
@@ -158,9 +158,9 @@ function addHalves(
 
 interface Judged {
   readonly ndcg5: number;
-  /** Over grades of 2 and more. NaN when there are none. */
+  /** Recall at 5, counting grades of 2 and above. NaN if the query has no such label. */
   readonly recall5: number;
-  /** Of the first agent of grade 3. NaN when there is none. */
+  /** Reciprocal rank of the first agent of grade 3. NaN if there is none. */
   readonly mrr: number;
 }
 
@@ -183,7 +183,7 @@ function gain(grades: readonly number[]): number {
   return grades.reduce((sum, grade, at) => sum + (2 ** grade - 1) / Math.log2(at + 2), 0);
 }
 
-/** Of the numbers there are; NaN means that a query has no label for the figure. */
+/** The mean, ignoring NaN (queries without a label for this metric). */
 function mean(values: readonly number[]): number {
   const known = values.filter((value) => !Number.isNaN(value));
   return known.length === 0 ? 0 : known.reduce((sum, value) => sum + value, 0) / known.length;
@@ -192,8 +192,8 @@ function mean(values: readonly number[]): number {
 const wordsPerText = 12;
 
 /**
- * Texts of 12 words, cut from the set's own texts at changing places, so that words recur as in real use. The
- * built-in embedder is judged in processor time, all threads together: what one core does when nobody else wants it.
+ * Measures embedding throughput on 12-word excerpts of the data set, so that words recur as in real use. The built-in
+ * embedder is timed in CPU time of all threads, which equals the time on one idle core.
  */
 async function measureSpeed(
   embedder: BenchEmbedder,

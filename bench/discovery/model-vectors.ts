@@ -9,7 +9,7 @@ import {
 const chosenKind = () => (process.env.AMPMESH_EMBEDDER === 'multilingual' ? 'multilingual' : 'auto');
 export const chosenModel = () => sentenceModels[chosenKind()];
 
-/** By text, as an annex carries them; `undefined` where a node would run without a model. */
+/** Returns a quantized vector for each text, or `undefined` if a node would run without an embedding model. */
 export async function embedByModel(
   texts: readonly string[],
   progress?: (line: string) => void,

@@ -1,10 +1,10 @@
-/** What many authors cost in memory: their chains in the replica, their claims in the graph. */
+/** Measures the memory that many authors use: their frame chains in the replica and their claims in the graph. */
 import { createGraph, type Frame } from '../../crdt/index.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { heapBytes } from '../full-collection.ts';
 import { makeFrames, makeWriter, newReplica } from './graph-workload.ts';
 
-/** Claims of each author, one a frame, authors interleaved. */
+/** Claims per author. Each frame holds one claim, and authors are interleaved. */
 const rounds = 20;
 
 export interface ManyAuthors {
@@ -16,16 +16,16 @@ export interface ManyAuthors {
 }
 
 /**
- * Growth of `heapUsed` and `arrayBuffers` after full collections: first while a replica takes in all frames, then
- * while a graph takes in all entries. The frames given stay alive all the while and are not counted, as a node
- * keeps them on disk; what the replica keeps of them (members, epoch and author names) is shared with them.
+ * Measures the growth of `heapUsed` and `arrayBuffers` after full collections: first while a replica ingests all
+ * frames, then while a graph ingests all entries. The input frames are not counted, because a node stores them on disk.
+ * The replica shares some strings with them (members, epochs, authors).
  */
 export function measureManyAuthors(authorCount: number): ManyAuthors {
   const writers = Array.from({ length: authorCount }, makeWriter);
   const replica = newReplica();
   const graph = createGraph();
   const frames = makeFrames(writers, authorCount * rounds, 1, false);
-  // Texts built piece by piece are joined now, so that their pieces do not go while the replica is measured.
+  // Flatten concatenated strings now, so that their parts are not freed during the measurement.
   for (const { frame } of frames) for (const text of [frame.prev, frame.epoch, frame.author]) /$/.test(text);
   const before = heapBytes();
   const startedAt = performance.now();
@@ -39,7 +39,7 @@ export function measureManyAuthors(authorCount: number): ManyAuthors {
   const beforeGraph = heapBytes();
   for (const entry of replica.entries()) graph.view.apply([entry]);
   const graphBytes = heapBytes() - beforeGraph;
-  // Kept alive until here, so that what is measured is not their going.
+  // Use the objects here, so that they are not garbage collected before the measurement.
   const isWhole =
     frames.every(({ frame }) => frame.seq < rounds) &&
     graph.view.nodes.size === frames.length &&

@@ -1,4 +1,4 @@
-/** How fast frames become answers: the live path of a node against raw Yjs, and against verification alone. */
+/** Measures how fast received frames become queryable, compared with raw Yjs and with signature verification alone. */
 import { verify } from 'node:crypto';
 import * as Y from 'yjs';
 import { rootName } from '../../crdt/frames/index.ts';
@@ -8,12 +8,12 @@ import { median, spread } from '../report.ts';
 import { benchClaimOf, hash, isContradiction, newReplica, type Signed } from './graph-workload.ts';
 
 /**
- * The whole way of a frame: sealed from its content (which hashes it), verified, judged by chain and grammar, its
- * row made, its entries in the graph; then the graph is asked for the status of a claim of this frame, with its
- * conflicts, and for all that is said of that subject and predicate. At the end all conflicts are listed.
+ * Runs the full path of each frame: hash, verify, validate against chain and grammar, build the storage row, and update
+ * the graph. It then queries one claim of the frame and all claims with the same subject and predicate. At the end it
+ * lists all conflicts.
  *
- * The live path opens no Yjs document: the grammar reads the same update. `documents` opens one for each author
- * all the same and applies every update, as a node does on demand for editors, exports and audits.
+ * The normal path opens no Yjs document. With `documents`, it also applies every update to one document per author, as
+ * a node does on demand for editors, exports and audits.
  */
 export function runOurs(
   frames: readonly Signed[],
@@ -41,7 +41,7 @@ export function runOurs(
   return performance.now() - startedAt;
 }
 
-/** Ask for claim number `n`, the last of its frame, and for what is said of its subject. */
+/** Checks the query results for claim `n`, the last of its frame, and for its subject. */
 function checkAnswers(view: GraphView, frame: Frame, n: number): void {
   const { key, value } = benchClaimOf(n);
   const found = view.find(`${frame.author}/${key.slice(2)}`);

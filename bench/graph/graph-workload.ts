@@ -1,4 +1,4 @@
-/** Authors, claims and signed frames for the benchmark of the shared memory. */
+/** Authors, claims and signed frames for the knowledge graph benchmark. */
 import {
   createPrivateKey,
   createPublicKey,
@@ -23,9 +23,9 @@ import { encodeDid } from '../../protocol/did.ts';
 
 export const mesh = 'bench';
 export const space = 'commons';
-/** As today's clocks give it: a number that an engine does not keep in one word. */
+/** A realistic timestamp, too large for V8's small-integer representation. */
 const startAtMs = 1_790_000_000_000;
-/** One claim of so many gives another value than an earlier one for the same subject and predicate. */
+/** One in this many claims contradicts an earlier claim with the same subject and predicate. */
 export const conflictEvery = 100;
 /** How far back the contradicted claim is: one frame of 50, so that with many authors two of them disagree. */
 const conflictDistance = 50;
@@ -62,7 +62,7 @@ export function makeWriter(): BenchWriter {
   };
 }
 
-/** The claim number `n`: about a subject of its own, or against an earlier claim. */
+/** Builds claim `n`, which either has a new subject or contradicts an earlier claim. */
 export function benchClaimOf(n: number): { key: string; value: Record<string, string | number> } {
   const isAgainst = isContradiction(n);
   const part = isAgainst ? n - conflictDistance : n;

@@ -1,7 +1,7 @@
 /**
- * What the shared memory costs: frames verified, judged, kept and answering in the view, against the floor of
- * raw Yjs applying the same updates with one SHA-256 and one verification each; compaction, opening from disk,
- * questions by meaning, and memory.
+ * Benchmarks the knowledge graph: verifying, validating, storing and querying frames. The baseline is raw Yjs applying
+ * the same updates with one SHA-256 and one signature check each. Also measures compaction, loading from disk, semantic
+ * search and memory use.
  */
 
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
@@ -23,7 +23,7 @@ export interface GraphBenchOptions {
   readonly claimCount?: number;
   /** Interleaved pairs. Default 5. */
   readonly pairCount?: number;
-  /** Claims and entities of the opening and meaning figures. Default 100 000. */
+  /** Claims and entities in the loading and semantic search measurements. Default 100 000. */
   readonly largeCount?: number;
   /** Authors of the memory figure, 20 claims each. Default 10 000. */
   readonly authorCount?: number;
@@ -33,7 +33,7 @@ const dimensions = 256;
 const claimsPerFrame = 50;
 const mb = 1_000_000;
 
-/** Run every figure of the shared memory. */
+/** Runs all knowledge graph measurements. */
 export async function runGraphBench(options: GraphBenchOptions = {}): Promise<BenchReport> {
   const { claimCount = 20_000, pairCount = 5, largeCount = 100_000, authorCount = 10_000 } = options;
   const one = makeFrames([makeWriter()], claimCount / claimsPerFrame, claimsPerFrame);
@@ -107,18 +107,18 @@ export async function runGraphBench(options: GraphBenchOptions = {}): Promise<Be
   return { bench: 'graph', machine: describeMachine(), figures, goals };
 }
 
-/** Of the first frame, as it is stored: key and value. */
+/** Stored size of a frame: key plus value. */
 function rowBytes({ frame }: Signed): number {
   const { key, value } = persistFrame(frame, hash);
   return key.length + value!.length;
 }
 
-/** As it is told when it is new. */
+/** Size of a new frame as it is gossiped. */
 function recordBytes({ frame }: Signed): number {
   return JSON.stringify(toFrameRecord(frame)).length;
 }
 
-/** Of one of the first frames in a page, as it is sent to who lacks it: base64url. */
+/** Mean size of a frame in a base64url sync page, over the first eight frames. */
 function pageBytes(frames: readonly Signed[]): number {
   const run = frames.slice(0, 8).map(({ frame }) => frame);
   return (encodeRun(run).length * 4) / 3 / run.length;
@@ -147,7 +147,7 @@ function measureCompaction(pairCount: number): { oursMs: number; mergeMs: number
   return { oursMs: median(ours), mergeMs: median(merge), ratio: median(ratios) };
 }
 
-/** Write a space into a node's store, close it, and open it again: from the file to the last answer. */
+/** Stores a space, closes the store, and measures the time from reopening the file until queries are answered. */
 function measureOpening(count: number): { openMs: number; fileBytes: number } {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-'));
   const file = join(folder, 'node.sqlite');
@@ -181,7 +181,7 @@ function measureOpening(count: number): { openMs: number; fileBytes: number } {
   }
 }
 
-/** Median ms of exact queries by meaning over `count` vectors, with the filter of a query. */
+/** Median duration in ms of an exact, filtered semantic search over `count` vectors. */
 function measureMeaning(count: number): number {
   const graph = createGraph();
   const vectors = new EntityVectorIndex(dimensions);

@@ -1,4 +1,4 @@
-/** What goes into the asker's side of a contract, and what comes out. */
+/** The inputs and effects of the requester's side of a contract. */
 
 import type { Did } from '../brand.ts';
 import type { Amount } from '../budget/amount.ts';
@@ -39,9 +39,9 @@ export type InitiatorInput =
   | { readonly type: 'failure-received'; readonly atMs: number; readonly from: Did; readonly body: Failure }
   /** Every called agent has answered, so bidding ends before its deadline. */
   | { readonly type: 'close-call'; readonly atMs: number }
-  /** The asker's own wish to stop. */
+  /** The requester cancels the call. */
   | { readonly type: 'withdraw-call'; readonly atMs: number }
-  /** The asker's verdict on an accepted result, 0 to 1. */
+  /** The requester's rating of an accepted result, from 0 to 1. */
   | { readonly type: 'judge-result'; readonly atMs: number; readonly quality: number }
   /** First input after a restart from a saved state. */
   | { readonly type: 'recovered'; readonly atMs: number }
@@ -62,7 +62,7 @@ export type ContractOutcome =
       readonly winner: Did;
       readonly fencing: number;
       readonly result: Result;
-      /** What the asker pays: never above the grant. */
+      /** The amount charged to the requester, capped at the grant. */
       readonly charged: Amount;
     }
   | { readonly kind: 'failure'; readonly reason: string; readonly partial?: Content }
@@ -74,7 +74,7 @@ export type InitiatorEffect =
   | { readonly type: 'send-award'; readonly to: readonly Did[]; readonly body: Award }
   | { readonly type: 'send-cancel'; readonly to: readonly Did[]; readonly body: Cancel }
   | { readonly type: 'send-error'; readonly to: Did; readonly code: ErrorCode; readonly reason: string }
-  /** Move the amount out of the asker's ledger. */
+  /** Deducts the amount from the requester's ledger. */
   | { readonly type: 'grant'; readonly fencing: number; readonly to: Did; readonly amount: Amount }
   /** Close that grant: charge `spent`, take `returned` back. */
   | {
@@ -83,7 +83,7 @@ export type InitiatorEffect =
       readonly spent: Amount;
       readonly returned: Amount;
     }
-  /** For the reputation of `about`. */
+  /** Reports a fault that affects the reputation of the agent `about`. */
   | { readonly type: 'report-fault'; readonly about: Did; readonly fault: Fault }
   | { readonly type: 'show-progress'; readonly from: Did; readonly body: Progress }
   | { readonly type: 'show-partial'; readonly from: Did; readonly body: Partial }
@@ -96,6 +96,6 @@ export interface InitiatorComponents {
 export interface InitiatorInit {
   readonly self: Did;
   readonly cfp: Cfp;
-  /** A state this machine once persisted; then `recovered` is the first input. */
+  /** A previously persisted state. If it is given, the first input must be `recovered`. */
   readonly saved?: string;
 }

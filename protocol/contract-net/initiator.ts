@@ -1,8 +1,8 @@
 /**
- * The asker's side of one contract: call, collect bids, award, watch the winner, end.
+ * The requester's side of one contract: call for proposals, collect bids, award, monitor the winner and finish.
  *
- * It ends exactly once, in `result`, `failure` or `void`. Each award has a higher fencing than the last, made
- * durable before it leaves; a result counts only from the present winner under the present fencing.
+ * It ends exactly once, with `result`, `failure` or `void`. Each award has a higher fencing token than the last and is
+ * persisted before it is sent. A result counts only from the current winner with the current token.
  * @see FIPA SC00029H; fencing: Gray and Cheriton, Leases, 1989; Kleppmann, How to do distributed locking, 2016
  */
 
@@ -28,9 +28,12 @@ import type {
   InitiatorInput,
 } from './initiator-types.ts';
 
-/** Judgement: a task that four agents could not do needs another call, not a fifth try. */
+/** Heuristic: a task that four agents failed needs a new call for proposals, not a fifth attempt. */
 export const awardsPerCallMax = 4;
-/** Claimed minus judged quality above this is a lie rather than bad luck. Judgement. */
+/**
+ * If claimed quality exceeds rated quality by more than this, the bidder is reported for overclaiming. A heuristic
+ * value.
+ */
 export const overclaimTolerance = 0.3;
 
 interface SeenBid {
@@ -39,7 +42,7 @@ interface SeenBid {
   readonly reputation: number;
   /** Absent while sealed. */
   offer?: BidOffer;
-  /** Awarded once already, or not to be trusted. */
+  /** True if the bid is no longer eligible, because it was already awarded or its bidder is untrustworthy. */
   spoiled?: boolean;
 }
 
@@ -197,7 +200,7 @@ export function createInitiator(
     return end(failureOutcome('no-bidder-delivered'), 'failed');
   }
 
-  /** A lower fencing, another sender, another task: nothing that the present award does not cover has effect. */
+  /** Ignores a message unless it is from the current winner, for this task, with the current fencing token. */
   function ignoreUnlessWinner(input: {
     from: Did;
     body: { task: string; fencing: number };
@@ -248,7 +251,7 @@ export function createInitiator(
     return [{ type: 'report-fault', about: winner, fault: 'overclaimed-quality' }];
   }
 
-  /** After a crash the winner gets a fresh lease, and hears its award again: both are harmless. */
+  /** Recovers after a crash. The winner gets a new lease and its award again, both of which are idempotent. */
   function recover(atMs: number): readonly InitiatorEffect[] {
     const timers = [armTimer('deadline', cfp.deadlineAt), armTimer('end', cfp.endsAt)];
     switch (state.phase) {
@@ -297,7 +300,9 @@ export function createInitiator(
     );
   }
 
-  /** What a silent worker spent is unknown, so its whole grant counts as spent. */
+  /**
+   * Re-awards the task after the winner's lease expired. Its spending is unknown, so its whole grant counts as spent.
+   */
   function replaceSilentWinner(atMs: number): readonly InitiatorEffect[] {
     const { grant, winner } = state.award!;
     return awardNext(atMs, [...settle(grant), { type: 'report-fault', about: winner, fault: 'went-silent' }]);

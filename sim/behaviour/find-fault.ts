@@ -1,4 +1,4 @@
-/** A look at a behaviour before anything is run: can its module be loaded, and does it make agents? */
+/** Validates a behaviour before a run: its module must load and must create agents. */
 import { createContext, Script } from 'node:vm';
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -6,17 +6,17 @@ import { RandomStream } from '../clock/random.ts';
 import type { BehaviourProgram } from './program.ts';
 import { Realm } from './realm.ts';
 
-/** What loading a module and making all agents may take, ms. Judgement: both take a few. */
+/** Time limit for loading a module and creating all agents, which normally takes a few milliseconds. */
 const makingMsMax = 10_000;
 
 export interface BehaviourFault {
-  /** Of the scenario: what is to be corrected, or what names it. */
+  /** The scenario key to which the error is attributed. */
   readonly key: 'behaviour' | 'settings';
   /** One sentence without its full stop, with file and line. */
   readonly problem: string;
 }
 
-/** By program, then by settings: a sweep asks at every point of its grid. */
+/** Cached results by program and settings, because a sweep validates every point of its grid. */
 const looked = new WeakMap<BehaviourProgram, Map<string, BehaviourFault | undefined>>();
 
 /**
@@ -48,14 +48,14 @@ export function findFault(
   return known.get(key);
 }
 
-/** What goes wrong in `makeAll`, which runs the user's code. */
+/** Runs `makeAll`, which calls user code, and returns its error, if any. */
 export function tryMaking(
   program: BehaviourProgram,
   agentCount: number,
   makeAll: () => void,
 ): BehaviourFault | undefined {
   try {
-    // The one way to end a loop that never does: Node stops whatever runs inside this call.
+    // A `vm` timeout is the only way to interrupt an infinite loop in user code.
     new Script('makeAll()').runInContext(createContext({ makeAll }), { timeout: makingMsMax });
     return undefined;
   } catch (error) {

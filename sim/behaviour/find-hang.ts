@@ -1,17 +1,15 @@
-/** What a thread is busy with that has not come back: it is stopped where it is, and asked. */
+/** Diagnoses an unresponsive worker thread by pausing it in the debugger and reading its stack. */
 import { Session } from 'node:inspector';
 import type { Worker } from 'node:worker_threads';
 import { PlaceFinder, textName } from './places.ts';
 import type { BehaviourProgram } from './program.ts';
 
-/** A thread that cannot even be asked is ended all the same. */
+/** Time limit for the diagnosis. The thread is terminated even if it does not respond. */
 const answerMsMax = 5_000;
-/** Of the memory that a thread may have: beyond it nearly all time goes into looking for more. */
+/** Share of the heap limit above which a thread spends nearly all its time in garbage collection. */
 const fullShare = 0.9;
 
-/**
- * The end of a sentence about an agent: where it hangs, and why, as far as that can be told.
- */
+/** Returns the end of an error sentence that says where an agent hangs and, if known, why. */
 export async function findHang(worker: Worker, program: BehaviourProgram | undefined): Promise<string> {
   const memory = await inTime(worker.getHeapStatistics());
   const stack = await readStack(worker.threadId);
@@ -28,7 +26,7 @@ function inTime<T>(answer: Promise<T>): Promise<T | undefined> {
   return Promise.race([answer.catch(() => undefined), late]);
 }
 
-/** As the worker's debugger speaks, in the parts that are read here. */
+/** The fields of an inspector protocol message that are used here. */
 interface Said {
   readonly id?: number;
   readonly method?: string;
@@ -45,7 +43,7 @@ interface Said {
   };
 }
 
-/** Pauses the thread for a moment; the answer names its places as the stack of an error does. */
+/** Briefly pauses the thread and returns its call stack in the format of `Error.stack`. */
 function readStack(threadId: number): Promise<string | undefined> {
   const session = new Session();
   session.connect();
@@ -81,5 +79,5 @@ function readStack(threadId: number): Promise<string | undefined> {
   return inTime(paused).finally(() => session.disconnect());
 }
 
-/** Its answer means that the thread goes on by itself. */
+/** Id of the last inspector request. Its reply means that the thread has resumed. */
 const lastCall = 2;

@@ -1,6 +1,6 @@
 /**
- * A user's module, run anew in a context of its own, so that none of its variables outlives a run. Its globals have no
- * clock and no generator, and what it throws names its place in the user's files.
+ * Loads a user's module in a fresh `vm` context, so that no variable outlives a run. The context has no clock and no
+ * random generator, and errors are mapped to locations in the user's files.
  * @see https://nodejs.org/api/vm.html (`vm.constants.DONT_CONTEXTIFY` makes an ordinary global object)
  */
 import { constants, createContext, Script } from 'node:vm';
@@ -13,7 +13,7 @@ import { PlaceFinder, textName } from './places.ts';
 import type { BehaviourProgram } from './program.ts';
 import { enterAgent, leaveAgent, noAgent } from './pulse.ts';
 
-/** Of this realm, so that what Node makes of bytes and texts is what the module calls so. */
+/** Globals shared with the host realm, so that `instanceof` works on values that Node.js creates. */
 const lent = {
   ArrayBuffer,
   Uint8Array,
@@ -28,7 +28,7 @@ const lent = {
   structuredClone,
 };
 
-/** When memory is collected is nobody's choice. */
+/** Globals that are removed because they expose the nondeterministic timing of garbage collection. */
 const collected = ['WeakRef', 'FinalizationRegistry'];
 
 type Exports = Readonly<Record<string, unknown>>;
@@ -41,10 +41,10 @@ export class FreshModule {
   readonly #places: PlaceFinder;
   readonly #outside: OutsideReader;
   #exports: Exports = {};
-  /** The first forbidden call: the module may catch what it threw, and the run is spoilt all the same. */
+  /** The first forbidden call. It fails the run even if the module catches the error. */
   #refused: AmpError | undefined;
 
-  /** @param outside notes what the module reads beside its own text */
+  /** @param outside records the files and environment variables that the module reads */
   constructor(program: BehaviourProgram, outside: OutsideReader) {
     this.#program = program;
     this.#outside = outside;
@@ -57,9 +57,9 @@ export class FreshModule {
   }
 
   /**
-   * Run the module; its default export is a function.
-   * @param replaced by name of a module of Node, the parts that a simulation has its own of
-   * @throws AmpError AMP-1506 for a module that exports no function, AMP-1905 and 1907 for one that cannot be run
+   * Evaluates the module, whose default export must be a function.
+   * @param replaced simulated replacements for exports of Node.js modules, by module name
+   * @throws AmpError AMP-1506 if the module exports no function; AMP-1905 or AMP-1907 if it cannot run
    */
   load(replaced: Readonly<Record<string, object>> = {}): Exports {
     const { path, code } = this.#program;
@@ -77,7 +77,7 @@ export class FreshModule {
     return this.#exports;
   }
 
-  /** `given` over what the module exports as `settings`. @throws AmpError AMP-1506 */
+  /** Merges `given` over the module's exported `settings`. @throws AmpError AMP-1506 */
   fit(given: BehaviourSettings = {}): BehaviourSettings {
     const fitted = fitSettings(this.#exports.settings, given);
     if ('fault' in fitted) throw badBehaviour(`${this.#program.path} ${fitted.fault}`, 'settings');
@@ -98,7 +98,7 @@ export class FreshModule {
     }
   }
 
-  /** End the run because of a call that would not give the same again. */
+  /** Fails the run because of a nondeterministic call. */
   refuse(call: string, advice = 'time and chance are `context.nowMs()` and `context.random()`'): never {
     const place = this.#places.find(new Error(call).stack);
     const what = `${call} was called inside a simulated run${place === undefined ? '' : ` (${place})`}; ${advice}.`;
@@ -115,7 +115,7 @@ export class FreshModule {
   }
 }
 
-/** `problem` is a sentence without its full stop, `key` where in a scenario it lies. */
+/** `problem` is a sentence without a full stop. `key` is the scenario key that caused it. */
 export function badBehaviour(problem: string, key = 'behaviour'): AmpError {
   return new AmpError('AMP-1506', `${problem.replace(/^the/, 'The')}.`, { problem, key });
 }

@@ -1,9 +1,9 @@
 /**
- * One's own behaviour in a simulation: read once, run anew in a realm of its own for each run.
+ * User-defined agent behaviour for simulations. It is bundled once and evaluated in a fresh realm for each run.
  *
  * @example
  * const read = readProgram('./my-swarm.ts');
- * if (read.ok) world = new PeerWorld({ ...init, behaviour: new Realm(read.value).make });
+ *   if (read.ok) world = new PeerWorld({ ...init, behaviour: new Realm(read.value).make });
  */
 export { findFault, tryMaking } from './find-fault.ts';
 export { findHang } from './find-hang.ts';

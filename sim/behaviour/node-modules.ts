@@ -1,4 +1,4 @@
-/** Node's own modules as a simulated behaviour has them: those that only reckon, and of the others what is harmless. */
+/** The Node.js modules available to a simulated behaviour: pure modules in full, and safe functions of the others. */
 import { createRequire } from 'node:module';
 import type { RefuseCall } from '../check/tripwire.ts';
 import type { OutsideReader } from './outside.ts';
@@ -7,7 +7,7 @@ const loadReal = createRequire(import.meta.url);
 
 const plainModules = ['assert', 'buffer', 'events', 'path', 'querystring', 'string_decoder', 'url', 'util'];
 
-/** What is written, nobody reads back unseen. */
+/** Allowed functions of impure modules. Writing files is safe because every read is recorded. */
 const harmless: Readonly<Record<string, readonly string[]>> = {
   crypto: ['createHash', 'createHmac', 'hash', 'getHashes', 'timingSafeEqual'],
   fs: ['writeFileSync', 'appendFileSync', 'mkdirSync'],
@@ -15,7 +15,7 @@ const harmless: Readonly<Record<string, readonly string[]>> = {
   process: ['cwd', 'emitWarning'],
 };
 
-/** `require` for a behaviour: every other function of a module ends the run when it is called. */
+/** Creates the `require` of a behaviour. Calling a function that is not allowed fails the run. */
 export function createNodeModules(
   outside: OutsideReader,
   refuse: RefuseCall,
@@ -44,7 +44,7 @@ function restrict(
   const names = Object.getOwnPropertyNames(real);
   const read = (name: string): unknown => {
     if (name in own) return Reflect.get(own, name);
-    // Asked for by name alone: some are deprecated, and say so when they are looked at.
+    // Read lazily, because accessing a deprecated export prints a warning.
     const value: unknown = Reflect.get(real, name);
     if (typeof value !== 'function' || allowed.includes(name)) return value;
     const wire = () => refuse(`${module}.${name}`);

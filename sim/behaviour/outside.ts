@@ -1,6 +1,6 @@
 /**
- * What a simulated behaviour takes from outside its own text: files that it reads and variables of the environment.
- * Each is noted with a hash, so that a finished run counts only as long as all of it is what it was.
+ * Records hashes of the files and environment variables that a behaviour reads. A stored run stays valid only while
+ * these inputs are unchanged.
  */
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
@@ -8,7 +8,7 @@ import { relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readAnswers } from '../llm/index.ts';
 
-/** `file answers.json`, `env SIZE` or `answer <id> <file>` to a hash of its content; `none` for what was not there. */
+/** Maps `file answers.json`, `env SIZE` or `answer <id> <file>` to a content hash, or to `none` if it was missing. */
 export type Outside = Readonly<Record<string, string>>;
 
 const none = 'none';
@@ -41,12 +41,12 @@ export class OutsideReader {
     },
   });
 
-  /** An answer of a language model, by its id in the file that keeps it. */
+  /** Records the use of an LLM response, identified by its id and its recording file. */
   noteAnswer(id: string, path: string): void {
     this.#note('answer', `${id} ${nameOf(path)}`);
   }
 
-  /** In the order of names. */
+  /** The recorded inputs, sorted by name. */
   noted(): Outside {
     return Object.fromEntries([...this.#noted].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
@@ -57,12 +57,12 @@ export class OutsideReader {
   }
 }
 
-/** The first that is no longer what it was, such as `file answers.json`. */
+/** Returns the first input that has changed, such as `file answers.json`. */
 export function findChanged(outside: Outside = {}): string | undefined {
   return Object.keys(outside).find((key) => hashOf(key) !== outside[key]);
 }
 
-/** The same wherever the whole folder lies. */
+/** A relative path, so that moving the project folder does not change it. */
 function nameOf(path: fs.PathLike): string {
   return relative('', resolve(path instanceof URL ? fileURLToPath(path) : String(path)));
 }

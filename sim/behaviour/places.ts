@@ -1,10 +1,10 @@
-/** Places of a behaviour's one text, as places of the files that it was made from. */
+/** Maps locations in a behaviour's bundle to locations in its source files. */
 import { SourceMap } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type { BehaviourProgram } from './program.ts';
 
-/** How the text is called in stacks. */
+/** The bundle's file name in stack traces. */
 export const textName = 'ampmesh-behaviour.js';
 
 interface Place {
@@ -29,7 +29,10 @@ export class PlaceFinder {
     this.#program = program;
   }
 
-  /** `agents/rumour.ts:12:5`: the innermost of one's own, if any; `undefined` when the text is not in the stack. */
+  /**
+   * Returns the innermost location in user code, such as `agents/rumour.ts:12:5`; `undefined` if the stack has no frame
+   * of the bundle.
+   */
   find(stack: string | undefined): string | undefined {
     const places = this.#list(stack);
     const own = places.filter(({ file }) => !file.includes('node_modules'));
@@ -37,7 +40,7 @@ export class PlaceFinder {
     return place && `${relative('', place.file)}:${place.line}:${place.column}`;
   }
 
-  /** What `import.meta` says in whichever module asks: {@link BehaviourProgram.code} asks here. */
+  /** Stands in for `import.meta` in {@link BehaviourProgram.code}. It finds the calling module from the stack. */
   readonly ownAddress = Object.defineProperties(
     {},
     {

@@ -1,6 +1,6 @@
 /**
- * A behaviour and all that it imports, read at one moment as one text. Every run of an experiment, on every worker, is
- * of this text, whatever is edited meanwhile; and what it was made from names the runs.
+ * Bundles a behaviour and its imports. All runs of an experiment use this snapshot, even if the files are edited
+ * meanwhile, and the hash of its sources identifies the runs.
  */
 import { createHash } from 'node:crypto';
 import { type BigIntStats, existsSync, statSync } from 'node:fs';
@@ -11,15 +11,15 @@ import type { BuildFailure, BuildResult } from 'esbuild';
 
 /** Plain data: it travels to workers. */
 export interface BehaviourProgram {
-  /** As the scenario names it. */
+  /** The path given in the scenario. */
   readonly path: string;
-  /** Where the paths of {@link map} start. */
+  /** Base folder of the paths in {@link map}. */
   readonly folder: string;
   /** The body of a CommonJS module. */
   readonly code: string;
   /** Source map of {@link code}. */
   readonly map: string;
-  /** Of the behaviour's own text and of all that it imports, by name and content. */
+  /** Hash of the names and contents of the behaviour and all its imports. */
   readonly hash: string;
 }
 
@@ -35,10 +35,10 @@ interface Known {
 }
 
 const require = createRequire(import.meta.url);
-/** By whole path: a sweep looks at the same behaviour at every point of its grid. */
+/** Cache by absolute path, because a sweep reads the same behaviour at every point of its grid. */
 const known = new Map<string, Known>();
 
-/** A module's own address is the one thing that a common text takes from it; the realm gives it back. */
+/** Bundling loses each module's location, so these expressions are redirected to getters that the realm provides. */
 const ownAddress = {
   'import.meta.url': 'ampmeshModule.url',
   'import.meta.filename': 'ampmeshModule.filename',
@@ -94,7 +94,7 @@ function describeWriting(file: string): string {
   return found === undefined ? 'gone' : `${found.mtimeNs} ${found.ctimeNs} ${found.size}`;
 }
 
-/** The map holds each source as it was read. A checkout may have turned line ends: the code is the same. */
+/** Hashes the sources in the source map. Line endings are normalized, because a checkout may convert them. */
 function hashSources(map: string): string {
   const { sources, sourcesContent } = JSON.parse(map) as { sources: string[]; sourcesContent: string[] };
   const hash = createHash('sha256');

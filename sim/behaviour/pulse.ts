@@ -1,6 +1,6 @@
 /**
- * Where a worker thread shows from outside that its run goes on: which agent is being called, and how many calls there
- * were. A loop that never ends leaves both as they are.
+ * A progress indicator in shared memory: the agent that a worker thread is calling, and the number of calls so far.
+ * Neither changes during an infinite loop, which lets the parent detect a hang.
  */
 import { workerData } from 'node:worker_threads';
 
@@ -9,12 +9,12 @@ export interface Pulse {
   readonly cells: Int32Array;
 }
 
-/** Data for a new worker, which finds it again here. */
+/** Creates the `workerData` for a new worker thread. */
 export function createPulse(): Pulse {
   return { cells: new Int32Array(new SharedArrayBuffer(8)) };
 }
 
-/** Of this thread; in one that nobody watches it is seen by nobody. */
+/** This thread's progress cells. An unmonitored thread gets private ones. */
 const own: Int32Array =
   workerData !== null && typeof workerData === 'object' && 'cells' in workerData
     ? (workerData as Pulse).cells

@@ -26,8 +26,8 @@ export class Realm {
   #environment: unknown;
 
   /**
-   * @param outside notes what the behaviour reads beside its own text
-   * @throws AmpError AMP-1506 for a module that exports no factory, AMP-1905 and 1907 for one that cannot be run
+   * @param outside records the files and environment variables that the behaviour reads
+   * @throws AmpError AMP-1506 if the module exports no factory; AMP-1905 or AMP-1907 if it cannot run
    */
   constructor(program: BehaviourProgram, outside = new OutsideReader()) {
     this.#path = program.path;
@@ -72,7 +72,7 @@ export class Realm {
     return this.#watch(index, made);
   };
 
-  /** The same agent, whose faults name their place. */
+  /** Wraps an agent so that its errors include a source location. */
   #watch(index: number, made: Behaviour): Behaviour {
     return {
       get capability() {
@@ -83,7 +83,7 @@ export class Realm {
     };
   }
 
-  /** What a behaviour would do after waiting never happens, so a promise as answer is refused. */
+  /** Calls a handler and rejects a returned promise, because code after an `await` would never run. */
   #performNow(index: number, name: string, call: () => unknown): unknown {
     const answer = this.module.perform(index, call);
     if (typeof answer !== 'object' || answer === null || !('then' in answer)) return answer;

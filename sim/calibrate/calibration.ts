@@ -13,9 +13,9 @@ export interface CalibrationInit extends Omit<LiveGossipInit, 'lookups'> {
   readonly rosters?: readonly number[];
 }
 
-/** Peers that a lookup wants. */
+/** Number of closest peers that a lookup returns. */
 const closest = 3;
-/** Between decisions, for what is left of the last one. */
+/** Pause between decisions, so that the remaining messages of the previous one drain. */
 const decisionPauseMs = 100;
 
 /** @throws AmpError AMP-1903 for a plan that real nodes cannot follow, AMP-1906 when a worker fails. */

@@ -12,12 +12,12 @@ import { meanOf, quantileOf } from '../scenario/statistics.ts';
 import { runVirtualDecisions } from './virtual-decisions.ts';
 
 export interface DecisionSide {
-  /** All, and those of them that ended `undecided`: these are in no other figure. */
+  /** The number of decisions, and of those that ended `undecided`. The other metrics exclude undecided ones. */
   readonly decisionCount: number;
   readonly undecidedCount: number;
   /** Means over decisions. */
   readonly rounds: number;
-  /** From the question to the news at a member, in mean link delays. */
+  /** Time from the proposal until a member learns the decision, in mean link delays. */
   readonly medianDelays: number;
   readonly p95Delays: number;
 }
@@ -38,14 +38,14 @@ export interface DecisionComparison {
   readonly memberCount: number;
   /** The unit of delays, ms. */
   readonly meanLinkMs: number;
-  /** How much later than planned delayed bytes went on. */
+  /** How late the link emulator forwarded data, relative to its schedule. */
   readonly lateness: LiveLateness;
   readonly rows: readonly DecisionRow[];
 }
 
-/** Decisions on virtual time for each real one: what is compared is the distribution, and they are cheap. */
+/** Simulated decisions per real one. They are cheap, and more of them give a smoother distribution. */
 const virtualScale = 5;
-/** Of a mean link delay: how finely delays are told apart. */
+/** Histogram bucket width, in mean link delays. */
 const delayStep = 0.1;
 
 /** @throws AmpError AMP-1903 for a plan that real nodes cannot follow, AMP-1906 when a worker fails. */
@@ -113,7 +113,7 @@ function describeSide(heard: readonly HeardDecision[], delays: readonly number[]
   };
 }
 
-/** One number for each decision: the least that a member's certificate says. */
+/** The rounds of each decision: the minimum over the members' certificates. */
 function roundsOf(heard: readonly HeardDecision[]): readonly number[] {
   const rounds = new Map<string, number>();
   for (const { decision, rounds: count } of heard)

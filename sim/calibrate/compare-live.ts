@@ -1,4 +1,4 @@
-/** A real run held against the model: the fit, both sides in the same words, and the goals. */
+/** Compares a run on real nodes with the model: the fitted parameter, the metrics of both, and the goals. */
 import { createHash } from 'node:crypto';
 import { countWhole, measureGap } from '../gossip/published-histogram.ts';
 import type { GossipDelivery, LiveGossipRun, LivePlan } from '../live/index.ts';
@@ -8,7 +8,7 @@ import { fitProcessorMs, halfOf, sortedDelaysMs } from './processor-fit.ts';
 import { runVirtualGossip, type VirtualGossip } from './virtual-gossip.ts';
 import { runVirtualLookups, type VirtualLookup } from './virtual-lookups.ts';
 
-/** What a run says of itself. */
+/** The metrics of one real or simulated run. */
 export interface Side {
   /** From publication to delivery, ms; the publisher's own left out. */
   readonly medianMs: number;
@@ -37,16 +37,16 @@ export interface Calibration {
   readonly messageCount: number;
   /** Fitted: what a message costs at each peer that passes it on, ms, the lateness of timers included. */
   readonly processorMs: number;
-  /** Medians of the half fitted to. */
+  /** Median delays of the half of the messages used for fitting. */
   readonly fitted: { readonly liveMs: number; readonly virtualMs: number };
   /** `specification`: the model without what js-libp2p does differently, with the same processor time. */
   readonly sides: { readonly live: Side; readonly virtual: Side; readonly specification: Side };
   /** Largest gap of the cumulative delay distributions, of the messages not fitted to. */
   readonly delayGap: number;
-  /** Deliveries on real nodes, of those that full reach would be. */
+  /** Deliveries on real nodes, as a share of all possible deliveries. */
   readonly reach: number;
   readonly failedLookupCount: number;
-  /** How much later than planned delayed bytes went on: a machine that was busy shows here. */
+  /** How late the link emulator forwarded data. High values indicate an overloaded machine. */
   readonly lateness: { readonly p50Ms: number; readonly p95Ms: number; readonly p99Ms: number };
   /** Cores that the real nodes kept busy. */
   readonly processorShare: number;
@@ -55,9 +55,9 @@ export interface Calibration {
   readonly goals: readonly CalibrationGoal[];
 }
 
-/** How far a median or a cost may lie off: the goal that this project set itself. */
+/** Maximum relative error of a median or a cost. This is a goal chosen by the project. */
 export const offShareMax = 0.15;
-/** Draws of the mesh on virtual time. One real run is one draw. */
+/** Number of random meshes that are simulated for comparison with the single real run. */
 const drawCount = 20;
 
 export function compareWithLive(plan: LivePlan, live: LiveGossipRun, closest: number): Calibration {

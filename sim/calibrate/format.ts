@@ -1,4 +1,4 @@
-/** A calibration in words. */
+/** Formats a calibration result for the terminal. */
 
 import type { DecisionComparison, DecisionSide } from './compare-decisions.ts';
 import type { Calibration, Side } from './compare-live.ts';

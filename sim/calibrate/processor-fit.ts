@@ -1,4 +1,4 @@
-/** What a message costs each peer on its way, found from half of the messages of a real run. */
+/** Estimates the per-hop processing time of a message from half of the messages of a real run. */
 import { ticksPerMs } from '../clock/ticks.ts';
 import type { GossipDelivery, LivePlan } from '../live/index.ts';
 import { quantileOf } from '../scenario/statistics.ts';
@@ -6,7 +6,7 @@ import { runVirtualGossip } from './virtual-gossip.ts';
 
 /** A machine that needs longer for a message is too busy to be compared with. */
 export const processorMsMax = 50;
-/** Draws for each tried value: enough for the median to follow the value and not the mesh. */
+/** Simulated meshes per candidate value: enough to average out the choice of mesh. */
 const drawCount = 5;
 
 /** Publications 0, 2, 4… are fitted to, the others checked. */

@@ -1,4 +1,7 @@
-/** The virtual side of decisions: the same mesh of full peers, the same links, agents, questions and failures. */
+/**
+ * Simulates the decisions of a calibration plan on full peers, with the same links, agents and failures as the real
+ * run.
+ */
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
@@ -31,9 +34,9 @@ interface Asked {
 }
 
 /**
- * Who proposes follows from ids that are drawn anew here, as they are on real nodes: only the distributions compare.
+ * Proposers depend on random ids, as on real nodes, so only distributions are comparable.
  *
- * @param scale how many times the decisions of the plan are taken, for smoother distributions.
+ * @param scale multiplies the number of decisions, for smoother distributions
  */
 export function runVirtualDecisions(plan: DecisionPlan, scale: number): readonly HeardDecision[] {
   const asked = new Map<string, Asked>();

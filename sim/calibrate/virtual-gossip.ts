@@ -1,4 +1,4 @@
-/** The virtual side of a comparison: the plan of the real nodes, its meshes drawn anew several times. */
+/** Simulates the gossip plan of a real run on several random meshes. */
 import { runGossipPopulation } from '../gossip/population.ts';
 import type { GossipDelivery, LivePlan } from '../live/index.ts';
 
@@ -12,10 +12,10 @@ export interface VirtualGossip {
 }
 
 /**
- * Graph, links and publishers are those of `plan.seed`; which neighbours graft each other is chance on real nodes too,
- * so it is drawn `drawCount` times.
+ * The graph, links and publishers come from `plan.seed`. Mesh grafting is random on real nodes too, so it is sampled
+ * `drawCount` times.
  *
- * @param processorMs what a peer takes to check and pass on a message, ms.
+ * @param processorMs time that a peer needs to validate and forward a message
  */
 export function runVirtualGossip(plan: LivePlan, processorMs: number, drawCount: number): VirtualGossip {
   const deliveries: GossipDelivery[] = [];

@@ -1,4 +1,4 @@
-/** The lookups of a live run again, by the model: same places, keys and askers, same first contacts. */
+/** Replays the lookups of a real run in the model, with the same node ids, keys, requesters and initial contacts. */
 import { RandomStream } from '../clock/random.ts';
 import { connectPopulation, linkPopulation } from '../gossip/population.ts';
 import { answering, runLookup } from '../kademlia/lookup.ts';
@@ -11,8 +11,8 @@ export interface VirtualLookup {
 }
 
 /**
- * @param placeOf Kademlia's place of a key: 32 bytes.
- * @param closest peers wanted by each lookup.
+ * @param placeOf maps a key to its 32-byte Kademlia id
+ * @param closest number of peers that each lookup returns
  */
 export function runVirtualLookups(
   plan: LivePlan,

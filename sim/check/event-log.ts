@@ -1,6 +1,6 @@
 /**
- * What happened in a run, event by event: a digest of all, a hash of each, and the words of those that fit.
- * Two logs of one seed must be equal; `replay.ts` names the first event in which they are not.
+ * The event log of a run: an overall digest, a hash per event, and the text of recent events. Two logs of one seed must
+ * be equal; `replay.ts` finds the first event that differs.
  */
 import { RunDigest } from '../clock/digest.ts';
 
@@ -13,7 +13,7 @@ export interface LoggedEvent {
 }
 
 export interface SimEventLogInit {
-  /** Words kept: the last so many events. Default 10,000. */
+  /** Number of most recent events whose text is retained. Default 10,000. */
   readonly textsMax?: number;
   /** Hashes kept, from the first event on. Default 20,000,000, that is 160 MB when full. */
   readonly hashesMax?: number;

@@ -1,10 +1,10 @@
 /**
- * Checkers watch a world from outside, after every event, and end the run when a promise is broken. Coverage
- * counts what must sometimes happen: a run in which no leader was ever skipped has not tested skipping.
+ * Invariant checkers inspect a simulation after every event and fail the run on a violation. Coverage counters record
+ * situations that must sometimes occur: a run that never skipped a leader has not tested skipping.
  */
 import { AmpError } from '../../protocol/errors.ts';
 
-/** Watches one promise. It has its own view of the world and shares no code with what it watches. */
+/** Checks one invariant. It tracks its own state and shares no code with the system under test. */
 export interface Checker {
   /** "no acknowledged message is lost" */
   readonly name: string;
@@ -12,7 +12,7 @@ export interface Checker {
   readonly everyMs: number;
   /** `undefined` when all is well, else what is wrong, with the facts. Never changes the world. */
   check(nowMs: number): Breach | undefined;
-  /** Called once at the end: for what must be true when all is quiet. */
+  /** Called once at the end, for conditions that must hold after the system has settled. */
   finish?(nowMs: number): Breach | undefined;
 }
 
@@ -23,7 +23,7 @@ export interface Breach {
 
 export interface CheckInit {
   readonly seed: number;
-  /** The command that replays this run, printed with a breach where nobody else names the run. */
+  /** The command that replays this run. It is included in the error for a violation. */
   readonly command?: string;
   /** Events so far, for the report. */
   readonly eventCount: () => number;
@@ -33,7 +33,7 @@ export class InvariantChecks {
   readonly #checkers: readonly Checker[];
   readonly #nextMs: Float64Array;
   readonly #init: CheckInit;
-  /** Checks made, by checker: one that never looked proves nothing. */
+  /** Number of checks per checker. A checker that never ran proves nothing. */
   readonly checkCounts: Float64Array;
 
   constructor(checkers: readonly Checker[], init: CheckInit) {
@@ -44,8 +44,8 @@ export class InvariantChecks {
   }
 
   /**
-   * Look at the world now, with every checker whose time has come.
-   * @throws AmpError AMP-1904 at the first breach, with seed and event number.
+   * Runs every checker that is due.
+   * @throws AmpError AMP-1904 at the first violation, with seed and event number.
    */
   run(nowMs: number): void {
     for (let i = 0; i < this.#checkers.length; i++) {
@@ -57,7 +57,7 @@ export class InvariantChecks {
     }
   }
 
-  /** Whether all promises would be kept if the run ended now. */
+  /** Whether all invariants would hold if the run ended now. */
   isWell(nowMs: number): boolean {
     return this.#checkers.every((one) => (one.check(nowMs) ?? one.finish?.(nowMs)) === undefined);
   }
@@ -91,7 +91,7 @@ export class Coverage {
     return this.#hits.get(path) ?? 0;
   }
 
-  /** Take in what another run has covered. */
+  /** Adds the counts of another run. */
   merge(other: Coverage): void {
     for (const [path, count] of other.#hits) this.hit(path, count);
   }

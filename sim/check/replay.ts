@@ -1,6 +1,6 @@
 /**
- * Run a seed again and again and compare: equal, or the first event that differs, with what came before it.
- * Every run is compared while it runs and ends at its first difference, so a long run costs no log of words.
+ * Checks determinism by repeating a seed, and reports the first event that differs. Each run is compared as it executes
+ * and stops at the first difference, so event texts need not be stored.
  */
 import { type LoggedEvent, SimEventLog } from './event-log.ts';
 
@@ -19,7 +19,7 @@ export interface ReplayDifferent {
   readonly index: number;
   /** The event as a repetition shows it; `undefined` where one run had ended. */
   readonly event: LoggedEvent | undefined;
-  /** What a third run has in its place: the other side, if it repeats itself at all. */
+  /** The event at this index in the recorded run, if a third run reproduces it. */
   readonly other: LoggedEvent | undefined;
   /** The last events that all runs share. */
   readonly before: readonly LoggedEvent[];
@@ -60,7 +60,7 @@ export function findDifference(run: ReplayableRun, recorded: SimEventLog): Repla
   return { isEqual: false, index: log.count, event: undefined, other: undefined, before };
 }
 
-/** The event that the recorded run has at `index`: of a run that agrees with the record there, if one does. */
+/** Reruns the simulation to recover the recorded event at `index`. Returns it only if its hash matches the record. */
 function findOther(run: ReplayableRun, recorded: SimEventLog, index: number): LoggedEvent | undefined {
   let found: LoggedEvent | undefined;
   const log = new SimEventLog({

@@ -10,7 +10,7 @@ export interface ShrinkInit {
 }
 
 export interface Shrunk<T> {
-  /** Still fails; without any one of them it does not, unless the budget ran out. */
+  /** A subset that still fails. Unless the run budget was exhausted, removing any item makes it pass. */
   readonly items: readonly T[];
   readonly runs: number;
   readonly isMinimal: boolean;

@@ -1,10 +1,10 @@
 /**
- * Tripwires for a simulated run: while it lasts, reading the wall clock or a global generator throws, and so names
- * its place in the stack. What slips past (an unordered iteration) is found by `replay.ts`.
+ * Guards determinism: during a simulated run, reading the wall clock or a global random generator throws. `replay.ts`
+ * finds other sources of nondeterminism, such as unordered iteration.
  */
 import { AmpError } from '../../protocol/errors.ts';
 
-/** What reads a clock, waits for one or draws at random, by the global object that has it. */
+/** The clock, timer and random functions to forbid, by global object. */
 const wired = {
   Date: ['now'],
   Math: ['random'],
@@ -35,7 +35,7 @@ export function refuseCall(call: string): never {
   throw new AmpError('AMP-1905', `${call} was called inside a simulated run.`, { call });
 }
 
-/** Set them on a global object, this one or that of another realm; the answer takes them away. */
+/** Installs the guards on the global object of any realm. Returns a function that removes them. */
 export function setTripwires(global: object, refuse: RefuseCall): () => void {
   const undo = [replace(global, 'Date', fenceDate(Reflect.get(global, 'Date'), refuse))];
   for (const [name, keys] of Object.entries(wired)) {
@@ -51,7 +51,7 @@ export function setTripwires(global: object, refuse: RefuseCall): () => void {
   };
 }
 
-/** A date that is given its time is as good as any other value; one without is the wall clock. */
+/** Allows `new Date(value)` but forbids the forms that read the wall clock. */
 function fenceDate(date: DateConstructor, refuse: RefuseCall): DateConstructor {
   return new Proxy(date, {
     apply: () => refuse('Date()'),

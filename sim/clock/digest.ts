@@ -12,7 +12,7 @@ export class RunDigest {
   #a = 0x243f6a88;
   #b = 0x13198a2e;
 
-  /** Take in one event. Integers only; `tick` may exceed 32 bits. */
+  /** Adds one event. All values are integers; `tick` may exceed 32 bits. */
   add(tick: number, a: number, b: number): void {
     let x = Math.imul(this.#a ^ tick, laneA);
     x = Math.imul(((x << 13) | (x >>> 19)) ^ a, laneA);
@@ -22,7 +22,7 @@ export class RunDigest {
     this.#b = y ^ (x >>> 15);
   }
 
-  /** Take in a text, by its UTF-16 code units and its length. */
+  /** Adds a text: its UTF-16 code units and its length. */
   addText(text: string): void {
     for (let i = 0; i < text.length; i++) this.add(i, text.charCodeAt(i), text.length);
   }

@@ -50,7 +50,7 @@ export class FarQueue {
     return popped;
   }
 
-  /** Put the event at `last` where the root was, and let it fall to its place. */
+  /** Moves the event at `last` to the root and sifts it down. */
   #sink(last: number): void {
     const tick = this.#ticks[last]!;
     const sequence = this.#sequences[last]!;

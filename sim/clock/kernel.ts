@@ -1,6 +1,6 @@
 /**
- * The heart of a virtual world: one {@link EventScheduler} for all, callbacks and timers on it, the digest of
- * everything that happened, and watchers that look at the world after every event.
+ * The core of a simulation: one shared {@link EventScheduler}, timers built on it, a digest of all events, and watchers
+ * that are called after every event.
  */
 import { RunDigest } from './digest.ts';
 import { EventScheduler } from './scheduler.ts';
@@ -9,14 +9,14 @@ import { ticksPerMs } from './ticks.ts';
 /** Where virtual time begins unless told otherwise: 2026-01-01T00:00:00Z, so that dates look like dates. */
 const simEpochMs = 1_767_225_600_000;
 
-/** What waits to be due. The kernel notes in it where it waits, so that nothing else is needed to take it back. */
+/** A timer object. The kernel stores its slot and generation in it, so cancelling needs no closure. */
 export interface Waiter {
   due(): void;
   slot: number;
   generation: number;
 }
 
-/** Takes an event of its kinds: `a`, and `b` with the kind in its upper four bits. False for a foreign kind. */
+/** Handles an event whose kind is in the upper four bits of `b`. Returns false for kinds that it does not handle. */
 export type KernelHandler = (a: number, b: number) => boolean;
 
 export interface SimKernelInit {
@@ -35,11 +35,11 @@ export class SimKernel {
   readonly #startMs: number;
   readonly #handlers: KernelHandler[] = [];
   readonly #watchers: (() => void)[] = [];
-  /** Callbacks by slot. A slot is used again at once; its generation tells an old event from a new one. */
+  /** Callbacks by slot. Slots are reused immediately; the generation distinguishes stale events from current ones. */
   readonly #callbacks: (Waiter | (() => void) | undefined)[] = [];
   readonly #generations: number[] = [];
   readonly #freeSlots: number[] = [];
-  /** What the present event left for its end. */
+  /** Callbacks to run at the end of the current event. */
   readonly #deferred: (() => void)[] = [];
   #cancelledCount = 0;
   #isStepping = false;
@@ -77,30 +77,30 @@ export class SimKernel {
     this.#watchers.push(watch);
   }
 
-  /** Run `callback` at `dueAtMs`, or now when that has passed. The answer cancels. */
+  /** Runs `callback` at `dueAtMs`, or now if that time has passed. Returns a cancel function. */
   schedule(dueAtMs: number, callback: () => void): () => void {
     return this.scheduleTick((Math.ceil(dueAtMs) - this.#startMs) * ticksPerMs, callback);
   }
 
-  /** Like {@link schedule}, to the tick; a moment that has passed means now. The answer cancels. */
+  /** Like {@link schedule}, with tick precision. */
   scheduleTick(dueTick: number, callback: () => void): () => void {
     const slot = this.#take(dueTick, callback);
     const generation = this.#generations[slot]!;
     return () => this.#drop(slot, generation);
   }
 
-  /** {@link schedule} without functions: what waits is one object. */
+  /** Like {@link schedule}, but allocates no closures. */
   wait(dueAtMs: number, waiter: Waiter): void {
     waiter.slot = this.#take((Math.ceil(dueAtMs) - this.#startMs) * ticksPerMs, waiter);
     waiter.generation = this.#generations[waiter.slot]!;
   }
 
-  /** Cancel what waits. Does nothing when it was due already. */
+  /** Cancels a timer. Does nothing if it has already fired. */
   giveUp(waiter: Waiter): void {
     this.#drop(waiter.slot, waiter.generation);
   }
 
-  /** A slot in which `callback` waits. */
+  /** Schedules `callback` and returns its slot. */
   #take(dueTick: number, callback: Waiter | (() => void)): number {
     const slot = this.#freeSlots.pop() ?? this.#callbacks.length;
     const generation = ((this.#generations[slot] ?? 0) + 1) & generationMask;
@@ -118,8 +118,8 @@ export class SimKernel {
   }
 
   /**
-   * Run `callback` when the present event is over, before the next one: what a node's loop does at the end of a turn.
-   * Between events it is an event of its own, now.
+   * Runs `callback` after the current event and before the next, like the end of an event loop turn. Outside an event,
+   * it is scheduled for the current tick.
    */
   defer(callback: () => void): void {
     if (this.#isHandling) this.#deferred.push(callback);
@@ -136,7 +136,7 @@ export class SimKernel {
     return this.scheduler.eventCount > before;
   }
 
-  /** Run all events due by `untilMs`, then set the time to it. Answers how many, cancelled ones among them. */
+  /** Runs all events due by `untilMs` and advances the clock to it. Returns their number, including cancelled ones. */
   runUntil(untilMs: number): number {
     return this.scheduler.run((untilMs - this.#startMs) * ticksPerMs, this.#handle);
   }

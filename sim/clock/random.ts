@@ -20,7 +20,10 @@ export class RandomStream {
     );
   }
 
-  /** A stream from 32 bits as they are. Neighbouring seeds begin alike: it is for runs whose seeds are on record. */
+  /**
+   * Creates a stream without mixing the seed, so similar seeds start similarly. Use it only to reproduce recorded
+   * seeds.
+   */
   static fromUnmixedSeed(seed: number): RandomStream {
     return new RandomStream([-1, ~seed, seed | 0, 0]);
   }

@@ -7,7 +7,7 @@
  */
 import { FarQueue } from './far-queue.ts';
 
-/** What happens when an event is due: two integers, meant by whoever scheduled them. */
+/** Handles a due event. The meaning of the two integers is defined by the code that scheduled it. */
 export type EventHandler = (a: number, b: number) => void;
 
 export interface EventSchedulerInit {
@@ -67,8 +67,8 @@ export class EventScheduler {
   }
 
   /**
-   * Hand every event up to and including `untilTick` to `handle`, then set the time to `untilTick`.
-   * Ends early, at the present tick, when {@link stop} is called. Answers how many events were handled.
+   * Passes every event up to and including `untilTick` to `handle`, then advances the clock to `untilTick`. {@link
+   * stop} ends it early, at the current tick. Returns the number of events handled.
    */
   run(untilTick: number, handle: EventHandler): number {
     const before = this.eventCount;
@@ -116,7 +116,7 @@ export class EventScheduler {
     this.#tails[bucket] = -1;
   }
 
-  /** Go to the next tick that has events; whatever the wheel newly covers moves in. */
+  /** Advances to the next tick with events, and moves heap events that are now in range into the wheel. */
   #advance(untilTick: number): void {
     const inWheel = this.pendingCount - this.#far.size;
     if (inWheel > 0) {

@@ -1,7 +1,8 @@
 /**
- * Agreement among members of whom a share lies, on the consensus machine that ships. Two attacks per run: *split*
- * (liars tell each of two halves, who do not hear each other for a while, what it wants to hear) asks for safety;
- * *silence* (liars say nothing) asks for liveness. With n = 3f + 1 members both hold up to f liars and break above.
+ * Simulates BFT consensus with Byzantine members, using the production state machine. Each run has two attacks. *Split*
+ * partitions the honest members and sends each half conflicting messages, to test safety. *Silence* has Byzantine
+ * members send nothing, to test liveness. With n = 3f + 1 members, both properties hold for up to f Byzantine members
+ * and break above that.
  */
 
 import type { ConsensusMessage } from '../../protocol/consensus/index.ts';
@@ -18,9 +19,9 @@ type AgreementScenario = {
   readonly members: number;
   readonly byzantineShare: number;
   readonly lossShare?: number;
-  /** How long the halves do not hear each other, in delivery bounds. */
+  /** Duration of the partition, in multiples of the maximum message delay. */
   readonly splitDelays: number;
-  /** How long a run may take after that, in delivery bounds. */
+  /** Time limit after the partition heals, in multiples of the maximum message delay. */
   readonly patienceDelays: number;
 };
 
@@ -85,7 +86,7 @@ function countCulprits(evidence: readonly Parameters<typeof realEngine.culpritOf
 }
 
 /**
- * Each liar runs two copies of the machine with one key, one for each half (the Twins attack).
+ * Each Byzantine member runs two copies of the state machine with one key, one per partition (the Twins attack).
  * @see Bano et al. 2022, "Twins: BFT Systems Made Robust"; Dwork, Lynch and Stockmeyer 1988 for the bound
  */
 function runSplit(scenario: AgreementScenario, seed: number, attackerCount: number, log: RunLog): World {
@@ -156,7 +157,7 @@ function createNetwork(
   };
 }
 
-/** A round is one conversation; what is said beyond rounds is another. */
+/** Labels a message for the event log. Each round is one thread; messages outside rounds form another. */
 function describeMessage(message: ConsensusMessage): { readonly type: string; readonly thread: string } {
   switch (message.type) {
     case 'vote':
@@ -177,11 +178,11 @@ function startAll(world: World): void {
 function run(world: World, stableAtMs: number, scenario: AgreementScenario): void {
   const untilMs = stableAtMs + scenario.patienceDelays * delayMs;
   world.run(untilMs, () => world.nowMs >= stableAtMs && world.isAllDecided());
-  // Broken agreement takes a while to be seen by all and traced to who lied.
+  // Keep running, so that all members detect the violation and identify the Byzantine members.
   if (world.violations.length > 0) world.run(world.nowMs + 50 * delayMs);
 }
 
-/** Of what every honest member decided, when the run ended, and how much was said. */
+/** A digest of the honest members' decisions, the end time and the message counts. */
 function digestOf(worlds: readonly World[]): string {
   const facts = worlds.map((world) => [
     world.nowMs,

@@ -6,7 +6,7 @@ import type {
   UndecidedLevel,
 } from '../../protocol/consensus/index.ts';
 
-/** One running machine. Twins are two of them with one member's key. */
+/** One running state machine. In the Twins attack, two hosts share one member's key. */
 export interface Host {
   readonly id: number;
   readonly member: number;
@@ -23,8 +23,8 @@ export interface Host {
   round: number;
   readonly evidence: Evidence[];
   alarmCount: number;
-  /** A liar's filter: whom its messages reach. */
+  /** For a Byzantine host: which hosts receive its messages. */
   mayReach: (toHost: number, message: ConsensusMessage) => boolean;
-  /** A liar's other filter: whom it listens to. */
+  /** For a Byzantine host: which members it receives messages from. */
   mayHear: (fromMember: number) => boolean;
 }

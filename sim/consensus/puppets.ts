@@ -1,6 +1,6 @@
 /**
- * Liars that see everything honest members send at once, share their keys and knowledge, and say what they like
- * to whom they like. Each behaviour is one of the adversary catalogue; a seed mixes them.
+ * Colluding Byzantine members. They see every honest message immediately, share their keys, and can send any message to
+ * any member. The seed selects a mix of the attacks below.
  */
 
 import type { Did, Sha256 } from '../../protocol/brand.ts';
@@ -179,7 +179,7 @@ export class Puppets {
     for (const [member, vote] of this.#viewOf(round).prevotes) this.#supportWhatItVoted(member, vote);
   }
 
-  /** Tell each honest member what it wants to hear: the value it voted for, in both types. */
+  /** Echoes an honest member's vote back to it as prevotes and precommits of the Byzantine members. */
   #supportWhatItVoted(honest: number, vote: Vote): void {
     if (vote.value === null && this.#draw.chance(0.7)) return;
     for (const member of this.#members) {
@@ -223,7 +223,7 @@ export class Puppets {
     return this.#draw.chance(0.7) ? this.#maxRound : this.#draw.pick(far);
   }
 
-  /** What no decoder or signature check lets through, or no rule takes. */
+  /** Sends messages that decoding, signature checks or protocol rules must reject. */
   #sendMalformed(member: number): void {
     const round = this.#maxRound;
     const value = this.#draw.pick([...this.#values.keys()]);
@@ -252,7 +252,10 @@ export class Puppets {
     this.#tell(member, this.#someHonest(0.8), { type: 'proposal', proposal, value: wrongValue }, delayMs);
   }
 
-  /** Certificates that are short, padded, mixed, or (rarely) true ones made with the liars' own votes. */
+  /**
+   * Sends certificates with too few, duplicated or mixed votes, and occasionally valid ones that include Byzantine
+   * votes.
+   */
   #sendCertificate(member: number): void {
     const round = this.#draw.below(this.#maxRound + 1);
     const value = this.#draw.pick([...this.#values.keys()]);
@@ -288,14 +291,14 @@ export class Puppets {
     this.#tell(member, this.#someHonest(0.5), { type: 'undecided', undecided }, delayMs);
   }
 
-  // ---- means
+  // ---- helpers
 
   #vote(member: number, type: Vote['type'], round: number, value: Sha256 | null, validRound: number): Vote {
     const voter = this.#world.instance.members[member]!;
     return this.#world.keys.sign({ record: 'vote', ...this.#name(), type, round, value, validRound, voter });
   }
 
-  /** A polka that the liars can complete with their own prevotes. */
+  /** Returns a prevote quorum (polka) if the Byzantine members' prevotes can complete one. */
   #polka(round: number, value: Sha256): Certificate | undefined {
     const theirs = [...(this.#views.get(round)?.prevotes.values() ?? [])].filter(
       (vote) => vote.value === value && vote.validRound === -1,

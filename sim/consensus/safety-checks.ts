@@ -1,6 +1,7 @@
 /**
- * What must hold of every run, checked without the code under test: honest members never sign twice, say nothing
- * before it is on disk, are not accused, and all decide one valid value by a full certificate.
+ * Safety invariants, checked independently of the code under test. Honest members never sign conflicting messages,
+ * persist each message before sending it, are never accused, and all decide the same valid value with a full
+ * certificate.
  */
 import type { Did, Sha256 } from '../../protocol/brand.ts';
 import type {
@@ -32,7 +33,10 @@ export class SafetyChecks {
     this.violations.push(what);
   }
 
-  /** What an honest member says under its own name is on disk, and never differs from what it said before. */
+  /**
+   * Checks that an honest member persisted a message before sending it, and that it does not conflict with an earlier
+   * one.
+   */
   checkOwnWords(host: Host, message: ConsensusMessage): void {
     if (message.type !== 'vote' && message.type !== 'proposal' && message.type !== 'undecided') return;
     const own =

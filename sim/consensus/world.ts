@@ -1,6 +1,6 @@
 /**
- * A virtual network of consensus machines: one clock, one queue, one log of rows per machine. Checkers that do
- * not share code with the machine watch every signature, every send and every decision.
+ * A simulated network of consensus state machines, with one clock, one event queue and a durable log per host.
+ * Independent checkers inspect every signature, send and decision.
  */
 
 import type { Did, Sha256 } from '../../protocol/brand.ts';
@@ -59,10 +59,10 @@ export class World {
   readonly #onWire: boolean;
   readonly hosts: Host[] = [];
   readonly #checks: SafetyChecks;
-  /** Which turns of the protocol were ever taken: a test that never sees them proves nothing about them. */
+  /** Counts of the protocol paths taken, so that tests can assert that they exercised them. */
   readonly coverage = new Map<string, number>();
   readonly counts = { delivered: 0, dropped: 0, refused: 0, skippedAsOld: 0, signed: 0, sent: 0 };
-  /** Called for each message that a machine sends, before the network has its say. */
+  /** Called for each sent message, before the network delays or drops it. */
   onSent: (from: Host, message: ConsensusMessage) => void = () => undefined;
   /** Called before each effect of an honest machine; true crashes the host at that point. */
   mayCrash: (host: Host, effect: ConsensusEffect) => boolean = () => false;
@@ -74,7 +74,7 @@ export class World {
 
   readonly #hostsOf: Host[][];
   readonly #kernel = new SimKernel({ startMs: 0 });
-  /** What is done between two runs happens in the ms after the first one ended. */
+  /** Actions between two `run` calls take place one millisecond after the first call ended. */
   #resumeAtMs = 0;
 
   constructor(options: WorldOptions) {
@@ -136,7 +136,7 @@ export class World {
     host.timers.clear();
   }
 
-  /** Come back with the rows of the store, with some of them, or with none. */
+  /** Restarts a host with all, some or none of its persisted rows. */
   restart(host: Host, memory: RecoveredLog = { type: 'restored', rows: this.storedRows(host) }): void {
     host.timers.clear();
     if (host.isHonest) this.#cover('restart');
@@ -216,7 +216,7 @@ export class World {
     return decoded.ok ? decoded.value : undefined;
   }
 
-  /** As the runtime does it: is it news, are all signatures good, then the machine. */
+  /** Delivers like the runtime: checks relevance, verifies signatures, then steps the state machine. */
   #deliver(host: Host, from: Did, message: ConsensusMessage): void {
     if (!host.machine.isRelevant(from, message, this.nowMs)) {
       this.counts.skippedAsOld += 1;
@@ -245,7 +245,7 @@ export class World {
     );
   }
 
-  /** One input, all its effects, then what was signed meanwhile: as the runtime orders them. */
+  /** Processes one input and its effects, then any resulting signature inputs, in the runtime's order. */
   feed(host: Host, input: ConsensusInput): void {
     const inputs: ConsensusInput[] = [input];
     for (const next of inputs) {
@@ -338,9 +338,9 @@ export class World {
     this.coverage.set(turn, (this.coverage.get(turn) ?? 0) + 1);
   }
 
-  // ---- questions
+  // ---- queries
 
-  /** Promises of the protocol that this run broke. */
+  /** The protocol invariants that this run violated. */
   get violations(): readonly string[] {
     return this.#checks.violations;
   }

@@ -29,8 +29,8 @@ const releaseAfterMs = 30_000;
 export interface GossipInit extends MeshMaintenanceInit {
   readonly topicCount: number;
   /**
-   * A message came to a peer for the first time. The receiver answers with {@link GossipNetwork.resolve}, at
-   * once or later. Left out: every message is accepted at once.
+   * Called when a peer first receives a message. It must lead to a call of {@link GossipNetwork.resolve}, now or later.
+   * If omitted, every message is accepted immediately.
    */
   readonly arrive?: (peer: number, message: number, edge: number) => void;
   /** Every acceptance, the publisher's own excluded, and the receiver's edge by which it came. */
@@ -53,7 +53,7 @@ export class GossipNetwork {
   readonly #isJsLibp2p: boolean;
   readonly #heartbeatTicks: number;
   readonly #validationTicks: number;
-  /** By peer: how often it stopped, so that the heartbeats of an earlier life end. */
+  /** Restart count per peer, used to discard heartbeats scheduled before a restart. */
   readonly #lives: Uint16Array;
   readonly #wire: GossipWire;
   readonly #meshes: MeshMaintenance;
@@ -135,7 +135,7 @@ export class GossipNetwork {
     }
   }
 
-  /** One more topic; answers its index. */
+  /** Adds a topic and returns its index. */
   addTopic(): number {
     return this.topics.push(new TopicMesh(this.topics.length, this.#graph)) - 1;
   }
@@ -221,7 +221,7 @@ export class GossipNetwork {
     this.#scheduler.schedule(releaseTick, reverse, gossipKinds.release << 28);
   }
 
-  /** Whether `peer` sends to its neighbour `other` what it hears in a topic. */
+  /** Whether `other` is in the mesh of `peer` for a topic. */
   isInMesh(peer: number, other: number, topicIndex: number): boolean {
     const edge = this.#graph.findEdge(peer, other);
     return edge !== -1 && this.topics[topicIndex]!.has(edge);
@@ -266,7 +266,7 @@ export class GossipNetwork {
     this.#forward(peer, message, group, edge);
   }
 
-  /** To the mesh, but not to where it came from nor to where it was published. */
+  /** Forwards to mesh neighbours except the sender and, unless modelling js-libp2p, the publisher. */
   #forward(peer: number, message: number, group: MessageGroup, from: number): void {
     const topic = this.topics[group.topic]!;
     const origin = group.origin[message & 15]!;
@@ -296,7 +296,7 @@ export class GossipNetwork {
     return count;
   }
 
-  /** Before validation: what the mesh would send meanwhile is what this saves. */
+  /** Sends IDONTWANT before validation, to suppress the duplicates that would arrive during it. */
   #sendDontWant(peer: number, message: number, from: number): void {
     const count = this.topics[this.cache.groupOf(message).topic]!.listMesh(peer, this.#list);
     for (let i = 0; i < count; i++) {

@@ -35,8 +35,8 @@ export interface GossipWorldInit {
   /** Score neighbours and graylist those whose publications are rejected. Default true. */
   readonly withScores?: boolean;
   /**
-   * What a lying node puts on the wire instead: other bytes for some receivers. Called for each direct message and
-   * each delivered publication; the answer replaces the bytes.
+   * Simulates a malicious sender. Called for each direct message and delivered publication; the result replaces the
+   * bytes.
    */
   readonly tamper?: (from: NodeId, to: NodeId, bytes: Uint8Array) => Uint8Array;
 }
@@ -111,7 +111,7 @@ export class GossipWorld {
     return new PeerTransport(this, this.#byNode.get(node) ?? this.#admit(node));
   }
 
-  /** Only nodes of one group reach each other from now on; connections across break. No group, no reach. */
+  /** Partitions the network into groups and breaks connections between them. A node in no group is unreachable. */
   partition(groups: readonly (readonly NodeId[])[]): void {
     const groupOf = new Int32Array(this.#init.nodesMax).fill(-1);
     groups.forEach((nodes, group) => {
@@ -152,7 +152,7 @@ export class GossipWorld {
     return attached;
   }
 
-  // What the transports of nodes do.
+  // Operations that the nodes' transports call.
 
   start(attached: Attached, listener: (event: TransportEvent) => void): void {
     attached.listener = listener;
@@ -227,7 +227,7 @@ export class GossipWorld {
       });
   }
 
-  /** Tell a node something a little later, if it is still the same process then. */
+  /** Delivers an event to a node after a delay, unless the node has restarted by then. */
   #later(attached: Attached, ticks: number, make: () => TransportEvent): void {
     const { listener } = attached;
     const { kernel } = this.#components;

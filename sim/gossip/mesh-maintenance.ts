@@ -56,7 +56,7 @@ export class MeshMaintenance {
     this.#wire.transmit(peer, edge, (gossipKinds.subscription << 28) | topic.index, controlBytes);
   }
 
-  /** js-libp2p fills a mesh that is too small from whoever is heard of first. */
+  /** Like js-libp2p, grafts the first subscribers that announce themselves while the mesh is too small. */
   onSubscription(edge: number, topic: TopicMesh): void {
     const peer = edge >> this.#graph.slotBits;
     if (!this.#wire.isOpen(edge) || topic.isSubscribed[this.#graph.neighbourAt(edge)] === 0) return;
@@ -67,7 +67,7 @@ export class MeshMaintenance {
     this.#graft(peer, edge, topic);
   }
 
-  /** Two peers have just met: they know each other's subscriptions at once, or tell them. */
+  /** Exchanges subscriptions on a new connection: instantly, or as messages when modelling js-libp2p. */
   meet(edge: number, topic: TopicMesh): void {
     if (!this.#isJsLibp2p) return topic.noteConnection(edge);
     for (const end of [edge, this.#graph.reverse[edge]!]) {
@@ -155,7 +155,9 @@ export class MeshMaintenance {
     this.#wire.transmit(peer, edge, (gossipKinds.prune << 28) | isLeaving | topic.index, controlBytes);
   }
 
-  /** Too many: keep the best by score, fill up at random, and see that enough of them are outbound. */
+  /**
+   * Prunes an oversubscribed mesh: keeps the best-scored peers, fills up at random, and preserves the outbound quota.
+   */
   #cutDown(peer: number, topic: TopicMesh, size: number): void {
     const s = this.#settings;
     const { outbound, wordsPerPeer: words, slotBits } = this.#graph;

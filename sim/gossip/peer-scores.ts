@@ -1,9 +1,9 @@
 /**
- * What each peer thinks of each neighbour (gossipsub v1.1 peer score), in typed arrays by edge.
+ * Gossipsub v1.1 peer scores, stored in typed arrays by edge.
  *
- * Counters are kept per neighbour, not per neighbour and topic: P1 time in mesh, P2 first deliveries, P4 invalid
- * messages, P7 behaviour. P3 (delivery deficits), P5 (application) and P6 (shared addresses) are left out, as
- * js gossipsub's default topic parameters leave them without weight.
+ * Counters are per neighbour, not per neighbour and topic: P1 time in mesh, P2 first deliveries, P4 invalid messages,
+ * P7 behaviour. P3 (delivery deficits), P5 (application) and P6 (shared addresses) are omitted, because js gossipsub's
+ * default topic parameters give them no weight.
  * @see libp2p specification, gossipsub v1.1, "Peer Scoring"
  */
 import { ticksPerMs } from '../clock/ticks.ts';
@@ -20,7 +20,7 @@ export interface ScoreSettings {
   readonly behaviourWeight: number;
   /** Share of each counter that is left after a heartbeat. */
   readonly decay: number;
-  /** Below these: no gossip, nothing at all. */
+  /** A neighbour below the first threshold gets no gossip. One below the second is ignored entirely. */
   readonly gossipThreshold: number;
   readonly graylistThreshold: number;
   readonly opportunisticGraftScore: number;

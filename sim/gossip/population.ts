@@ -40,14 +40,11 @@ export interface GossipPopulationInit {
   readonly progress?: (virtualMs: number) => void;
   /** Default true: a digest over all events. */
   readonly withDigest?: boolean;
-  /**
-   * Draws heartbeats, meshes and gossip anew, while graph, links and publishers stay those of `seed`. Left out: all
-   * of `seed`.
-   */
+  /** Seed for heartbeats, meshes and gossip. The graph, links and publishers still follow `seed`. Default: `seed`. */
   readonly meshSeed?: number;
   /** Every acceptance of publication number `publication`, from 0; the publisher's own excluded. */
   readonly delivered?: (publication: number, peer: number, delayMs: number, from: number) => void;
-  /** Sees the run from its first message on, and changes nothing. */
+  /** A read-only observer, active from the first message on. */
   readonly watch?: GossipWatch;
 }
 
@@ -57,7 +54,7 @@ export interface GossipWatch {
   published(publication: number, peer: number, atMs: number): void;
   /** As {@link GossipPopulationInit.delivered}. */
   delivered(publication: number, peer: number, delayMs: number, from: number): void;
-  /** A peer tells a neighbour that it is in its mesh, or no longer. */
+  /** Called when a peer grafts or prunes a neighbour. */
   meshed(peer: number, neighbour: number, what: 'graft' | 'prune', atMs: number): void;
 }
 
@@ -71,9 +68,9 @@ export interface GossipPopulationResult {
   readonly bytes: number;
   readonly digest: string;
   readonly virtualMs: number;
-  /** Deliveries that full reach would be: for each message, the peers that ran when it was published. */
+  /** Expected deliveries: for each message, the number of peers running when it was published. */
   readonly deliveriesWanted: number;
-  /** Deliveries to just these; without churn, all deliveries. */
+  /** Deliveries to the peers counted in `deliveriesWanted`. Without churn, this is all deliveries. */
   readonly deliveriesCounted: number;
 }
 
@@ -88,7 +85,7 @@ export function runGossipPopulation(init: GossipPopulationInit): GossipPopulatio
     startedTick: new Float64Array(init.churn === undefined ? 0 : init.peerCount),
     lateCount: 0,
   };
-  /** By message number: the publication that it is just now. */
+  /** Maps a message number, which may be reused, to its current publication. */
   const publications: number[] = [];
   const { watch } = init;
   const network: GossipNetwork = createNetwork(init, graph, scheduler, random, (peer, message, edge) => {
@@ -171,7 +168,7 @@ export function linkPopulation(init: Pick<GossipPopulationInit, 'seed' | 'peerCo
   return createLinkModel(init.link, random.split('links'), init.peerCount, places);
 }
 
-/** Who publishes each message, in order, and all who ever may. */
+/** Chooses the set of source peers and the publisher of each message. */
 export function drawPublishers(
   init: Pick<GossipPopulationInit, 'seed' | 'peerCount' | 'sourceCount' | 'messageCount'>,
 ): { readonly sources: readonly number[]; readonly publishers: readonly number[] } {
@@ -268,7 +265,7 @@ class Churn {
   readonly #network: GossipNetwork;
   readonly #scheduler: EventScheduler;
   readonly #random: RandomStream;
-  /** By peer: when its present life began. */
+  /** The tick at which each peer last started. */
   readonly #startedTick: Float64Array;
 
   constructor(
@@ -312,7 +309,10 @@ class Churn {
   }
 }
 
-/** Room for `dialCount` dials and the dials of others: Poisson with that mean, ten deviations of headroom. */
+/**
+ * Connection slots for `dialCount` outbound dials plus inbound ones (Poisson with that mean), with ten standard
+ * deviations of headroom.
+ */
 function chooseSlots(dialCount: number): number {
   const wanted = dialCount * 2 + 10 * Math.sqrt(dialCount);
   return wanted <= 32 ? 32 : wanted <= 64 ? 64 : wanted <= 128 ? 128 : 256;

@@ -11,7 +11,7 @@
 import { runGossipPopulation } from './population.ts';
 import type { SimGossipSettings } from './settings.ts';
 
-/** What a v1.0 router does not do. */
+/** Disables the features that gossipsub v1.0 lacks. */
 export const gossipV10: Partial<SimGossipSettings> = {
   floodPublish: false,
   degreeOut: 0,

@@ -6,9 +6,9 @@
 import { ticksPerMs } from '../clock/ticks.ts';
 
 /**
- * Whose habits beyond the specification a peer has. `js-libp2p` is what gossipsub 17.1.1 of js-libp2p does: a
- * subscription travels the link and is answered with GRAFT at once while the mesh is below `degreeLow`, so that a
- * mesh that forms is one of quick links; and a message goes back to its publisher when another brought it.
+ * Selects implementation-specific behaviour. `js-libp2p` models its gossipsub 17.1.1: subscriptions have link latency
+ * and trigger an immediate GRAFT while the mesh is below `degreeLow`, which favours fast links. It also forwards a
+ * message back to its publisher if another peer relayed it.
  */
 export type GossipImplementation = 'specification' | 'js-libp2p';
 
@@ -67,7 +67,7 @@ export const defaultGossipSettings: SimGossipSettings = {
   opportunisticGraftPeers: 2,
 };
 
-/** What the message cache has room for beside the seen bit: see `message-cache.ts`. */
+/** The number of history windows that the message cache can store: see `message-cache.ts`. */
 const historyHeartbeatsMax = 7;
 
 /** @throws RangeError when the numbers contradict each other. */

@@ -1,7 +1,4 @@
-/**
- * One topic's meshes: who forwards to whom, who may not graft whom yet, who publishes without subscribing.
- * It decides; `gossip-network.ts` sends.
- */
+/** The state of one topic: mesh membership, graft backoffs and fanout peers. `gossip-network.ts` does the sending. */
 import { clearBit, countBits, hasBit, lowestBit, type PeerGraph, setBit } from '../network/peer-graph.ts';
 
 export class TopicMesh {
@@ -33,12 +30,12 @@ export class TopicMesh {
       setBit(this.#subscribers, wordsPerPeer, slotBits, reverse[edge]!);
   }
 
-  /** The same without the neighbours' knowing: each hears of it over its link, {@link noteSubscriber}. */
+  /** Subscribes without informing neighbours. Each learns of it later through {@link noteSubscriber}. */
   subscribeUnheard(peer: number): void {
     this.isSubscribed[peer] = 1;
   }
 
-  /** The owner of `edge` has heard that the neighbour there subscribed. */
+  /** Records that the owner of `edge` received the subscription of its neighbour on that edge. */
   noteSubscriber(edge: number): void {
     setBit(this.#subscribers, this.#graph.wordsPerPeer, this.#graph.slotBits, edge);
   }
@@ -64,7 +61,7 @@ export class TopicMesh {
         setBit(this.#subscribers, wordsPerPeer, slotBits, end);
   }
 
-  /** A connection has gone: before the graph forgets it. */
+  /** Removes a closed connection. Call it before removing the edge from the graph. */
   dropConnection(edge: number): void {
     const { reverse, wordsPerPeer, slotBits } = this.#graph;
     for (const end of [edge, reverse[edge]!]) {

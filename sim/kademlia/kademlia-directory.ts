@@ -1,6 +1,6 @@
 /**
- * The `Directory` port on the modelled Kademlia: every lookup walks the routing tables of the nodes that run, takes
- * the time of its round trips, and finds what they know, not what is true. Holders keep records and may lie.
+ * The `Directory` port on the Kademlia model. A lookup walks the routing tables of running nodes and takes the time of
+ * its round trips, so its result can be incomplete. Record holders can be made malicious.
  */
 
 import assert from 'node:assert/strict';
@@ -36,7 +36,7 @@ export interface KademliaWorldInit {
   readonly refreshMs?: number;
 }
 
-/** What a lying holder does with the records it was given. */
+/** How a malicious holder treats the records that it stores. */
 export type HolderLie = 'withhold' | 'keep-oldest' | 'silent';
 
 export interface KademliaDirectory extends Directory {
@@ -66,7 +66,7 @@ function listOf(held: Held | readonly Held[] | undefined): readonly Held[] {
   return 'bytes' in held ? [held] : held;
 }
 
-/** Most keys have one record: it stands for its list. */
+/** Stores a single record without an array, which saves memory because most keys have one. */
 function shortest(held: readonly Held[]): Held | readonly Held[] {
   return held.length === 1 ? held[0]! : held;
 }
@@ -99,7 +99,7 @@ export class KademliaWorld {
     return new MemberDirectory(this, this.#byNode.get(node) ?? this.#admit(node));
   }
 
-  /** From now on `node` lies about records, or says nothing at all; `undefined` makes it honest again. */
+  /** Makes `node` a malicious record holder. `undefined` makes it honest again. */
   setLie(node: NodeId, lie: HolderLie | undefined): void {
     const member = this.#byNode.get(node) ?? this.#admit(node);
     member.lie = lie;
@@ -124,7 +124,7 @@ export class KademliaWorld {
     return member;
   }
 
-  // What the directories of members do.
+  // Operations that the members' directories call.
 
   closest(member: Member, request: string, key: Uint8Array, count: number): void {
     const found = this.#lookup(member, key, Math.min(count, this.network.tables.bucketSize));
@@ -207,7 +207,7 @@ export class KademliaWorld {
     if (old !== undefined && (old.seq > record.seq || holder.lie === 'keep-oldest')) return false;
     if (old === undefined && holder.heldCount >= (this.#init.recordsMax ?? 10_000)) return false;
     if (old === undefined) holder.heldCount++;
-    // One list of its exact length: a spread leaves room for a dozen more.
+    // `concat` allocates the exact length, whereas a spread over-allocates.
     const rest = old === undefined ? known : known.filter((one) => one !== old);
     holder.held.set(name, shortest(rest.concat(record)));
     return true;
@@ -234,7 +234,7 @@ export class KademliaWorld {
     return { ...found, closest: closest.slice(0, count) };
   }
 
-  /** Answer once, after the lookup's time, if the asker is still the same process then. */
+  /** Delivers a result after the lookup's duration, unless the requester has restarted by then. */
   #answer(member: Member, delayMs: number, make: () => DirectoryEvent): void {
     const { listener } = member;
     assert(listener !== undefined, 'the directory is not started');

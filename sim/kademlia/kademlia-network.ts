@@ -1,6 +1,6 @@
 /**
- * A Kademlia network of bare peers: who runs, who lies, joins by lookup, leaves without a word, refreshes.
- * For populations up to a million, and under the {@link Directory} port in `kademlia-directory.ts`.
+ * A Kademlia network of lightweight peers that join, leave without notice, refresh their tables, and may be malicious.
+ * It scales to a million peers, and backs the {@link Directory} port in `kademlia-directory.ts`.
  */
 import type { RandomStream } from '../clock/random.ts';
 import type { LinkModel } from '../network/link-model.ts';
@@ -57,7 +57,9 @@ export class KademliaNetwork implements LookupWorld {
     fillTables(this.tables, peers, this.#random);
   }
 
-  /** Start a peer that knows one other, and let it look itself and its far buckets up, as §2.3 tells. */
+  /**
+   * Starts a peer with one bootstrap contact. It then looks up its own id and refreshes its buckets (Kademlia, §2.3).
+   */
   join(peer: number, bootstrap?: number): void {
     if (this.isRunning(peer)) return;
     const contact = bootstrap ?? this.randomPeer();
@@ -73,7 +75,7 @@ export class KademliaNetwork implements LookupWorld {
     this.refresh(peer);
   }
 
-  /** A peer that lost all its contacts, as behind a partition, asks one that it knows from outside. */
+  /** Bootstraps a peer again from a random one if it has lost all contacts, for example in a partition. */
   rejoin(peer: number): void {
     if (this.isRunning(peer) && !this.tables.hasContact(peer)) this.#meet(peer, this.randomPeer());
   }
@@ -91,7 +93,7 @@ export class KademliaNetwork implements LookupWorld {
     this.answering[peer] = answering.silent;
   }
 
-  /** Look a random key of each of the peer's nearer ranges up. */
+  /** Refreshes a peer's buckets by looking up a random key in each. */
   refresh(peer: number): void {
     const depth = Math.min(this.tables.bucketCount, Math.ceil(Math.log2(Math.max(2, this.runningCount))));
     for (let bucket = 0; bucket < depth; bucket++) {
@@ -100,7 +102,7 @@ export class KademliaNetwork implements LookupWorld {
     }
   }
 
-  /** From now on these peers name only each other. */
+  /** Makes these peers eclipse attackers, which return only each other as contacts. */
   makeAttackers(peers: readonly number[]): void {
     for (const peer of peers) {
       if (!this.isRunning(peer)) continue;
@@ -114,7 +116,7 @@ export class KademliaNetwork implements LookupWorld {
     return runLookup(this, asker, high, low, { ...this.#init.lookup, ...init });
   }
 
-  /** The running peer closest to a key, by looking at all of them: the judge of a lookup. */
+  /** The `count` running peers closest to a key, found by exhaustive search. This is the ground truth for lookups. */
   trulyClosest(high: number, low: number, count: number): readonly number[] {
     const best: number[] = [];
     for (const peer of this.#running) {

@@ -9,9 +9,9 @@ import type { RoutingTables } from './routing-tables.ts';
 /** How a peer answers lookups. */
 export const answering = {
   honest: 0,
-  /** Down, or up and saying nothing: the asker waits for its timeout. */
+  /** Down or unresponsive: the requester waits for its timeout. */
   silent: 1,
-  /** Names only other liars, as an eclipse attack does. */
+  /** Returns only other malicious peers, as in an eclipse attack. */
   lying: 2,
 } as const;
 
@@ -22,7 +22,7 @@ export interface LookupInit {
   readonly count?: number;
   /** How long an asker waits for an answer. Default 1,000 ms. */
   readonly timeoutMs?: number;
-  /** Hears each step: a request sent, answered, or given up. */
+  /** Called for each request, response and timeout. */
   readonly trace?: (step: LookupStep) => void;
 }
 
@@ -38,7 +38,7 @@ export interface LookupWorld {
   readonly tables: RoutingTables;
   /** By peer: one of {@link answering}. */
   readonly answering: Uint8Array;
-  /** What the liars name: their number, in the order of their keys. */
+  /** The malicious peers, sorted by key. */
   readonly liars: readonly number[];
   /** One way, in ticks; -1 for a lost packet. */
   readonly delayTicks: (from: number, to: number) => number;
@@ -57,7 +57,7 @@ export interface LookupResult {
 
 interface Candidate {
   readonly peer: number;
-  /** Answers between the asker and this name. */
+  /** Number of responses that led from the requester to this contact. */
   readonly depth: number;
   state: 'new' | 'asked' | 'answered' | 'failed';
 }
@@ -68,7 +68,10 @@ interface Pending {
   readonly isAnswer: boolean;
 }
 
-/** Run one lookup for the target. The asker's table learns from it; nobody else's changes but the asked ones'. */
+/**
+ * Runs one lookup for the target. It updates only the routing tables of the requester and of the peers that it
+ * contacts.
+ */
 export function runLookup(
   world: LookupWorld,
   asker: number,

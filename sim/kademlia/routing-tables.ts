@@ -48,7 +48,7 @@ export class RoutingTables {
     return prefix < this.bucketCount ? prefix : this.bucketCount - 1;
   }
 
-  /** Note that `contact` was heard of or answered; false when its bucket is full of others. */
+  /** Adds a contact or marks it as recently seen. Returns false if its bucket is full. */
   add(peer: number, contact: number): boolean {
     if (peer === contact) return false;
     const bucket = peer * this.bucketCount + this.bucketOf(peer, this.high[contact]!, this.low[contact]!);
@@ -114,7 +114,10 @@ export class RoutingTables {
     return found.slice(0, count);
   }
 
-  /** By insertion: for a bucket or two it is several times as quick as `sort`, and a large mesh does little else. */
+  /**
+   * Insertion sort, which is several times faster than `sort` for one or two buckets. This is the hot path of a large
+   * mesh.
+   */
   #sortByDistance(peers: number[], targetHigh: number, targetLow: number): void {
     const distances = this.#distances;
     for (let i = 0; i < peers.length; i++) {

@@ -1,4 +1,7 @@
-/** Decisions that a mesh takes on real nodes and on virtual time alike: who asks, who fails, what is noted. */
+/**
+ * The plan of a consensus calibration, shared by real and simulated runs: who proposes, who fails, and what is
+ * recorded.
+ */
 import type { VoteFault } from '../../node/runtime/decisions/index.ts';
 import {
   type AgreementFile,
@@ -21,17 +24,19 @@ export interface DecisionPlan {
   readonly link: LinkSettings;
   /** Members of a roster, each on a node of its own. */
   readonly memberCount: number;
-  /** Decisions counted in each situation, and three times as many after a crash: each member comes to propose. */
+  /**
+   * Decisions measured per situation. After a crash there are three times as many, so that each member gets to propose.
+   */
   readonly decisionCount: number;
-  /** From the last member's news to the next question: decisions never overlap. */
+  /** Pause after the last member learns an outcome, so that decisions never overlap. */
   readonly pauseMs: number;
 }
 
-/** In this order, on one mesh. Who crashes stays away. */
+/** The situations, run in this order on one mesh. The crashed member does not return. */
 export const decisionSituations = ['all well', 'first proposer silent', 'one crashed'] as const;
 export type DecisionSituation = (typeof decisionSituations)[number];
 
-/** One member heard the outcome of one decision. */
+/** The outcome of one decision, as one member received it. */
 export interface HeardDecision {
   readonly situation: DecisionSituation;
   readonly decision: string;
@@ -44,13 +49,13 @@ export interface HeardDecision {
   readonly isProposerDown: boolean;
 }
 
-/** Asked before anything is counted: connections and their streams are open then. */
+/** Unmeasured decisions at the start, which open connections and streams. */
 export const warmUpCount = 2;
 /** How long a decision may take, ms: ten rounds and more. */
 export const decisionLimitMs = 20_000;
-/** How long its news may take to come to all after that, ms. */
+/** Additional time allowed for the outcome to reach all members. */
 export const newsLimitMs = 5_000;
-/** Judgement: eight or so of them keep two cores from being what is measured. */
+/** Largest roster, chosen so that the test machine's CPU does not dominate the measurement. */
 const membersMax = 16;
 
 /** @throws AmpError AMP-1903 for what cannot be agreed on or cannot be laid on real connections. */
@@ -89,7 +94,7 @@ export function meanLinkMs({ seed, link, memberCount }: DecisionPlan): number {
   return ticks / drawCount / memberCount / (memberCount - 1) / ticksPerMs;
 }
 
-/** What an agent that takes part hears, and how it answers. */
+/** The callbacks through which a member agent sends messages and reports outcomes. */
 export interface MemberVoice {
   readonly send: (message: Readonly<Record<string, unknown>> & { readonly type: string }) => void;
   /** A decision is over for this member. */
@@ -107,7 +112,7 @@ export function answerAsMember(
   if (message.type === 'ballot') vote(message.decision);
   if (message.type !== 'event') return;
   const event = message.event as { kind?: string; decision?: string; certificate?: unknown };
-  // Its own question does not come back to who asked.
+  // The requester does not receive a ballot for its own question, so it votes here.
   if (event.kind === 'asked') vote(event.decision);
   if (event.kind === 'decided') decided(event.decision!, event.certificate);
 }
@@ -143,7 +148,7 @@ export function readDecision(
   return { rounds: verified.value.kind === 'decision' ? verified.value.round! + 1 : 0, firstProposer: node };
 }
 
-/** A node that says nothing at all in an agreement in which it is the first to propose. */
+/** A fault that makes a node send nothing in each consensus instance where it is the first proposer. */
 export function silenceFirstProposer(isOn: () => boolean): VoteFault {
   const silentIn = new Set<string>();
   return ({ message }) => {

@@ -1,4 +1,4 @@
-/** A share of the whole nodes of a live run that takes decisions, in this process. */
+/** A worker process that hosts some of the full nodes of a live consensus run. */
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { createSecureRng } from '../../node/adapters/secure-rng.ts';
 import type { Did, NodeId, SpaceId } from '../../protocol/brand.ts';
@@ -23,14 +23,14 @@ export interface MemberSeat {
   readonly address: string;
 }
 
-/** The outcome of a decision, as one member heard it. */
+/** The outcome of a decision, as one member received it. */
 export interface OutcomeHeard {
   readonly decision: string;
   readonly member: number;
   /** Of the monotonic clock that all processes of this machine share. */
   readonly atMs: number;
   readonly rounds: number;
-  /** The node whose turn it was first. */
+  /** The proposer of round 0. */
   readonly firstProposer: string;
 }
 
@@ -49,7 +49,10 @@ export type DecisionWorker = {
     /** Where nodes keep their files. */
     readonly folder: string;
   }): Promise<readonly MemberSeat[]>;
-  /** Members dial those before them; answers whether all here are connected to, and know the agents of, all. */
+  /**
+   * Each member dials those with a lower index. Returns whether all local members are connected to all nodes and know
+   * their agents.
+   */
   connect(argument: { readonly seats: readonly MemberSeat[] }): Promise<boolean>;
   /** The owner invites all others into a new space. */
   gather(argument: {
@@ -61,9 +64,9 @@ export type DecisionWorker = {
   isGathered(argument: { readonly space: string }): boolean;
   silence(argument: { readonly isOn: boolean }): void;
   crash(argument: { readonly index: number }): Promise<void>;
-  /** Answers when it was asked. */
+  /** Starts a decision and returns its start time. */
   decide(argument: { readonly index: number; readonly space: string; readonly decision: string }): number;
-  /** Decisions whose outcome was heard here, by how many. */
+  /** The number of outcomes that this worker's members have received. */
   heardCount(argument: undefined): number;
   report(argument: undefined): DecisionReport;
 };

@@ -1,6 +1,6 @@
 /**
- * One whole node of a live run: the node that ships, on its own SQLite file, with the links of the scenario added to
- * its connections and one agent at its edge.
+ * One full node of a live run: the production node with its own SQLite file, emulated link delays, and one attached
+ * agent.
  */
 import { join } from 'node:path';
 import type { VoteFault } from '../../node/runtime/decisions/index.ts';
@@ -12,7 +12,7 @@ export interface FullNodeInit extends LinkDelays {
   /** Where the node keeps its file; the caller removes it. */
   readonly folder: string;
   readonly voteFault: VoteFault;
-  /** The agent reads what its node says, in a later turn of the event loop. */
+  /** Receives the node's messages to the agent, in a later turn of the event loop. */
   readonly heard: (message: Readonly<Record<string, unknown>> & { readonly type: string }) => void;
 }
 
@@ -22,9 +22,9 @@ export interface FullNode {
   readonly agent: Did;
   readonly address: string;
   readonly running: RunningNode;
-  /** Say something as the agent. */
+  /** Sends a message as the agent. */
   send(message: Readonly<Record<string, unknown>> & { readonly type: string }): void;
-  /** The process dies, as its neighbours see it: connections end, nobody says goodbye. */
+  /** Simulates a crash: connections close without any shutdown messages. */
   crash(): Promise<void>;
   stop(): Promise<void>;
 }
@@ -92,7 +92,7 @@ export async function startFullNode(init: FullNodeInit): Promise<FullNode> {
     running,
     send: (message) => peer.agents.receive(agent, JSON.stringify(message)),
     async crash() {
-      // First the network: what the machines still say when they are stopped, nobody hears.
+      // Stop the network first, so that messages sent during shutdown reach no peer.
       await running.transport.stop();
       await stop();
     },

@@ -1,4 +1,4 @@
-/** A share of the bare peers of a live run, in this process. */
+/** A worker process that hosts some of the gossip-only peers of a live run. */
 import type { NodeId } from '../../protocol/brand.ts';
 import { connectPopulation, linkPopulation } from '../gossip/population.ts';
 import { hasBit } from '../network/peer-graph.ts';
@@ -39,14 +39,14 @@ export type GossipWorker = {
     readonly plan: LivePlan;
     readonly indices: readonly number[];
   }): Promise<readonly PeerSeat[]>;
-  /** Dial what the graph gives and is not connected yet; answers who cannot send gossip to which neighbour. */
+  /** Dials the missing connections of the graph. Returns the neighbour pairs that still lack a gossip stream. */
   connect(argument: { readonly seats: readonly PeerSeat[] }): Promise<readonly Missing[]>;
   /** Drop these connections, at whichever ends live here. */
   drop(argument: { readonly seats: readonly PeerSeat[]; readonly missing: readonly Missing[] }): void;
   subscribe(argument: undefined): void;
-  /** Counting begins: what came before is forgotten. */
+  /** Resets the counters before the measurement. */
   clear(argument: undefined): void;
-  /** Answers when it was published. */
+  /** Publishes a message and returns the time of publication. */
   publish(argument: { readonly index: number; readonly publication: number; readonly bytes: number }): number;
   report(argument: undefined): WorkerReport;
   /** From now on every peer may connect to every other, as lookups need it. */
@@ -60,7 +60,7 @@ export type GossipWorker = {
 
 /** Dials under way at once in a worker: enough to hide the delays, few enough for the processor. */
 const parallelDials = 16;
-/** How long a dial waits for gossip to be spoken before the next begins. */
+/** How long a dial waits for its gossip stream before the next dial starts. */
 const greetingMs = 5_000;
 /** How long all neighbours may take to open their gossip streams before they are asked again. */
 const streamsMs = 5_000;
@@ -180,7 +180,7 @@ async function inParallel(works: readonly (() => Promise<void>)[], count: number
   await Promise.all(Array.from({ length: count }, run));
 }
 
-/** Done when gossip is spoken, so that a busy machine gets no more handshakes than it can do. */
+/** Dials a peer and waits for its gossip stream, which limits concurrent handshakes on a busy machine. */
 async function dialAndGreet(peer: LivePeer, other: PeerSeat): Promise<void> {
   const isConnected = await peer.dial(other.address).then(
     () => true,

@@ -1,7 +1,6 @@
 /**
- * Adds a scenario's link delays to real connections, below encryption and multiplexing, so that whatever a node says
- * takes the time of its link. Both directions are delayed at the dialling end: only it knows at once whom it talks to,
- * and the link model knows both directions.
+ * Adds a scenario's link delays to real connections, below encryption and multiplexing, so that they apply to all
+ * traffic. The dialling end delays both directions, because only it knows the remote peer from the start.
  */
 import { hrtime } from 'node:process';
 import { ticksPerMs } from '../clock/ticks.ts';
@@ -21,7 +20,7 @@ export interface LinkDelays {
   readonly lateness: Lateness;
 }
 
-/** How much later than planned delayed bytes went on: the error that timers add to every hop. */
+/** A histogram of how late delayed data was forwarded: the error that timers add to every hop. */
 export class Lateness {
   /** Tenths of a millisecond; the last bucket takes all that is more. */
   readonly counts = new Float64Array(1001);
@@ -104,7 +103,7 @@ function delayConnection(connection: ConnectionInside, delays: LinkDelays, to: n
   };
 }
 
-/** Hands things on after their delay, in the order in which they came, as a TCP connection does. */
+/** Forwards items after their delay and preserves their order, like a TCP connection. */
 class DelayLine<T> {
   readonly #handOn: (thing: T) => void;
   readonly #lateness: Lateness;

@@ -1,4 +1,4 @@
-/** Whole real nodes in this process, connected by the links of a simulated run: a mesh for agents of one's own. */
+/** A mesh of real nodes in this process, with the link delays of a simulated run, to which user agents can attach. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,12 +23,12 @@ export interface LinkedMesh {
 
 /** As many as a simulated node dials. */
 const dialCount = 10;
-/** Judgement: nodes on a busy machine know each other by then, or never will. */
+/** Time limit for the nodes to discover each other, generous enough for a busy machine. */
 const assembleLimitMs = 120_000;
-/** A message finds its way when each node has as many. Judgement. */
+/** Connections per node that are considered enough to route every message. */
 const linesWanted = 4;
 const pauseMs = 250;
-/** Judgement: a dial takes a dozen ways there and back, and all nodes share this process. */
+/** A dial takes about a dozen round trips, and all nodes share this process. */
 const dialLimitMs = 20_000;
 
 /** @throws AmpError AMP-1906 when the nodes do not come to know each other */
@@ -61,8 +61,8 @@ export async function startLinkedMesh({ seed, nodeCount, link }: LinkedMeshInit)
 }
 
 /**
- * Each dials those before it, one after the other: so each is called by one at a time, and refuses nobody. On a busy
- * machine single lines may fail; the mesh bears that, as long as every node has some.
+ * Each node dials its predecessors one at a time, so that no node gets concurrent dials and refuses one. Single
+ * connections may fail on a busy machine; that is fine while every node has enough.
  */
 async function connectAll(nodes: readonly RunningNode[]): Promise<void> {
   const endMs = performance.now() + assembleLimitMs;
@@ -90,7 +90,10 @@ async function connect(node: RunningNode, other: RunningNode): Promise<void> {
   await node.transport.dial(other.transport.addresses()[0]!, AbortSignal.timeout(dialLimitMs));
 }
 
-/** On a busy machine two nodes may be connected and not have learnt each other's names: they never will on such a line. */
+/**
+ * Closes the connections to `other`. On a busy machine, a connection can open without the nodes identifying each other,
+ * and it never recovers.
+ */
 async function hangUp(node: RunningNode, other: RunningNode): Promise<void> {
   const { libp2p } = node.transport;
   const lines = libp2p.getConnections().filter(({ remotePeer }) => toNodeId(remotePeer) === other.did);

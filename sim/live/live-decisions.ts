@@ -1,6 +1,6 @@
 /**
- * Decisions among whole real nodes, spread over worker processes of this machine: the node that ships agrees by
- * Byzantine agreement, on connections that take as long as the links of the simulated run with the same seed.
+ * Runs BFT decisions among real nodes in worker processes, with the link delays of the simulated run with the same
+ * seed.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -48,7 +48,7 @@ interface Asked {
   readonly atMs: number;
 }
 
-/** Judgement: whole nodes on a busy machine know each other by then, or never will. */
+/** Time limit for the nodes to discover each other, generous enough for a busy machine. */
 const assembleLimitMs = 60_000;
 const lookMs = 50;
 /** After a silence or a crash begins, until the first question. */
@@ -90,7 +90,7 @@ class Run {
   readonly #space: string;
   readonly #asked: Asked[] = [];
   #seats: readonly MemberSeat[] = [];
-  /** Outcomes that will have been heard when every decision so far is over for every member that runs. */
+  /** The number of outcomes expected once every running member has learned every decision so far. */
   #outcomesDue = 0;
   #runningCount: number;
 
@@ -166,7 +166,7 @@ class Run {
     await this.#sleepUntil(monotonicMs() + settleMs);
   }
 
-  /** Without a situation it is not counted. */
+  /** Runs one decision. Without a situation it is a warm-up and is not measured. */
   async #ask(number: number, situation: DecisionSituation | undefined): Promise<void> {
     const decision = this.#createId();
     const index = askerOf(this.#plan, number);
@@ -193,7 +193,7 @@ class Run {
     return answers.every(Boolean);
   }
 
-  /** Who never hears of a decision is missing in the sample. */
+  /** Waits for all outcomes, up to a time limit. A member that receives none is missing from the sample. */
   async #untilAllHeard(): Promise<void> {
     const endMs = monotonicMs() + decisionLimitMs + newsLimitMs;
     for (;;) {

@@ -53,7 +53,7 @@ export interface LiveGossipRun {
 
 type Fleet = readonly Worker<GossipWorker>[];
 
-/** Judgement: what is not connected by then never will be. */
+/** Connection attempts before the run fails. */
 const connectRoundsMax = 8;
 /** Lookups under way at once, of different askers. */
 const parallelLookups = 5;
@@ -84,7 +84,7 @@ async function stopFleet(fleet: Fleet): Promise<void> {
   await Promise.all(fleet.map((worker) => worker.stop()));
 }
 
-/** Peer `i` lives in worker `i mod n`: neighbours are in one process as often as chance has it. */
+/** Peer `i` runs in worker `i mod n`, so neighbours share a process only by coincidence. */
 function homeOf(fleet: Fleet, index: number): Worker<GossipWorker> {
   return fleet[index % fleet.length]!;
 }
@@ -183,7 +183,7 @@ async function lookUpAll(
     }
   };
   await Promise.all(Array.from({ length: parallelLookups }, run));
-  // What had to wait for its asker is left; nobody is busy any more.
+  // Run the lookups that were postponed because their requester was busy.
   while (left.length > 0) await run();
   return found;
 }

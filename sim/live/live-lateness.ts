@@ -1,4 +1,4 @@
-/** How late the delayed bytes of a live run went on, over all its workers. */
+/** Quantiles of how late the link emulator forwarded data, over all workers of a live run. */
 
 /** Upper bounds of tenths of a millisecond. */
 export interface LiveLateness {

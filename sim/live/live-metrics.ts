@@ -1,4 +1,4 @@
-/** A live run in the words of the gossip model, as far as real nodes can be watched from outside. */
+/** Computes the gossip model's metrics for a live run, as far as they can be observed on real nodes. */
 import { quantileOf } from '../scenario/statistics.ts';
 import type { LiveGossipRun } from './live-gossip.ts';
 import type { LivePlan } from './live-plan.ts';

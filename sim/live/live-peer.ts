@@ -43,13 +43,13 @@ export interface LivePeer {
   readonly counts: LiveCounts;
   dial(address: string): Promise<void>;
   canGossipWith(node: NodeId): boolean;
-  /** Ask those that gossip cannot be sent to once more what they speak: on a busy machine they may have been too slow. */
+  /** Repeats libp2p identify with neighbours that have no gossip stream. It may have timed out on a busy machine. */
   askAgain(): Promise<void>;
   /** Drop the connection to a neighbour, whatever state it is in. */
   drop(node: NodeId): void;
   meshDegree(): number;
   subscribe(): void;
-  /** Answers when it was published, ms of {@link monotonicMs}. */
+  /** Publishes a message and returns the time of publication, from {@link monotonicMs}. */
   publish(publication: number, bytes: number): number;
   lookup(key: Uint8Array, count: number): Promise<LookupTrace>;
   stop(): Promise<void>;
@@ -118,7 +118,7 @@ export async function createLivePeer(init: LivePeerInit): Promise<LivePeer> {
       const silent = libp2p
         .getConnections()
         .filter((one) => !pubsub.streamsOutbound.has(String(one.remotePeer)));
-      // Who fails again is asked again: the caller has a deadline.
+      // Failures are ignored here: the caller retries until its deadline.
       await Promise.allSettled(silent.map((connection) => libp2p.services.identify.identify(connection)));
     },
     drop(node) {

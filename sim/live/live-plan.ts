@@ -5,7 +5,7 @@ import type { GossipPopulationInit } from '../gossip/population.ts';
 import type { SimGossipSettings } from '../gossip/settings.ts';
 import type { LinkSettings } from '../network/link-model.ts';
 
-/** A run on real nodes: the same words as a run on virtual time. Goes to worker processes as it is. */
+/** The settings of a run on real nodes, named as in a simulated run. It is sent to worker processes unchanged. */
 export type LivePlan = Pick<
   GossipPopulationInit,
   | 'seed'
@@ -21,7 +21,7 @@ export type LivePlan = Pick<
   | 'lingerMs'
 >;
 
-/** More real nodes than this do not fit beside each other on one machine. Judgement: 8 MB and a socket pair each. */
+/** The most real nodes on one machine, estimated from 8 MB and a socket pair each. */
 const livePeersMax = 200;
 
 /** Settings that js-libp2p takes, by the name of its option. */

@@ -4,7 +4,7 @@ import { serveGossipPeers } from './gossip-worker.ts';
 
 /** @throws RangeError for a kind that does not exist. */
 export function runLiveWorker(kind: string | undefined): void {
-  // An interrupt is the parent's business: it lets go of its workers.
+  // The parent handles interrupts, and stops its workers by disconnecting.
   process.on('SIGINT', () => undefined);
   if (kind === 'gossip') serveGossipPeers();
   else if (kind === 'decisions') serveDecidingNodes();

@@ -24,7 +24,7 @@ export interface Worker<Served extends Methods> {
   stop(): Promise<void>;
 }
 
-/** The word with which the built command becomes a worker of live mode. */
+/** The subcommand that runs the bundled CLI as a live-mode worker. */
 export const workerCommand = 'live-worker';
 const stopTimeoutMs = 5_000;
 
@@ -66,14 +66,14 @@ export function startWorker<Served extends Methods>(kind: string): Worker<Served
   };
 }
 
-/** A worker stops when it is let go; one that does not is ended. */
+/** Disconnects a worker, which makes it exit. It is killed if it does not exit in time. */
 function endProcess(child: ChildProcess): void {
   if (child.connected) child.disconnect();
   const timer = setTimeout(() => child.kill('SIGKILL'), stopTimeoutMs);
   child.once('exit', () => clearTimeout(timer));
 }
 
-/** Answer calls until the parent lets go, then clean up and end. */
+/** Serves calls until the parent disconnects, then cleans up and exits. */
 export function serveCalls(methods: Methods, cleanUp: () => Promise<void>): void {
   const answer = (message: Answer) => {
     if (process.connected) process.send?.(message);

@@ -1,10 +1,8 @@
 /**
- * Language models in a reproducible world: agents ask in virtual time, a desk calls the models, answers are kept by
- * content.
+ * LLM calls in a reproducible simulation. Agents ask in virtual time, a service calls the models, and responses are
+ * recorded by request content.
  *
- * @example
- * const desk = new ModelDesk(callModel);
- * const thread = new RunThread({ desk });
+ * @example const service = new SimModelService(callModel);
  */
 
 export { type CallModel, SimModelService } from './model-service.ts';

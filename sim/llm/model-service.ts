@@ -1,6 +1,6 @@
 /**
- * Calls language models for all runs of an experiment: each question once, so many at a time, so many in all, and every
- * answer is kept as soon as it is there.
+ * Calls LLMs for all runs of an experiment. It deduplicates requests, limits concurrent and total calls, and records
+ * each response immediately.
  */
 import { MessageChannel } from 'node:worker_threads';
 import { bulkhead, DelegateBackoff, handleWhen, type IPolicy, IterableBackoff, retry, wrap } from 'cockatiel';
@@ -10,17 +10,17 @@ import { readAnswers, recordAnswer } from './recorded-answers.ts';
 import type { Answered, Asked, LineEnd } from './thread-channel.ts';
 
 /**
- * @throws AmpError AMP-1507 when there is no answer; its facts say when to try again (`retryAfterMs`), or that it is in
- * vain (`isFinal`)
+ * @throws AmpError AMP-1507 if the call fails. Its facts say when to retry (`retryAfterMs`), or not to retry
+ * (`isFinal`).
  */
 export type CallModel = (settings: SimModelSettings, question: ThinkingQuestion) => Promise<ThinkingAnswer>;
 
-/** Before the next attempts at a server that fails, as agents with a file of their own wait. */
+/** Delays between retries, the same as for YAML agents. */
 const pausesMs = [1_000, 2_000, 4_000];
 
 export class SimModelService {
   readonly #call: CallModel;
-  /** By file and id; an answer that failed is forgotten, so that the next run asks again. */
+  /** Calls in flight, by file and request id. A failed call is removed, so that the next run retries it. */
   readonly #open = new Map<string, Promise<ThinkingAnswer>>();
   /** By server and name. */
   readonly #policies = new Map<string, IPolicy>();
@@ -30,7 +30,7 @@ export class SimModelService {
     this.#call = call;
   }
 
-  /** For a thread of its own: what it asks is answered here. */
+  /** Opens a channel through which a simulation thread sends its LLM requests to this service. */
   openLine(): LineEnd {
     const { port1, port2 } = new MessageChannel();
     const bell = new Int32Array(new SharedArrayBuffer(4));
@@ -46,12 +46,12 @@ export class SimModelService {
         (error: unknown) => say({ id, failure: error instanceof Error ? error.message : String(error) }),
       );
     });
-    // The calls keep the process alive, not the line.
+    // Pending calls keep the process alive; an idle channel must not.
     port1.unref();
     return { port: port2, bell };
   }
 
-  /** The kept answer, that of an equal question under way, or a new one. @throws AmpError AMP-1507 */
+  /** Returns the recorded response, joins an identical call in flight, or calls the model. @throws AmpError AMP-1507 */
   ask(asked: Asked): Promise<ThinkingAnswer> {
     const key = `${asked.path} ${asked.id}`;
     const kept = readAnswers(asked.path).get(asked.id);
@@ -61,7 +61,7 @@ export class SimModelService {
     return answer;
   }
 
-  /** What was asked for is paid for: it is kept, though no run waits for it any more. */
+  /** Waits for calls in flight, so that responses already paid for are recorded even if no run needs them. */
   async finish(): Promise<void> {
     await Promise.allSettled(this.#open.values());
   }
@@ -104,13 +104,13 @@ function createPolicy(callsAtOnce: number): IPolicy {
     ),
   });
   const failing = retry(
-    // What is no word of the model's, such as a missing key, stays as it is.
+    // Errors that do not come from the model server, such as a missing key, are not retried.
     handleWhen((error) => isFailure(error) && !isBusy(error) && factsOf(error).isFinal !== true),
     {
       maxAttempts: pausesMs.length,
       backoff: new IterableBackoff(pausesMs),
     },
   );
-  // Whoever waits for the next attempt keeps its place: a server that is busy gets no other call instead.
+  // A call keeps its concurrency slot while it waits to retry, so that a busy server gets no additional calls.
   return wrap(bulkhead(callsAtOnce, Number.POSITIVE_INFINITY), waiting, failing);
 }

@@ -1,22 +1,22 @@
-/** What a simulated agent asks a language model, and what names the answer: its content, and nothing of when or where. */
+/** The LLM request of a simulated agent, and its id, which depends only on the request's content. */
 import { createHash } from 'node:crypto';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { integer, number, optional, required, type Shape, text } from '../scenario/shape.ts';
 
 /** A language model as a scenario names it. */
 export interface SimModelSettings {
-  /** Of a server that speaks OpenAI's chat completions, up to `/v1`. */
+  /** Base URL of an OpenAI-compatible chat completions API, up to `/v1`. */
   readonly url: string;
   readonly name: string;
-  /** Where the key is, never the key itself. */
+  /** Where to read the API key: `env:NAME` or `file:PATH`. */
   readonly key?: string;
   /** Above 0 each seed of an experiment gets answers of its own. Default 0. */
   readonly temperature?: number;
-  /** Virtual time until the answer is heard. Default 2,000. */
+  /** Virtual time until the agent receives the response. Default 2,000. */
   readonly answerMs?: number;
   /** Calls at a time, over all runs under way. Default 4. */
   readonly callsAtOnce?: number;
-  /** Calls of one command; answers that are kept cost none. Default 1,000. */
+  /** Maximum calls per command. Recorded responses do not count. Default 1,000. */
   readonly callsMax?: number;
 }
 
@@ -39,16 +39,16 @@ export const modelsShape: Shape = {
 export interface ThinkingQuestion {
   readonly model: string;
   readonly temperature: number;
-  /** Of the run, where chance has a part in the answer. */
+  /** The run's seed, included only if the temperature is above 0. */
   readonly seed?: number;
-  /** Who the model is to be. */
+  /** The system prompt. */
   readonly system?: string;
   readonly prompt: string;
 }
 
 export interface ThinkingAnswer {
   readonly text: string;
-  /** Read and written. */
+  /** Input plus output tokens. */
   readonly tokenCount: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Answers of language models in a file, a line of JSON for each with its whole question: whoever has the file repeats the
- * experiment without the models. Lines are added, never changed; of two answers to one question the first counts.
+ * Stores LLM requests and responses in an append-only JSONL file, so that an experiment can be repeated without the
+ * models. If a request has two responses, the first one is used.
  */
 import { appendFileSync, type BigIntStats, existsSync, readFileSync, statSync } from 'node:fs';
 import { AmpError } from '../../protocol/errors.ts';
@@ -15,10 +15,10 @@ interface Read {
   readonly answers: ReadonlyMap<string, ThinkingAnswer>;
 }
 
-/** By path: each run looks, and the file is long. */
+/** Cache by path, because every run reads the file and it can be long. */
 const known = new Map<string, Read>();
 
-/** By {@link idOf} the question. @throws AmpError AMP-1903 naming the line that is none */
+/** Returns the responses by request id ({@link idOf}). @throws AmpError AMP-1903 with the number of an invalid line */
 export function readAnswers(path: string): ReadonlyMap<string, ThinkingAnswer> {
   const version = describeWriting(path);
   const before = known.get(path);
@@ -50,7 +50,7 @@ function parseLine(line: string, place: string): Line {
     if (typeof parsed.question === 'object' && typeof parsed.text === 'string')
       return { question: parsed.question, text: parsed.text, tokenCount: parsed.tokenCount ?? 0 };
   } catch {
-    // Said below: it is no answer either way.
+    // The error below covers this case too.
   }
   const what = `${place}: this is no kept answer. Remove the line, and the model is asked again.`;
   throw new AmpError('AMP-1903', what, { place });

@@ -1,4 +1,4 @@
-/** The language models of one run: what its agents ask, and answers that are the same whenever the run is made again. */
+/** The LLM access of one run. Responses are recorded, so that repeating the run gives the same result. */
 import { AmpError } from '../../protocol/errors.ts';
 import { idOf, type SimModelSettings, type ThinkingAnswer, type ThinkingQuestion } from './question.ts';
 import { readAnswers } from './recorded-answers.ts';
@@ -6,18 +6,18 @@ import { type Asked, ownLine, type ThinkingLine } from './thread-channel.ts';
 
 export interface ThinkerInit {
   readonly models: Readonly<Record<string, SimModelSettings>>;
-  /** Where answers are kept. */
+  /** The file of recorded responses. */
   readonly path: string;
   readonly seed: number;
   /** Default that of this thread. */
   readonly line?: ThinkingLine | undefined;
 }
 
-/** A question under way. */
+/** A pending LLM request. */
 export interface SimThought {
-  /** By which the agent knows the answer as that to its question. */
+  /** The id with which the agent matches the response to its request. */
   readonly request: string;
-  /** Virtual time until it is heard. */
+  /** Virtual time until the agent receives the response. */
   readonly answerMs: number;
   /** Waits for the model, in real time. @throws Error when there is no answer */
   finish(): ThinkingAnswer;
@@ -42,12 +42,12 @@ export class Thinker {
     return [...this.#used];
   }
 
-  /** @throws AmpError AMP-1907 for a model that nobody named */
+  /** @throws AmpError AMP-1907 if the scenario does not define the model */
   checkModel(model: string): void {
     if (!Object.hasOwn(this.#init.models, model)) throw unknownModel(model, this.#init.models);
   }
 
-  /** The call begins now; the run goes on meanwhile. @throws AmpError AMP-1907 for a model that nobody named */
+  /** Starts a call without waiting for it. @throws AmpError AMP-1907 if the scenario does not define the model */
   ask(model: string, prompt: string, system?: string): SimThought {
     const asked = prepareQuestion(this.#init, model, prompt, system);
     const { id, path, settings } = asked;
@@ -74,13 +74,13 @@ export class Thinker {
       throw new AmpError('AMP-1507', what, { id });
     }
     const answer = this.#line.await(id);
-    // The words of another thread's error, with its code and advice.
+    // The failure text comes from another thread and already includes the error code and advice.
     if ('failure' in answer) throw new Error(answer.failure);
     return answer;
   }
 }
 
-/** @throws AmpError AMP-1907 for a model that nobody named */
+/** @throws AmpError AMP-1907 if the scenario does not define the model */
 export function prepareQuestion(
   { models, path, seed }: Pick<ThinkerInit, 'models' | 'path' | 'seed'>,
   model: string,

@@ -1,6 +1,6 @@
 /**
- * Between a thread that simulates and the desk that calls models. A run is one synchronous call, so its thread sleeps
- * until the answer is there; calls that it began before go on side by side meanwhile.
+ * The channel between a simulation thread and the LLM service. A run is synchronous, so its thread blocks until a
+ * response arrives. Calls that it started earlier continue concurrently.
  */
 import { type MessagePort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import type { SimModelSettings, ThinkingAnswer, ThinkingQuestion } from './question.ts';
@@ -8,7 +8,7 @@ import type { SimModelSettings, ThinkingAnswer, ThinkingQuestion } from './quest
 /** What a thread is given when it is started. */
 export interface LineEnd {
   readonly port: MessagePort;
-  /** Counts the answers; rung for each. */
+  /** A shared counter of responses, notified through `Atomics` for each one. */
   readonly bell: Int32Array;
 }
 
@@ -28,7 +28,7 @@ export interface ThinkingLine {
   await(id: string): Answered;
 }
 
-/** Of this thread; `undefined` where nobody can be asked. */
+/** This thread's channel; `undefined` if the thread has no LLM service. */
 export const ownLine: ThinkingLine | undefined =
   workerData !== null && typeof workerData === 'object' && 'line' in workerData
     ? openLine((workerData as { readonly line: LineEnd }).line)

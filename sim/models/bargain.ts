@@ -1,4 +1,4 @@
-/** Two sides with tastes of their own that settle several issues by alternating offers over the network. */
+/** Two agents with different preferences negotiate several issues by alternating offers over the network. */
 import { type BargainerInput, createBargainer } from '../../protocol/negotiation/index.ts';
 import type { RandomStream } from '../clock/random.ts';
 import type { SmallWorld } from '../small-world/index.ts';

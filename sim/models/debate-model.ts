@@ -1,9 +1,10 @@
 /**
- * A question with one right answer, settled by debate (the machine that ships) or by one ballot. Agents answer with
- * some competence; errors may be shared. Then they criticise and revise: who stands by a wrong proposal and hears
- * better arguments may come over, and so may, less often, who stands by the right one. How open agents are is put in;
- * what debate makes of it is not.
- * @see Du et al. 2023 (debate); Ladha 1992 (shared errors); Estornell and Liu 2024 (debate can amplify a majority’s error)
+ * Simulates questions with one right answer, settled by the production debate state machine or by a single ballot.
+ * Agents answer with a given competence, and their errors may be correlated. After criticism, an agent may switch from
+ * a wrong answer to the right one or, less often, the reverse. These probabilities are inputs; the effect of the debate
+ * is the result.
+ * @see Du et al. 2023 (debate); Ladha 1992 (shared errors); Estornell and Liu 2024 (debate can amplify a majority’s
+ * error)
  */
 
 import {
@@ -36,7 +37,7 @@ type DebateScenario = FewAgents & {
 
 /** Wrong answers differ, as those of a free-text question do. */
 const answers = ['right', 'wrong-1', 'wrong-2', 'wrong-3'] as const;
-/** A phase waits so many thinkings for all. Judgement. */
+/** Timeout of a debate phase, in mean thinking times. A modelling assumption. */
 const phaseInThinkings = 6;
 
 export const debateModel: ScenarioModel = {
@@ -160,7 +161,7 @@ class DebateRun {
   }
 
   #act(effect: DebateEffect, thread: string): void {
-    // A ballot may have ended the debate before its last phase: that one's timer is nobody's any more.
+    // Ignore a stale phase timer: a ballot may have ended the debate early.
     if (thread !== `question-${this.#question}` || this.#outcome !== undefined) return;
     switch (effect.type) {
       case 'ask-participants': {
@@ -181,7 +182,7 @@ class DebateRun {
     }
   }
 
-  /** Each votes for what it now holds; the tally that ships counts. */
+  /** Each debater votes for its current answer, and the production tally counts the votes. */
   #vote(isConverged: boolean): void {
     const decision = {
       options: [...answers],

@@ -1,6 +1,6 @@
 /**
- * Finding agents by meaning through the DHT index that ships, on a virtual network: recall against exhaustive search
- * and cost of a query, while nodes are replaced and others lie.
+ * Simulates semantic search through the production DHT index, with churn and malicious nodes. It measures recall
+ * against exhaustive search, and the cost of a query.
  */
 import { createBuiltinVectors } from '../../discovery/builtin-vectors.ts';
 import { createCodebookKeys } from '../../discovery/dht/bucket-keys.ts';
@@ -26,7 +26,9 @@ type DiscoveryScenario = {
 
 /** Virtual ms before the first question: everything has been put, and put again once. */
 const defaultWarmUpMs = 90_000;
-/** Each node lies or not by chance: with so many honest ones expected, none at all is one chance in 10⁸. */
+/**
+ * Minimum expected number of honest nodes. Each node is malicious at random, so the probability of none is about 10⁻⁸.
+ */
 const honestMin = 20;
 
 export const discoveryModel: ScenarioModel = {

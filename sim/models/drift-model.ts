@@ -1,8 +1,8 @@
 /**
- * Agents drift from their first behaviour as their context fills, and drifting costs quality. Three remedies, alone
- * and together: consolidation empties the context, routing follows the rank factors of the drift watch that ships,
- * anchoring shows an agent its own best outputs when the watch asks for it. What is put in is how fast agents drift and
- * what a distance costs; what a remedy saves comes out.
+ * Simulates agents whose behaviour drifts as their context fills, which lowers quality. It compares three remedies,
+ * alone and combined: consolidation clears the context, routing uses the rank factors of the production drift detector,
+ * and anchoring shows an agent its best outputs. The drift rate and its cost are inputs; the benefit of each remedy is
+ * the result.
  * @see Rath 2026, Agent drift (the remedies and their published 35, 42, 28 and together 82 % on language models)
  */
 import { createDriftWatch, rankWorkers } from '../../discovery/learning/index.ts';
@@ -30,9 +30,9 @@ type DriftScenario = {
 
 /** Enough that unrelated styles are nearly orthogonal. */
 const dimensions = 32;
-/** So far an agent comes back towards its best outputs when it is shown them. Judgement. */
+/** The share of its drift that an agent undoes when shown its best outputs. A modelling assumption. */
 const anchorShare = 0.5;
-/** Every agent does a task well so often while it has not drifted. */
+/** Success probability of an agent that has not drifted. */
 const skill = 0.9;
 const kind = 'work';
 
@@ -160,7 +160,7 @@ class DriftRun {
     this.#world.send(0, worker + 1, 'task', { task }, `task-${task}`);
   }
 
-  /** In turn; or, with routing, the best by the playbook times the watch's factor. */
+  /** Chooses workers round-robin or, with routing, by expected quality times the drift detector's rank factor. */
   #choose(task: number): number {
     const { remedy, agents } = this.#scenario;
     if (remedy !== 'routing' && remedy !== 'all') return task % agents;

@@ -1,4 +1,4 @@
-/** Six domains of one company, each with the trades that its deliverable needs: the words that agents are found by. */
+/** Six business domains of one company, each with a deliverable and the skills that it needs. */
 export interface Domain {
   readonly name: string;
   readonly deliverable: string;

@@ -1,7 +1,7 @@
 /**
- * One intention, many agents, six deliverables: coalitions inside coalitions, of the machines that ship. Whoever is
- * awarded a deliverable asks for a team for its parts; whoever is awarded a part asks for a team for its pieces. Each
- * asker finds its candidates by meaning (the built-in embedder over capability texts) and nobody sees the whole.
+ * Simulates one goal with six deliverables, using nested coalitions of the production state machines. The winner of a
+ * deliverable forms a team for its parts, and the winner of a part forms a team for its pieces. Each leader finds
+ * candidates by semantic search, and no agent has a global view.
  */
 
 import type { ScenarioModel } from '../scenario/model.ts';

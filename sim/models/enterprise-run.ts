@@ -20,17 +20,17 @@ export type EnterpriseScenario = {
   readonly dies?: 'anyone' | 'leaders';
 };
 
-/** Of a part's pieces a worker does one best, and some others in need. */
+/** A worker is best at one piece of a part, and can do a few others at lower quality. */
 const piecesPerWorker = 3;
 const inNeed = 0.8;
 /** Coalitions that one agent can ask for at a time: a second one, when the leader before it died. */
 const leadsMax = 2;
-/** What one piece may cost, in tokens; who leads asks for so much more than its pieces cost. */
+/** The token budget of one piece, and the factor by which a leader's budget exceeds the cost of its pieces. */
 const pieceTokens = 100;
 const reserve = 1.5;
-/** A leader that dies has used up its grant: so much more is set aside for others. */
+/** Extra budget for replacements, because a leader that crashes forfeits its grant. */
 const spareShare = 3;
-/** Candidates that an asker looks at for each thing that it needs. Judgement. */
+/** Candidates considered per required skill. A modelling assumption. */
 const candidatesPerSkill = 8;
 /** The share of a domain's agents that its teams are sized for, and the largest such team with two levels. */
 const spareless = 0.85;
@@ -39,7 +39,7 @@ const beaconMs = 2_000;
 const callsMax = 10;
 const jobMs = 3_600_000;
 
-/** A coalition that somebody asked for, and what it is to bring. */
+/** A requested coalition, with its requester and nesting depth. */
 interface Job {
   readonly team: Team;
   readonly asker: number;
@@ -55,7 +55,7 @@ export class EnterpriseRun {
   readonly #vectors = new Map<string, Int8Array>();
   readonly #embedder = createBuiltinEmbedder();
   readonly #jobs = new Map<string, Job>();
-  /** Coalitions that an agent asked for and that run. */
+  /** The number of running coalitions that each agent leads. */
   readonly #leads = new Map<number, number>();
   /** When the agent takes on something else. */
   readonly #freeAtMs = new Map<number, number>();
@@ -190,7 +190,7 @@ export class EnterpriseRun {
     this.#jobs.set(team.thread, { team, asker, depth });
   }
 
-  /** One thing at a time: who works is free again when it is done, who leads may lead once more. */
+  /** Decides on an invitation. An agent works on one item at a time, but may lead a second coalition. */
   #consider(agent: number, depth: number): 'accept' | 'refuse' {
     const leads = this.#leads.get(agent) ?? 0;
     if (this.#isBusy(agent) || leads >= (this.#isLast(depth) ? 1 : leadsMax)) return 'refuse';
@@ -203,7 +203,7 @@ export class EnterpriseRun {
     return (this.#freeAtMs.get(agent) ?? 0) > this.#world.nowMs;
   }
 
-  /** What presence beacons told last: who has something to do. */
+  /** Updates the set of agents known to be busy, as periodic presence beacons would. */
   #beat(): void {
     this.#known.clear();
     for (let agent = 1; agent <= this.#scenario.agents; agent++)
@@ -259,7 +259,7 @@ export class EnterpriseRun {
     };
   }
 
-  /** Found by meaning; what one asks for oneself is left to others. */
+  /** Finds candidates by semantic search, excluding the requester. */
   #candidates(
     asker: number,
     skills: readonly string[],
@@ -313,7 +313,7 @@ export class EnterpriseRun {
     return Array.from({ length: this.#partCount }, (_, i) => `${part} #${i + 1}`);
   }
 
-  /** Work that takes longer is watched less often: each level up has one lease more. */
+  /** The lease duration at a depth. Higher levels do longer work, so each level up adds one base lease. */
   #leaseAt(depth: number): number {
     return this.#scenario.leaseMs * (1 + this.#levels - depth);
   }
@@ -342,7 +342,7 @@ export class EnterpriseRun {
     }
   }
 
-  /** Of those alive, who leads; the more it leads the sooner. */
+  /** Picks a running coalition leader to crash, or any running agent if there is none. */
   #leader(): number {
     const alive = this.#random
       .shuffle([...this.#leads])
@@ -368,7 +368,7 @@ function largestTeam(agents: number, levels: number): number {
   return parts;
 }
 
-/** The trade that a part, or a part of it, is of. */
+/** The skill to which a part or sub-part belongs. */
 function domainOf(part: string): string {
   return part.split(' #')[0]!;
 }

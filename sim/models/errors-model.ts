@@ -1,8 +1,9 @@
 /**
- * How mistakes grow on their way through a team. A job is a net of parts, each made from two earlier ones: a mistake
- * spoils whatever is built on it. Parts are claims in the shared memory; who reviews them is the team's form, and the
- * policy of the space decides whether a part stands, as it does in a node.
- * @see Kim et al. 2025, Towards a science of scaling agent systems (the team forms; their factors are not put in)
+ * Simulates how errors propagate through a team. Each part of a job builds on two earlier parts, and an error spoils
+ * everything built on it. Parts are claims in the knowledge graph. The team structure determines the reviewers, and the
+ * space's policy decides whether a part is accepted.
+ * @see Kim et al. 2025, Towards a science of scaling agent systems (source of the team structures, but not of any
+ * parameter)
  */
 
 import { attestEdit, claimEdit, type Policy } from '../../crdt/index.ts';
@@ -28,7 +29,7 @@ type ErrorsScenario = FewAgents & {
   readonly reviewMs: number;
 };
 
-/** A part that was sent back so often is taken as it is. Judgement: as in a coalition. */
+/** After this many rejections a part is accepted unchanged, as in a coalition. */
 const returnsMax = 3;
 const tolerance = 50;
 

@@ -1,4 +1,4 @@
-/** What the models of a few agents share: the keys of their network, and the world that a scenario means. */
+/** Network settings and world setup shared by the small models. */
 import { RandomStream } from '../clock/random.ts';
 import type { PeerPlaces } from '../network/places.ts';
 import {
@@ -18,7 +18,7 @@ export type FewAgents = {
 
 export const networkKeys = { network: { ...networkField, isRequired: true }, faults: faultsField };
 
-/** `agentCount` when somebody is there beside the scenario's agents. */
+/** Creates the simulated world. Pass `agentCount` if the model adds agents to those of the scenario. */
 export function openWorld(
   { agents, network, faults = [] }: FewAgents,
   seed: number,

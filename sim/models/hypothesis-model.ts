@@ -1,7 +1,7 @@
 /**
- * Epochs of one hypothesis each: an agent claims it in the shared memory, the others think and attest, and it stands
- * when a majority of the agents see it as a fact by the policy of the space. Time is that of the network and of
- * thinking; nothing else is put in.
+ * Simulates one hypothesis per epoch. An agent adds it to the knowledge graph, and the others attest it after a
+ * thinking delay. It is established when a majority of agents see it as a fact under the space's policy. The only
+ * delays are network latency and thinking time.
  */
 
 import { attestEdit, claimEdit } from '../../crdt/index.ts';

@@ -1,8 +1,7 @@
 /**
- * One job done four ways by the same agents: by one after another, by a supervisor through whom everything goes, by
- * independent agents that do not talk, and by a mesh that calls for bids (the contract-net machines that ship) and
- * hands results from agent to agent. Makespan, quality, letters and cost come out of the task graph, the latencies
- * and the queues of the agents.
+ * Runs one job in four ways with the same agents: sequentially, through a central supervisor, by independent agents,
+ * and by a mesh that uses the production contract net. Makespan, quality, message count and cost follow from the task
+ * graph, the latencies and the agents' queues.
  */
 
 import type { RandomStream } from '../clock/random.ts';
@@ -179,7 +178,7 @@ class JobRun {
     else this.#call(part);
   }
 
-  /** To whom the supervisor knows to be free soonest. */
+  /** Assigns a part to the worker that the supervisor expects to finish it first. */
   #order(part: JobPart): void {
     const { agents, handleMs } = this.#scenario;
     const able = this.#crew.listSkilled(part.skill, 0, agents);
@@ -198,7 +197,7 @@ class JobRun {
     );
   }
 
-  /** What the supervisor knows: its own orders. */
+  /** The supervisor's estimate of a finish time, based only on the work that it assigned. */
   #endAt(agent: number, part: JobPart): number {
     const freeAtMs = Math.max(this.#world.nowMs, this.#orderedUntilMs[agent] ?? 0);
     return freeAtMs + this.#crew.durationOf(agent, part);

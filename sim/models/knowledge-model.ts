@@ -1,7 +1,6 @@
 /**
- * What agents know together while partitions part them and crashes take their processes: the replicas and the graph
- * that ship, on the modelled network. Writing goes on throughout; then it stops, and the clock runs until all show the
- * same, to the byte.
+ * Simulates convergence of the knowledge graph under partitions and crashes, using the production replicas. Agents
+ * write throughout the faults. Then writing stops, and the run continues until all replicas are byte-identical.
  */
 import { claimEdit } from '../../crdt/index.ts';
 import { RandomStream } from '../clock/random.ts';
@@ -124,7 +123,7 @@ function runKnowledge(scenario: KnowledgeScenario, seed: number): RunResult {
   );
 }
 
-/** The answer grows with what was acknowledged: ids of entities. */
+/** Schedules random claims. Returns a set that fills with the entity ids of acknowledged claims. */
 function scheduleClaims(
   scenario: KnowledgeScenario,
   world: SmallWorld,

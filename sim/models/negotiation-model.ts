@@ -1,7 +1,7 @@
 /**
- * Conflicts between agents, settled by the rules that ship: a scarce resource by bids and a queue with aging, aims and
- * facts by opinions that arrive as letters, priorities by urgency, several issues by alternating offers over the
- * network. How many need a person, how often is the answer right, and what do liars cost?
+ * Simulates the production conflict resolution rules: bids and an aging queue for a scarce resource, opinions for goals
+ * and facts, urgency for priorities, and alternating offers for several issues. It measures how many conflicts need a
+ * person, how often the result is right, and the harm done by malicious agents.
  */
 
 import {

@@ -1,7 +1,6 @@
 /**
- * Particle-swarm search of parameters by agents that share what they find: each evaluates a setting, claims its best
- * in the shared memory, and moves by what its own replica shows of the others'. The ablations hear nobody, or hear
- * settings that nobody found.
+ * Particle swarm optimization by agents. Each evaluates parameter settings, writes its best one to the knowledge graph,
+ * and moves towards the best that its replica shows. The ablations share nothing, or share random settings.
  * @see Kennedy and Eberhart 1995; Clerc and Kennedy 2002 (the constants)
  */
 

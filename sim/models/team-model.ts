@@ -1,6 +1,6 @@
 /**
- * Jobs done by coalitions of the machines that ship, while agents come and go, lie about what they can do, or are
- * killed at the worst moment: does the job get done, rightly, and how soon does another take over?
+ * Simulates coalitions on the production state machines while agents churn, overstate their skills, or are killed
+ * during work. It measures completion, correctness and failover time.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { nothing } from '../../protocol/budget/amount.ts';
@@ -28,11 +28,11 @@ type TeamScenario = FewAgents & {
 };
 
 const skillNames = ['plan', 'store', 'serve', 'show', 'check', 'ship'] as const;
-/** A job that is not done after so many of its mean works is given up. Judgement. */
+/** Timeout of a job, in mean work durations. A modelling assumption. */
 const waitInWorkPeriods = 40;
-/** An asker does not list a skill of an agent from which it expects less. Judgement. */
+/** The minimum expected quality for a requester to consider an agent's skill. A modelling assumption. */
 const qualityMin = 0.35;
-/** The kind under which the playbook keeps an agent's standing at any work. */
+/** The task kind under which the team history records an agent's overall reputation. */
 const anything = 'anything';
 
 export const teamModel: ScenarioModel = {
@@ -177,7 +177,7 @@ class TeamRun {
     });
     this.#planKill(job);
     world.run(this.#timeoutMs() + 10 * leaseMs, () => isOver);
-    // Whoever was killed is back for the next job; what was on its way arrives.
+    // Restart killed agents for the next job, and let messages in flight arrive.
     for (const victim of this.#victims) world.restart(victim);
     this.#victims.clear();
     world.run(2 * leaseMs);
@@ -188,7 +188,7 @@ class TeamRun {
     return waitInWorkPeriods * this.#scenario.workMs;
   }
 
-  /** Claims: an honest agent's own skills at about what they are worth, a liar's everything at its best. */
+  /** The advertised qualities: roughly true for an honest agent, and the maximum in every skill for a malicious one. */
   #candidates(): readonly AskerCandidate[] {
     return Array.from({ length: this.#scenario.agents }, (_, i) => {
       const agent = i + 1;
@@ -207,7 +207,7 @@ class TeamRun {
             .filter(([, quality]) => quality >= qualityMin),
         ),
         context: random.unit(),
-        // To a stranger a liar stands as well as the rest.
+        // Without history, a malicious agent has the same reputation as any other.
         reputation: this.#expect(agent, anything, 0.5),
       };
     });
@@ -243,7 +243,7 @@ class TeamRun {
     leader: number,
     { task, fencing, winner }: { task: string; fencing: number; winner: Did },
   ): void {
-    // Said again to an asker that may have missed it.
+    // Ignore a repeated notification of an award.
     if (fencing <= (this.#numbers.get(task) ?? 0)) return;
     this.#numbers.set(task, fencing);
     this.#counts.awards++;
@@ -282,7 +282,7 @@ class TeamRun {
     });
   }
 
-  /** Once a job, at a moment of its work; the victim stays away until the job is over. */
+  /** Schedules one kill during a job's work. The victim stays down until the job ends; a requester returns earlier. */
   #planKill(job: number): void {
     const { kill = 'nobody', workMs, leaseMs } = this.#scenario;
     if (kill === 'nobody') return;

@@ -1,8 +1,8 @@
 /**
- * A pile of review tasks shared without talking. Every agent sees the same list; in all arms but `memory` it sees the
- * finished work of the others as well. With traces it leaves a mark when it takes a task and takes the least marked
- * one; the marks are deposits in the shared memory and travel as its frames do. The ablations sense none, or marks
- * that were put at random tasks; `memory` is random choice that remembers its own work alone.
+ * Simulates task sharing by stigmergy, without messages. All agents see the same task list and, except in the `memory`
+ * arm, each other's finished work. An agent deposits a trace when it takes a task, and picks the task with the weakest
+ * trace. Traces replicate through the knowledge graph. The ablations use no traces or randomly placed ones; in
+ * `memory`, an agent picks at random and remembers only its own work.
  * @see Grassé 1959; Bonabeau, Dorigo and Theraulaz 1999 (task sharing by marks)
  */
 
@@ -23,11 +23,11 @@ type TracesScenario = FewAgents & {
   readonly deathShare?: number;
 };
 
-/** A mark at least so strong says that somebody is at it: one deposit, up to one half-life ago. */
+/** The trace strength from which a task counts as taken: one deposit, at most one half-life old. */
 const takenFrom = strengthAt({ amount: 1, halfLifeMs: 1, at: 0 }, 1);
-/** Who finds everything taken looks again after this share of a mean work. Judgement. */
+/** An agent that finds all tasks taken retries after this share of the mean work time. */
 const waitShare = 0.1;
-/** Nobody works for longer than so many times the whole pile, shared fairly. */
+/** Time limit of a run, as a multiple of the makespan with perfect sharing. */
 const tolerance = 20;
 
 export const tracesModel: ScenarioModel = {
@@ -60,7 +60,7 @@ class TraceRun {
   readonly #memory: SharedMemory;
   readonly #random: RandomStream;
   readonly #works: readonly number[];
-  /** What is true, whoever knows it. */
+  /** Ground truth, regardless of what the agents know. */
   readonly #done: boolean[];
   readonly #underWay: number[];
   /** What each agent knows to be finished. */
@@ -164,7 +164,7 @@ class TraceRun {
     if (edit.ok) this.#memory.agents[agent]!.write([edit.value]);
   }
 
-  /** Strength of the marks at each task, as this agent's replica shows them. */
+  /** The trace strength of each task in this agent's replica. */
   #sense(agent: number): ReadonlyMap<number, number> {
     const { traces } = this.#scenario;
     if (traces === 'off' || traces === 'memory') return new Map();

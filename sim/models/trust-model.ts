@@ -105,7 +105,10 @@ function listEdges(outcomes: Float64Array, good: number, peers: number): TrustEd
   return edges;
 }
 
-/** By trust; one time in ten, or when nobody has any, one without trust. */
+/**
+ * Picks a source with probability proportional to its trust. One time in ten, or if none is trusted, it picks an
+ * untrusted one.
+ */
 function drawSource(
   holders: readonly number[],
   trust: ReadonlyMap<string, number>,

@@ -1,4 +1,4 @@
-/** Groups that vote on what is true, with errors that are independent or shared, by the tally that ships. */
+/** Simulates group votes on a factual question with independent or correlated errors, using the production tally. */
 import {
   type Ballot,
   type DecisionRecord,
@@ -65,7 +65,7 @@ function hold(scenario: VotesScenario, random: RandomStream): number | undefined
   const { voters, options: optionCount, correlation, liarShare: attackerShare = 0 } = scenario;
   const attackers = Math.round(voters * attackerShare);
   const common = judge(scenario, random);
-  // Two votes are alike by the air when both took it over.
+  // Two votes are correlated if both copy the common judgement, hence the square root.
   const takesOver = Math.sqrt(correlation);
   const firsts = Array.from({ length: voters }, (_, voter) => {
     if (voter < attackers) return 1;

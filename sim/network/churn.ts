@@ -1,4 +1,4 @@
-/** How long peers stay and stay away. */
+/** Churn: the distributions of peers' session and absence lengths. */
 import type { RandomStream } from '../clock/random.ts';
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Faults as rules on packets: pass, delay, duplicate or drop. Rules are asked in order; their delays and copies
- * add up and the first drop ends it. A rule says from when until when it holds, so that every fault can heal.
+ * Network faults as rules that pass, delay, duplicate or drop packets. Rules apply in order: delays and copies add up,
+ * and the first drop ends the evaluation. Each rule has a time range, so that every fault can heal.
  */
 import type { RandomStream } from '../clock/random.ts';
 import { ticksPerMs } from '../clock/ticks.ts';
@@ -26,7 +26,7 @@ export type FaultRule = { readonly fromMs?: number; readonly untilMs?: number } 
     }
   /** These peers receive but never send. */
   | { readonly kind: 'silent'; readonly peers: readonly number[] }
-  /** Peers of different islands do not hear each other; a peer in no island hears no one. */
+  /** Partitions the peers into islands that cannot reach each other. A peer in no island is isolated. */
   | { readonly kind: 'islands'; readonly islands: readonly (readonly number[])[] }
   /** What `from` sends does not reach `to`; the other way is open. */
   | { readonly kind: 'one-way'; readonly from: readonly number[]; readonly to: readonly number[] }

@@ -38,8 +38,8 @@ export type Latency =
 export interface LinkSettings {
   readonly latency: Latency;
   /**
-   * Each packet takes longer than the base by a uniform share of it, up to this one. The base is the way; what
-   * varies is the queueing on it, so jitter never makes a packet early. Default 0.
+   * Each packet is delayed by a uniformly random share of the base latency, up to this value. Jitter models queueing,
+   * so it never makes a packet early. Default 0.
    */
   readonly jitterShare?: number;
   /** Share of packets that vanish, 0 to 1. Default 0. */
@@ -48,7 +48,7 @@ export interface LinkSettings {
   readonly uplinkBytesPerSecond?: number;
 }
 
-/** Share of the speed of light in fibre, with the detours of real cables: about 100 km per ms one way. */
+/** Effective one-way signal speed in fibre, allowing for indirect cable routes. */
 const fibreKmPerMs = 100;
 /** Entries of the table that turns a link's hash into a quantile of a distribution. */
 const quantileCount = 4096;

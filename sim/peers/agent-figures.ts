@@ -1,4 +1,4 @@
-/** What one's own agents count and measure: for the run, for each agent, and over time. */
+/** Metrics that user-defined agents count and measure: per run, per agent and over time. */
 import type { Heard } from '../../protocol/behaviour.ts';
 import type { ObserverContext } from '../../protocol/study.ts';
 import type { AgentFigure, RunResult, SeriesPoint } from '../scenario/model.ts';
@@ -17,7 +17,7 @@ export class AgentFigures {
   readonly #series: SeriesPoint[] = [];
   #refused: RunResult['refused'];
   readonly #agentCount: number;
-  /** What the observer waits for, by name: when it happened, or the last time that it had not. */
+  /** Conditions that the observer times, by name: when each became true, or when it was last seen false. */
   readonly #times = new Map<string, { readonly atMs: number; readonly holds: boolean }>();
 
   constructor(agentCount: number) {
@@ -29,7 +29,7 @@ export class AgentFigures {
     values.set(agent, (values.get(agent) ?? 0) + amount);
   }
 
-  /** @throws RangeError for what is no finite number: no mean could be taken of it */
+  /** @throws RangeError if the value is not finite */
   measure(agent: number, name: string, value: number): void {
     if (!Number.isFinite(value)) throw new RangeError(`"${name}" was given ${value}`);
     const { values } = this.#find('measure', name);
@@ -68,7 +68,7 @@ export class AgentFigures {
       this.#series.push({ metric, at: atMs, value: reduce(figure) });
   }
 
-  /** An agent that does not listen to errors says nothing of them, and its figures look like any others. */
+  /** Records an error that a node returned to an agent. Otherwise, errors that an agent ignores would go unnoticed. */
   refuse(agent: string, { code, message, path }: Heard): void {
     const first = `${agent} heard ${code} ${message}${path ? ` (${path})` : ''}`;
     this.#refused = { first, ...this.#refused, count: (this.#refused?.count ?? 0) + 1 };
@@ -104,7 +104,7 @@ export class AgentFigures {
   }
 }
 
-/** What was counted is summed; of what was measured the mean is taken over the agents that did. */
+/** Aggregates over agents: the sum for a count, and the mean for a measurement. */
 function reduce({ kind, values }: Figure): number {
   const sum = [...values.values()].reduce((total, value) => total + value, 0);
   return kind === 'count' ? sum : sum / values.size;

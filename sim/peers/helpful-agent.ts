@@ -7,7 +7,7 @@ import {
 } from '../../protocol/behaviour.ts';
 import { capabilityOf } from './capability-texts.ts';
 
-/** What a job's invitation says, as opposed to that of a standing space. */
+/** The invitation goals that distinguish a job's space from a long-lived space. */
 export const jobGoal = 'solve one job together';
 export const standingGoal = 'remember together';
 
@@ -58,7 +58,7 @@ export const helpfulAgent = defineBehaviour(
 );
 
 interface HelpfulAgent extends Behaviour {
-  /** Decisions that this agent asked for: who asked closes the job. */
+  /** Decisions that this agent requested. The requester closes the job. */
   asked?: Set<string>;
 }
 
@@ -69,7 +69,7 @@ interface Decided {
   readonly outcome?: string;
 }
 
-/** A job in its agents' eyes: each writes its part, all vote, and who asked closes it when the votes are counted. */
+/** Runs the steps of a job: each agent writes its part, all vote, and the requester closes the job after the count. */
 function onAlarm(agent: HelpfulAgent, message: Heard, context: BehaviourContext): void {
   const [word, space] = String(message.word).split(' ');
   if (word === 'work') {

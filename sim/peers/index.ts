@@ -1,12 +1,12 @@
 /**
- * Full peers on virtual time: the runtime that ships, its agents, what goes wrong, and who watches.
+ * Full peers in virtual time: the production runtime with simulated agents, faults and invariant checkers.
  *
  * @example
- * const world = new PeerWorld({ seed: 1, peerCount: 30, link, behaviour: helpfulAgent });
- * const workload = new Workload(world);
- * workload.populate(2_000);
- * workload.start(60_000);
- * world.run(60_000);
+ *   const world = new PeerWorld({ seed: 1, peerCount: 30, link, behaviour: helpfulAgent });
+ *   const workload = new Workload(world);
+ *   workload.populate(2_000);
+ *   workload.start(60_000);
+ *   world.run(60_000);
  */
 export {
   type Behaviour,

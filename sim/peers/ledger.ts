@@ -1,6 +1,6 @@
 /**
- * What passed between agents and their nodes, kept apart from the code that is watched, and the promises that are
- * read off it: receipts are true, nothing is handed out twice, nothing acknowledged is lost.
+ * An independent record of the messages between agents and their nodes. It checks that receipts are true, that nothing
+ * is delivered twice, and that no acknowledged message is lost.
  */
 
 import type { Heard } from '../../protocol/behaviour.ts';
@@ -25,17 +25,17 @@ const mailBucket = 'mail';
 
 export class MailLedger implements Witness {
   readonly coverage = new Coverage();
-  /** Called with each thing that happens, in words that are equal in equal runs. */
+  /** Called with a deterministic description of each event. */
   follow: ((text: string) => void) | undefined;
 
   readonly #sent = new Map<string, Sent>();
   /** By message id, then the DIDs that it was handed to, or that acknowledged it. */
   readonly #handed = new Map<string, Set<string>>();
-  /** Message, agent, the node that handed it out, and since when the agent has been there. */
+  /** Deliveries, keyed by message, agent, delivering node and the time at which the agent moved there. */
   readonly #handedHere = new Set<string>();
   readonly #acknowledged = new Map<string, Set<string>>();
   readonly #mailed = new Set<string>();
-  /** By DID, those that have heard anything. */
+  /** The agents that have received anything, by DID. */
   readonly #agents = new Map<string, SeenAgent>();
   #world: PeerWorld | undefined;
   #breach: Breach | undefined;
@@ -126,7 +126,7 @@ export class MailLedger implements Witness {
     return isAcknowledged || this.#isAnywhere(id, receiver);
   }
 
-  /** Looks where the receiver lives first: it nearly always is there. */
+  /** Whether any node has the message on disk. The receiver's home node is checked first, because it usually has it. */
   #isAnywhere(id: string, receiver: string): boolean {
     const world = this.#world!;
     const home = this.#agents.get(receiver)?.home;
@@ -141,8 +141,8 @@ export class MailLedger implements Witness {
   #recordMail(agent: SeenAgent, message: Heard): void {
     const id = String(message.id);
     const isMarked = (message.delivery as { redelivered?: boolean } | undefined)?.redelivered === true;
-    // Another node cannot know what an agent acknowledged at its last one: the client tells, as it does on a socket.
-    // Nor does a node whose agent went and came back: it gave the mail away meanwhile, and knows it no longer.
+    // Redelivery after a move is allowed, and the client deduplicates it. A new node cannot know what the agent
+    // acknowledged elsewhere, and a previous node has handed over its mailbox.
     const stay = `${id} ${agent.did} ${agent.home} ${agent.movedAtMs}`;
     const isAgain = this.#handedHere.has(stay);
     this.#handedHere.add(stay);
@@ -170,7 +170,7 @@ export class MailLedger implements Witness {
     return { accepted, handed, dead };
   }
 
-  /** Receipts and handing out are judged as they happen; what is lost shows when all is quiet. */
+  /** Receipts and deliveries are checked as they occur. Losses are checked after the run has settled. */
   checkers(): readonly Checker[] {
     return [
       {
@@ -193,7 +193,9 @@ export class MailLedger implements Witness {
     ];
   }
 
-  /** A sender that lost its connection since may have missed the receipt: receipts are not kept for it. */
+  /**
+   * Finds a delivery whose sender got no receipt. Senders that reconnected are exempt, because receipts are not stored.
+   */
   #findUntold(): Breach | undefined {
     for (const [id, sent] of this.#sent) {
       const { from, to } = sent;

@@ -18,8 +18,8 @@ export type ReadBehaviour =
 const require = createRequire(import.meta.url);
 
 /**
- * Read a module that exports a factory by default; relative paths count from the working directory. What the factory
- * makes is looked at when it is called. Synchronously, as all of a run is; Node reads TypeScript without its types.
+ * Synchronously loads a module whose default export is a behaviour factory. Relative paths are resolved from the
+ * working directory. The agents that the factory returns are validated when it is called.
  */
 export function readBehaviour(path: string, given: BehaviourSettings = {}): ReadBehaviour {
   const whole = resolve(path);

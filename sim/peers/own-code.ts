@@ -1,4 +1,4 @@
-/** The user's code in one run of full peers, a behaviour or a program: how it is started, observed and summed up. */
+/** Starts, observes and summarizes the user's behaviour or program in one run of full peers. */
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { type BehaviourProgram, FreshModule, OutsideReader, Realm } from '../behaviour/index.ts';
 import { RandomStream } from '../clock/random.ts';
@@ -55,7 +55,7 @@ export class OwnCode {
     };
   }
 
-  /** Before the first node boots. The answer starts what runs at a node that has booted. */
+  /** Call before the first node boots. Returns a function that starts the user's code on a booted node. */
   enter(world: PeerWorld, witness: Witness): (place: number) => void {
     if (this.#realm === undefined) {
       const host = new ProgramHost(this.#module, world, witness);
@@ -88,7 +88,7 @@ export class OwnCode {
       ([name, value]) =>
         Object(value) !== value && this.#settings.some((given) => (given[name] ?? value) === value),
     );
-    // A name that agents use is theirs, also where the model has one like it.
+    // An agent's metric overrides a model metric of the same name.
     return {
       ...result,
       ...own,

@@ -1,8 +1,7 @@
 /**
- * What a run of full peers leaves for its reader: what agents said and heard, conversation by conversation, which of
- * these were slowest, who was connected and who hosted whom. Bounded: when the events are too many, every other
- * conversation is forgotten, and again, so that those that are kept are whole and spread over the run. The first event
- * says how many were kept.
+ * The event log of a full-peer run: the agents' messages by conversation, the slowest conversations, and the topology.
+ * When the log is full, it drops every second conversation, so that the remaining ones are complete and spread over the
+ * run. The first event reports how many remain.
  */
 import type { Heard } from '../../protocol/behaviour.ts';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -13,7 +12,7 @@ import type { SeenAgent, Witness } from './sim-agent.ts';
 
 /** A run of full peers takes seconds at least, so it may leave more than one of bare models: about 1 MB. */
 const eventsMax = 8_000;
-/** Ids whose conversation is remembered; an answer that comes later begins its own. */
+/** Message ids that are tracked. A reply to an older message starts a new conversation. */
 const idsMax = 50_000;
 
 interface Talk {
@@ -29,9 +28,9 @@ interface Talk {
 /** `conversation` is -1 for what is always kept. */
 type Line = RunEvent & { readonly conversation: number };
 
-/** What a message names of an earlier one, the strongest word first. */
+/** The fields by which a message refers to an earlier one, in order of precedence. */
 const threadKeys = ['parent', 'invitation', 'decision', 'request'] as const;
-/** Types that form or close a space: all of one space are one conversation. What is said in it is not. */
+/** Message types that open or close a space. They form one conversation per space, unlike the messages within it. */
 const formingTypes = new Set(['invite', 'accept', 'dissolve']);
 
 export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'crashed' | 'sent'> {

@@ -1,6 +1,6 @@
 /**
- * A mesh of full peers on virtual time: the same `createMeshPeer` that the node runs, on the modelled gossip and
- * Kademlia networks, virtual disks and keyed-hash keys. One seed decides everything.
+ * A mesh of full peers in virtual time. It runs the production `createMeshPeer` on the gossip and Kademlia models, with
+ * virtual disks and hash-based keys. The seed determines the whole run.
  */
 
 import type { Decoding } from '../../node/runtime/core/index.ts';
@@ -53,7 +53,7 @@ export interface PeerWorldInit {
   readonly behaviour?: BehaviourFactory | undefined;
   /** How long agents take to read and acknowledge, ms. Default 1. */
   readonly readMs?: number;
-  /** What the agents are told to be, by their numbers. Default nothing. */
+  /** The settings of each agent, by index. Default none. */
   readonly settings?: readonly BehaviourSettings[];
   /** Of each agent, the numbers of its neighbours. Default all others. */
   readonly neighbours?: readonly (readonly number[])[] | undefined;
@@ -61,11 +61,11 @@ export interface PeerWorldInit {
   readonly thinker?: Thinker;
   /** Takes what agents count and measure, one by one. */
   readonly agentFigures?: AgentFigures;
-  /** Hears everything that agents say and hear: the checkers' ear. */
+  /** Observes all messages to and from agents, for the invariant checkers. */
   readonly witness?: Witness;
   /** Every peer decodes its own bytes: slower, and the same events. Default false. */
   readonly wire?: boolean;
-  /** Where records are kept and sought, and with them who is told of agents. Default gossip. */
+  /** The discovery index, which also determines which nodes learn of an agent. Default gossip. */
   readonly index?: IndexChoice;
   /** Events that each node keeps on its disk. Default as on a real node, 20,000. */
   readonly eventsMax?: number;
@@ -87,7 +87,7 @@ export interface Place {
   bootCount: number;
 }
 
-/** Up to so many peers rows lie on disks as they are: packing takes a twentieth of the time of a busy world. Measurement. */
+/** Up to this many peers, disk rows are stored unpacked. Packing was measured at 5 % of the time of a busy run. */
 const plainPeersMax = 300;
 
 export class PeerWorld {
@@ -103,7 +103,7 @@ export class PeerWorld {
   readonly faults: FaultRules | undefined;
   readonly thinker: Thinker;
   readonly figures = new Map<string, number>();
-  /** Agents acknowledge what they hear, and neither read nor speak any more. */
+  /** While true, agents acknowledge messages but do not process or send any. */
   isQuiet = false;
 
   readonly #init: PeerWorldInit;
@@ -113,7 +113,7 @@ export class PeerWorld {
   readonly #decoding: Decoding | undefined;
   readonly #names = new Map<string, string>();
   readonly #rows: RowForm;
-  /** Of the agents that had joined when somebody last asked for all: copying it is far quicker than collecting them. */
+  /** Cached DIDs of the joined agents. Copying the array is much faster than rebuilding it. */
   #dids: readonly Did[] = [];
 
   constructor(init: PeerWorldInit) {
@@ -213,7 +213,7 @@ export class PeerWorld {
     return peer;
   }
 
-  /** The process dies: no goodbye, and what was not committed is gone. */
+  /** Crashes a node: it sends no shutdown messages and loses uncommitted writes. */
   crash(index: number): void {
     const place = this.places[index]!;
     if (place.peer === undefined) return;
@@ -260,7 +260,7 @@ export class PeerWorld {
     if (place.peer !== undefined) agent.attach(place.peer, place.clock);
   }
 
-  /** The same text for all who keep the name of an agent. */
+  /** Interns an agent name, so that all holders share one string. */
   nameOnce(name: string): string {
     const known = this.#names.get(name);
     if (known === undefined) this.#names.set(name, name);
@@ -271,7 +271,7 @@ export class PeerWorld {
     return toBase64Url(this.agentKeys.sign(did, attachmentBytes(proposal)));
   }
 
-  /** @throws RangeError for what is no finite number: no mean could be taken of it */
+  /** @throws RangeError if the amount is not finite */
   count(figure: string, amount = 1): void {
     if (!Number.isFinite(amount)) throw new RangeError(`"${figure}" was given ${amount}`);
     this.figures.set(figure, (this.figures.get(figure) ?? 0) + amount);
@@ -307,13 +307,13 @@ export class PeerWorld {
     );
   }
 
-  /** From now on agents are quiet and no packet is lost: what is under way can arrive. */
+  /** Silences the agents and ends all faults, so that messages in flight can arrive. */
   calm(): void {
     this.isQuiet = true;
     this.faults?.end();
   }
 
-  /** The same ways between the same nodes, without loss once all is quiet. */
+  /** Creates the link model. After {@link calm} it keeps the same latencies but loses no packets. */
   #link({ seed, link, peerCount }: PeerWorldInit): LinkModel {
     const lossy = linkPeers(seed, link, peerCount);
     if ((link.lossShare ?? 0) === 0) return lossy;

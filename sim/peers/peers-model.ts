@@ -1,4 +1,6 @@
-/** Full peers as a scenario: the runtime that ships, a workload or one's own behaviour, faults, churn, checkers. */
+/**
+ * The `peers` scenario model: the production runtime with a workload or a user's behaviour, faults, churn and checkers.
+ */
 import type { createMeshPeer } from '../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type BehaviourProgram, readProgram } from '../behaviour/index.ts';
@@ -56,15 +58,15 @@ export const peersModel: ScenarioModel = {
 export interface PeersRunInit {
   /** The peer under test, when it is not the real one. */
   readonly createPeer?: typeof createMeshPeer;
-  /** Hears every event in words, for a comparison of runs. */
+  /** Receives a description of every event, for comparing runs. */
   readonly log?: SimEventLog;
-  /** Keep what was said, the slowest conversations and the picture for a report. Default true. */
+  /** Records messages, the slowest conversations and the topology for a report. Default true. */
   readonly withLog?: boolean;
   /** The scenario's behaviour. Default as its files are now. */
   readonly program?: BehaviourProgram | undefined;
-  /** Makes one who follows the run, before the first node boots. */
+  /** Creates an observer of the run. Called before the first node boots. */
   readonly follow?: (world: PeerWorld, figures: AgentFigures | undefined) => Follower;
-  /** Told when a phase is over: a benchmark's ear. */
+  /** Called at the end of each phase, so that benchmarks can time the phases. */
   readonly onPhaseOver?: (phase: keyof PeersScenario['phases']) => void;
 }
 
@@ -80,8 +82,8 @@ export interface PeersRun {
 }
 
 /**
- * One run: boot, work under faults, then quiet in which all must heal.
- * @throws AmpError AMP-1904 when a promise is broken, AMP-1905 when the code read a real clock or generator
+ * Runs the scenario once: boot, work under faults, then a quiet phase in which everything must recover.
+ * @throws AmpError AMP-1904 if an invariant is violated; AMP-1905 if the code used a real clock or random generator
  */
 export function runPeers(scenario: PeersScenario, seed: number, init: PeersRunInit = {}): PeersRun {
   const program = init.program ?? loadProgram(scenario);
@@ -137,7 +139,7 @@ function runInside(
   if (init.log !== undefined) ledger.follow = (words) => init.log!.add(world.nowMs, words);
   const follower = init.follow?.(world, own?.figures);
   witnesses.push(...[log, own?.witness, follower].filter((one) => one !== undefined));
-  // The checkers take it that agents stay and read all their mail, which those of a program need not.
+  // The checkers assume that agents stay attached and read all messages, which a program's agents need not do.
   const checkers =
     scenario.program === undefined ? [...ledger.checkers(), ...createSpaceCheckers(world)] : [];
   const checks = new InvariantChecks(checkers, { seed, eventCount: () => world.kernel.eventCount });
@@ -170,7 +172,7 @@ function runInside(
   return { result: own?.complete(result) ?? result, world, ledger };
 }
 
-/** `look` is called between events and is none itself: who looks changes nothing of the run. */
+/** Runs until `untilMs` and calls `look` periodically between events, so that observing does not change the run. */
 function runLooking(world: PeerWorld, untilMs: number, look: () => void): void {
   const firstMs = world.nowMs - (world.nowMs % observeEveryMs) + observeEveryMs;
   for (let atMs = firstMs; atMs <= untilMs; atMs += observeEveryMs) {
@@ -185,8 +187,8 @@ const timeoutMs = 90_000;
 const lookEveryMs = 5_000;
 
 /**
- * One's own agents may speak until the last moment, and packets may be lost as long: what is under way then is no broken
- * promise. It gets its time after the figures are taken.
+ * Lets messages in flight arrive after the metrics are taken. User agents may send, and packets may be lost, until the
+ * end of the run, and that must not count as a violation.
  */
 function calmDown(world: PeerWorld, checks: InvariantChecks): void {
   world.calm();

@@ -1,4 +1,4 @@
-/** What a scenario of full peers may say, and what it must not. */
+/** The keys and validation of a `peers` scenario. */
 import type { IndexChoice } from '../../node/runtime/discovery/index.ts';
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -131,7 +131,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
   },
 };
 
-/** Keys that say something to one's own agents only. */
+/** Keys that apply only to user-defined agents. */
 const ownKeys = ['settings', 'population', 'topology', 'languageModels', 'answers'] as const;
 
 /** Keys that act on behaviours, and not on the agents of a program. */
@@ -209,14 +209,17 @@ function loadAlone(program: BehaviourProgram): FreshModule {
   return module;
 }
 
-/** Gossip costs the square of the peers: a thousand take 1.9 GB, half of what a thread may have. Measurement. */
+/**
+ * Largest mesh that uses the gossip index by default. Its memory is quadratic: 1,000 peers were measured at 1.9 GB,
+ * half of a thread's limit.
+ */
 const gossipPeersMax = 1_000;
 
 export function chooseIndex({ index, peers }: Pick<PeersScenario, 'index' | 'peers'>): IndexChoice {
   return index ?? (peers > gossipPeersMax ? 'dht' : 'gossip');
 }
 
-/** By number of the agent. @param outside notes the file that they come from */
+/** The settings of each agent, by index. @param outside records the population file that is read */
 export function settingsOfAgents(
   { settings = {}, population = [], peers }: PeersScenario,
   seed: number,
@@ -231,7 +234,7 @@ export function settingsOfAgents(
   });
 }
 
-/** Where answers of language models are kept: beside the behaviour, unless the scenario says where. */
+/** The file of recorded LLM responses. By default it is next to the behaviour file. */
 export function answersOf({ answers, program = '', behaviour = program }: PeersScenario): string {
   return answers ?? `${behaviour.replace(/\.[^./]*$/, '')}.answers.jsonl`;
 }

@@ -1,4 +1,4 @@
-/** What each of one's own agents is told to be: settings for all, and others for a part of them, or for each from a file. */
+/** Assigns settings to user-defined agents: common values, overridden per group or per agent from a file. */
 import { readFileSync } from 'node:fs';
 import { parse as parseCsv } from 'csv-parse/sync';
 import { parse as parseYaml } from 'yaml';
@@ -99,7 +99,9 @@ function readRows(path: string, readFile: (path: string) => Uint8Array): readonl
   return rows as readonly BehaviourSettings[];
 }
 
-/** The header tells the separator. Where that is no comma, a comma between digits is the decimal mark. */
+/**
+ * Parses CSV, detecting the separator from the header. With other separators, a comma between digits is a decimal mark.
+ */
 function parseTable(content: string): unknown {
   const delimiter = /^\s*[^\r\n]*?([,;\t])/.exec(content)?.[1] ?? ';';
   const cast = (cell: string) => {

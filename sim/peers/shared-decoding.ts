@@ -1,7 +1,6 @@
 /**
- * One decoder for all peers of a world: what the network hands to a thousand peers is parsed, checked against its
- * schema and verified once, frozen, and shared. What a peer then does with it is its own. Nobody notices but the
- * clock on the wall: `wire: true` gives every peer a decoder of its own, and the run has the same digest.
+ * A decoder shared by all simulated peers: each packet is parsed, validated and verified once, then frozen. This
+ * affects only speed. With `wire: true` every peer decodes for itself, and the run has the same digest.
  */
 import { beaconForm } from '../../discovery/presence.ts';
 import { freezeDeep, RecordMemo } from '../../discovery/record-memo.ts';
@@ -17,15 +16,15 @@ import { Recent } from '../shell/row-form.ts';
 /** Records of all peers of a world are remembered. */
 const recordsMax = 100_000;
 /**
- * A beacon comes to all who hear it within moments, and the next one takes its place: remembered as long as one of
- * 10,000 peers, all would take 10 KB a peer.
+ * Beacons reach all receivers quickly and are soon superseded, so few are cached. Caching all of them for 10,000 peers
+ * would cost 10 KB per peer.
  */
 const beaconsMax = 4_096;
 
-/** Texts of messages on their way: who says one and who hears it share it. At 10,000 peers, 800 answer a broadcast. */
+/** Message texts in flight that senders and receivers share. At 10,000 peers, about 800 answer one broadcast. */
 const saidMax = 1_024;
 
-/** Texts of attachments that were told of lately: of twice as many at most. */
+/** Size of each of the two generations of the attachment text cache. */
 const attachmentsMax = 1_024;
 
 export function createSharedDecoding(): Decoding {
@@ -79,7 +78,7 @@ export function createSharedDecoding(): Decoding {
   };
 }
 
-/** What a thousand peers tell a thousand others of one attachment is one text. */
+/** Shares one serialized text of each attachment among all peers. */
 class SharedAttachments extends AttachmentCache {
   /** Two generations, since an attachment is held as long as its agent: half a kilobyte for each of 10,000. */
   #young = new WeakMap<Attachment, string>();
@@ -101,10 +100,10 @@ class SharedAttachments extends AttachmentCache {
   }
 }
 
-/** What a thousand peers hash of one another's records is one hash for each record, and its key is one text. */
+/** Shares one hash and one key string for each record among all peers. */
 class SharedMemo extends RecordMemo {
   override sweep(): void {
-    // Peers hold on to what they were given: after a sweep they would hold copies.
+    // Never evict: peers keep references to the cached values, so eviction would create duplicates.
   }
 
   readonly #hashes = new Map<string, string>();

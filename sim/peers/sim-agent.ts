@@ -1,4 +1,4 @@
-/** One simulated agent: a behaviour on a node's edge, acknowledging what it hears as a good client does. */
+/** One simulated agent: runs a behaviour against a node, and acknowledges messages as the real client does. */
 
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { attachmentBytes, LocalAgent } from '../../node/runtime/presence/index.ts';
@@ -15,10 +15,10 @@ import type { Thinker } from '../llm/index.ts';
 /** What witnesses know of an agent, be it a behaviour or one of a program. */
 export type SeenAgent = Pick<SimAgent, 'index' | 'name' | 'did' | 'home' | 'attachedAtMs' | 'movedAtMs'>;
 
-/** Hears what passes between agents and their nodes, at the moment it passes. */
+/** Synchronously observes the traffic between agents and their nodes. */
 export interface Witness {
   said?(agent: SeenAgent, message: Heard & { readonly id: string }): void;
-  /** Anything that the node says to the agent. `mailId` wants an acknowledgement. */
+  /** Called for each message from the node to the agent. A message with a `mailId` must be acknowledged. */
   heard?(agent: SeenAgent, message: Heard, mailId: string | undefined): void;
   acknowledged?(agent: SeenAgent, mailId: string): void;
   crashed?(place: number): void;
@@ -26,7 +26,7 @@ export interface Witness {
   sent?(place: number, to: NodeId, bytes: Uint8Array): void;
 }
 
-/** One witness that tells all of these, in their order. The list may grow later. */
+/** Combines observers into one that calls them in order. The list may grow later. */
 export function joinWitnesses(all: readonly Witness[]): Witness {
   return {
     said(agent, message) {
@@ -51,9 +51,9 @@ export function joinWitnesses(all: readonly Witness[]): Witness {
 export interface AgentSurroundings {
   readonly nowMs: number;
   readonly kernel: Pick<SimKernel, 'schedule' | 'nowMs'>;
-  /** Agents acknowledge what they hear, and neither read nor speak any more. */
+  /** While true, agents acknowledge messages but do not process or send any. */
   readonly isQuiet: boolean;
-  /** The same text for all who keep the name of an agent. */
+  /** Interns an agent name, so that all holders share one string. */
   nameOnce(name: string): string;
   signAttachment(did: Did, proposal: Parameters<typeof attachmentBytes>[0]): string;
   readonly thinker: Thinker;
@@ -96,14 +96,16 @@ export class SimAgent {
   movedAtMs = Number.NEGATIVE_INFINITY;
 
   readonly #init: SimAgentInit;
-  /** Who wrote what was read, by the node's name for it; beside the writer's name where two gave one name. */
+  /**
+   * The sender of each message already read, by mail id. If two senders use one id, the key also includes the sender.
+   */
   readonly #read = new LongCompactMap<string, string>();
   #peer: MeshPeer | undefined;
   #local: LocalAgent | undefined;
   #clock: Clock | undefined;
   #resume: string | undefined;
   #attachmentSeq = 0;
-  /** Distinguishes connections: what an old one still had to say is not heard. */
+  /** Identifies the current connection, so that late messages of an earlier one are dropped. */
   #session = 0;
 
   constructor(init: SimAgentInit) {
@@ -142,7 +144,7 @@ export class SimAgent {
     this.#init.behaviour.start?.(this.#createContext());
   }
 
-  /** The connection is gone, and nobody said goodbye. */
+  /** Drops the connection without notifying the node. */
   detach(): void {
     this.isUp = false;
     this.#session++;
@@ -150,7 +152,7 @@ export class SimAgent {
     this.#local = undefined;
   }
 
-  /** Say something as this agent; the answer is its id. Nothing is said while the node is down. */
+  /** Sends a message as this agent and returns its id. Sends nothing while the node is down. */
   send(message: Readonly<Record<string, unknown>> & { readonly type: string }): string {
     const { rng, witness, world } = this.#init;
     const isEdge = isEdgeType(message.type);
@@ -162,7 +164,7 @@ export class SimAgent {
     return id;
   }
 
-  /** An alarm from outside: a workload tells the agent what to do now. */
+  /** Delivers an `alarm` message, with which a workload triggers an action of the agent. */
   hear(word: string): void {
     if (this.isUp) this.#init.behaviour.on({ type: 'alarm', word }, this.#createContext());
   }
@@ -212,7 +214,7 @@ export class SimAgent {
     this.#peer!.agents.acknowledge(this.#local!, [mailId], 'delivered');
   }
 
-  /** Made when the agent has something to hear: most of the time it has not. */
+  /** The context is created on demand, because most agents are idle most of the time. */
   #createContext(): ThinkingContext {
     const { world, index, agentCount, name, random, behaviour } = this.#init;
     const self = () => this.did!;

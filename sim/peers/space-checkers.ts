@@ -1,4 +1,4 @@
-/** Promises about spaces, read off all nodes at once: one version of the members, and the same words everywhere. */
+/** Invariants of spaces across all nodes: one membership record per version, and the same content everywhere. */
 import type { SpaceId } from '../../protocol/brand.ts';
 import type { Breach, Checker } from '../check/invariants.ts';
 import type { PeerWorld, Place } from './peer-world.ts';

@@ -8,15 +8,15 @@ export type TopologySettings =
   | { readonly kind: 'ring'; readonly neighbours: number }
   /** Rows and columns of a square whose edges meet, four neighbours each. */
   | { readonly kind: 'grid' }
-  /** A ring of which this share of the lines leads elsewhere. @see Watts and Strogatz 1998 */
+  /** A ring with this share of its edges rewired at random. @see Watts and Strogatz 1998 */
   | { readonly kind: 'small-world'; readonly neighbours: number; readonly rewiredShare: number }
-  /** Each newcomer joins so many, the more likely the more these have. @see Barabási and Albert 1999 */
+  /** Preferential attachment: each new agent links to `neighbours` others. @see Barabási and Albert 1999 */
   | { readonly kind: 'scale-free'; readonly neighbours: number }
-  /** So many lines, twice that over the number of agents on average. @see Erdős and Rényi 1959 */
+  /** A random graph with a mean degree of `neighbours`. @see Erdős and Rényi 1959 */
   | { readonly kind: 'random'; readonly neighbours: number };
 
 const neighbours = required(integer(1, 1_000));
-/** A kind takes the keys of the others and does without them, so that one line serves a sweep over kinds. */
+/** Each kind accepts and ignores the keys of the others, so that a sweep can vary only the kind. */
 const unused = { neighbours: optional(neighbours.shape), rewiredShare: optional(share) };
 
 export const topologyField: Field = {
@@ -98,7 +98,7 @@ function connectGrid(agentCount: number, join: Join): void {
 }
 
 function connectScaleFree(newLines: number, agentCount: number, random: RandomStream, join: Join): void {
-  /** Each agent as often as it has lines: a draw from it prefers who has many. */
+  /** Lists each agent once per edge, so that a uniform draw is proportional to degree. */
   const ends: number[] = [];
   for (let agent = 1; agent < agentCount; agent++) {
     const wanted = Math.min(newLines, agent);

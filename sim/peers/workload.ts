@@ -1,7 +1,7 @@
 /**
- * The standard workload: one announcement per peer; mesh-wide per virtual second 1 broadcast, 2 discoveries, 5 claims
- * and 5 deposits in standing spaces; every 5 s one job of four peers that forms a space, works in it, votes by
- * Byzantine agreement and closes it. Who speaks is drawn by the seed.
+ * The standard workload. Each peer announces one capability. Per virtual second, the mesh makes 1 broadcast, 2
+ * searches, and 5 claims and 5 trace deposits in long-lived spaces. Every 5 s, four peers form a space, work, vote by
+ * BFT consensus and close it. The seed selects the senders.
  */
 import { createMessageId } from '../../protocol/message-id.ts';
 import type { RandomStream } from '../clock/random.ts';
@@ -13,11 +13,11 @@ import type { SimAgent } from './sim-agent.ts';
 export interface WorkloadSettings {
   readonly broadcastsPerSecond: number;
   readonly discoveriesPerSecond: number;
-  /** Claims in the shared memory of standing spaces. */
+  /** Knowledge graph claims per second, in long-lived spaces. */
   readonly claimsPerSecond: number;
-  /** Marks left in standing spaces. */
+  /** Trace deposits per second, in long-lived spaces. */
   readonly depositsPerSecond: number;
-  /** Messages to all of a standing space. */
+  /** Messages per second to all members of a long-lived space. */
   readonly entriesPerSecond: number;
   /** Direct questions per second, each answered. */
   readonly questionsPerSecond: number;
@@ -70,7 +70,7 @@ export class Workload {
     this.#world.run(bootMs + lastJoinMs);
   }
 
-  /** Open the standing spaces: an owner invites the others. */
+  /** Opens the long-lived spaces. In each, an owner invites the other members. */
   openSpaces(): void {
     const { standingSpaces, membersPerSpace } = this.settings;
     for (let i = 0; i < standingSpaces; i++) {
@@ -147,7 +147,7 @@ export class Workload {
       this.#world.count('entries');
   }
 
-  /** By a member of a standing space that is up; false when none is. */
+  /** Sends a message from a random running member of a long-lived space. Returns false if there is none. */
   #sayInSpace(message: Readonly<Record<string, unknown>> & { readonly type: string }): boolean {
     const space = this.spaces[this.#random.below(Math.max(1, this.spaces.length))];
     const awake = space?.members.filter((member) => member.isUp) ?? [];
@@ -192,5 +192,5 @@ export class Workload {
 
 /** A job's members have joined and worked by then. */
 const decideAfterMs = 2_000;
-/** Places where marks are left: few, so that they meet. */
+/** The number of trace locations. It is small, so that deposits overlap. */
 const locationCount = 20;

@@ -12,11 +12,11 @@ const runPromises = new Script('');
 const makeWrapper = new Script('(call) => (...given) => call(...given)');
 
 export class EventLoop {
-  /** Number of the program whose code runs; what it starts is its own. */
+  /** Index of the running program. Timers and sockets that it starts are attributed to it. */
   current = noAgent;
-  /** Of the module's realm: one of this realm would settle only after the run. */
+  /** The `Promise` of the module's realm. Promises of the host realm would settle only after the run. */
   readonly Promise: PromiseConstructor;
-  /** The same function, in the module's realm: as a handler of a promise it then runs in the module's queue. */
+  /** Wraps a function in the module's realm, so that as a promise handler it runs in the module's microtask queue. */
   readonly adopt: <Call extends (...given: never[]) => unknown>(call: Call) => Call;
   readonly #module: FreshModule;
   readonly #kernel: SimKernel;
@@ -29,7 +29,7 @@ export class EventLoop {
     this.adopt = makeWrapper.runInContext(module.global);
   }
 
-  /** Run `callback` after so much virtual time. The answer cancels. */
+  /** Runs `callback` after a virtual delay. Returns a cancel function. */
   after(delayMs: number, callback: () => void, program = this.current): () => void {
     return this.#kernel.schedule(this.#kernel.nowMs() + delayMs, () => this.run(program, callback));
   }

@@ -1,4 +1,4 @@
-/** Runs an ordinary program of `ampmesh/client` agents in a simulated world, on a platform whose time and chance are the world's. */
+/** Runs an ordinary `ampmesh/client` program in a simulation, with virtual time and seeded randomness. */
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import type { ProgramContext } from '../../protocol/study.ts';
 import type { FreshModule } from '../behaviour/index.ts';
@@ -10,7 +10,7 @@ import { createCrypto } from './virtual-crypto.ts';
 import { addressOfPlace, createVirtualNetwork } from './virtual-network.ts';
 import { createAbortSignal, createDate, createTimers, delay } from './virtual-time.ts';
 
-/** Nodes that a program is told of. */
+/** The number of node addresses that a program is given. */
 const nodeCount = 3;
 
 export class ProgramHost {
@@ -74,7 +74,7 @@ export class ProgramHost {
       count: loop.adopt((figure: string, amount?: number) => world.countFor(index, figure, amount)),
       measure: loop.adopt((figure: string, value: number) => world.measureFor(index, figure, value)),
       model: (name) => {
-        // Now: an expert would take a wrong name for a model that fails, and go on without it.
+        // Check the name now: later, an agent would treat an unknown model as a failed call and continue without it.
         world.thinker.checkModel(name);
         return ({ prompt, system, signal }) => {
           const thought = world.thinker.ask(name, prompt, system);

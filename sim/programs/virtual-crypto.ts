@@ -1,6 +1,6 @@
 /**
- * The part of WebCrypto that agents use. Chance comes from the seed, and signing keys are the simulated world's, so that
- * its nodes can verify what an agent signed. Hashes and encryption are real.
+ * The subset of WebCrypto that agents use. Randomness comes from the seed, and signing uses the simulation's keys, so
+ * that simulated nodes can verify signatures. Hashes and encryption are real.
  */
 import { createCipheriv, createDecipheriv, hash } from 'node:crypto';
 import { toHex } from '../../protocol/bytes.ts';

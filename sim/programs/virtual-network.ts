@@ -19,15 +19,15 @@ const wayMs = 1;
 const closeCodes = { done: 1000, lost: 1006, refused: 1008 };
 const states = { CONNECTING: 0, OPEN: 1, CLOSING: 2, CLOSED: 3 };
 
-/** `.invalid` names no real machine (RFC 2606). */
+/** The URL and token of a simulated node. The `.invalid` domain never resolves to a real host (RFC 2606). */
 export function addressOfPlace(place: number): { readonly url: string; readonly token: string } {
   return { url: `ws://n${place}.invalid/amp/mesh`, token: 'simulated' };
 }
 
 export function createVirtualNetwork({ world, witness, loop, module }: VirtualNetworkComponents) {
-  /** Of each open socket, the number of its node. */
+  /** The node index of each open socket. */
   const sockets = new Map<Socket, number>();
-  /** By path. All nodes share them: how files travel is not modelled. */
+  /** Blobs by path, shared by all nodes. File transfer is not modelled. */
   const blobs = new Map<string, Uint8Array>();
 
   function findPlace(call: string, url: URL): number {

@@ -1,4 +1,7 @@
-/** A simulated node's end of an agent's socket: the join, then messages both ways. It has no tokens and no limits of rate. */
+/**
+ * A simulated node's side of an agent socket: the join handshake, then messages in both directions. It has no tokens or
+ * rate limits.
+ */
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
 import {
   type AgentLink,

@@ -43,7 +43,7 @@ export function createTimers(loop: EventLoop) {
   };
 }
 
-/** A promise of what `finish` gives after so much virtual time, unless `signal` comes first. */
+/** Resolves with the result of `finish` after a virtual delay, or rejects if `signal` aborts first. */
 export function delay<Value>(
   loop: EventLoop,
   delayMs: number,
@@ -73,7 +73,7 @@ export function createDate(date: DateConstructor, nowMs: () => number): DateCons
   });
 }
 
-/** Node's own, but for `timeout`. */
+/** Node's `AbortSignal`, with `timeout` running on virtual time. */
 export function createAbortSignal(loop: EventLoop): typeof AbortSignal {
   const timeout = (delayMs: number): AbortSignal => {
     const late = new AbortController();

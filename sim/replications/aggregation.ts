@@ -4,7 +4,7 @@ import { type Replication, rounded } from './replication.ts';
 const size = 10_000;
 const cycles = 15;
 
-/** How fast averages over gossip come together. */
+/** Replicates the convergence rate of gossip-based averaging. */
 export const aggregation: Replication = {
   id: 'gossip-aggregation',
   title: 'Push-pull averaging divides the variance by 2√e in each cycle',

@@ -86,7 +86,10 @@ function runColony(random: RandomStream, hasPheromone: boolean): number {
   return bestLength;
 }
 
-/** Both updates of the source, (4) and (5), have this form: evaporate a share and lay down as much of `amount`. */
+/**
+ * Evaporates a share of an edge's pheromone and deposits the same share of `amount`: equations (4) and (5) of the
+ * paper.
+ */
 function wear(trail: Float64Array, a: number, b: number, amount: number): void {
   const value = (1 - settings.evaporation) * trail[a * n + b]! + settings.evaporation * amount;
   trail[a * n + b] = value;

@@ -1,4 +1,4 @@
-/** One decision of simulated voters, through the ballot machine that ships. */
+/** Runs simulated votes through the production ballot state machine. */
 import { createHash } from 'node:crypto';
 import type { Did } from '../../protocol/brand.ts';
 import {
@@ -35,7 +35,7 @@ export class MajorityQuestion {
     this.#hash = hashDecision(keys, this.#decision);
   }
 
-  /** Each voter's vote in, what the machine decided out. */
+  /** Casts the votes (true for the right option) and returns whether the right option won. */
   isRight(votes: readonly boolean[]): boolean {
     const machine = new BallotMachine(keys, { decision: this.#decision, tieBreakMs: 1, restored: [] });
     const effects = [...machine.step({ type: 'start', atMs: 0 })];

@@ -3,7 +3,7 @@ import { exactly, type Replication } from './replication.ts';
 
 const sizes = [4, 7, 10, 13] as const;
 
-/** Agreement turns where a third of the members lies. */
+/** Replicates the BFT bound: consensus fails once a third of the members is Byzantine. */
 export const byzantineThird: Replication = {
   id: 'byzantine-third',
   title: 'Agreement holds with f liars among 3f + 1 members and breaks with f + 1',

@@ -6,7 +6,7 @@ const voters = 101;
 const competence = 0.6;
 const electionsPerSeed = 200;
 
-/** A majority of modest independent judges. */
+/** Replicates Condorcet's jury theorem for independent voters. */
 export const condorcetMajority: Replication = {
   id: 'condorcet-majority',
   title: 'A majority of 101 independent voters, each right with 0.6, is right with 0.979',

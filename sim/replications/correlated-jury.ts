@@ -7,7 +7,10 @@ const competence = 0.6;
 /** Correlation of any two votes: 1 / (right + wrong + 1). */
 const urn = { right: 2.4, wrong: 1.6 } as const;
 const electionsPerSeed = 200;
-/** P(X > 1/2) for X beta-distributed with 2.4 and 1.6: what no number of voters gets beyond. A test integrates it. */
+/**
+ * The limit of majority accuracy as voters increase: P(X > 1/2) for X ~ Beta(2.4, 1.6). A test checks it by
+ * integration.
+ */
 export const deFinettiLimit = 0.6724;
 
 /** Voters that follow each other: more of them hardly help. */

@@ -5,7 +5,7 @@ import { exactly, type Replication } from './replication.ts';
 const servers = 5;
 const electionsPerSeed = 200;
 
-/** Crash-tolerant election trusts every vote; one that votes twice is enough. */
+/** Replicates that Raft's leader election tolerates crashes, but not a single server that votes twice. */
 export const crashElection: Replication = {
   id: 'crash-election',
   title:

@@ -1,11 +1,8 @@
 /**
- * Published results, brought forth again by simulation, with intervals and bands taken from their sources.
+ * Reproduces published results by simulation, and checks them against the ranges that their sources give. This
+ * validates the simulator. Each replication covers a mechanism, not an LLM.
  *
- * Why: a simulator that cannot find what others found should not be believed about what they did not.
- * Each replicates a mechanism, not a language model.
- *
- * @example
- * const { ok, table } = await runReplications({ ids: ['two-choices'], workers: 2 });
+ * @example const { ok, table } = await runReplications({ ids: ['two-choices'], workers: 2 });
  */
 export { replications } from './all.ts';
 export {

@@ -1,7 +1,6 @@
 /**
- * A published result and the simulation that must bring it forth again. A replication names the mechanism it
- * simulates, what it takes from the source, and the band in which the source says the outcome lies.
- * It replicates a mechanism, not a language model.
+ * A published result and the simulation that must reproduce it. A replication states the mechanism, the inputs taken
+ * from the source, and the expected range of each metric. It covers a mechanism, not an LLM.
  */
 import { bootstrapMean, describe, type Interval } from '../scenario/statistics.ts';
 
@@ -12,13 +11,15 @@ export interface ReplicatedFigure {
   /** Name of the figure in the samples, unless `estimate` computes it from several. */
   readonly name: string;
   readonly about: string;
-  /** Where the source says it lies. */
+  /** The expected range, according to the source. */
   readonly band: Interval;
   /** What the band is taken from. */
   readonly why: string;
   /** From all samples; default the mean of `name`. */
   readonly estimate?: (samples: readonly Sample[]) => number;
-  /** Wider intervals than this (half of them) fail: they would touch any band. Default: not asked for. */
+  /**
+   * Maximum half-width of the confidence interval, since a very wide one would overlap any range. Default: no limit.
+   */
   readonly halfWidthMax?: number;
 }
 
@@ -26,11 +27,11 @@ export interface Replication {
   readonly id: string;
   readonly title: string;
   readonly citation: string;
-  /** What is simulated, and of it what is this project's own code. */
+  /** Describes what is simulated, and which parts are production code. */
   readonly mechanism: string;
   /** Taken from the source, or chosen where it is silent: each says which. */
   readonly inputs: Readonly<Record<string, string | number>>;
-  /** How much of the above was read in the source itself, and how much is from elsewhere. */
+  /** States which inputs were checked in the original source and which come from secondary sources. */
   readonly confirmed: string;
   /** Seeds of a full run. */
   readonly seedCount: number;
@@ -57,7 +58,7 @@ export interface ReplicationResult {
   readonly mechanism: string;
   readonly inputs: Readonly<Record<string, string | number>>;
   readonly confirmed: string;
-  /** Said of each result. */
+  /** A disclaimer included in every result. */
   readonly caveat: string;
   readonly seedCount: number;
   readonly figures: readonly FigureResult[];
@@ -70,8 +71,8 @@ export const caveat = 'Replicates a mechanism, not a language model.';
 const strictness = 3.29 / 1.96;
 
 /**
- * What these samples say about the bands. A figure passes when its 99.9 % interval touches the band: with some thirty
- * figures a 95 % one would fail one of them by chance alone.
+ * Compares samples with the expected ranges. A metric passes if its 99.9 % interval overlaps the range; with about
+ * thirty metrics, a 95 % interval would fail one by chance.
  */
 export function judgeSamples(replication: Replication, samples: readonly Sample[]): ReplicationResult {
   const figures = replication.figures.map((figure) => judgeFigure(figure, samples));

@@ -63,7 +63,7 @@ function listTasks({ id, seedCount }: Replication, seeds: readonly number[] | un
   return own.map((seed) => ({ id, seed }));
 }
 
-/** In the order of the tasks, whoever was quicker. */
+/** Runs all tasks and returns their samples in task order. */
 async function answerAll(
   tasks: readonly SampleTask[],
   { workers = 0, signal, onProgress }: ReplicationsInit,

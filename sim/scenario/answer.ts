@@ -1,4 +1,4 @@
-/** What an experiment answers, in a sentence: its first figure, and what each parameter does to it, with the uncertainty. */
+/** Summarizes an experiment in one sentence: its first metric and the effect of each parameter, with uncertainty. */
 import { type Comparison, pairsMin, showP } from './compare.ts';
 import { findFactors, findInteractions } from './contrasts.ts';
 import type { FinishedRun } from './run-task.ts';
@@ -6,7 +6,7 @@ import type { ScenarioAbout } from './scenario-file.ts';
 import { type Described, describe, meanOf } from './statistics.ts';
 import { countCensored, describeFigure, figureOf, findMeasured, isKnown } from './summary.ts';
 
-/** Parameters that a sentence bears; the others are in the table. */
+/** Maximum number of parameters in the sentence. The others appear only in the table. */
 const effectsMax = 3;
 
 interface Effect {
@@ -14,7 +14,7 @@ interface Effect {
   readonly size: number;
 }
 
-/** Of the first metric. Empty where no run has it. */
+/** Describes the first metric. Returns an empty string if no run has it. */
 export function answerStudyQuestion(about: ScenarioAbout, runs: readonly FinishedRun[]): string {
   const metric = about.metrics[0] ?? '';
   const measured = findMeasured(runs);

@@ -1,4 +1,4 @@
-/** What a reader must know before trusting the figures of an experiment, in sentences: for the terminal and the page. */
+/** Lists warnings about an experiment's results, as sentences for the terminal and the HTML report. */
 import type { FinishedRun } from './run-task.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
 import { countCensored, isKnown } from './summary.ts';
@@ -23,14 +23,17 @@ function describeCensored(runs: readonly FinishedRun[], metric: string): string 
   return `${metric} is censored in ${count} of ${runs.length} runs: they ended first and count with their length, so means that include them are lower bounds.`;
 }
 
-/** A time to hear the news, say, says nothing of those who never heard it. */
+/**
+ * Warns if only some agents measured a metric. For example, a mean delivery time omits agents that never got the
+ * message.
+ */
 function describeUnmeasured(runs: readonly FinishedRun[], metric: string): string | undefined {
   const lists = runs
     .map(({ result }) => result.agentFigures?.[metric]?.values ?? [])
     .filter(({ length }) => length > 0);
   const counts = lists.map((values) => values.filter((value) => value !== null).length);
   const share = counts.reduce((sum, count, i) => sum + count / lists[i]!.length, 0) / lists.length;
-  // One agent that measures speaks for the run.
+  // If exactly one agent measures, its value is meant for the whole run.
   if (share === 1 || counts.every((count) => count === 1)) return undefined;
   return `${metric} is a mean over the agents that measured it, ${Math.floor(100 * share)} % of all on average.`;
 }

@@ -1,7 +1,6 @@
 /**
- * Which code a figure comes from. Finished runs are kept and gone on with; a run of other code is another run, so what
- * could change a figure is part of its name: the sources, the versions that they depend on, and the scenario's own
- * behaviour with all that it imports.
+ * Fingerprints the code behind a result. Finished runs are cached, so their key must cover everything that could change
+ * a metric: the sources, the dependency versions, and the scenario's behaviour with its imports.
  */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -15,8 +14,8 @@ import { expandGrid } from './sweep.ts';
 const folders = ['protocol', 'crdt', 'discovery', 'node/runtime', 'sim'];
 
 /**
- * The code of an experiment, 16 hexadecimal digits: equal when the sources and whatever its runs read are. Published
- * code is known by its version, since nobody edits it.
+ * Returns a 16-digit hexadecimal fingerprint of an experiment's code. A published package is identified by its version
+ * instead of its sources.
  */
 export function fingerprintCode(file: ScenarioFile, grid: ScenarioFile['sweep']): string {
   const hash = createHash('sha256');

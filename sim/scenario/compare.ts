@@ -23,7 +23,7 @@ export interface Comparison {
   /** On the left, and on the right where that is another one. */
   readonly point: Point;
   readonly otherPoint?: Point;
-  /** Of an interaction: not the metric is compared, but what this step of a factor does to it. */
+  /** For an interaction test: the change of factor level whose effect on the metric is compared. */
   readonly effectOf?: { readonly factor: string; readonly from: ScalarValue; readonly to: ScalarValue };
   readonly pairCount: number;
   readonly leftMean: number;
@@ -38,7 +38,7 @@ export interface Comparison {
   readonly unadjustedP: number;
   /** Of the paired t-test, corrected for all comparisons that were made together (Holm 1979). */
   readonly p: number;
-  /** The least true difference that would have been found in four of five such comparisons. */
+  /** The minimum detectable effect at 80 % power. */
   readonly couldSee: number;
   /** `p` is below 0.05, and there are pairs enough to say so. */
   readonly isClear: boolean;
@@ -49,17 +49,16 @@ const level = 0.05;
 const power = 0.8;
 
 /**
- * With fewer pairs than this even a difference of one sign in all of them is chance more often than {@link level}
- * allows (2 of 2^5 cases), so that the verdict would rest on the noise being normal.
+ * Minimum pairs for a clear verdict. With five, all differences share a sign by chance more often than {@link level} (2
+ * in 32), so the verdict would depend on the noise being normal.
  */
 export const pairsMin = 6;
 
 type Pairs = readonly (readonly [FinishedRun, FinishedRun])[];
 
 /**
- * Pair the runs by point and by seed: points that both have, or, where they share none, in their order; then the
- * points are what is compared.
- * @throws AmpError AMP-1903 when nothing pairs up, or a metric is not there
+ * Compares two experiments, pairing runs by grid point and seed. If they share no point, points are paired in order.
+ * @throws AmpError AMP-1903 if no runs can be paired, or a metric is missing
  */
 export function compareExperiments(
   left: readonly FinishedRun[],
@@ -185,7 +184,7 @@ function test(
   };
 }
 
-/** Step by step from the smallest on, each at the level that the others leave. @see Holm 1979 */
+/** Applies the Holm correction for multiple comparisons. @see Holm 1979 */
 function correct(ps: readonly number[]): readonly number[] {
   const corrected = [...ps];
   let largest = 0;

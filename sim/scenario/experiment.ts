@@ -17,15 +17,15 @@ import { formatJunit, formatMetricsCsv, formatSummary, type Summary, summarise }
 import { parseSeeds } from './sweep.ts';
 
 export interface ExperimentInit extends Omit<RunnerInit, 'store' | 'failed'> {
-  /** Where everything goes; an experiment that is there already is resumed. */
+  /** The output folder. An existing experiment in it is resumed. */
   readonly folder: string;
-  /** How commands call the scenario. @default its path */
+  /** The scenario's name in printed commands. @default its path */
   readonly scenario?: string;
   /** Replaces the scenario's own grid, key by key. */
   readonly grid?: ScenarioFile['sweep'];
   /** Replaces the scenario's seeds: `1..30`. */
   readonly seeds?: string;
-  /** Which code the runs are of. @default the code that is here */
+  /** The code fingerprint of the runs. @default that of the current code */
   readonly code?: string;
   /** What the manifest says beside the experiment itself and its wall time: version, machine, command. */
   readonly manifest?: Readonly<Record<string, unknown>>;
@@ -34,7 +34,7 @@ export interface ExperimentInit extends Omit<RunnerInit, 'store' | 'failed'> {
 export interface ExperimentResult {
   /** `undefined` while runs are missing: aborted, or a shard of several, or all that were tried failed. */
   readonly summary: Summary | undefined;
-  /** What is finished, and what the experiment is. */
+  /** The finished runs and the experiment's description. */
   readonly results: OpenedResults;
 }
 

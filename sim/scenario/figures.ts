@@ -1,4 +1,4 @@
-/** The plots of an experiment, each with the numbers that it shows: for its page, and as files for a paper. */
+/** The plots of an experiment with their data, for the HTML report and as separate files. */
 import { stringifyCsv } from '../../protocol/csv.ts';
 import { drawPlot, type PlotInit, type PlotLine, type PlotPoint, widths } from './plot.ts';
 import type { FinishedRun } from './run-task.ts';
@@ -85,7 +85,7 @@ function drawMetric(about: ScenarioAbout, { points }: Summary, metric: string): 
   return [{ name: fileNameOf(metric), caption: `${metric}: ${ofMeans}`, ...drawn, csv }];
 }
 
-/** Means over the seeds where runs have the same moments, else the longest curve, which the caption then says. */
+/** Plots a time series: the mean over seeds if all runs share their sample times, otherwise the longest run. */
 function drawSeries(
   about: ScenarioAbout,
   runs: readonly FinishedRun[],

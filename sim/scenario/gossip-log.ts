@@ -1,6 +1,6 @@
 /**
- * What a run of gossip leaves for its reader. A million peers fit into no picture and no log, so a neighbourhood is
- * watched: the peers nearest to the first publisher in the mesh that has formed. The first event says what was sampled.
+ * The event log of a gossip run. Large runs cannot be logged whole, so it records only the mesh neighbourhood of the
+ * first publisher. The first event describes the sample.
  */
 import type { GossipNetwork } from '../gossip/gossip-network.ts';
 import type { GossipPopulationInit, GossipWatch } from '../gossip/population.ts';
@@ -16,7 +16,7 @@ export class GossipLog implements GossipWatch {
   readonly #log = new RunLog(0);
   readonly #init: GossipPopulationInit;
   readonly #center: number;
-  /** Every so many publications its deliveries are events. */
+  /** Deliveries are logged for one in this many publications. */
   readonly #every: number;
   /** By peer: its number in the neighbourhood, from 1; 0 outside. */
   readonly #places: Uint8Array;
@@ -111,7 +111,7 @@ export class GossipLog implements GossipWatch {
         startMs: this.#publishedAtMs[publication]!,
         durationMs: this.#lastMs[publication]!,
         messageCount: this.#deliveryCount[publication]!,
-        // Who comes back after a stop hears it anew.
+        // A peer that restarts can receive a message twice.
         participantCount: Math.min(this.#deliveryCount[publication]! + 1, this.#init.peerCount),
       });
     const { events, conversations } = this.#log.result();

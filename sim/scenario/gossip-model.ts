@@ -104,7 +104,7 @@ export const gossipModel: ScenarioModel = {
   run: (settings: GossipScenario, seed) => runScenario(settings, seed),
 };
 
-/** A scenario in the words of a run. */
+/** Converts a scenario into the settings of a run. */
 export function planGossip(scenario: GossipScenario, seed: number): GossipPopulationInit {
   const random = RandomStream.fromSeed(seed).split('scenario');
   return {

@@ -1,4 +1,4 @@
-/** Lookups in a Kademlia network: hops, cost and correctness against size, departures and liars. */
+/** The `kademlia` model: hops, cost and correctness of lookups by network size, departures and malicious peers. */
 import { RunDigest } from '../clock/digest.ts';
 import { RandomStream } from '../clock/random.ts';
 import { KademliaNetwork } from '../kademlia/kademlia-network.ts';
@@ -121,7 +121,7 @@ function createNetwork(scenario: KademliaScenario, random: RandomStream): Kademl
   );
 }
 
-/** Converged tables first, then the departures and the lies: nobody has noticed yet. */
+/** Fills the routing tables, then makes peers leave or turn malicious, so that the tables are stale. */
 function disturb(
   network: KademliaNetwork,
   scenario: KademliaScenario,

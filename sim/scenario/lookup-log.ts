@@ -1,4 +1,4 @@
-/** What lookups leave for their reader: the steps of some of them, the slowest of all, and who asked whom. */
+/** The event log of a lookup run: the steps of sampled lookups, the slowest lookups, and the request graph. */
 import { answering, type LookupResult, type LookupStep } from '../kademlia/lookup.ts';
 import { conversationsMax, drawnNodesMax, RunLog } from '../small-world/run-log.ts';
 import type { RunResult, Topology } from './model.ts';
@@ -29,7 +29,7 @@ export class LookupLog {
     });
   }
 
-  /** Who hears the steps of a lookup that is about to begin; nobody for most. */
+  /** Returns a trace callback for a sampled lookup, or `undefined` if the lookup is not sampled. */
   follow(lookup: number, asker: number): ((step: LookupStep) => void) | undefined {
     if (lookup % this.#every !== 0) return undefined;
     const isDrawn = lookup / this.#every < drawnLookups;

@@ -1,4 +1,4 @@
-/** The paragraph on methods that a paper needs, from what the results say of themselves. */
+/** Generates a methods paragraph for a paper from an experiment's results. */
 import type { ExperimentRecord } from './results-folder.ts';
 import type { FinishedRun } from './run-task.ts';
 import { groupByPoint, type Summary } from './summary.ts';

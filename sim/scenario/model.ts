@@ -1,4 +1,4 @@
-/** What a kind of scenario is: the keys it adds to the file, the figures it yields, and how one run is made. */
+/** The interface of a scenario model: its configuration keys, its metrics, and how it runs. */
 import type { BehaviourProgram, Outside } from '../behaviour/index.ts';
 import type { Field } from './shape.ts';
 
@@ -19,15 +19,15 @@ export interface RunResult {
   readonly events?: readonly RunEvent[];
   /** The slowest ones, slowest first. */
   readonly conversations?: readonly Conversation[];
-  /** Who was there and who talked with whom. */
+  /** The agents and their communication graph. */
   readonly topology?: Topology;
   /** What one's own agents counted and measured, by name. */
   readonly agentFigures?: Readonly<Record<string, AgentFigure>>;
-  /** The settings of one's own code with its defaults, but for those that the population gives to every agent. */
+  /** The settings of the user's code including defaults, except those that the population overrides for every agent. */
   readonly ownSettings?: Readonly<Record<string, unknown>>;
-  /** What nodes refused that agents of one's own said. */
+  /** Errors that nodes returned to user-defined agents: their number and the first one. */
   readonly refused?: { readonly count: number; readonly first: string };
-  /** What the run read beside its own text: it counts only as long as all of it is what it was. */
+  /** Hashes of the run's external inputs. The result is valid only while they are unchanged. */
   readonly outside?: Outside;
 }
 
@@ -87,14 +87,14 @@ export interface ScenarioModel {
   readonly keys: Readonly<Record<string, Field>>;
   /** Metric name to what it means, with its unit. One that says yes or no begins with "1 when" or "1 unless". */
   readonly metrics: Readonly<Record<string, string>>;
-  /** A scenario with one of these keys has figures beside {@link metrics}: those that one's own agents count and measure. */
+  /** Keys that enable user-defined agents, whose metrics are allowed in addition to {@link metrics}. */
   readonly ownMetricsKeys?: readonly string[];
-  /** Contradictions between values that each fit; `fail` throws. */
+  /** Validates combinations of settings. `fail` throws. */
   readonly check?: (
     settings: Readonly<Record<string, unknown>>,
     fail: (key: string, what: string, suggestion: string) => never,
   ) => void;
-  /** The code of the scenario's own that a run is of, as its files are now: runs are made anew when they change. */
+  /** Returns the current version of the scenario's user code. Runs are repeated when it changes. */
   readonly program?: (settings: Readonly<Record<string, unknown>>) => BehaviourProgram | undefined;
   /**
    * Make one run. Deterministic in its arguments and in what it reads.

@@ -20,7 +20,7 @@ export interface PlotLine {
 }
 
 export interface PlotInit {
-  /** For who cannot see it: a picture has its caption beside it. */
+  /** The accessible title. Sighted readers get a separate caption. */
   readonly title: string;
   /** Titles of the axes, with units. */
   readonly xName: string;
@@ -32,7 +32,7 @@ export interface PlotInit {
   readonly labels?: readonly string[];
 }
 
-/** In a text, and on a phone; letters are of one size. */
+/** Plot widths for desktop and phone. The font size is the same in both. */
 export const widths = { wide: 640, narrow: 360 };
 const height = 304;
 const margin = { left: 76, right: 16, top: 16, bottom: 48 };
@@ -40,7 +40,7 @@ const margin = { left: 76, right: 16, top: 16, bottom: 48 };
 const dotsMax = 40;
 /** More bands than this cover each other. */
 const bandsMax = 3;
-/** Of a letter of the legend, and of a row of it. */
+/** Legend metrics in pixels. */
 const charWidth = 6.6;
 const rowHeight = 18;
 const legendLeft = 12;
@@ -112,7 +112,7 @@ function isCurve(line: PlotLine): boolean {
   return line.isCurve === true || line.points.length > dotsMax;
 }
 
-/** Letters beside an axis as long as the picture is high. */
+/** Maximum characters per line of the vertical axis title. */
 const sideMax = 42;
 
 /** The title of an upright axis in two lines at most. */
@@ -137,7 +137,7 @@ export function showNumber(value: number): string {
   return String(Number(value.toPrecision(4)));
 }
 
-/** Beside an axis there is little room. All numbers of one axis take the unit of its `largest`. */
+/** Formats a short axis label. All labels of one axis use the unit (k, M) of its `largest` value. */
 function showShort(value: number, largest = value): string {
   const size = value === 0 ? 0 : Math.abs(largest);
   if (size >= 1e6) return `${showNumber(value / 1e6)}M`;
@@ -207,7 +207,7 @@ function drawCensoredKey(y: number): string {
   return drawArrow(legendLeft + 12, y + 7, '#555555') + words;
 }
 
-/** An interval is not drawn where no figure can be; those that are never negative end at 0. */
+/** Clips intervals to the metric's possible range: at most `yMax`, and at least 0 unless a value is negative. */
 function clip(init: PlotInit): PlotInit {
   const { lines, yMax = Number.POSITIVE_INFINITY } = init;
   const isNegative = lines.some((line) => line.points.some(({ y }) => y < 0));
@@ -334,7 +334,7 @@ function drawXAxis(
   ];
 }
 
-/** Under points their own values, as many as there is room for; under curves round ones. */
+/** Chooses axis ticks: the data values (up to eight) for points, and round numbers for curves. */
 function ticksOf({ lines }: PlotInit, values: readonly number[]): readonly number[] {
   const every = Math.ceil(values.length / 8);
   if (!lines.every(isCurve)) return values.filter((_, i) => i % every === 0);

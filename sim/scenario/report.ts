@@ -1,6 +1,6 @@
 /**
- * One self-contained page: verdict and thresholds first, then plots, tables with intervals, who talked with whom, the
- * slowest conversations, the raw data, and how to repeat it.
+ * Renders a self-contained HTML report: verdict and thresholds, plots, tables, topology, slowest conversations, raw
+ * data, and the command to repeat it.
  */
 import { answerStudyQuestion } from './answer.ts';
 import { listCaveats } from './caveats.ts';
@@ -151,7 +151,7 @@ function formatFigure({ name, caption, svg, narrowSvg }: Figure): string {
   return `<figure><div class="wide">${svg}</div><div class="narrow">${narrowSvg}</div>\n${words}</figure>`;
 }
 
-/** Of the last point's first run: sweeps go from the harmless to the hard. */
+/** Draws the topology of the last point's first run, because sweeps usually end with the hardest case. */
 function formatTopology(runs: readonly FinishedRun[]): string {
   const run = groupByPoint(runs).at(-1)?.[0];
   if (run?.result.topology === undefined || run.result.topology.edges.length === 0) return '';

@@ -1,6 +1,6 @@
 /**
- * What the folder of an experiment says of itself: enough to report, merge and compare it anywhere, when the scenario
- * that made it has changed or is gone.
+ * The description stored in an experiment's folder. It suffices to report, merge and compare results even if the
+ * scenario file has changed or is gone.
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ export interface ExperimentRecord {
   readonly runs: readonly string[];
 }
 
-/** What the first release wrote: it looked for the scenario again. */
+/** The record format of the first release, which relied on reloading the scenario. */
 type OldRecord = Pick<ExperimentRecord, 'scenario' | 'grid' | 'seeds' | 'code'> & {
   readonly format?: undefined;
 };
@@ -96,7 +96,10 @@ export function openResults(folder: string): OpenedResults {
   return { record: whole, runs, failed };
 }
 
-/** By the scenario as it is now, where its runs are these; else by what the runs and the summary say. */
+/**
+ * Upgrades an old record: from the current scenario if it matches the stored runs, otherwise from the runs and the
+ * summary.
+ */
 function completeOld(folder: string, old: OldRecord, store: RunStore): ExperimentRecord {
   const how = { scenario: old.scenario, grid: old.grid, seeds: old.seeds, code: old.code };
   const seeds = parseSeeds(old.seeds);

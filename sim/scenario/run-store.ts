@@ -1,16 +1,12 @@
 /**
- * Finished runs in a folder, one file each, written whole or not at all. So an experiment can be stopped, resumed,
- * split over machines and put together again; a file counts only for the run whose key it carries. What happened in a
- * run stands beside it, a line of JSON for each event, and is not read again.
+ * Stores finished runs atomically, one file per run key, so that an experiment can be resumed, sharded and merged. Each
+ * run's events go to a separate JSONL file that is never read back.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FailedRun, FinishedRun, RunTask } from './run-task.ts';
 
-/**
- * Version of what an experiment leaves. Files without one are of before there were several, and as this one: the
- * folder said less of itself then.
- */
+/** Version of the result format. Files without a version are read as this one. */
 export const resultFormat = 1;
 
 export class RunStore {
@@ -48,7 +44,7 @@ export class RunStore {
       .map((name) => JSON.parse(readFileSync(join(this.#folder, name), 'utf8')) as FinishedRun);
   }
 
-  /** The answer is what is kept of it in memory: all but its events. */
+  /** Stores a run and returns it without its events, to save memory. */
   write({ task, result }: FinishedRun): FinishedRun {
     const { events, ...kept } = result;
     const { program: _, ...named } = task;
@@ -66,7 +62,7 @@ export class RunStore {
     return { task, result: kept };
   }
 
-  /** Why a run has no figures; forgotten once it has some. */
+  /** Stores the error of a failed run. A later success deletes it. */
   writeFailure({ task, what }: FailedRun): void {
     const { program: _, ...named } = task;
     const text = JSON.stringify({ format: resultFormat, task: named, what }, null, 1);

@@ -15,7 +15,7 @@ export interface RunTask {
   readonly point: Point;
   readonly seed: number;
   readonly settings: Readonly<Record<string, unknown>>;
-  /** Names the run by what it depends on: a finished run with the same key is the same run. */
+  /** Hash of the run's code, model, settings and seed. A stored run with the same key is reused. */
   readonly key: string;
   /** The scenario's own code when the run was planned; not kept with what is finished. */
   readonly program?: BehaviourProgram;

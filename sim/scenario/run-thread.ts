@@ -1,4 +1,4 @@
-/** A worker thread as the runner has it: one run after the other, and an end for those that would never come to one. */
+/** A worker thread that executes runs one at a time and is terminated if an agent hangs. */
 import { Worker } from 'node:worker_threads';
 import { createPulse, findHang } from '../behaviour/index.ts';
 import type { SimModelService } from '../llm/index.ts';
@@ -6,7 +6,7 @@ import type { FilmPart } from '../watch/index.ts';
 import type { RunTask } from './run-task.ts';
 import type { WorkerAnswer, WorkerOrder } from './run-worker.ts';
 
-/** How long one call of an agent may take, in looks. Judgement: calls take microseconds. */
+/** Watchdog checks after which a single agent call counts as hung. Calls normally take microseconds. */
 const looksMax = 20;
 
 export class RunThread {
@@ -16,8 +16,8 @@ export class RunThread {
   #worker: Worker | undefined;
 
   /**
-   * @param desk which language models' answers come from
-   * @param lookMs between two looks at whether the run goes on
+   * @param service answers the run's LLM requests
+   * @param lookMs interval between watchdog checks
    */
   constructor(service?: SimModelService, lookMs = 1_000) {
     this.#service = service;
@@ -59,7 +59,7 @@ export class RunThread {
     await this.#worker?.terminate();
   }
 
-  /** Counts looks, not time: a machine that sleeps makes no run slow. */
+  /** Creates the watchdog check. It counts checks instead of time, so that a suspended computer does not trigger it. */
   #watch(onHang: (agent: string) => void): () => void {
     const { cells } = this.#pulse;
     let [lookCount, lastCall] = [0, -1];

@@ -5,7 +5,7 @@ import { builtInModels } from './built-in.ts';
 import type { RunResult } from './model.ts';
 import { type RunTask, runTask } from './run-task.ts';
 
-/** Errors lose their class on the way between threads: their words are what counts. */
+/** A result or an error message. Errors are sent as text because they lose their class between threads. */
 export type WorkerAnswer = { readonly result: RunResult } | { readonly failure: string };
 
 export interface WorkerOrder {

@@ -1,4 +1,4 @@
-/** Runs the tasks of an experiment on worker threads, keeps what is finished, leaves out what already is. */
+/** Runs an experiment's tasks on worker threads, storing finished runs and skipping those already stored. */
 import { AmpError } from '../../protocol/errors.ts';
 import { findChanged } from '../behaviour/index.ts';
 import { type CallModel, SimModelService } from '../llm/index.ts';
@@ -10,20 +10,22 @@ import { RunThread } from './run-thread.ts';
 export interface RunnerInit {
   /** Worker threads; 0 runs in this thread. Default 0. */
   readonly workerCount?: number;
-  /** Asks language models for agents, and makes the runs on at least one worker. Left out: only kept answers. */
+  /**
+   * Calls LLMs for agents, which forces at least one worker thread. If omitted, only recorded responses are available.
+   */
   readonly callModel?: CallModel | undefined;
   /** Run only tasks whose index is `index` modulo `count`; from 0. Default all. */
   readonly shard?: { readonly index: number; readonly count: number };
   /** Finished runs are read from here and written to it. */
   readonly store?: RunStore;
   readonly progress?: (run: FinishedRun, doneCount: number, taskCount: number) => void;
-  /** Told of each run that ended by an error, while the others go on. Left out: the first one ends all. */
+  /** Called for each failed run while the others continue. If omitted, the first failure stops all runs. */
   readonly failed?: (run: FailedRun) => void;
   /** Ends after the runs under way; what is finished stays in the store. */
   readonly signal?: AbortSignal;
 }
 
-/** So many failures without one finished run are no accident of a seed: the others would fail too. Judgement. */
+/** After this many failures without a success, the remaining runs are assumed to fail too. */
 const failuresMax = 10;
 
 /** The finished runs of the shard in the order of their tasks; fewer when aborted. */

@@ -20,7 +20,7 @@ import type { ScenarioModel } from './model.ts';
 import { checkShape, type Field, integer, number, optional, required, type Shape, text } from './shape.ts';
 import { type Point, parseValues } from './sweep.ts';
 
-/** What results say of the scenario that they are of: plain data, so that they can be read without it. */
+/** The scenario metadata stored with results, so that they can be read without the scenario file. */
 export interface ScenarioAbout {
   readonly name: string;
   /** The question it answers, one sentence. */
@@ -31,7 +31,7 @@ export interface ScenarioAbout {
   readonly parameters: Readonly<Record<string, ScalarValue>>;
   readonly thresholds: readonly Threshold[];
   readonly metrics: readonly string[];
-  /** Words for parameters, with their unit: titles of axes. Results of before there were any have none. */
+  /** Axis titles for parameters, with units. Older results have none. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   /** What metrics mean, with their unit; one that says yes or no begins with "1 when" or "1 unless". */
   readonly meanings: Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 /**
- * What an experiment found: statistics per point of the grid, thresholds, one digest. Virtual quantities only and
- * in a fixed order, so that the same experiment gives the same bytes whoever ran which part of it when.
+ * Summarizes an experiment: statistics per grid point, threshold results and a digest. It uses only virtual quantities
+ * in a fixed order, so the output is byte-identical however the runs were scheduled.
  */
 
 import { createHash } from 'node:crypto';
@@ -27,9 +27,9 @@ export interface ThresholdResult extends Threshold {
   readonly point: Point;
   readonly value: number;
   readonly ok: boolean;
-  /** How far a true mean or median must lie beyond the bound to be found there in four of five experiments. */
+  /** The smallest violation by the true mean or median that would be detected with 80 % power. */
   readonly couldSee?: number;
-  /** Where single runs decide, or all are equal: the share of bad runs of which one shows in four of five. */
+  /** For min and max thresholds, or constant values: the smallest share of bad runs detected with 80 % power. */
   readonly couldSeeShare?: number;
 }
 
@@ -92,7 +92,7 @@ export function findMeasured(runs: readonly FinishedRun[]): ReadonlySet<string> 
   return new Set(figures.flatMap(([name, { kind }]) => (kind === 'measure' ? [name] : [])));
 }
 
-/** What agents never counted in a run is 0; what they never measured is missing. */
+/** A run's value of a metric. A count that no agent incremented is 0; a measurement that none took is `undefined`. */
 export function figureOf(
   { result }: FinishedRun,
   metric: string,
@@ -207,7 +207,7 @@ function findSight(
   return { couldSee: round(studentQuantile(power, count - 1) * error) };
 }
 
-/** What the threshold would have shown in four of five such experiments. */
+/** Describes the smallest violation that the threshold detects with 80 % power. */
 export function describeSight({ couldSee, couldSeeShare = 0 }: ThresholdResult): string {
   if (couldSee !== undefined) return `a miss by ${Number(couldSee.toPrecision(2))}`;
   return `a miss in ${Math.ceil(couldSeeShare * 100)} % of all runs`;

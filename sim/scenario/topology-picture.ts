@@ -1,7 +1,4 @@
-/**
- * Who was there and who talked with whom, as plain SVG: agents on a circle, or on rings around a center; the thicker a
- * line, the more passed.
- */
+/** Draws the communication graph as SVG, with agents on a circle or on rings. Line width shows traffic. */
 import type { Topology, TopologyNode } from './model.ts';
 import { colours, escapeHtml } from './plot.ts';
 
@@ -40,7 +37,7 @@ export function drawTopology({ about, nodes, edges }: Topology): string {
   ].join('\n');
 }
 
-/** A finger cannot hover: what the picture says of single nodes is a list too. */
+/** Lists the nodes' notes as text, because touch screens cannot show tooltips. */
 function formatNotes(nodes: readonly TopologyNode[]): readonly string[] {
   const noted = nodes.filter(({ note }) => note !== undefined);
   if (noted.length === 0) return [];

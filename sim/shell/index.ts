@@ -1,13 +1,13 @@
 /**
- * What a simulated node stands on: clock, generator, keys and disk, each behind the same port as the real one, all
- * driven by one seed and never by the machine's own time.
+ * Simulated implementations of a node's ports: clock, random generator, keys and disk. They depend only on the seed,
+ * never on real time.
  *
  * @example
- * const kernel = new SimKernel();
- * const clock = createSimClock(kernel, { skewMs: -3_000 });
- * const store = createSimDisk().open();
- * const keys = createSimKeys({ registry: createSimKeyRegistry(), rng: createSimRng(7), store });
- * kernel.runFor(1_000);
+ *   const kernel = new SimKernel();
+ *   const clock = createSimClock(kernel, { skewMs: -3_000 });
+ *   const store = createSimDisk().open();
+ *   const keys = createSimKeys({ registry: createSimKeyRegistry(), rng: createSimRng(7), store });
+ *   kernel.runFor(1_000);
  */
 
 export { createSharedRows, plainRows, type RowForm } from './row-form.ts';

@@ -1,14 +1,14 @@
 /**
- * How rows of virtual disks lie in memory. Thousands of disks hold much that is alike: the names of agents and nodes,
- * the words of JSON, the very same records. One form shared by the disks of a world keeps each of those once.
+ * The in-memory encoding of virtual disk rows. Thousands of disks hold the same names, JSON keys and records, so a
+ * shared encoding stores each of them once.
  */
 import type { StoreValue } from '../../protocol/ports.ts';
 
 export interface RowForm {
   keepKey(key: string): string;
-  /** What lies in memory in place of a value. */
+  /** Encodes a value for storage. */
   keep(value: StoreValue): StoreValue;
-  /** The value again; bytes are the reader's own. */
+  /** Decodes a stored value. Bytes are returned as a copy. */
   read(kept: StoreValue): StoreValue;
 }
 
@@ -33,7 +33,7 @@ const hexMarks: Readonly<Record<number, number>> = { 16: 0xfb, 24: 0xfc, 32: 0xf
 const hexMarkMin = 0xfb;
 /** Words remembered; later ones stay as they are. At 10,000 nodes there are two names each. */
 const wordsMax = 1 << 20;
-/** Keys, and values, that are known again; twice as many at most. */
+/** Size of each generation of the interning caches for keys and values. */
 const recentMax = 4096;
 
 /** One form for all disks of a world. */
@@ -96,7 +96,7 @@ export function createSharedRows(): RowForm {
   };
 }
 
-/** Texts that came lately, each once. Two generations: no text is forgotten alone. */
+/** Interns recent strings. It evicts a whole generation at a time, and holds two. */
 export class Recent {
   readonly #max: number;
   #young = new Map<string, string>();
@@ -126,7 +126,7 @@ function isOf(kept: string, bytes: Uint8Array): boolean {
   return true;
 }
 
-/** The same text in one piece: not a sum of others, nor a part of a longer one that it would keep in memory. */
+/** Copies a string into flat storage, so that it is neither a V8 rope nor a slice that retains a longer string. */
 function flatten(text: string, encoding: 'latin1' | 'utf16le' = 'latin1'): string {
   return Buffer.from(text, encoding).toString(encoding);
 }

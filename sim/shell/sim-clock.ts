@@ -1,7 +1,4 @@
-/**
- * The clock of a simulated node. The kernel is the world's order of events; a clock on it may be set wrong, and dies
- * with its node.
- */
+/** The clock of a simulated node. It runs on the shared kernel, may be skewed, and stops when its node crashes. */
 import type { Clock } from '../../protocol/ports.ts';
 import type { SimKernel, Waiter } from '../clock/kernel.ts';
 

@@ -1,6 +1,6 @@
 /**
- * `Store` on a virtual disk: a write-ahead log of whole commits. The disk outlives the process; a crash drops
- * what the process held and, on a disk that lies about syncing, the newest commits too.
+ * `Store` on a virtual disk, modelled as a write-ahead log of atomic commits. The disk survives crashes. If it is set
+ * to fake fsync, a crash also loses the newest commits.
  */
 import assert from 'node:assert/strict';
 import { AmpError } from '../../protocol/errors.ts';
@@ -25,7 +25,7 @@ export class SimCrash extends Error {
 }
 
 export interface SimDiskInit {
-  /** Say "synced" when it is not: up to this many newest commits may be lost in a crash. Default 0, honest. */
+  /** Fakes fsync: a crash may lose up to this many acknowledged commits. Default 0. */
   readonly unsyncedCommitsMax?: number;
   /** What becomes of a row in memory. Default a copy as it is; disks of one world may share what is equal. */
   readonly form?: RowForm;
@@ -35,7 +35,9 @@ export interface SimDiskInit {
 export interface SimDisk {
   /** Do `fault` to the commit after the next `skipCount` ones. */
   injectFault(fault: DiskFault, skipCount?: number): void;
-  /** End the process: the open store is gone; on a lying disk `rng` chooses how much of the tail goes too. */
+  /**
+   * Simulates a crash, which invalidates the open store. If fsync is faked, `rng` chooses how many commits are lost.
+   */
   crash(rng: Rng): { readonly lostCommitCount: number };
   /** @throws AmpError AMP-1302 while another store is open on the disk. */
   open(): Store;
@@ -60,7 +62,7 @@ class MemoryDisk implements SimDisk {
   readonly #unsyncedCommitsMax: number;
   /** By bucket: a handful. */
   #tables: readonly SortedRows[] = [];
-  /** What would undo each commit that a lying disk has acknowledged and not yet written, oldest first. */
+  /** Undo records of the commits that were acknowledged but not synced, oldest first. */
   #unsynced: (readonly Undo[])[] | undefined;
   #openStore: Store | undefined;
   #fault: { readonly kind: DiskFault; skipCount: number } | undefined;
@@ -167,7 +169,7 @@ class MemoryDisk implements SimDisk {
   }
 }
 
-/** What a process has in its hands of a disk, until it closes it or dies. */
+/** A process's handle on a virtual disk, valid until it is closed or the process crashes. */
 class MemoryStore implements Store {
   readonly #disk: MemoryDisk;
 

@@ -1,7 +1,7 @@
-/** The rows of one bucket of a virtual disk, in the order of their keys' UTF-8 bytes, in one list without room to spare. */
+/** The rows of one virtual disk bucket in a compact array, sorted by the UTF-8 bytes of their keys. */
 import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
 
-/** So many late cells, and fewer, are put in their places one by one. */
+/** Up to this many buffered cells are inserted one by one instead of merged. */
 const lateCellsMin = 16;
 /** Up to this many cells the list is made anew at its exact length; beyond, it grows and shrinks in place. */
 const exactCellsMax = 256;
@@ -10,7 +10,7 @@ export class SortedRows {
   readonly bucket: string;
   /** Keys at even places, each before its value. */
   #cells: StoreValue[] = [];
-  /** Of a long list, what was set since somebody read: the later of two with one key holds. */
+  /** Writes to a long list, buffered until the next read. The last write to a key wins. */
   #late: StoreValue[] | undefined;
 
   constructor(bucket: string) {
@@ -37,7 +37,7 @@ export class SortedRows {
     return old;
   }
 
-  /** As {@link put} without its answer: a long list finds the row's place when somebody reads. */
+  /** Like {@link put}, but returns nothing, so that a long list can defer the insertion until the next read. */
   set(key: string, value: StoreValue | undefined): void {
     if (value === undefined || this.#cells.length <= exactCellsMax) {
       this.put(key, value);
@@ -79,7 +79,7 @@ export class SortedRows {
       cells.push(key, values.get(key)!);
     }
     for (; place < before.length; place += 2) cells.push(before[place]!, before[place + 1]!);
-    // A copy has no room to spare.
+    // Copying trims the array's spare capacity.
     this.#cells = cells.slice();
   }
 

@@ -1,11 +1,11 @@
 /**
- * A small world: agents with the machines that ship, on the modelled network, without the rest of a peer. Quick
- * enough for wide sweeps, and what it shows is shown of the machines.
+ * A lightweight simulation of agents that run the production state machines on the network model, without the rest of a
+ * peer. It is fast enough for wide sweeps.
  *
  * @example
- * const world = new SmallWorld({ seed: 1, agentCount: 12, link: { latency: { kind: 'constant', ms: 40 } } });
- * const team = new Team({ world, number: 1, asker: 0, candidates, skills: ['a', 'b'], … });
- * world.run(600_000, () => team.outcome !== undefined);
+ *   const world = new SmallWorld({ seed: 1, agentCount: 12, link: { latency: { kind: 'constant', ms: 40 } } });
+ *   const team = new Team({ world, number: 1, asker: 0, candidates, skills: ['a', 'b'], … });
+ *   world.run(600_000, () => team.outcome !== undefined);
  */
 
 export { hashBytes } from '../shell/sim-keys.ts';

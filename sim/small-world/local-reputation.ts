@@ -1,4 +1,4 @@
-/** What one asker learns from the work that it judged: a play for each piece, sealed as a node seals it. */
+/** One requester's team history, built from the work that it rated. Records are sealed as on a real node. */
 import { createTeamHistory, sealTeamRecord } from '../../discovery/learning/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { hashBytes } from '../shell/sim-keys.ts';
@@ -6,9 +6,9 @@ import type { SmallWorld } from './small-world.ts';
 import { taskId } from './task-id.ts';
 
 export interface OwnBook {
-  /** `agent` did work of this kind, 0 to 1 well. */
+  /** Records a score from 0 to 1 for an agent's work of this kind. */
   learn(agent: number, kind: string, score: number): void;
-  /** What to expect of it, given what it claims. */
+  /** The expected quality of an agent for this kind, given the quality that it advertises. */
   expect(
     kind: string,
     agent: number,
@@ -16,7 +16,7 @@ export interface OwnBook {
   ): ReturnType<ReturnType<typeof createTeamHistory>['expect']>;
 }
 
-/** Nobody forges plays here: a hash stands for the signature. */
+/** A hash replaces the signature, because this model has no forgery. */
 const keys = {
   hash: hashBytes,
   sign: (_did: Did, bytes: Uint8Array) => {

@@ -1,4 +1,6 @@
-/** Runs one machine for one agent: persists, arms timers, sends its letters; the rest of its effects go to `act`. */
+/**
+ * Runs one state machine for one agent. It handles persistence, timers and sends, and passes other effects to `act`.
+ */
 import type { Did } from '../../protocol/brand.ts';
 import type { Machine, MachineInput } from '../../protocol/machine.ts';
 import type { SmallWorld } from './small-world.ts';
@@ -10,9 +12,9 @@ interface AnyEffect {
 export interface MachineDriverInit<Input extends MachineInput, Effect extends AnyEffect> {
   readonly world: SmallWorld;
   readonly agent: number;
-  /** The conversation that its letters belong to. */
+  /** The conversation to which its messages belong. */
   readonly thread: string;
-  /** Anew, or from what was persisted. */
+  /** Creates the state machine, from its persisted state if there is any. */
   readonly make: (saved: string | undefined) => Machine<Input, Effect>;
   /** What the agent behind the machine does. */
   readonly act: (effect: Effect) => void;
@@ -20,7 +22,7 @@ export interface MachineDriverInit<Input extends MachineInput, Effect extends An
   readonly watch?: (effect: Effect) => void;
 }
 
-/** `atMs` is the desk's to fill in. */
+/** An input without `atMs`, which the driver fills in. */
 export type Given<Input> = Input extends { readonly atMs: number } ? Omit<Input, 'atMs'> : never;
 
 export class MachineDriver<Input extends MachineInput, Effect extends AnyEffect> {
@@ -43,7 +45,7 @@ export class MachineDriver<Input extends MachineInput, Effect extends AnyEffect>
     }
   }
 
-  /** A machine of an agent that came back: what it had persisted, and the news that it is back. */
+  /** Recreates the state machine from its persisted state and gives it a `recovered` input. */
   restart(): void {
     this.#machine = this.#init.make(this.#saved);
     if (this.#saved !== undefined) this.give({ type: 'recovered' } as Given<Input>);

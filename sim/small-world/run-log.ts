@@ -1,4 +1,4 @@
-/** What a run leaves for its reader: events, the slowest conversations, and who talked with whom. All bounded. */
+/** The bounded log of a run: events, the slowest conversations, and the communication graph. */
 import type { Conversation, RunEvent, RunResult, Topology } from '../scenario/model.ts';
 
 /** Kept of one run; how many more there were is its last line. A sweep of 1,000 runs stays below 100 MB. */
@@ -27,7 +27,7 @@ export class RunLog {
   readonly #events: RunEvent[] = [];
   #eventCount = 0;
   readonly #talks = new Map<string, Talk>();
-  /** Letters by pair: smaller index × agents + larger index. */
+  /** Message counts by pair of agents: smaller index × agents + larger index. */
   readonly #pairs = new Map<number, number>();
   readonly #kinds: string[];
   readonly #told: Conversation[] = [];
@@ -36,7 +36,7 @@ export class RunLog {
     this.#kinds = Array.from({ length: agentCount }, () => 'agent');
   }
 
-  /** What an agent is, for the picture: `liar`, `coordinator`. */
+  /** Sets an agent's role for the topology picture, such as `coordinator`. */
   name(agent: number, kind: string): void {
     this.#kinds[agent] = kind;
   }
@@ -66,7 +66,7 @@ export class RunLog {
     this.#pairs.set(pair, (this.#pairs.get(pair) ?? 0) + 1);
   }
 
-  /** A conversation that is not made of letters. */
+  /** Adds a conversation that was not built from logged messages. */
   tell(conversation: Conversation): void {
     this.#told.push(conversation);
   }

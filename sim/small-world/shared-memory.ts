@@ -1,8 +1,7 @@
 /**
- * A shared space on a {@link SmallWorld}: the replica, the knowledge graph and the traces that ship, one of each for
- * every agent. Frames, summaries, ranges and pages travel as single packets: what gets lost, the replicas repair.
- * Signatures are a keyed hash that nobody forges here; spaces of more than 32 nodes gossip in a node, here all get
- * every frame directly.
+ * A shared space on a {@link SmallWorld}. Each agent has a production replica, knowledge graph and trace view. Sync
+ * messages are single packets, and the replicas repair any loss. Signatures are keyed hashes. Every frame goes directly
+ * to all agents, whereas real spaces of more than 32 nodes use gossip.
  */
 import {
   createGraph,
@@ -194,7 +193,7 @@ export class SharedMemory {
     for (const agent of this.agents) agent.start();
   }
 
-  /** Replicas that show the same, to the byte. */
+  /** The size of the largest group of byte-identical replicas. */
   countEqual(): number {
     const texts = this.agents.map(({ replica }) => replica.viewText());
     return Math.max(...texts.map((text) => texts.filter((other) => other === text).length));

@@ -1,7 +1,6 @@
 /**
- * A few agents on the modelled network: letters that travel by the link model under fault rules, repeated by an
- * outbox until they are acknowledged, timers that die with their agent, crashes and restarts. What agents do is the
- * business of the machines that are given to it.
+ * A few agents on the network model, with faults, crashes and restarts. Messages are retried until acknowledged, and a
+ * crash cancels an agent's timers. The agents' behaviour comes from the state machines that the caller supplies.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
@@ -62,10 +61,10 @@ export class SmallWorld {
   readonly link: LinkModel;
   readonly faults: FaultRules | undefined;
   readonly dids: readonly Did[];
-  /** A model names here the times that it reports although the run ended first. */
+  /** Names of time metrics that are only lower bounds, because the run ended first. */
   readonly censored: string[] = [];
   readonly log: RunLog;
-  /** Letters said, packets on the wire (repeats and acknowledgements among them), and their bytes. */
+  /** Counts of messages, of packets (including retries and acknowledgements), and of their bytes. */
   messageCount = 0;
   packetCount = 0;
   byteCount = 0;
@@ -74,7 +73,7 @@ export class SmallWorld {
   readonly #indices: ReadonlyMap<Did, number>;
   readonly #residents: (Resident | undefined)[] = [];
   readonly #isUp: boolean[];
-  /** Counts restarts: what an earlier life wanted to do later is not done. */
+  /** Restart count per agent, used to discard actions scheduled before a crash. */
   readonly #lives: number[];
   readonly #timers: Map<string, () => void>[];
 
@@ -115,7 +114,7 @@ export class SmallWorld {
     return this.#isUp[agent]!;
   }
 
-  /** Say something; it is heard once, unless the receiver stays away for good. */
+  /** Sends a message. It is delivered once, unless the receiver stays unreachable through all retries. */
   send(from: number, to: number, type: string, body: unknown, thread: string): void {
     if (!this.isUp(from) || to < 0) return;
     const message = { from, to, type, body, thread };

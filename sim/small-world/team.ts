@@ -1,6 +1,6 @@
 /**
- * One coalition on a {@link SmallWorld}: the asker's and the members' machines that ship, one desk each. How agents
- * work and how the asker judges is the scenario's.
+ * One coalition on a {@link SmallWorld}, running the production requester and member state machines. The scenario
+ * defines how agents work and how results are judged.
  */
 import type { MessageId } from '../../protocol/brand.ts';
 import type { Ceiling } from '../../protocol/budget/amount.ts';
@@ -43,11 +43,11 @@ export interface TeamInit {
 }
 
 export interface TeamBehaviour {
-  /** How an agent answers an invitation; `undefined` lets it lie. */
+  /** An agent's reply to an invitation; `undefined` means no reply. */
   considers(agent: number): 'accept' | 'refuse' | undefined;
   /**
-   * What an agent makes of an item; `undefined` falls silent at it, `later` will {@link Team.finish} it. `attempt` is
-   * 1 the first time.
+   * An agent's work on an item. `undefined` means that it never responds; `later` that it will call {@link
+   * Team.finish}. `attempt` starts at 1.
    */
   works(agent: number, item: WorkItem, attempt: number): TeamWork | 'later' | undefined;
   /** The asker's judgement of what was handed in. */
@@ -200,7 +200,7 @@ export class Team {
     world.after(agent, doneAtMs - world.nowMs, () => this.finish(agent, task, work));
   }
 
-  /** Hand in what took its time: another team's work, for example. */
+  /** Submits a deferred result, such as the work of a nested team. */
   finish(agent: number, task: MessageId, { content, spent, isFailure }: Omit<TeamWork, 'durationMs'>): void {
     this.#members
       .get(agent)!

@@ -1,5 +1,5 @@
-// Personas discuss a question and vote. Each thinks with a language model, writes its argument into the memory of their
-// space, and marks the argument that it follows; others read what is marked most.
+// Personas discuss a question and vote. Each uses an LLM, writes its argument to the space's knowledge graph, and
+// deposits a trace on the argument that it follows. The others read the arguments with the strongest traces.
 import type { Heard, ThinkingContext } from '../../protocol/behaviour.ts';
 
 export const settings = { name: '', trade: '', view: '', motion: '', rounds: 2, reads: 5 };

@@ -1,4 +1,7 @@
-/** A model whose run is filmed: full peers while they run, other models afterwards from the events that they leave. */
+/**
+ * Wraps a model so that its run emits animation frames: live for full peers, and afterwards from the event log for
+ * other models.
+ */
 import { type PeersScenario, peersModel, runPeers } from '../peers/index.ts';
 import type { RunEvent, RunResult, ScenarioModel } from '../scenario/model.ts';
 import type { FilmEvent, FilmPart } from './film.ts';

@@ -1,4 +1,4 @@
-/** A run as a page shows it: a head, frames in the order of time, and an end. Plain data. */
+/** The playback data of `sim watch`: a header, frames in time order, and an end record. */
 
 export interface FilmHead {
   readonly type: 'head';

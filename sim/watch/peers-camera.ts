@@ -1,4 +1,4 @@
-/** Films a run of full peers while it happens. It only looks: the run is the same with and without it. */
+/** Records animation frames of a full-peer run. It is read-only and does not change the run. */
 import type { Heard } from '../../protocol/behaviour.ts';
 import type { AgentFigures } from '../peers/agent-figures.ts';
 import type { PeerWorld } from '../peers/peer-world.ts';
@@ -7,7 +7,7 @@ import type { PeersScenario } from '../peers/peers-scenario.ts';
 import type { SeenAgent } from '../peers/sim-agent.ts';
 import type { FilmEvent, FilmPart } from './film.ts';
 
-/** What a browser plays smoothly; together some 20 MB at most. Judgement. */
+/** Limits that keep playback smooth in a browser, at about 20 MB in total. */
 const agentsMax = 400;
 const edgesMax = 2_000;
 const framesMax = 1_000;
@@ -61,7 +61,9 @@ export class PeersCamera implements Follower {
     });
   }
 
-  /** A message to somebody is shown when it arrives; others may never arrive anywhere. */
+  /**
+   * A direct message is shown when it arrives. Other messages are shown when sent, because they may have no receiver.
+   */
   said(agent: SeenAgent, message: Heard): void {
     this.#speakers.set(agent.did, agent);
     if (message.to === undefined) this.#note(`${agent.name} says ${describe(message)}`, agent.index);

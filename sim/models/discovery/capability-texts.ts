@@ -1,6 +1,6 @@
 /**
- * Capability texts and questions at scale, from many templates: a field of work gives tasks, a task is
- * said in the agent's words and asked for in the user's, and agents differ in tools, customers and manner.
+ * Generates capability texts and queries from templates. Each task has one phrasing for agents and another for users,
+ * and agents differ in tools, customers and style.
  */
 
 /** Task as agents offer it, and the same need as somebody else would put it. */

@@ -1,6 +1,6 @@
 /**
- * The DHT index on a virtual network: nodes with agents, latency, churn, liars, and exhaustive search as the
- * judge. Every message is encoded, its bytes are counted, and records are opened as a runtime would.
+ * Runs the DHT index on a simulated network with latency, churn and malicious nodes, and scores it against exhaustive
+ * search. Every message is encoded and counted, and records are verified as in the runtime.
  */
 import { type CapabilityDraft, ownKeyOnly, sealCapability } from '../../../discovery/capability-record.ts';
 import type { BucketKeys } from '../../../discovery/dht/bucket-keys.ts';
@@ -68,7 +68,7 @@ export interface QueryResult {
   readonly refusedCount: number;
   readonly askedAtMs: number;
   readonly durationMs: number;
-  /** Of the five best of the answer, those that ran no more when it came. */
+  /** How many of the top five results had stopped running when the answer arrived. */
   readonly deadCount: number;
   readonly reasons: readonly string[];
 }
@@ -162,7 +162,7 @@ export class DhtSimulation {
     };
   }
 
-  /** Records kept for others: the fullest node, the mean, and the largest share of one in the mean. */
+  /** Records stored per node: the maximum, the mean, and their ratio. */
   holderLoad(): { max: number; mean: number; ratio: number } {
     const counts = this.#nodes.map((node) => node.index.sizes().heldCount);
     const mean = counts.reduce((sum, count) => sum + count, 0) / counts.length;

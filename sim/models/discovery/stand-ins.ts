@@ -1,7 +1,4 @@
-/**
- * Stand-ins for the simulated index and for tests of discovery: keys that are keyed hashes, and records with little
- * typing.
- */
+/** Fakes for the simulated index and for discovery tests: hash-based signing keys and record builders. */
 import { createHash } from 'node:crypto';
 import type { CapabilityDraft } from '../../../discovery/capability-record.ts';
 import type { Did } from '../../../protocol/brand.ts';

@@ -1,4 +1,4 @@
-/** One contract-net call on the small world: the machines that ship, at one asker and its bidders. */
+/** One contract net call between a requester and its bidders, on the production state machines. */
 import { nothing } from '../../../protocol/budget/amount.ts';
 import {
   type Cfp,
@@ -25,11 +25,11 @@ export interface ContractInit {
   readonly bidThinkMs: number;
   readonly leaseMs: number;
   readonly onResult: () => void;
-  /** Nobody took it, or those who did would not: the asker may call again. */
+  /** Called if nobody bid or all winners declined. The requester may then call again. */
   readonly onFailure: () => void;
 }
 
-/** A bidder that meanwhile took so much else, in times of the part, turns an award down. Judgement. */
+/** A bidder declines an award if its backlog has grown by this share of the part's duration since it bid. */
 const busyShare = 0.5;
 
 const keys = { hash: hashBytes };
@@ -115,7 +115,7 @@ export class Contract {
       });
     }
     if (effect.type !== 'start-work') return;
-    // What it promised when it was free it does not promise any more.
+    // The bidder has taken other work since it bid, so it can no longer meet its offer.
     if (crew.waitOf(bidder) > this.#waits.get(bidder)! + busyShare * durationMs)
       return service.give({ type: 'decline-award', reason: 'busy' });
     crew.occupy(bidder, durationMs, () =>

@@ -1,4 +1,4 @@
-/** The agents that do a job: what they are made for, how fast they are, and that they do one thing after another. */
+/** The agents of a job model: their skills, speeds and sequential work queues. */
 import type { RandomStream } from '../../clock/random.ts';
 import type { SmallWorld } from '../../small-world/index.ts';
 import { type JobPart, skills } from './job-plan.ts';
@@ -47,7 +47,7 @@ export class Crew {
     world.after(agent, this.#freeAtMs[agent]! - world.nowMs, action);
   }
 
-  /** Agents made for a skill, from `from` on, round; nobody else when none is. */
+  /** Up to `count` agents with a skill, searching cyclically from `from`. Falls back to agent 0. */
   listSkilled(skill: string, from: number, count: number): readonly number[] {
     const all = this.world.dids.length;
     const found: number[] = [];

@@ -45,8 +45,8 @@ export function planApp(moduleCount: number): JobPlan {
 }
 
 /**
- * Four regions, each to be analysed where its data are, and one summary: 160 s is four times the 40 s that the source
- * gives for one region. What working at once makes of it is not given.
+ * Four regions, each analysed where its data is, and one summary. The 40 s per region come from the source, and add up
+ * to 160 s sequentially. The parallel time is a result of the simulation.
  */
 export function planRegions(): JobPlan {
   const parts: JobPart[] = [
