@@ -17,6 +17,8 @@ export interface BenchFlags {
   readonly data?: string | undefined;
   /** Example requests for `discovery`: a file, or `examples.jsonl` in the data folder. */
   readonly examples?: string | true | undefined;
+  /** An agent file whose LLM answers the questions, for `documents`. */
+  readonly agent?: string | undefined;
   /** One line of progress for people. */
   readonly progress?: ((line: string) => void) | undefined;
 }
@@ -65,10 +67,12 @@ export const benches: Readonly<Record<string, Bench>> = {
   documents: {
     about: 'federated search over eight owners on three nodes, against one central index',
     run: async (flags) =>
-      (await import('./documents/federated-search.ts')).runDocumentsBench({
-        ...flags,
-        ...ifTiny(flags, { questionCount: 8 }),
-      }),
+      flags.data !== undefined && flags.agent !== undefined
+        ? (await import('./documents/answers.ts')).runAnswersBench(flags.data, flags.agent, flags.progress)
+        : (await import('./documents/federated-search.ts')).runDocumentsBench({
+            ...flags,
+            ...ifTiny(flags, { questionCount: 8 }),
+          }),
   },
   'documents-scale': {
     about: 'one owner with 100,000 passages: latency, memory, summary size, indexing rate',

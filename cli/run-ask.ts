@@ -43,6 +43,8 @@ export interface AskCommandInit {
   /** What calls to models may use, over all agents. */
   readonly budget?: Spending;
   readonly team?: TeamOptions;
+  /** @default a new key */
+  readonly key?: Awaited<ReturnType<typeof createAgentKey>> | undefined;
   /** Files that an earlier turn made. They are attached, but not remembered for the next turn. */
   readonly made?: readonly string[];
   /** With it, an earlier answer may be given, and this one is kept. */
@@ -70,7 +72,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
   const attached = checkAttachments([...init.attach, ...(init.made ?? [])]);
   const watching = new AbortController();
   const startedAtMs = Date.now();
-  const key = await createAgentKey();
+  const key = init.key ?? (await createAgentKey());
   const agent = await connectAgent({
     nodes: init.nodes.map((node) => ({ url: node.agentUrl, token: node.token })),
     name: 'asker',

@@ -6,5 +6,6 @@
  * const node = await startNode({ data: './node-data' });
  * console.log(node.httpUrl);
  */
+export { attachmentReader } from '../agents/documents/attachment-reader.ts';
 export type { NodeSettings } from './settings.ts';
 export { type CompleteNode, type NodeListeners, type NodeOptions, startNode } from './start-node.ts';

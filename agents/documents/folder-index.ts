@@ -4,9 +4,10 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../client/connection/index.ts';
 import type { ScoredExcerpt } from '../../client/documents/index.ts';
+import { type Extracted, tooLargeReason, type UnreadFile } from '../../client/documents/index.ts';
 import { quantizeDense } from '../../discovery/embed/index.ts';
 import { extractDocument } from './extract/extract-document.ts';
-import { type Extracted, extractionLimits, tooLargeReason, type UnreadFile } from './extract/extracted.ts';
+import { extractionLimits } from './extract/extracted.ts';
 import { type ListedFile, listFolder } from './list-folder.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { scoreInSpace } from './score-passage.ts';
@@ -43,6 +44,7 @@ export class FolderIndex {
   readonly #watchers = new Map<string, FSWatcher>();
   readonly #running: Promise<unknown>;
   readonly #reported = new Set<string>();
+  readonly #firstRead = Promise.withResolvers<void>();
   #wakeReader = Promise.withResolvers<void>();
   #wakeEmbedder = Promise.withResolvers<void>();
   #embedder: PassageEmbedder | undefined;
@@ -65,6 +67,8 @@ export class FolderIndex {
 
   async search(query: string, limit: number): Promise<readonly ScoredExcerpt[]> {
     // The stored index may hold files that were deleted or ignored since.
+    if (!this.#hasRead)
+      await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);
     if (!this.#hasRead) throw new Error('it is still reading its documents');
     const embedded = this.#embedder?.embedAll([query]).catch((error: unknown) => this.#reportEmbedder(error));
     const [vector] =
@@ -102,7 +106,9 @@ export class FolderIndex {
   /** Returns whether every folder is watched. */
   async #scan(): Promise<boolean> {
     const { folder, index, onProgress, onChange } = this.#init;
-    const { files, folders, unread } = await listFolder(folder);
+    // The constructor's caller must have this object before any callback runs.
+    await Promise.resolve();
+    const { files, folders, unread } = listFolder(folder);
     const isWatched = this.#watch(folders);
     const stamps = index.stamps();
     const present = new Set(files.map(({ file }) => file));
@@ -118,6 +124,7 @@ export class FolderIndex {
     for (const { file, reason } of this.unread) this.#report(`${file} ${reason}.`);
     if (this.#hasRead && removed.length + changed.length === 0) return isWatched;
     this.#hasRead = true;
+    this.#firstRead.resolve();
     this.#wakeEmbedder.resolve();
     onChange();
     return isWatched;

@@ -2,10 +2,9 @@
 import { hash } from 'node:crypto';
 import { basename, extname } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import type { Excerpt, ScoredExcerpt } from '../../client/documents/index.ts';
+import type { Excerpt, Extracted, ScoredExcerpt, UnreadFile } from '../../client/documents/index.ts';
 import { compareQuantized } from '../../discovery/embed/index.ts';
 import { FlatVectorIndex } from '../../discovery/vector-index.ts';
-import type { Extracted, UnreadFile } from './extract/extracted.ts';
 import { listTerms, toIndexText } from './words.ts';
 
 const schema = `

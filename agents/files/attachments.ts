@@ -1,10 +1,11 @@
 /** Files that an ask is about: looked at before anything starts, then streamed to the node. */
 import { createHash } from 'node:crypto';
 import { accessSync, constants, createReadStream, type Stats, statSync } from 'node:fs';
-import { basename, dirname, extname, resolve } from 'node:path';
+import { basename, dirname, extname, join, resolve } from 'node:path';
 import type { Agent } from '../../client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
+import { listFolder } from '../documents/list-folder.ts';
 
 export interface AttachedFile {
   readonly path: string;
@@ -16,19 +17,26 @@ export interface AttachedFile {
 /** A message holds so many. */
 const filesMax = 64;
 const namedMax = 10;
+const listedMax = 1_000;
 
 /**
- * Look at all files at once.
+ * Checks all files at once, and expands folders.
  * @throws AmpError AMP-1502 that names each one which cannot be sent, and why.
  */
 export function checkAttachments(paths: readonly string[]): readonly AttachedFile[] {
-  const unique = [...new Map(paths.map((path) => [resolve(path), path])).values()];
+  const expanded = paths.map(expandFolder);
+  const unique = [
+    ...new Map(expanded.flatMap(({ files }) => files).map((path) => [resolve(path), path])).values(),
+  ];
   const looked = unique.map((path) => ({ path, ...lookAt(path) }));
   const problems = looked.flatMap(({ path, info, problem = 'is empty' }) =>
     info !== undefined && info.size > 0 ? [] : [`${path} ${problem}`],
   );
   if (unique.length > filesMax)
-    problems.push(`${unique.length} files are more than ${filesMax}: pack them into one`);
+    problems.push(
+      `there are more than ${filesMax} files: pack them into a zip archive, or use \`ampmesh share\``,
+    );
+  problems.push(...expanded.flatMap((one) => one.problems));
   if (problems.length > 0)
     throw new AmpError('AMP-1502', `Nothing was asked: ${problems.join('; ')}.`, { files: problems });
   const names = new Map<string, number>();
@@ -58,7 +66,29 @@ export function checkTaskFiles(paths: readonly string[]): readonly AttachedFile[
   });
 }
 
-function lookAt(path: string): { readonly info?: Stats; readonly problem?: string } {
+/** A folder stands for the files that `ampmesh share` would index, without the empty ones. */
+function expandFolder(path: string): {
+  readonly files: readonly string[];
+  readonly problems: readonly string[];
+} {
+  if (lookAt(path).isFolder !== true) return { files: [path], problems: [] };
+  const listed = listFolder(path, listedMax);
+  const files = listed.files.filter(({ bytes }) => bytes > 0).map(({ file }) => join(path, file));
+  const problems = listed.unread
+    .slice(0, namedMax)
+    .map(({ file, reason }) => `${join(path, file)} ${reason}`);
+  if (listed.files.length > listedMax) problems.push(`${path} holds more than ${listedMax} files`);
+  return {
+    files,
+    problems: files.length + problems.length === 0 ? [`${path} holds no files to attach`] : problems,
+  };
+}
+
+function lookAt(path: string): {
+  readonly info?: Stats;
+  readonly problem?: string;
+  readonly isFolder?: true;
+} {
   let info: Stats;
   try {
     info = statSync(path);
@@ -67,7 +97,7 @@ function lookAt(path: string): { readonly info?: Stats; readonly problem?: strin
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     return { problem: isMissing ? 'does not exist' : `cannot be read (${(error as Error).message})` };
   }
-  if (info.isDirectory()) return { problem: 'is a folder: attach its files' };
+  if (info.isDirectory()) return { problem: 'is a folder: attach its files', isFolder: true };
   if (!info.isFile()) return { problem: 'is no file' };
   return { info };
 }
@@ -87,6 +117,9 @@ const mediaTypes: Readonly<Record<string, string>> = {
   '.png': 'image/png',
   '.jpg': 'image/jpeg',
   '.jpeg': 'image/jpeg',
+  '.gif': 'image/gif',
+  '.webp': 'image/webp',
+  '.docx': 'application/vnd.openxmlformats-officedocument.wordprocessingml.document',
   '.xlsx': 'application/vnd.openxmlformats-officedocument.spreadsheetml.sheet',
   '.zip': 'application/zip',
 };

@@ -156,7 +156,7 @@ async function openProvider(
   })(name);
 }
 
-function listMessages({ prompt, turns = [] }: ModelRequest): ModelMessage[] {
+function listMessages({ prompt, images = [], turns = [] }: ModelRequest): ModelMessage[] {
   const later = turns.flatMap(({ text, calls, results }): ModelMessage[] => {
     if (calls.length === 0)
       return [
@@ -183,7 +183,11 @@ function listMessages({ prompt, turns = [] }: ModelRequest): ModelMessage[] {
       },
     ];
   });
-  return [{ role: 'user', content: prompt }, ...later];
+  const files = images.map(({ mediaType, base64 }) => ({ type: 'file' as const, mediaType, data: base64 }));
+  return [
+    { role: 'user', content: files.length === 0 ? prompt : [...files, { type: 'text', text: prompt }] },
+    ...later,
+  ];
 }
 
 async function readStream(

@@ -68,6 +68,7 @@ const modelShape = {
   provider: oneOf(['openai', 'anthropic', 'google']).optional(),
   key: secret.optional(),
   window: whole(1_024, 10_000_000).default(8_192),
+  images: z.boolean({ error: 'must be true or false' }).optional(),
   silence: seconds.default(120),
   timeout: seconds.optional(),
   price: fields(
@@ -188,6 +189,7 @@ export const agentFields = fields(
     models: listOf(oneModel).optional(),
     tools: listOf(toolEntry).optional(),
     code: z.boolean({ error: 'must be true or false' }).optional(),
+    search: z.boolean({ error: 'must be true or false' }).optional(),
     divide: z.boolean({ error: 'must be true or false' }).optional(),
     checkpoints: oneOf(['own', 'shared']).optional(),
     memory: z

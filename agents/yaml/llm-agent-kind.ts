@@ -5,6 +5,7 @@ import { dirname, resolve } from 'node:path';
 import { describeToolCapabilities, type ModelOption, serveModel } from '../../client/llm/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { announceRecords } from '../documents/announce-summary.ts';
+import { attachmentReader } from '../documents/attachment-reader.ts';
 import { checkFolder, serveFolder } from '../documents/serve-folder.ts';
 import { lastFileOf, pauseFileOf } from '../host/agent-home.ts';
 import type { AgentKind } from '../host/agent-kind.ts';
@@ -39,7 +40,14 @@ export async function openModelKind(
     const headers = Object.fromEntries(
       Object.entries(choice.headers ?? {}).map(([header, value]) => [header, secrets.read(value) ?? value]),
     );
-    models.push({ ...choice, endpoint: choice.url, call: await openModel({ ...choice, headers }, key) });
+    // The current models of these two providers all accept images.
+    const { images = choice.provider === 'anthropic' || choice.provider === 'google' } = choice;
+    models.push({
+      ...choice,
+      images,
+      endpoint: choice.url,
+      call: await openModel({ ...choice, headers }, key),
+    });
     void findTrouble({ ...choice, headers }, key).then((trouble) => trouble !== undefined && warn(trouble));
     if (file.budget.cost !== undefined && choice.price === undefined)
       warn(
@@ -72,6 +80,7 @@ export async function openModelKind(
         ...file,
         requires,
         documents: shared?.source,
+        attachmentReader,
         priority,
         models,
         store,

@@ -16,7 +16,7 @@ const questionSchema = z.object({
   sources: z.array(z.string()).min(1),
   translations: z.record(z.string(), z.string()).optional(),
 });
-type Question = z.infer<typeof questionSchema>;
+export type Question = z.infer<typeof questionSchema>;
 
 export interface DocumentsBenchInit {
   /** A folder for each owner, and `questions.jsonl`. @default synthetic text, which only shows that search works */
@@ -108,7 +108,7 @@ function goalsFor(figures: Readonly<Record<string, number>>) {
     : [atLeast('answerInFirst3', figures.answerInFirst3, 0.95), atMost('asked', figures.asked!, 2.5)];
 }
 
-function readQuestions(folder: string): readonly Question[] {
+export function readQuestions(folder: string): readonly Question[] {
   const file = join(folder, 'questions.jsonl');
   try {
     return readFileSync(file, 'utf8')

@@ -15,7 +15,12 @@ export async function startOwnerMesh(nodeCount: number, progress?: (line: string
 
   async function attach(name: string): Promise<Agent> {
     const { agentUrl: url, agentToken: token } = nodes[agentCount++ % nodeCount]!;
-    const agent = await connectAgent({ nodes: [{ url, token }], name, key: await createAgentKey() });
+    const agent = await connectAgent({
+      nodes: [{ url, token }],
+      name,
+      key: await createAgentKey(),
+      threshold: 0,
+    });
     endings.push(() => agent.close());
     return agent;
   }

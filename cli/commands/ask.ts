@@ -18,6 +18,7 @@ import { showMarkdown } from '../ask/show-markdown.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
+import { openPersonKey } from '../person-key.ts';
 import { type AskOutcome, runAsk } from '../run-ask.ts';
 import { block, json, note, print } from '../screen.ts';
 
@@ -37,6 +38,7 @@ interface AskFlags {
   readonly maxAge?: string;
   readonly sameAs?: string;
   readonly fresh?: boolean;
+  readonly asMe?: boolean;
   readonly share?: boolean;
   readonly continue?: boolean;
   readonly vote?: string;
@@ -94,6 +96,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       '--same-as <question>',
       'it asks the same as this earlier question: take its answer, now and later',
     )
+    .option('--as-me', 'ask under your own DID, for owners of documents that share with it')
     .option('--share', 'write question and answer into the commons, for everybody in the mesh')
     .option('--json', 'one line of JSON at the end instead of the timeline')
     .action(runCommand);
@@ -130,6 +133,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   if (flags.detach === true) {
     if (flags.share === true)
       throw new AmpError('AMP-1502', '--share needs the answer: ask without --detach.');
+    if (flags.asMe === true)
+      throw new AmpError('AMP-1502', 'A detached job runs under the node’s DID: leave out --as-me.');
     const order = {
       query: intent,
       needs,
@@ -165,6 +170,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       recall,
       agents,
       team,
+      key: flags.asMe === true ? await openPersonKey() : undefined,
       made: earlier?.made ?? [],
       review: flags.review === true,
       ...budget,

@@ -12,6 +12,7 @@ interface Flags {
   readonly json?: boolean;
   readonly size: BenchSize;
   readonly data?: string;
+  readonly agent?: string;
   readonly examples?: string | true;
 }
 
@@ -45,6 +46,7 @@ export function addBenchCommand(program: Command): void {
       '--examples [file]',
       'give agents the requests in examples.jsonl of that folder, or in this file (discovery)',
     )
+    .option('--agent <file>', 'with --data: measure ask, with this agent for every owner (documents)')
     .option('--json', 'one line of JSON, last')
     .action(runBench);
 }
@@ -58,6 +60,7 @@ async function runBench(name: string, flags: Flags): Promise<void> {
   const given: BenchFlags = {
     size: flags.size,
     data: flags.data,
+    agent: flags.agent,
     examples: flags.examples,
     progress: (line) => note(line),
   };

@@ -117,6 +117,8 @@ function openDisk(chosen: string | undefined, received: string): AssistantDisk {
       if (chosen === undefined && !isOutside(relative(root, homedir())))
         throw new AmpError('AMP-2204', `The assistant started ampmesh in ${root}, which is no project.`);
       const file = checkAttachments([resolve(root, path)])[0]!;
+      if (file.path !== resolve(root, path))
+        throw new AmpError('AMP-1502', `${path} is a folder: attach its files.`);
       if (isOutside(stepsTo(file.path)))
         throw new AmpError('AMP-2204', `${path} is hidden or lies outside ${root}, and may hold secrets.`);
       return upload(agent, file);

@@ -3,6 +3,7 @@ import { oneLine } from '../../protocol/fence.ts';
 import type { JobView } from '../../protocol/job/job-view.ts';
 import { standing } from '../../protocol/job/roles.ts';
 import type { TeamView } from '../../protocol/job/team.ts';
+import { notFound } from '../documents/index.ts';
 import { readableText } from './readable.ts';
 
 export type TeamReport = NonNullable<ReturnType<typeof reportTeam>>;
@@ -92,6 +93,8 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
   const sources = (team.outcome?.sources ?? []).map(
     ({ by, place }, at) => `[${at + 1}] ${plain(place === undefined ? by : `${by}: ${place}`)}`,
   );
+  // Without a plan, the lead's whole answer is that nothing was found.
+  const isSaid = team.plan === undefined;
   const vote = reportVote(team);
   const counts = vote?.options.map(({ option, statedBy, voters }) => {
     const count = `${voters.length} ${voters.length === 1 ? 'vote' : 'votes'}`;
@@ -102,6 +105,8 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
   const dissent = counts?.filter((_, at) => at !== won) ?? [];
   return [
     ...(sources.length === 0 ? [] : [`Sources: ${sources.join('; ')}`]),
+    ...(team.outcome?.notes ?? []).map(plain),
+    ...(team.searchNotes ?? []).filter((note) => note !== notFound || !isSaid).map(plain),
     ...(counts === undefined
       ? []
       : [

@@ -3,6 +3,7 @@ import { fenceText, oneLine } from '../../protocol/fence.ts';
 import { citePassage, relevantScoreMin } from './passage.ts';
 import type { SearchResult } from './search-documents.ts';
 
+export const notFound = 'Nothing relevant was found in the shared documents.';
 export const searchToolDescription =
   'Search the documents that members of the mesh share. Returns passages, each with owner, file and page to cite.';
 
@@ -19,7 +20,7 @@ export function describeGaps({
   const withheld = answersOnly.filter(({ score }) => score >= relevantScoreMin);
   const isFound = withheld.length > 0 || passages.some(({ score }) => score >= relevantScoreMin);
   return [
-    ...(isFound ? [] : ['Nothing relevant was found.']),
+    ...(isFound ? [] : [notFound]),
     ...unanswered.map(
       ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
     ),

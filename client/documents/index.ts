@@ -5,7 +5,14 @@
  * const { passages } = await searchDocuments(agent, 'When can Acme cancel the contract?');
  * for (const passage of passages) console.log(citePassage(passage), passage.text);
  */
-export { describeGaps, describeSearch, searchToolDescription } from './describe-search.ts';
+export {
+  type AttachmentReader,
+  type Extracted,
+  fileBytesMax,
+  tooLargeReason,
+  type UnreadFile,
+} from './attachment-reader.ts';
+export { describeGaps, describeSearch, notFound, searchToolDescription } from './describe-search.ts';
 export { findOwners, type Owner } from './find-owners.ts';
 export { serveDocuments } from './owner-protocol.ts';
 export {
@@ -14,6 +21,7 @@ export {
   type Excerpt,
   mayUseDocuments,
   type Passage,
+  passagesPart,
   relevantScoreMin,
   type ScoredExcerpt,
   selectEvidence,

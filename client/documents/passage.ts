@@ -45,6 +45,8 @@ export interface DocumentSource {
 
 /** Passages below this score are unrelated to the query. Calibrated on questions whose owner was absent. */
 export const relevantScoreMin = 0.36;
+/** Begins the id of a job's part that is only passages, offered by an owner without an LLM. */
+export const passagesPart = 'passages-';
 /** Passages in one reply of an owner. */
 export const passagesMax = 50;
 

@@ -12,7 +12,14 @@ import type { Agent } from '../connection/index.ts';
 import { makeId } from '../connection/index.ts';
 import { connectSpace, inviteTo, type Space, teamContext } from '../space/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
-import { briefTeam, checkTeamOptions, chooseTeam, earlierRequests, type Team } from './choose-team.ts';
+import {
+  briefTeam,
+  checkTeamOptions,
+  chooseTeam,
+  earlierRequests,
+  isOutbid,
+  type Team,
+} from './choose-team.ts';
 import { chooseOffers, gatherOffers, type JobOffer, type Offers } from './gather-offers.ts';
 import { hire, isPlain, withoutDeclined } from './hire.ts';
 import { inviteWatcher } from './invite-watcher.ts';
@@ -127,7 +134,7 @@ export async function runJob(
     /** Somebody offered after the goal was stated: it is invited, and what it adds is added to the goal. */
     const takeLateOffer = async (offer: JobOffer): Promise<void> => {
       asked.add(offer.agent);
-      if (!chooseOffers([...first, offer]).includes(offer)) return;
+      if (!chooseOffers([...first, offer]).includes(offer) || isOutbid(offer, first)) return;
       // The lead has planned with the roster that it was given.
       if (offer.bid !== undefined && offer.provides.length === 0) return gathered.drop(offer.agent);
       const digest = await space.digest();

@@ -16,7 +16,14 @@ import {
   teamSizeMax,
 } from '../../protocol/job/team.ts';
 import { type Agent, type FoundAgent, sha256 } from '../connection/index.ts';
-import { citePassage, searchDocuments, selectEvidence } from '../documents/index.ts';
+import {
+  citePassage,
+  describeGaps,
+  passagesPart,
+  relevantScoreMin,
+  searchDocuments,
+  selectEvidence,
+} from '../documents/index.ts';
 import { openMemory } from '../graph/index.ts';
 import type { Space } from '../space/index.ts';
 import { fitMin } from '../work/index.ts';
@@ -74,7 +81,11 @@ export async function chooseTeam(
       { troubles: ['too few LLM agents'] },
     );
   const promising =
-    needed > 0 ? [] : made.filter((offer) => offer.bid === undefined || offer.provides.length > 0);
+    needed > 0
+      ? []
+      : made.filter(
+          (offer) => (offer.bid === undefined || offer.provides.length > 0) && !isOutbid(offer, bidders),
+        );
   const isFixed = init.review === true || running !== undefined;
   const parts = chooseOffers(isFixed ? promising : await keepProven(agent, init.query, promising));
   const isWhole = parts.some((offer) => offer.suffices === true) && init.only === undefined;
@@ -108,6 +119,14 @@ export async function chooseTeam(
   };
 }
 
+/** Bare passages are the answer only when there is no LLM to write one from them. */
+export function isOutbid(offer: JobOffer, others: readonly JobOffer[]): boolean {
+  return (
+    offer.provides.some(({ id }) => id.startsWith(passagesPart)) &&
+    others.some(({ bid }) => bid !== undefined)
+  );
+}
+
 /** Posts the brief. It must precede the goal, on which the lead starts. */
 export async function briefTeam(space: Space, brief: TeamBrief): Promise<void> {
   await space.post({ type: 'progress', task: space.id, fencing: 0, content: { team: { brief } } });
@@ -139,7 +158,7 @@ async function rankBids(agent: Agent, init: AskInit, offers: readonly JobOffer[]
   const traces =
     topic === undefined ? [] : await openMemory(agent, 'commons').sense(topic, true).catch(report);
   const priceMax = Math.max(...offers.map((offer) => offer.bid!.price));
-  const ranked = offers.map(({ agent: did, name, offer, similarity = 0, bid }): TeamBid => {
+  const ranked = offers.map(({ agent: did, name, offer, similarity = 0, bid, reads }): TeamBid => {
     const { knowledge, price, load } = bid!;
     const fit = Math.min(1, Math.max(0, best.get(did)?.similarity ?? similarity));
     const reputation = best.get(did)?.because.reputationMean ?? 0.5;
@@ -148,6 +167,7 @@ async function rankBids(agent: Agent, init: AskInit, offers: readonly JobOffer[]
     const score =
       (0.05 + Math.max(fit, knowledge) + 0.1 * Math.min(fit, knowledge)) *
       (0.5 + reputation) *
+      (1 + (reads?.length ?? 0) / Math.max(1, init.files?.length ?? 0)) *
       (1 + (traceBonusMax * trace) / (1 + trace)) *
       (1 - (0.3 * load) / (1 + load)) *
       (1 - (priceMax === 0 ? 0 : (0.1 * price) / priceMax));
@@ -165,13 +185,15 @@ function topicOf(hits: readonly FoundAgent[]): string | undefined {
 
 async function writeBrief(agent: Agent, init: AskInit, bids: readonly TeamBid[]): Promise<TeamBrief> {
   const { conversation, vote, isByzantine, each, budget = {} } = init;
-  const passages = each === undefined ? await findPassages(agent, init) : [];
+  const { passages, notes } =
+    each === undefined ? await findPassages(agent, init) : { passages: [], notes: [] };
   const isFrugal =
     (budget.calls ?? Infinity) < frugalBelow.calls || (budget.tokens ?? Infinity) < frugalBelow.tokens;
   return {
     bids: [...bids],
     ...(conversation && { conversation: conversation.slice(-200) }),
     ...(passages.length > 0 && { passages }),
+    ...(notes.length > 0 && { searchNotes: [...notes] }),
     ...(vote && { vote }),
     ...(isByzantine && { isByzantine }),
     ...(each && { each }),
@@ -180,17 +202,26 @@ async function writeBrief(agent: Agent, init: AskInit, bids: readonly TeamBid[])
 }
 
 /** The requester searches, so that the owners' permissions apply to the requester. */
-async function findPassages(agent: Agent, init: AskInit): Promise<Evidence[]> {
-  const { passages } = await searchDocuments(agent, searchText(init), { signal: init.signal }).catch(
+async function findPassages(
+  agent: Agent,
+  init: AskInit,
+): Promise<{ passages: Evidence[]; notes: readonly string[] }> {
+  const result = await searchDocuments(agent, searchText(init), { signal: init.signal }).catch(
     (problem: unknown) => {
       init.onProblem?.(problem);
-      return { passages: [] };
+      return undefined;
     },
   );
-  const allowed = passages.filter((passage) => init.only?.includes(passage.agent) ?? true);
-  return selectEvidence(allowed).map(({ name, ...passage }) => ({
+  if (result === undefined) return { passages: [], notes: ['The search of the shared documents failed.'] };
+  const allowed = result.passages.filter((passage) => init.only?.includes(passage.agent) ?? true);
+  // Owners that share answers only are asked as members. A request with files is about those files.
+  const isAboutDocuments = result.owners + result.unanswered.length > 0 && (init.files ?? []).length === 0;
+  const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
+  const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
+  const passages = selectEvidence(allowed).map(({ name, ...passage }) => ({
     by: name,
     place: citePassage(passage),
     text: passage.text,
   }));
+  return { passages, notes: gaps.slice(0, 16) };
 }

@@ -158,6 +158,8 @@ export function describeResult(
     isCacheable:
       view.contributions.every((one) => one.cacheable === true) &&
       view.team?.isImpure !== true &&
+      // Documents change, and their owners need not be members whose versions the cache compares.
+      (view.team?.passages ?? view.team?.searchNotes) === undefined &&
       view.team?.conversation === undefined,
     names: facts.names,
     view,

@@ -3,7 +3,7 @@ import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/in
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
 import { type Agent, type AgentStore, createMemoryStore } from '../connection/index.ts';
-import type { DocumentSource } from '../documents/index.ts';
+import type { AttachmentReader, DocumentSource } from '../documents/index.ts';
 import { createAgentLoop } from './agent-loop.ts';
 import type { Audit, CallContext } from './call-context.ts';
 import { type AgentBudget, openBudgetAccount } from './calling/agent-budget.ts';
@@ -11,6 +11,7 @@ import type { ModelOption } from './calling/choose-model.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { createModelCalls } from './calling/model-calls.ts';
 import { createSlots } from './calling/slots.ts';
+import { createSearchTool } from './documents/own-documents.ts';
 import { agentLoopBuckets, openJournal, openRows } from './journal.ts';
 import type { Summarise } from './memory/conversations.ts';
 import { type LastingMemoryInit, openLastingMemory } from './memory/long-term-memory.ts';
@@ -31,6 +32,10 @@ export interface ModelAgentInit {
   readonly requires?: readonly string[];
   /** The agent's own documents, from which it answers. */
   readonly documents?: DocumentSource | undefined;
+  /** Reads PDF, Word and other attachments: `attachmentReader` of `ampmesh/server`. @default plain text only */
+  readonly attachmentReader?: AttachmentReader | undefined;
+  /** Gives the model the tool `search_documents`, which searches under this agent's DID. @default false */
+  readonly search?: boolean | undefined;
   /** At least one. */
   readonly models: readonly ModelOption[];
   readonly budget?: AgentBudget;
@@ -99,6 +104,7 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
     const outer = nameApart([...(init.tools ?? []), ...((await init.findTools?.(signal)) ?? [])]);
     return nameApart([
       ...(memory?.tools ?? []),
+      ...(init.search === true ? [createSearchTool(agent)] : []),
       ...(init.divide === true && job !== undefined ? [createDivideTool(agent, journal)] : []),
       ...(sandbox === undefined ? outer : createCodeTools(outer, sandbox, callTool)),
     ]);

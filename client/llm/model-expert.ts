@@ -13,8 +13,9 @@ import { plainConfidence } from '../work/index.ts';
 import type { AgentLoop } from './agent-loop.ts';
 import { reviewForm } from './answers.ts';
 import type { ModelAgentInit } from './assemble-agent-loop.ts';
+import { canRead } from './documents/read-attachment.ts';
 import { rememberTrace } from './job-call-context.ts';
-import { canBeShown, textOf } from './job-prompt.ts';
+import { textOf } from './job-prompt.ts';
 import { readAttachments } from './team/attachments.ts';
 import { workOnItems } from './team/items.ts';
 import { leadJob } from './team/lead.ts';
@@ -43,7 +44,13 @@ export function createLlmExpert(loop: AgentLoop, init: ModelAgentInit): Expert {
       ...(requires.length > 0 && { requires: requires.slice(0, 8).map((one) => oneLine(one, 100)) }),
     };
     const confidence = Math.max(plainConfidence, Math.min(1, intent.similarity), bid.knowledge);
-    return { confidence, offer: can, provides: [teamAnswer], reads: intent.files.filter(canBeShown), bid };
+    return {
+      confidence,
+      offer: can,
+      provides: [teamAnswer],
+      reads: intent.files.filter((file) => canRead(file, init)),
+      bid,
+    };
   }
 
   /** Rounded, because an exact score would let a requester probe private text word by word. */

@@ -9,7 +9,8 @@ import type { AgentLoop } from './agent-loop.ts';
 import { ballotForm } from './answers.ts';
 import type { ModelAgentInit } from './assemble-agent-loop.ts';
 import type { CallContext } from './call-context.ts';
-import { lineAfter, quoteFile, signalWords } from './job-prompt.ts';
+import { gatherTaskMaterial } from './documents/task-material.ts';
+import { lineAfter, signalWords } from './job-prompt.ts';
 import { digestJson } from './journal.ts';
 import { sameMeaningMin } from './part-order.ts';
 import type { Block } from './prompt.ts';
@@ -45,22 +46,26 @@ export function createModelWorker(
 
   async function answer(work: Work, callContext: CallContext): Promise<string> {
     const sender = { did: work.from };
-    const files = work.attachments.map((file) =>
-      quoteFile(file, { read: () => agent.blobs.get(file, work.from) }),
-    );
+    const material = await gatherTaskMaterial(agent, work, wordsOf(work.content), init);
     const blocks: readonly Block[] = [
       ...splitRequest(work.content).map((one) => ({ ...one, sender })),
       ...(work.skills.length === 0
         ? []
         : [{ label: 'what you were chosen for', text: work.skills.join('\n'), sender }]),
-      ...(await Promise.all(files)),
+      ...material,
       ...(work.revise === undefined
         ? []
         : [{ label: 'concern about your earlier result', text: wordsOf(work.revise), sender }]),
       'Do what the request asks, and answer with the result alone, in its language. Make up no facts and no figures.',
       `If you cannot do it at all, answer only with one line: ${signalWords.cannot} and why.`,
     ];
-    const step = digestJson([work.content, work.skills, work.revise, work.attachments]);
+    const step = digestJson([
+      work.content,
+      work.skills,
+      work.revise,
+      work.attachments,
+      ...(init.documents ? [init.documents.version()] : []),
+    ]);
     const text = await withRetries(callContext.signal, () =>
       agentLoop.write({ step, blocks, onText: streamTo(work) }, callContext),
     );

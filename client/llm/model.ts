@@ -4,6 +4,8 @@ export interface ModelRequest {
   /** Who the model is to be. */
   readonly system: string;
   readonly prompt: string;
+  /** Attached images, in the order in which the prompt names them. Only for a model with `images: true`. */
+  readonly images?: readonly ModelImage[];
   /**
    * JSON Schema of the answer, for models that can be held to one. The prompt asks for the same in words: many models
    * cannot.
@@ -21,6 +23,11 @@ export interface ModelRequest {
   /** Hears the answer as it is written. */
   readonly onText?: (piece: string) => void;
   readonly signal: AbortSignal;
+}
+
+export interface ModelImage {
+  readonly mediaType: string;
+  readonly base64: string;
 }
 
 export interface ToolDescription {

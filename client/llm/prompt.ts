@@ -4,6 +4,7 @@
  * is left out, at their end, as it takes.
  */
 import { type ForeignText, fenceText } from '../../protocol/fence.ts';
+import type { ModelImage } from './model.ts';
 
 /** A piece of a prompt: own words, or text of somebody else. */
 export type Block = string | QuotedText;
@@ -13,6 +14,8 @@ export interface QuotedText {
   readonly label: string;
   readonly text: string;
   readonly sender?: ForeignText['sender'];
+  /** Sent beside the prompt. `text` then only stands in for it. */
+  readonly image?: ModelImage;
 }
 
 /** Join the blocks to a prompt of at most `tokenCountMax` tokens, as far as own words allow. */
@@ -30,6 +33,7 @@ export function measureBlocks(blocks: readonly Block[]): { readonly least: numbe
     if (typeof one === 'string') least += countTokens(one) + 1;
     else {
       least += countTokens(`${one.label}${JSON.stringify(one.sender ?? '')}`) + frameTokenCount;
+      if (one.image !== undefined) least += imageTokenCount;
       quoted += countTokens(one.text);
     }
   }
@@ -38,6 +42,12 @@ export function measureBlocks(blocks: readonly Block[]): { readonly least: numbe
 
 /** What the fences and the note about what was left out take. */
 const frameTokenCount = 24;
+/** Providers count between a few hundred and 1,600 tokens for an image. */
+const imageTokenCount = 1_000;
+
+export function listImages(blocks: readonly Block[]): readonly ModelImage[] {
+  return blocks.flatMap((one) => (typeof one === 'string' ? [] : (one.image ?? [])));
+}
 
 /** What each text may take: all of it when that is less, so that nothing is cut before it must be. */
 export function shareOut(sizes: readonly number[], total: number): number {

@@ -6,6 +6,7 @@ import { serveWork } from '../work/index.ts';
 import { assembleAgentLoop, type ModelAgentInit } from './assemble-agent-loop.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { waitingMsMax } from './calling/model-calls.ts';
+import { withholdPassages } from './documents/withhold-passages.ts';
 import type { Model } from './model.ts';
 import { createLlmExpert } from './model-expert.ts';
 import { argueByModel, createModelWorker, voteByModel } from './model-work.ts';
@@ -13,7 +14,8 @@ import { isTeamQuestion } from './team/votes.ts';
 import { watchSpace } from './watch-space.ts';
 
 /** Let `agent` do all of this until the answer is called. */
-export function serveModel(agent: Agent, init: ModelAgentInit): StopServing {
+export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
+  const init = withholdPassages(given);
   const { agentLoop, callTool, signal, stop } = assembleAgentLoop(agent, init);
   const endings = [
     stop,

@@ -70,6 +70,8 @@ const briefSchema = z.object({
   conversation: conversationSchema.optional(),
   /** Passages that the requester's document search found. */
   passages: z.array(evidenceSchema).max(64).optional(),
+  /** What that search could not cover, or that it found nothing. */
+  searchNotes: lines.optional(),
   vote: z.int().min(2).max(teamSizeMax).optional(),
   isByzantine: z.boolean().optional(),
   each: z.enum(itemKinds).optional(),
@@ -100,6 +102,8 @@ const planSchema = z.object({
   missing: lines,
   reviewer: didField.optional(),
   hasFiles: z.boolean().optional(),
+  /** Found by a search in attached files that are too long to read. They stand in for the files. */
+  passages: z.array(evidenceSchema).max(64).optional(),
 });
 export type TeamPlan = z.infer<typeof planSchema>;
 
@@ -141,6 +145,8 @@ const outcomeSchema = z.object({
   missing: z.array(z.object({ text: line, reason: line })).max(64),
   /** In the order of the numbers that the answer cites. */
   sources: z.array(evidenceSchema),
+  /** Warnings for the reader, written by code. */
+  notes: lines.optional(),
 });
 export type TeamOutcome = z.infer<typeof outcomeSchema>;
 

@@ -67,7 +67,7 @@ test('Ctrl-C delivers what there is and exits 130; what cannot be sent is said b
   });
   expect(stopped.code, stopped.stderr).toBe(130);
   expect(existsSync(join(mesh.folder, 'three/answer.md'))).toBe(true);
-  const refused = await runAsk([question, '--attach', 'nowhere.csv', '.']);
+  const refused = await runAsk([question, '--attach', 'nowhere.csv', '/dev/null']);
   expect(refused.code).toBe(2);
-  expect(refused.stderr).toContain('nowhere.csv does not exist; . is a folder');
+  expect(refused.stderr).toContain('nowhere.csv does not exist; /dev/null is no file');
 }, 60_000);

@@ -2,7 +2,8 @@
 import { once } from 'node:events';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { type Extracted, extractionLimits, showMebibytes, tooLargeReason } from './extracted.ts';
+import { type Extracted, tooLargeReason } from '../../../client/documents/index.ts';
+import { extractionLimits, showMebibytes } from './extracted.ts';
 
 const { fileBytesMax, timeMsMax, memoryBytesMax } = extractionLimits;
 /** The thread ends after so long without a file, which frees its memory. */

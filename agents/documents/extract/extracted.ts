@@ -1,25 +1,12 @@
-/** What extraction returns, and its limits. */
-import type { Excerpt } from '../../../client/documents/index.ts';
+/** The limits of extraction, and what its readers return. */
+import { type Excerpt, fileBytesMax } from '../../../client/documents/index.ts';
 
 /** A paragraph, table row or similar unit of a document. */
 export type TextBlock = Omit<Excerpt, 'file'>;
 
-export interface UnreadFile {
-  readonly file: string;
-  /** Completes a sentence that begins with the file's name. */
-  readonly reason: string;
-}
-
-export interface Extracted {
-  /** In the order of the document. */
-  readonly excerpts: readonly Excerpt[];
-  /** The file itself, some of its pages, or entries of an archive. */
-  readonly unread: readonly UnreadFile[];
-}
-
 const mebibyte = 2 ** 20;
 export const extractionLimits = {
-  fileBytesMax: 64 * mebibyte,
+  fileBytesMax,
   pagesMax: 2_000,
   /** Of an archive or office document, including nested archives. */
   unpackedBytesMax: 128 * mebibyte,
@@ -31,7 +18,6 @@ export const extractionLimits = {
 } as const;
 
 export const showMebibytes = (bytes: number) => `${bytes / mebibyte} MiB`;
-export const tooLargeReason = `is larger than the limit of ${showMebibytes(extractionLimits.fileBytesMax)}`;
 
-/** Thrown with an {@link UnreadFile.reason}. */
+/** Thrown with the reason for an `UnreadFile`. */
 export class Unreadable extends Error {}

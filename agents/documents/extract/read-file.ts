@@ -1,15 +1,8 @@
 /** Chooses a reader by a file's content and name, and unpacks archives. */
-import type { Excerpt } from '../../../client/documents/index.ts';
+import type { Excerpt, Extracted, UnreadFile } from '../../../client/documents/index.ts';
 import { decodeText } from '../../../protocol/text/index.ts';
 import { inflateZipEntry, listZipEntries, type ZipEntry } from '../../files/zip.ts';
-import {
-  type Extracted,
-  extractionLimits,
-  showMebibytes,
-  type TextBlock,
-  Unreadable,
-  type UnreadFile,
-} from './extracted.ts';
+import { extractionLimits, showMebibytes, type TextBlock, Unreadable } from './extracted.ts';
 import { html, readMarkup } from './read-markup.ts';
 import { readOffice, readSpreadsheet } from './read-office.ts';
 import { readRows, readText } from './read-text.ts';

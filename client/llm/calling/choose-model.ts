@@ -16,6 +16,8 @@ export interface ModelOption {
   readonly upTo?: number | undefined;
   /** For a million tokens read, and written. @default free */
   readonly price?: { readonly in: number; readonly out: number } | undefined;
+  /** It accepts images. @default false */
+  readonly images?: boolean | undefined;
   /** Asked only when the others fail. */
   readonly isFallback?: boolean;
 }

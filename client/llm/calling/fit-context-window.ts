@@ -4,7 +4,7 @@
  * newest first.
  */
 import { AmpError } from '../../../protocol/errors.ts';
-import type { ToolDescription, ToolTurn } from '../model.ts';
+import type { Model, ToolDescription, ToolTurn } from '../model.ts';
 import { type Block, composePrompt, countTokens, measureBlocks, quoteText, shareOut } from '../prompt.ts';
 
 export interface PromptContent {
@@ -34,6 +34,25 @@ export function measureContext({ system, blocks, tools = [], turns = [] }: Promp
   const offered = tools.map(({ name, description, input }) => ({ name, description, input }));
   const own = countTokens(system) + countTokens(JSON.stringify([offered, said]));
   return { least: own + prompt.least + results.least, whole: own + prompt.whole + results.whole, prompt };
+}
+
+/** Reserved for the words around the material, and for tool descriptions. */
+const frameTokens = 300;
+
+interface WindowFacts {
+  readonly models: readonly { readonly window?: number; readonly call: Model }[];
+  readonly can: string;
+  readonly instructions?: string | undefined;
+}
+
+/** Whether a prompt with these blocks reaches one of the agent's LLMs uncut. */
+export async function fitsContextWindow(agent: WindowFacts, blocks: readonly Block[]): Promise<boolean> {
+  const windows = agent.models.map(async ({ window = windowTokensDefault, call }) =>
+    Math.min(window, (await call.readWindow?.()) ?? window),
+  );
+  const window = Math.max(...(await Promise.all(windows)));
+  const own = countTokens(`${agent.can}${agent.instructions ?? ''}`) + frameTokens;
+  return own + measureBlocks(blocks).whole <= window * promptShare;
 }
 
 /** @throws AmpError AMP-2101 when it cannot fit: then nothing is sent */

@@ -7,7 +7,7 @@ import { type AnswerForm, readAnswer } from '../answers.ts';
 import type { Audit, CallContext } from '../call-context.ts';
 import type { Rows } from '../journal.ts';
 import type { ModelAnswer, ModelRequest } from '../model.ts';
-import { countTokens } from '../prompt.ts';
+import { countTokens, listImages } from '../prompt.ts';
 import type { BudgetAccount } from './agent-budget.ts';
 import { type ModelOption, noRecord, priceOfCall, rankModels, type TrackRecord } from './choose-model.ts';
 import {
@@ -75,7 +75,10 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
   async function callBest(wanted: WantedCall, callContext: CallContext) {
     const { complexity } = wanted;
     const recordName = (model: ModelOption) => `record ${model.name} ${Math.ceil(complexity / 2)}`;
-    const ranked = rankModels(parts.models, {
+    const able = parts.models.filter(
+      (model) => model.images === true || listImages(wanted.blocks).length === 0,
+    );
+    const ranked = rankModels(able, {
       complexity,
       tokenCount: measureContext(wanted).whole,
       recordOf: (model) => readRecord(recordName(model)),
@@ -120,6 +123,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
   async function callOne(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
     const { name, endpoint, window = windowTokensDefault } = model;
     const { system, tools = [], form } = wanted;
+    const images = listImages(wanted.blocks);
     const { signal, id: work, trace } = callContext;
     const { tokenCount: readCount, ...fitted } = fitWindow(wanted, window);
     const { spare, settle } = parts.budget.reserve(callContext, {
@@ -143,6 +147,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         tools,
         signal,
         ...fitted,
+        ...(images.length > 0 && { images }),
         ...(form === undefined ? {} : { schema: form.schema }),
         ...limit,
         ...wanted.sampling,

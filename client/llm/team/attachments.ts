@@ -1,38 +1,59 @@
-/** A job's attached files as prompt material: whole when they fit the context window, otherwise as items. */
+/** A job's attached files as prompt material: whole when they fit the context window, otherwise searched or as items. */
 import { oneLine } from '../../../protocol/fence.ts';
-import type { ItemKind } from '../../../protocol/job/team.ts';
-import { promptShare, windowTokensDefault } from '../calling/fit-context-window.ts';
-import { canBeShown, quoteFile } from '../job-prompt.ts';
-import { type Block, clipToTokens, countTokens, measureBlocks, type QuotedText } from '../prompt.ts';
+import type { Evidence, ItemKind } from '../../../protocol/job/team.ts';
+import { citePassage, type UnreadFile } from '../../documents/index.ts';
+import { fitsContextWindow } from '../calling/fit-context-window.ts';
+import {
+  type Attachment,
+  describeUnread,
+  readAttachment,
+  searchAttachments,
+} from '../documents/read-attachment.ts';
+import { type Block, clipToTokens, countTokens, type QuotedText } from '../prompt.ts';
 import type { Member } from './member.ts';
 
 /** The same for all members, so that they number the items alike. It fits the default context window twice. */
 const sectionTokens = 2_000;
-/** Reserved for the words around the material, and for tool descriptions. */
-const frameTokens = 300;
+/** Files of up to so many sections are read whole, which is worth its few calls. Longer ones are searched first. */
+const readSectionsMax = 4;
+
+/** Each file is extracted once per job and member. */
+const opened = new WeakMap<Member, Promise<readonly Attachment[]>>();
+
+function openAttachments(member: Member): Promise<readonly Attachment[]> {
+  const { seat, init } = member;
+  const { files } = seat.space.view();
+  const all = opened.get(member) ?? Promise.all(files.map((file) => readAttachment(file, seat.read, init)));
+  // The goal, which lists the files, may not have arrived yet; and a failed download is tried again.
+  if (files.length > 0) opened.set(member, all);
+  all.catch(() => opened.delete(member));
+  return all;
+}
 
 /** Whether a prompt with these blocks reaches this agent's LLM uncut. */
-export async function fitsWindow({ init }: Member, blocks: readonly Block[]): Promise<boolean> {
-  const windows = init.models.map(async ({ window = windowTokensDefault, call }) =>
-    Math.min(window, (await call.readWindow?.()) ?? window),
-  );
-  const window = Math.max(...(await Promise.all(windows)));
-  const own = countTokens(`${init.can}${init.instructions ?? ''}`) + frameTokens;
-  return own + measureBlocks(blocks).whole <= window * promptShare;
+export function fitsWindow({ init }: Member, blocks: readonly Block[]): Promise<boolean> {
+  return fitsContextWindow(init, blocks);
 }
 
 /** A file that cannot be read gives a string that says so. */
-export function readAttachments({ seat }: Member): Promise<readonly Block[]> {
-  return Promise.all(seat.space.view().files.map((file) => quoteFile(file, seat)));
+export async function readAttachments(member: Member): Promise<readonly Block[]> {
+  return (await openAttachments(member)).map(({ block, file }) => block ?? describeUnread(file));
 }
 
-/** Names of the files that looked like text and turned out not to be. The requester reports the other unreadable ones. */
-export async function listUnreadable(member: Member): Promise<readonly string[]> {
-  const blocks = await readAttachments(member);
-  const { files } = member.seat.space.view();
-  return files
-    .filter((file, at) => canBeShown(file) && typeof blocks[at] === 'string')
-    .map(({ name }) => name);
+/** Files, pages and archive entries that could not be read. */
+export async function listUnreadable(member: Member): Promise<readonly UnreadFile[]> {
+  return (await openAttachments(member)).flatMap(({ unread }) => unread);
+}
+
+/** Passages of very long files that match the request well; `undefined` when the files are to be read in sections. */
+export async function searchLongFiles(member: Member): Promise<Evidence[] | undefined> {
+  const all = await openAttachments(member);
+  const tokenCount = all.reduce((sum, { block }) => sum + countTokens(block?.text ?? ''), 0);
+  if (tokenCount <= readSectionsMax * sectionTokens || all.some(({ block }) => block?.image))
+    return undefined;
+  const found = await searchAttachments(all, member.seat.space.view().goal, member.init);
+  const evidence = found.map((one) => ({ by: 'attached', place: citePassage(one), text: one.text }));
+  return evidence.length === 0 ? undefined : evidence;
 }
 
 /** Every member computes the same list. A file that is longer than a section is always divided. */
@@ -42,16 +63,26 @@ export async function listItems(member: Member, kind: ItemKind): Promise<readonl
     const block = blocks[at]!;
     if (typeof block === 'string') return [];
     const name = oneLine(file.name, 100);
+    if (block.image !== undefined) return [{ ...block, label: name }];
     if (kind === 'line')
       return block.text
         .split(/\r\n?|\n/)
         .map((text, index) => ({ label: `${name}, line ${index + 1}`, text }))
         .filter(({ text }) => text.trim() !== '');
     const sections = splitSections(block.text);
-    return sections.map((text, index) => ({
-      label: sections.length === 1 ? name : `${name}, section ${index + 1}`,
-      text,
-    }));
+    let page: string | undefined;
+    return sections.map((text, index) => {
+      const pages = [...text.matchAll(/^\[page (\d+)\]$/gm)].map((match) => match[1]);
+      const first = (text.startsWith('[page') ? undefined : page) ?? pages[0];
+      page = pages.at(-1) ?? page;
+      const place =
+        page === undefined
+          ? `section ${index + 1}`
+          : first === page
+            ? `page ${page}`
+            : `pages ${first} to ${page}`;
+      return { label: sections.length === 1 ? name : `${name}, ${place}`, text };
+    });
   });
 }
 

@@ -15,13 +15,15 @@ import {
   teamAnswer,
 } from '../../../protocol/job/team.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
+import { notFound } from '../../documents/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { errorTextOf } from '../../job/index.ts';
 import { textOf } from '../job-prompt.ts';
 import { digestJson } from '../journal.ts';
 import { findPart } from '../part-order.ts';
 import type { Block } from '../prompt.ts';
-import { fitsWindow, listItems, listUnreadable, readAttachments } from './attachments.ts';
+import { fitsWindow, listItems, listUnreadable, readAttachments, searchLongFiles } from './attachments.ts';
+import { groundAnswer, isNotFound } from './grounding.ts';
 import { itemsWork, nothingFound } from './items.ts';
 import {
   contextOf,
@@ -54,6 +56,8 @@ interface Draft {
 const rewritesMax = 2;
 /** The lead goes on without parts whose makers have given no sign for this long. */
 const silenceMs = 60_000;
+const searchedNote =
+  'The attached files were searched, and only the passages under Sources were read. To read every page, ask with `--each section`.';
 
 /** Leads until the job ends or `signal` aborts. On a failure it gives up, and the next bidder takes over. */
 export async function leadJob(member: Member, signal: AbortSignal): Promise<void> {
@@ -73,6 +77,19 @@ export async function leadJob(member: Member, signal: AbortSignal): Promise<void
 async function answerRequest(member: Member, signal: AbortSignal): Promise<void> {
   await postNote(member, { isLead: true });
   await untilPartsDone(member, signal);
+  const unread = (await listUnreadable(member)).map(({ file, reason }) =>
+    gap(`Reading ${file}`, `it ${reason}`),
+  );
+  for (const { text, reason } of unread.slice(0, 8)) await report(member, `${text} failed: ${reason}`);
+  const files = await readAttachments(member);
+  if (
+    files.length > 0 &&
+    files.every((block) => typeof block === 'string') &&
+    listEvidence(member).length === 0
+  )
+    return postWithoutLlm(member, 'None of the attached files could be read.', unread);
+  if (isNotFound(member, listEvidence(member)))
+    return postWithoutLlm(member, notFound, [gap('An answer from the documents', 'not found')]);
   const plan = teamOf(member).plan ?? (await makePlan(member, signal));
   const draft =
     plan.action === 'ask'
@@ -82,16 +99,20 @@ async function answerRequest(member: Member, signal: AbortSignal): Promise<void>
         : plan.action === 'each'
           ? await answerFromItems(member, plan, signal)
           : await answerFromEvidence(member, plan, signal);
-  const unread = (await listUnreadable(member)).map((name) =>
-    gap(`Reading ${name}`, 'it is not a text file'),
-  );
+  const { sources, warnings } = await groundAnswer(member, draft.text, draft.sources);
+  const notes = [...warnings, ...(plan.passages === undefined ? [] : [searchedNote])];
   const missing = [...draft.gaps, ...unread].slice(0, 64);
   const answer = await toAnswer(member, draft.text, draft.files);
   signal.throwIfAborted();
   await postNote(member, {
-    outcome: { missing, sources: [...draft.sources], needsInput: plan.action === 'ask' },
+    outcome: { missing, sources, notes, needsInput: plan.action === 'ask' },
   });
   await member.seat.post([answer]);
+}
+
+async function postWithoutLlm(member: Member, text: string, missing: readonly Gap[]): Promise<void> {
+  await postNote(member, { outcome: { missing: missing.slice(0, 64), sources: [] } });
+  await member.seat.post([await toAnswer(member, text)]);
 }
 
 /** Rule-based and plain agents make their parts first. A member supplies what they require, if its file `provides` it. */
@@ -159,8 +180,14 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
       }));
   const isTooLong =
     files.length > 0 && !(await fitsWindow(member, [...(await readAttachments(member)), request]));
-  if (isTooLong && plan.action !== 'ask' && plan.action !== 'each' && facts.team.vote === undefined)
-    plan = { ...plan, action: 'each', each: 'section', tasks: [] };
+  if (isTooLong && plan.action !== 'ask' && plan.action !== 'each' && facts.team.vote === undefined) {
+    const passages = plan.action === 'split' ? undefined : await searchLongFiles(member);
+    plan = {
+      ...plan,
+      tasks: [],
+      ...(passages ? { action: 'answer', passages } : { action: 'each', each: 'section' }),
+    };
+  }
   await postNote(member, { plan });
   return teamOf(member).plan ?? plan;
 }

@@ -1,7 +1,8 @@
 /** The material of a team's prompts. No prompt names an id, a DID or a step of the protocol. */
 import { oneLine, revealHidden } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/team.ts';
-import { citePassage, mayUseDocuments, selectEvidence } from '../../documents/index.ts';
+import { citePassage } from '../../documents/index.ts';
+import { findOwnPassages } from '../documents/own-documents.ts';
 import type { Block } from '../prompt.ts';
 import { type Member, teamOf } from './member.ts';
 
@@ -39,10 +40,8 @@ export function describeConstraints(member: Member): readonly Block[] {
 
 /** Passages of this agent's own documents that the requester's search did not bring. They stay in its prompt. */
 export async function describeOwnDocuments(member: Member, query: string): Promise<readonly Block[]> {
-  const { documents } = member.init;
-  if (documents === undefined || !mayUseDocuments(documents, member.seat.space.view().asker ?? '')) return [];
   const known = new Set(teamOf(member).passages?.map(({ text }) => text));
-  return selectEvidence(await documents.search(query))
+  return (await findOwnPassages(member.init.documents, query, member.seat.space.view().asker ?? ''))
     .filter(({ text }) => !known.has(text))
     .map((passage) => ({ label: `your document ${citePassage(passage)}`, text: passage.text }));
 }

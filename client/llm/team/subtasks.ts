@@ -229,7 +229,9 @@ async function describeSubtask(member: Member, { kind, task }: Order): Promise<r
     return [
       ...material,
       { label: 'question', text: task.text },
-      'Quote everything from your notes that bears on this question, word for word, even if it answers only a part. Add nothing else.',
+      member.init.documents?.share === 'answers'
+        ? 'Answer from your documents, briefly and in your own words, even if you can answer only a part. Name file and page.'
+        : 'Quote everything from your notes that bears on this question, word for word, even if it answers only a part. Add nothing else.',
     ];
   return [
     ...material,

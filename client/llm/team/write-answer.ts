@@ -30,7 +30,8 @@ export function listEvidence(member: Member): readonly Evidence[] {
     text: readableText(content),
     ...(meets[0]!.startsWith('task-') && { claim: `${author}/${meets[0]}` }),
   }));
-  return [...(teamOf(member).passages ?? []), ...results];
+  const { plan, passages = [] } = teamOf(member);
+  return [...(plan?.passages ?? []), ...passages, ...results];
 }
 
 /** Subtasks keep the order of the plan, so that the prompt does not depend on who was quicker. */
@@ -67,7 +68,7 @@ export async function describeAnswerTask(
   ];
   return [
     ...describeBackground(member),
-    ...(plan?.action === 'each' ? [] : await readAttachments(member)),
+    ...(plan?.action === 'each' || plan?.passages !== undefined ? [] : await readAttachments(member)),
     ...(await describeOwnDocuments(member, member.seat.space.view().goal)),
     ...describeEvidence(evidence),
     ...describeConstraints(member),

@@ -1,0 +1,19 @@
+/** Gives LLM agents the extraction and the full-text search that shared folders use. */
+import type { AttachmentReader } from '../../client/documents/index.ts';
+import { extractDocument } from './extract/extract-document.ts';
+import { PassageIndex } from './passage-index.ts';
+import { scoreInSpace } from './score-passage.ts';
+
+/** It searches by words: embedding a long file would take longer than the question is worth. */
+export const attachmentReader: AttachmentReader = {
+  extract: extractDocument,
+  async search(excerpts, query) {
+    const index = new PassageIndex(':memory:');
+    try {
+      index.put('', '', { excerpts, unread: [] });
+      return index.search(query, undefined, 10, scoreInSpace(undefined));
+    } finally {
+      index.close();
+    }
+  },
+};

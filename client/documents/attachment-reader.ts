@@ -1,0 +1,24 @@
+/** What extraction returns, and how an LLM agent is given extraction without loading its libraries in a browser. */
+import type { Excerpt, ScoredExcerpt } from './passage.ts';
+
+export interface UnreadFile {
+  readonly file: string;
+  /** Completes a sentence that begins with the file's name. */
+  readonly reason: string;
+}
+
+export interface Extracted {
+  /** In the order of the document. */
+  readonly excerpts: readonly Excerpt[];
+  /** The file itself, some of its pages, or entries of an archive. */
+  readonly unread: readonly UnreadFile[];
+}
+
+export interface AttachmentReader {
+  extract(name: string, bytes: Uint8Array): Promise<Extracted>;
+  /** The best first. */
+  search(excerpts: readonly Excerpt[], query: string): Promise<readonly ScoredExcerpt[]>;
+}
+
+export const fileBytesMax = 64 * 2 ** 20;
+export const tooLargeReason = `is larger than the limit of ${fileBytesMax / 2 ** 20} MiB`;

@@ -1,0 +1,51 @@
+/** What code checks about an answer's grounds: whether the documents have any, and whether its quotations are real. */
+import { oneLine } from '../../../protocol/fence.ts';
+import type { Evidence } from '../../../protocol/job/team.ts';
+import { citePassage, findFalseQuotations } from '../../documents/index.ts';
+import { fitMin } from '../../work/index.ts';
+import { findOwnPassages } from '../documents/own-documents.ts';
+import { readAttachments } from './attachments.ts';
+import { type Member, teamOf } from './member.ts';
+
+/**
+ * True when the lead is there to answer from documents, nobody's documents have anything, and nobody fits the request
+ * otherwise. An LLM could then only guess.
+ */
+export function isNotFound(member: Member, evidence: readonly Evidence[]): boolean {
+  const { bids, conversation, vote } = teamOf(member);
+  const { documents, tools = [], search, memory } = member.init;
+  const { files, context } = member.seat.space.view();
+  const hasOtherMeans = tools.length + files.length + evidence.length > 0 || search === true;
+  return (
+    documents !== undefined &&
+    !hasOtherMeans &&
+    (conversation ?? vote ?? memory ?? context.known) === undefined &&
+    bids.every(({ fit, knowledge }) => Math.max(fit, knowledge) < fitMin)
+  );
+}
+
+/** Adds the lead's own passages to the sources, and a warning for each quotation that no source contains. */
+export async function groundAnswer(member: Member, text: string, given: readonly Evidence[]) {
+  const { seat, init } = member;
+  const { goal, asker = '' } = seat.space.view();
+  const own = (await findOwnPassages(init.documents, goal, asker)).filter(
+    (passage) => !given.some((one) => one.text === passage.text),
+  );
+  const sources = [
+    ...given,
+    ...own.map((passage) => ({
+      by: seat.agent.name,
+      place: citePassage(passage),
+      text: init.documents?.share === 'passages' ? passage.text : '',
+    })),
+  ];
+  const files = (await readAttachments(member)).filter((block) => typeof block !== 'string');
+  // An image holds text that code cannot see.
+  const isCheckable =
+    !files.some(({ image }) => image) && (files.length > 0 || sources.some(({ place }) => place));
+  const known = [...given, ...own, ...files, ...(teamOf(member).conversation ?? []), { text: goal }];
+  const warnings = (isCheckable ? findFalseQuotations(text, known) : []).map(
+    (quoted) => `Not a quotation from the sources: “${oneLine(quoted, 200)}”`,
+  );
+  return { sources, warnings: warnings.slice(0, 16) };
+}
