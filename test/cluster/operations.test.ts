@@ -3,6 +3,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openMemory, type SpaceId } from '../../client/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { bin } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -80,4 +81,15 @@ test('a list beyond the limit is refused before any of it is stored', async () =
     err: expect.stringContaining('AMP-2005'),
   });
   expect(node.peer.keeping.listStats()).toEqual([]);
+});
+
+test('a node that never had an agent holds a copy of the commons', async () => {
+  await openMemory(await mesh.attach(0, 'author'), 'commons').claim({
+    type: 'hypothesis',
+    text: 'replicated',
+  });
+  const other = await mesh.start();
+  await until(() => (other.peer.memory.space('commons' as SpaceId)?.replica.heads().length ?? 0) > 0);
+  const env = { AMPMESH_NODE: other.httpUrl, AMPMESH_TOKEN: other.token };
+  expect((await ampmesh(['graph', 'query', '--space', 'commons'], env)).out).toContain('replicated');
 });

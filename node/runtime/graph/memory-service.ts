@@ -170,7 +170,8 @@ export function createMemoryService(
   }
 
   function isOurs(id: SpaceId): boolean {
-    if (id === 'commons') return agents.list().length > 0;
+    // Every node replicates the commons, so that it never depends on the disks of the nodes that have agents.
+    if (id === 'commons') return true;
     return membersOf(id)?.members.some(({ agent }) => agents.get(agent as Did) !== undefined) === true;
   }
 
