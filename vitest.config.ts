@@ -29,6 +29,8 @@ export default defineConfig({
       AMPMESH_HOME: join(tmpdir(), 'ampmesh-tests'),
       // Tests of the sentence model choose it themselves.
       AMPMESH_EMBEDDER: 'builtin',
+      // `model: auto` looks only at servers that a test started.
+      AMPMESH_MODEL_URLS: '',
     },
   },
 });

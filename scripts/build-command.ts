@@ -123,6 +123,6 @@ export function copyAssets(folder: string): void {
   for (const assets of ['agents/builtin', 'examples', 'sim', 'test/data/agent-search'])
     cpSync(join(root, assets), join(folder, 'dist', assets), {
       recursive: true,
-      filter: (path) => !/\.(ts|md)$/.test(path) || path.includes('/data/'),
+      filter: (path) => !/\.(ts|md)$/.test(path) || /\/(data|examples\/team)\//.test(path),
     });
 }

@@ -43,6 +43,9 @@ function fields<Shape extends z.ZodRawShape>(shape: Shape, form: string) {
   });
 }
 
+/** Stands for `model: auto` until `resolveModel` has found a server. The top-level domain `invalid` never resolves. */
+export const autoModel = { url: 'http://auto.invalid/v1', name: 'auto' } as const;
+
 export const providerUrls = {
   openai: 'https://api.openai.com/v1',
   anthropic: 'https://api.anthropic.com/v1',
@@ -183,8 +186,12 @@ export const agentFields = fields(
       .optional(),
     provides: text('must say in words what the agent makes').optional(),
     requires: listOf(text('must say in words what the agent’s part rests on')).optional(),
-    model: fields({ ...modelShape, fallback }, modelAdvice)
-      .transform(withUrl)
+    watch: listOf(text('must be commons, or the id of a space')).optional(),
+    model: z
+      .preprocess(
+        (given) => (given === 'auto' ? autoModel : given),
+        fields({ ...modelShape, fallback }, modelAdvice).transform(withUrl),
+      )
       .optional(),
     models: listOf(oneModel).optional(),
     tools: listOf(toolEntry).optional(),

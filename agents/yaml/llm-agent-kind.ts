@@ -15,6 +15,7 @@ import { findTrouble, openModel } from '../providers/open-model.ts';
 import { openFileTools } from '../tools/file-tools.ts';
 import { runInSandbox } from '../tools/sandbox.ts';
 import type { AgentFile, ModelChoice } from './agent-fields.ts';
+import { resolveModel } from './local-model.ts';
 import { openSecrets, readAgentFile, readSaved } from './read-agent-file.ts';
 
 /**
@@ -26,7 +27,7 @@ export async function openModelKind(
   tell: (line: string) => void,
   text = readSaved(path, 'The agent’s file'),
 ): Promise<AgentKind> {
-  const file = readAgentFile(path, text, tell);
+  const file = await resolveModel(readAgentFile(path, text, tell));
   const { name, can, requires = [], priority = 'normal' } = file;
   const warn = (line: string) => tell(`${name}: ${line}`);
   const knowledge = file.knowledge && {

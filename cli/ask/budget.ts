@@ -37,7 +37,10 @@ export function listBudgetGaps(spent: Spending = {}, budget: Spending = {}): rea
       (kind) =>
         `${describeAmounts({ [kind]: spent[kind] })} instead of ${describeAmounts({ [kind]: budget[kind] })}`,
     )
-    .map((one) => `Over the budget: ${one}. Each agent judges a request before anything is granted to it.`);
+    .map(
+      (one) =>
+        `Over the budget: ${one}. A call can use more than its estimate, and an agent of an earlier release judges a request without a grant.`,
+    );
   const isUnpriced = budget.cost !== undefined && spent.calls !== undefined && spent.cost === undefined;
   const unpriced =
     "The cost was not limited: no agent states a price. Give the model's price in the agent's file, or limit tokens.";

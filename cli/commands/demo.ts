@@ -4,10 +4,12 @@ import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { teams } from '../../agents/builtin/catalog.ts';
+import { askDeadlineMs } from '../../client/job/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { summariseJob } from '../ask/job-summary.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
 import { type DemoMesh, startDemoMesh } from '../demo/demo-mesh.ts';
+import { type DemoTeam, startDemoTeam, teamQuestion } from '../demo/demo-team.ts';
 import { runLatencyDemo } from '../demo/latency-demo.ts';
 import { type AppCheck, startAndCall } from '../demo/run-app.ts';
 import { exitCodes } from '../exit.ts';
@@ -28,8 +30,6 @@ const dataFolder = fileURLToPath(new URL('../../examples/data', import.meta.url)
 
 /** How often somebody who waits for a busy machine hears that it goes on. */
 const busyMs = 10_000;
-/** As `ampmesh ask` has it: a job ends by itself when nobody is at work any more. */
-const deadlineMs = 900_000;
 /** Lines of an answer that are shown; judgement: question, team and answer fit on one screen. */
 const answerLinesMax = 20;
 
@@ -38,6 +38,7 @@ interface DemoJob {
   readonly agents: readonly string[];
   readonly intent: string;
   readonly files: readonly string[];
+  readonly vote?: number | undefined;
 }
 
 const jobs: Readonly<Record<string, DemoJob>> = {
@@ -48,18 +49,20 @@ const jobs: Readonly<Record<string, DemoJob>> = {
     files: [join(dataFolder, 'sales.csv')],
   },
   saas: { name: 'saas', agents: teams.saas, intent: 'Build me a SaaS app for task management', files: [] },
+  team: { name: 'team', agents: [], intent: teamQuestion, files: [] },
   travel: { name: 'travel', agents: teams.travel, intent: 'Book travel to NYC', files: [] },
 };
 
 export function addDemoCommand(program: Command): void {
   program
     .command('demo [jobs...]')
-    .summary('five nodes, some thirty agents, two jobs, all on this machine')
+    .summary('five nodes, some thirty agents, three jobs, all on this machine')
     .addHelpText(
       'before',
       `Examples:
-  ampmesh demo                  the data job, then the SaaS job; stays up for your own "ampmesh ask"
+  ampmesh demo                  the data, SaaS and team jobs; stays up for your own "ampmesh ask"
   ampmesh demo saas --once      only the SaaS job, then exit
+  ampmesh demo team             owners of documents answer; with a local LLM they bid and vote
   ampmesh demo data --json      one line of JSON at the end
   ampmesh demo latency          an incident: a team, a vote with a liar in it, a killed worker, a killed voter
 `,
@@ -77,7 +80,7 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
   // Five agents of its own, kills among them: it brings its mesh along.
   if (names.length === 1 && names[0] === 'latency')
     return runLatencyDemo({ out: resolve(flags.out), isJson: flags.json === true });
-  const chosen = (names.length === 0 ? ['data', 'saas'] : names).map((name) => {
+  const chosen = (names.length === 0 ? ['data', 'saas', 'team'] : names).map((name) => {
     const job = jobs[name];
     if (job === undefined)
       throw new AmpError(
@@ -98,10 +101,13 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
   const startedAtMs = Date.now();
   // The others join after the first answer: it comes sooner.
   const { agents } = chosen[0]!;
-  say(`${nodeCount} nodes and ${agents.length} agents start on this machine. They will be asked:`);
+  say(
+    `${nodeCount} nodes${agents.length === 0 ? '' : ` and ${agents.length} agents`} start on this machine. They will be asked:`,
+  );
   for (const job of chosen) say(`  ${describeQuestion(job)}`);
   const stopped = signalled();
   const apps: AppCheck[] = [];
+  let team: DemoTeam | undefined;
   let upCount = 0;
   const waiting = setInterval(
     () => say(`… ${upCount} of ${nodeCount} nodes up after ${seconds(startedAtMs)}`),
@@ -123,7 +129,9 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
     const summaries: unknown[] = [];
     for (const job of chosen) {
       await joinMissing(mesh, job, say);
-      const { summary, app } = await runJob(mesh, job, { out, say, isJson });
+      if (job.name === 'team') team ??= await startDemoTeam(mesh.nodes, folder, say);
+      const vote = job.name === 'team' ? team?.vote : undefined;
+      const { summary, app } = await runJob(mesh, { ...job, vote }, { out, say, isJson });
       summaries.push(summary);
       if (app !== undefined) apps.push(app);
     }
@@ -142,6 +150,7 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
     await stopped;
   } finally {
     for (const app of apps) app.stop();
+    await team?.stop();
     await mesh.stop();
     rmSync(folder, { recursive: true, force: true });
   }
@@ -186,8 +195,9 @@ async function runJob(
   const outcome = await runAsk({
     intent: job.intent,
     attach: job.files,
+    team: { vote: job.vote },
     out: folder,
-    deadlineMs,
+    deadlineMs: askDeadlineMs,
     nodes: mesh.nodes,
     write: isJson ? undefined : say,
     isColoured: process.stdout.isTTY === true && process.env.NO_COLOR === undefined,
@@ -211,8 +221,12 @@ async function runJob(
 }
 
 /** As it would be typed. */
-function describeQuestion({ intent, files }: DemoJob): string {
-  return [`"${intent}"`, ...files.map((file) => `--attach ${relative('', file)}`)].join(' ');
+function describeQuestion({ intent, files, vote }: DemoJob): string {
+  return [
+    `"${intent}"`,
+    ...files.map((file) => `--attach ${relative('', file)}`),
+    ...(vote === undefined ? [] : [`--vote ${vote}`]),
+  ].join(' ');
 }
 
 /** Several pages would push the question off the screen. */

@@ -2,10 +2,7 @@
 import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../../agents/documents/announce-summary.ts';
-import { createPassageExpert } from '../../agents/documents/passage-expert.ts';
-import type { AgentKind } from '../../agents/host/agent-kind.ts';
 import { citePassage, describeGaps, searchDocuments } from '../../client/documents/index.ts';
-import { runExpert } from '../../client/index.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { asAgent } from '../as-agent.ts';
@@ -67,7 +64,8 @@ export function addDocumentCommands(program: Command): void {
 }
 
 async function share(given: string, flags: ShareFlags): Promise<void> {
-  const { checkFolder, serveFolder } = await import('../../agents/documents/serve-folder.ts');
+  const { checkFolder } = await import('../../agents/documents/serve-folder.ts');
+  const { createShareKind } = await import('../../agents/documents/share-kind.ts');
   const { runAgentsOf } = await import('./agent.ts');
   const folder = checkFolder(resolve(given));
   const audience = flags.with?.split(',').map((one) => one.trim());
@@ -81,18 +79,7 @@ async function share(given: string, flags: ShareFlags): Promise<void> {
       .replaceAll(/^[^\p{L}\p{N}]+|[^\p{L}\p{N} ._-]/gu, '')
       .slice(0, 56) || 'documents';
   const knowledge = { folder, share: 'passages', with: audience, summary: flags.summary } as const;
-  const serve: AgentKind['serve'] = (seat) => {
-    const { source, stop } = serveFolder(seat, knowledge);
-    const stopExpert = runExpert(seat.agent, createPassageExpert(seat.agent, source), {
-      onProblem: seat.warn,
-    });
-    return () => {
-      stopExpert();
-      return stop();
-    };
-  };
-  // It hears every request, since its documents decide whether it can help.
-  await runAgentsOf([{ name, capabilities: [], threshold: 0, serve }], flags, {
+  await runAgentsOf([createShareKind(name, knowledge)], flags, {
     first: 0,
     count: 1,
     seconds: undefined,

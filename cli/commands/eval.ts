@@ -4,10 +4,11 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { openModel } from '../../agents/providers/open-model.ts';
 import { listModels } from '../../agents/yaml/llm-agent-kind.ts';
+import { resolveModel } from '../../agents/yaml/local-model.ts';
 import { readAgentFile, readModelKey } from '../../agents/yaml/read-agent-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
-import { readCases } from '../eval/cases.ts';
+import { listOwnerFolders, readCases } from '../eval/cases.ts';
 import { openRecording } from '../eval/recording.ts';
 import { plotEval, runEval, type StrategySummary, summariseEval } from '../eval/run-eval.ts';
 import { exitCodes } from '../exit.ts';
@@ -40,7 +41,8 @@ export function addEvalCommand(program: Command): void {
 CASES is a YAML list of { ask, expect, avoid, answers, facts, attach }, a JSON Lines file of { question, answers, sources },
 or a folder with questions.jsonl. An answer is right when its first 300 characters contain what is expected.
 Strategies: one (a plain call), facts (a plain call with all facts), vote:N (N agents vote), team:N (N agents; each fact
-is known to one of them). Each is compared with the first.
+is known to one of them), owners (an agent for each folder owner-* beside the cases), owner:N (only the N-th).
+Each is compared with the first.
 `,
     )
     .option('--url <url>', 'an OpenAI-compatible model server')
@@ -80,6 +82,7 @@ async function evaluate(path: string, flags: EvalFlags): Promise<void> {
   const answers = await runEval({
     cases,
     strategies: [...new Set(strategies.split(',').map((name) => name.trim()))],
+    owners: listOwnerFolders(path),
     modelFor: (caller) => ({ ...choice, call: modelOf(caller) }),
     used,
     onAnswer: ({ strategy, isRight, answer, end }, number) =>
@@ -105,7 +108,7 @@ async function chooseModel({ agent, url, model: name, temperature }: EvalFlags) 
   if (agent === undefined && (url === undefined || name === undefined))
     throw new AmpError('AMP-1502', 'Name the model: --url and --model, or --agent FILE.');
   const text = agent === undefined ? JSON.stringify({ can: 'Answers', model: { url, name } }) : undefined;
-  const choice = listModels(readAgentFile(agent ?? 'flags.yaml', text))[0]!;
+  const choice = listModels(await resolveModel(readAgentFile(agent ?? 'flags.yaml', text)))[0]!;
   if (temperature === undefined) return choice;
   if (!(Number(temperature) >= 0 && Number(temperature) <= 2))
     throw new AmpError('AMP-1502', '--temperature must be from 0 to 2.');

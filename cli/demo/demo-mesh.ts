@@ -112,7 +112,8 @@ export async function startDemoMesh(init: DemoMeshInit): Promise<DemoMesh> {
   }
 
   try {
-    const loaded = init.agents === undefined ? undefined : loadAgents(init.agents);
+    const loaded =
+      init.agents === undefined || init.agents.length === 0 ? undefined : loadAgents(init.agents);
     const first = await startNodeProcess(init, 1, []);
     nodes.push(first);
     init.onNode?.(first.name);

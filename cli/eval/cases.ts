@@ -1,5 +1,5 @@
 /** Questions with known answers, for `ampmesh eval` and `ampmesh trial`. */
-import { readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
@@ -84,6 +84,15 @@ export function readCases(path: string): readonly EvalCase[] {
   }
   for (const one of cases) checkAttachments(one.attach);
   return cases;
+}
+
+/** The folders `owner-*` beside the cases, in the order of their numbers. */
+export function listOwnerFolders(path: string): readonly string[] {
+  const folder = statSync(path).isDirectory() ? path : dirname(path);
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory() && entry.name.startsWith('owner-'))
+    .map(({ name }) => resolve(folder, name))
+    .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
 /** The result of each of the case's checks. */

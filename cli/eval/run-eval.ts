@@ -22,6 +22,8 @@ export interface EvalAnswer {
 export interface EvalInit {
   readonly cases: readonly EvalCase[];
   readonly strategies: readonly string[];
+  /** Folders of documents, one for each owner. */
+  readonly owners: readonly string[];
   readonly modelFor: ModelFor;
   readonly used: Recording['used'];
   readonly onAnswer: (answer: EvalAnswer, number: number) => void;
@@ -31,12 +33,13 @@ export interface EvalInit {
 export async function runEval({
   cases,
   strategies,
+  owners,
   modelFor,
   used,
   onAnswer,
 }: EvalInit): Promise<readonly EvalAnswer[]> {
   const answers: EvalAnswer[] = [];
-  for (const [strategy, start] of strategies.map((name) => [name, readStrategy(name)] as const)) {
+  for (const [strategy, start] of strategies.map((name) => [name, readStrategy(name, owners)] as const)) {
     const running = await start(modelFor);
     try {
       for (const [at, one] of cases.entries()) {

@@ -1,15 +1,17 @@
 /** The ways of answering that `ampmesh eval` compares. Teams run on a real node that the evaluation starts for itself. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { attachmentReader } from '../../agents/documents/attachment-reader.ts';
+import { serveFolder } from '../../agents/documents/serve-folder.ts';
 import { checkAttachments, upload } from '../../agents/files/attachments.ts';
 import {
-  type Agent,
   type AskInit,
   ask,
   composeAnswer,
   connectAgent,
   createAgentKey,
+  createMemoryStore,
   type ModelAgentInit,
   serveModel,
 } from '../../client/index.ts';
@@ -18,6 +20,7 @@ import { createWordSimilarity } from '../../node/adapters/embedders/open-words.t
 import { startNode } from '../../node/start-node.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
+import { note } from '../screen.ts';
 import type { EvalCase } from './cases.ts';
 
 export interface Strategy {
@@ -38,9 +41,13 @@ const agentsMax = 500;
 /**
  * `one` is a plain call, and `facts` a plain call with all facts. `vote:N` has N agents that know all facts.
  * `team:N` has N agents, or as many as there are facts: each fact is in the instructions of one agent.
+ * `owners` has one agent with documents for each folder of `owners`, and `owner:N` only the N-th of them.
  * @throws AmpError AMP-1502 for an unknown strategy
  */
-export function readStrategy(name: string): (modelFor: ModelFor) => Promise<Strategy> {
+export function readStrategy(
+  name: string,
+  owners: readonly string[],
+): (modelFor: ModelFor) => Promise<Strategy> {
   const [, kind, count] = /^(\w+)(?::(\d+))?$/.exec(name) ?? [];
   const size = Number(count ?? (kind === 'vote' ? 5 : 1));
   if ((kind === 'one' || kind === 'facts') && count === undefined)
@@ -56,9 +63,17 @@ export function readStrategy(name: string): (modelFor: ModelFor) => Promise<Stra
       );
   if (kind === 'team' && size >= 1 && size <= agentsMax)
     return (modelFor) => startTeam(modelFor, {}, ({ facts }) => describeTeam(facts, size));
+  const chosen =
+    kind === 'owners' && count === undefined ? owners : kind === 'owner' ? owners.slice(size - 1, size) : [];
+  const roles = chosen.map((folder) => ({
+    name: basename(folder),
+    can: 'Answers questions from its documents',
+    folder,
+  }));
+  if (roles.length > 0) return (modelFor) => startTeam(modelFor, {}, () => roles);
   throw new AmpError(
     'AMP-1502',
-    `There is no strategy "${name}". There are one, facts, vote:2 to vote:32, and team:1 to team:${agentsMax}.`,
+    `There is no strategy "${name}". There are one, facts, vote:2 to vote:32, team:1 to team:${agentsMax}, and with folders owner-* beside the cases, owners and owner:N.`,
   );
 }
 
@@ -73,7 +88,10 @@ function callPlainly(model: ModelOption, hasFacts: boolean): Strategy {
   };
 }
 
-type Role = Pick<ModelAgentInit, 'can' | 'instructions'> & { readonly name: string };
+type Role = Pick<ModelAgentInit, 'can' | 'instructions'> & {
+  readonly name: string;
+  readonly folder?: string;
+};
 
 function describeTeam(facts: readonly string[], size: number): readonly Role[] {
   const knowing = facts.map((instructions, at) => ({
@@ -97,30 +115,40 @@ async function startTeam(
   options: Pick<AskInit, 'vote'>,
   rolesFor: (one: EvalCase) => readonly Role[],
 ): Promise<Strategy> {
-  const { connect, stop } = await startOwnNode();
+  const { connect, stop, data } = await startOwnNode();
   const asker = await connect('asker');
   const similarity = createWordSimilarity();
-  const running = new Map<string, { agent: Agent; stop(): void }>();
+  const running = new Map<string, () => Promise<void>>();
 
   async function staff(roles: readonly Role[]): Promise<void> {
     const wanted = new Map(roles.map((role) => [JSON.stringify(role), role]));
     for (const [key, member] of running) {
       if (wanted.has(key)) continue;
-      member.stop();
-      member.agent.close();
+      await member();
       running.delete(key);
     }
     for (const [key, role] of wanted) {
       if (running.has(key)) continue;
       const agent = await connect(role.name, role.can);
-      running.set(key, {
-        agent,
-        stop: serveModel(agent, {
-          ...role,
-          similarity,
-          models: [modelFor(role.name)],
-          onNote: () => undefined,
-        }),
+      const folder = join(data, 'agents', role.name);
+      mkdirSync(folder, { recursive: true });
+      const seat = { agent, store: createMemoryStore(), folder, note: () => undefined, warn: note };
+      const shared =
+        role.folder === undefined ? undefined : serveFolder(seat, { folder: role.folder, share: 'passages' });
+      await shared?.ready;
+      const models = [modelFor(role.name)];
+      const stopModel = serveModel(agent, {
+        ...role,
+        similarity,
+        models,
+        documents: shared?.source,
+        attachmentReader,
+        onNote: seat.note,
+      });
+      running.set(key, async () => {
+        stopModel();
+        await shared?.stop();
+        agent.close();
       });
     }
   }
@@ -160,6 +188,7 @@ async function startOwnNode() {
   });
   const nodes = [{ url: node.agentUrl, token: node.agentToken }];
   return {
+    data,
     connect: async (name: string, can?: string) =>
       connectAgent({
         nodes,

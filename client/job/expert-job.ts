@@ -266,6 +266,7 @@ export function workOnJob(run: JobRun): () => void {
       },
       sayBlocked: (about, on) => sayBlocked(about, on),
       spend: (used) => grant?.spend(used),
+      beginCall: memberBudget.beginCall,
       budget: grant?.budget,
       giveUp: (about, reason) => giveUp(about, { text: reason }),
       confirm: (contribution, on) => sayOfWork({ confirmed: { contribution, on: [...on] } }),

@@ -90,6 +90,8 @@ export interface Situation {
   lookAgainIn(ms: number): void;
   /** Say what a call to a model used, after each: one call, unless `calls` says otherwise. */
   spend(used: Spending): void;
+  /** Reports a running call until the returned function is called. It counts as spent if the job or the agent ends first. */
+  readonly beginCall?: ((atLeast: Spending) => () => void) | undefined;
   /** What the asker leaves to this agent in this job; without a limit there is none. */
   readonly budget: Spending | undefined;
   /** Say that one will not do these requirements, or answer these concerns, and why: nobody waits for them. */

@@ -1,5 +1,5 @@
 /**
- * The asker's purse for one job. A member asks for a grant before each call to its expert and says afterwards what was
+ * The requester's budget for one job. A member asks for a grant before each call to its expert and says afterwards what was
  * spent; the rest comes back. So nobody holds what it does not use, and all together spend what the asker allows.
  */
 import type { Did } from '../../protocol/brand.ts';
@@ -54,6 +54,8 @@ export function createJobBudget(
   const heard = new Set<string>();
   /** Of each grant that is not settled: what its holder has spent so far. */
   const unsettled = new Map<string, readonly [Did, Spending]>();
+  /** The calls that each member has begun and not finished. */
+  const running = new Map<Did, Spending>();
   /** Of each open grant: when it counts as spent. */
   const timers = new Map<string, ReturnType<typeof setTimeout>>();
 
@@ -157,6 +159,7 @@ export function createJobBudget(
       const stop = agent.on('message', (message) => {
         if (message.type !== 'progress' || message.to !== agent.did || message.space !== space) return;
         const said = typeof message.content === 'object' ? message.content : {};
+        if (said.running !== undefined) running.set(message.from as Did, readSpending(said.running));
         if (said.spent !== undefined) settle(message.from as Did, message.parent ?? '', said.spent);
         if (said.spentSoFar !== undefined && message.parent !== undefined && timers.has(message.parent)) {
           unsettled.set(message.parent, [message.from as Did, readSpending(said.spentSoFar)]);
@@ -175,7 +178,8 @@ export function createJobBudget(
     },
     spent() {
       const all = new Map(reports);
-      for (const [one, spent] of unsettled.values()) all.set(one, addSpending(all.get(one) ?? {}, spent));
+      for (const [one, spent] of [...unsettled.values(), ...running])
+        if (Object.keys(spent).length > 0) all.set(one, addSpending(all.get(one) ?? {}, spent));
       const by = [...all].map(([one, spent]) => ({ agent: one, ...spent }));
       return { ...[...all.values()].reduce(addSpending, {}), by };
     },

@@ -36,6 +36,7 @@ const repeatMs = 10_000;
 /** @throws BudgetUsedUp by `open`, when nothing is left. */
 export function createMemberBudget({ agent, space, job, onProblem }: MemberBudgetComponents): {
   open(): Promise<Grant>;
+  beginCall(atLeast: Spending): () => void;
 } {
   function tell(content: Record<string, unknown>, parent?: string): Promise<string> {
     const { asker, goalId } = space.view();
@@ -85,7 +86,21 @@ export function createMemberBudget({ agent, space, job, onProblem }: MemberBudge
     }
   }
 
+  const running = new Set<Spending>();
+  function reportRunning(): void {
+    if (!job.aborted) tell({ running: [...running].reduce(addSpending, {}) }).catch(onProblem);
+  }
+
   return {
+    beginCall(atLeast) {
+      const call = { ...atLeast, calls: 1 };
+      running.add(call);
+      reportRunning();
+      return () => {
+        running.delete(call);
+        reportRunning();
+      };
+    },
     async open() {
       const granted = space.view().isBudgeted ? await ask() : undefined;
       let spent: Spending = {};

@@ -16,6 +16,8 @@ export interface CallContext {
   left?(): Spending;
   /** Charge the asker. */
   spend?(used: Spending): void;
+  /** Tells the requester that a call is running, until the returned function is called. */
+  readonly beginCall?: ((atLeast: Spending) => () => void) | undefined;
   /** The asker hears of charges only with the result: after a restart they are made again. */
   readonly isBilledAtEnd?: boolean;
   /** Tell whoever waits what the agent is at, in a line. */

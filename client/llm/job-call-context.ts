@@ -44,6 +44,7 @@ export function callContextForJob(
     job: { files: view.files },
     trace: journal.load(traceKey(asker, goal)),
     signal,
+    beginCall: situation.beginCall,
     left() {
       const leftOf = (kind: keyof Spending) => (budget[kind] ?? Infinity) - (spent[kind] ?? 0);
       return { tokens: leftOf('tokens'), cost: leftOf('cost'), calls: leftOf('calls') };

@@ -87,6 +87,7 @@ function run(
       HOME: folder,
       AMPMESH_HOME: folder,
       NO_COLOR: '1',
+      AMPMESH_MODEL_URLS: '',
       ...env,
       PATH: [folder, process.env.PATH].join(delimiter),
     },

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { openMemory, runExpert } from '../../client/index.ts';
 import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';
 import { pass } from '../workflows/flow-world.ts';
+import { office, replyAsOffice } from './office.ts';
 import { type Call, inTeamWorld, quoted, task } from './team-world.ts';
 
 const alone = { plan: { action: 'answer' } };
@@ -73,33 +74,6 @@ test('a trip plan names one hotel, and its one review is waited for', () => {
     expect(calls.filter(({ prompt }) => prompt.includes('At most 900 EUR'))).toHaveLength(6);
   });
 });
-
-const office = {
-  law: { can: 'Knows employment law', instructions: 'The legal minimum is 20 vacation days.' },
-  handbook: { can: 'Knows the company handbook', instructions: 'The 2025 handbook grants 30 vacation days.' },
-  payroll: { can: 'Knows payroll records', instructions: 'The 2019 table lists 25 vacation days.' },
-  contracts: { can: 'Knows work contracts', instructions: 'Contracts since 2025 grant 30 vacation days.' },
-};
-
-function replyAsOffice(call: Call) {
-  const { kind, by, system, prompt } = call;
-  const others = Object.keys(office).filter((name) => name !== by);
-  if (kind === 'plan')
-    return {
-      plan: {
-        action: 'gather',
-        tasks: others.map((name) => task(name, 'How many vacation days, by which source?')),
-      },
-    };
-  if (kind === 'ballot')
-    return { choice: [prompt.includes('2025') ? '30 days' : '20 days'], why: 'The newest.' };
-  if (quoted(call, 'question') !== undefined) return system.split('\n')[1]!;
-  const cite = (days: string) =>
-    [...prompt.matchAll(/(\[\d\]) \w+\n(.*)/g), ['', '[you]', system]]
-      .flatMap(([, number, text]) => (text!.includes(`${days} vac`) ? number : []))
-      .join('');
-  return `You get 30 vacation days ${cite('30').replace('[you]', '')}.\n\nCONFLICT: ${['30', '20', '25'].map((days) => `${days} days ${cite(days)}`).join(' | ')}`;
-}
 
 test('contradictory claims become a conflict, a signed vote settles it, and the answer reports the dissent', () =>
   inTeamWorld({ roles: office, reply: replyAsOffice }, async ({ ask, calls, owner, world, join }) => {
@@ -358,3 +332,9 @@ test('a rule-based member is waited for while a slow LLM makes what it requires'
       expect([end, text.split('\n')[0], view.closings]).toEqual(['complete', 'One table.', []]);
     },
   ));
+
+test('a call that the deadline interrupts counts as spent', () =>
+  inTeamWorld({ roles: travel, delayMs: () => 90_000, reply: () => alone }, async ({ ask }) => {
+    const { end, spent } = await ask('Find flights', { deadlineMs: 120_000 });
+    expect([end, spent?.calls]).toEqual(['deadline', 2]);
+  }));

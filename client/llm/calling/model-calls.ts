@@ -138,6 +138,10 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       throw error;
     });
     const startedAtMs = Date.now();
+    const endCall = callContext.beginCall?.({
+      tokens: readCount,
+      ...(model.price && { cost: priceOfCall(model, readCount, 0) }),
+    });
     let streamed = '';
     let answer: ModelAnswer | undefined;
     let isFailed = true;
@@ -172,6 +176,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         { kind: 'model', name, outcome, tookMs: Date.now() - startedAtMs, ...used },
         callContext,
       );
+      endCall?.();
       settle(
         used.tokens === 0
           ? undefined

@@ -1,0 +1,24 @@
+/** An agent without an LLM that serves the passages of one folder, as `ampmesh share` starts it. */
+import { runExpert } from '../../client/job/index.ts';
+import type { AgentKind } from '../host/agent-kind.ts';
+import { createPassageExpert } from './passage-expert.ts';
+import { type Knowledge, serveFolder } from './serve-folder.ts';
+
+export function createShareKind(name: string, knowledge: Knowledge): AgentKind {
+  return {
+    name,
+    capabilities: [],
+    // It hears every request, since its documents decide whether it can help.
+    threshold: 0,
+    serve(seat) {
+      const { source, stop } = serveFolder(seat, knowledge);
+      const stopExpert = runExpert(seat.agent, createPassageExpert(seat.agent, source), {
+        onProblem: seat.warn,
+      });
+      return () => {
+        stopExpert();
+        return stop();
+      };
+    },
+  };
+}

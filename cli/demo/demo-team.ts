@@ -1,0 +1,76 @@
+/** The demo's team: three owners of documents that disagree. With a local model server they are LLM agents. */
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { createShareKind } from '../../agents/documents/share-kind.ts';
+import { openModelKind } from '../../agents/yaml/llm-agent-kind.ts';
+import { addModelAdvice, findLocalModel } from '../../agents/yaml/local-model.ts';
+import { findOwners } from '../../client/documents/index.ts';
+import { type Agent, connectAgent, createAgentKey, createMemoryStore } from '../../client/index.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+
+export const teamQuestion = 'How many vacation days a year do I get?';
+
+export interface DemoTeam {
+  /** Set when the members have an LLM. */
+  readonly vote: number | undefined;
+  stop(): Promise<void>;
+}
+
+const examples = fileURLToPath(new URL('../../examples/team', import.meta.url));
+const names = ['handbook', 'payroll', 'law'];
+/** Announcements travel by gossip, which has no event for "known everywhere". */
+const announced = { everyMs: 200, timesMax: 150 } as const;
+
+export async function startDemoTeam(
+  nodes: readonly NodeAccess[],
+  folder: string,
+  say: (line: string) => void,
+): Promise<DemoTeam> {
+  const model = await findLocalModel();
+  say(
+    model === undefined
+      ? `\nNo local LLM was found, so ${names.length} document owners join without one, and the answer is their cited passages.\n${addModelAdvice}`
+      : `\n${names.length} agents with documents join. They use the local model ${model.name} at ${model.url}.`,
+  );
+  const endings: (() => unknown)[] = [];
+  const agents: Agent[] = [];
+  for (const [at, name] of names.entries()) {
+    const kind =
+      model === undefined
+        ? createShareKind(name, { folder: join(examples, name), share: 'passages' })
+        : await openModelKind(join(examples, `${name}.yaml`), say);
+    const { capabilities, threshold } = kind;
+    const turns = [...nodes.slice(at % nodes.length), ...nodes.slice(0, at % nodes.length)];
+    const agent = await connectAgent({
+      ...{ name, capabilities, key: await createAgentKey(), ...(threshold !== undefined && { threshold }) },
+      nodes: turns.map(({ agentUrl: url, token }) => ({ url, token })),
+    });
+    const own = join(folder, name);
+    mkdirSync(own, { recursive: true });
+    const warn = (line: string) => say(`${name}: ${line}`);
+    const ignore = () => undefined;
+    endings.push(
+      kind.serve({ agent, store: createMemoryStore(), folder: own, note: ignore, warn, onDrain: ignore }),
+      () => agent.close(),
+      () => kind.close?.(),
+    );
+    agents.push(agent);
+  }
+  const knowsOthers = async (agent: Agent) =>
+    (await findOwners(agent, teamQuestion)).filter(({ similarity }) => similarity > 0).length >=
+    names.length - 1;
+  for (
+    let count = 0;
+    count < announced.timesMax && (await Promise.all(agents.map(knowsOthers))).includes(false);
+    count += 1
+  )
+    await pause(announced.everyMs);
+  return {
+    vote: model && names.length,
+    async stop() {
+      for (const end of endings) await end();
+    },
+  };
+}

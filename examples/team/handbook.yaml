@@ -1,0 +1,3 @@
+can: Answers questions about the employee handbook
+knowledge: ./handbook
+model: auto

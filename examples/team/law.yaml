@@ -1,0 +1,3 @@
+can: Answers questions about employment law
+knowledge: ./law
+model: auto

@@ -1,0 +1,3 @@
+can: Answers questions about payroll records
+knowledge: ./payroll
+model: auto
