@@ -1,4 +1,4 @@
-/** The built-in embedder in the form that the indexes use, with a bounded memory of texts. */
+/** Adapts the built-in embedder to the indexes, with a bounded cache of vectors. */
 import { createBuiltinEmbedder, quantize, type TextEmbedder } from './embed/index.ts';
 import type { VectorSource } from './vector-source.ts';
 

@@ -1,6 +1,6 @@
 /**
- * The signed record in which an agent says what it can do. It holds text, never vectors: each reader computes
- * the vector itself, so nobody can claim a meaning that the words do not have.
+ * The signed record of an agent's capability. It holds text and no vectors. Each reader computes the vector, so an
+ * agent cannot claim a meaning that its text lacks.
  */
 import * as z from 'zod';
 import type { Did } from '../protocol/brand.ts';
@@ -23,13 +23,16 @@ export const capabilitySchema = z.strictObject({
   record: z.literal('capability'),
   mesh: f.name,
   agent: f.did,
-  /** Where the agent was attached when it signed: a hint, and whose beacon says that it lives. */
+  /**
+   * The node where the agent was attached when signing. It is a routing hint, and its beacons show that the agent is
+   * alive.
+   */
   node: f.did,
-  /** The agent's own name for the capability. (agent, capability) names a line of records. */
+  /** The agent's name for the capability. All versions of a record share the same (agent, capability). */
   capability: f.name,
-  /** Rises with every record of the line. */
+  /** Increases with every version of the record. */
   seq: z.int().min(1).max(Number.MAX_SAFE_INTEGER),
-  /** True in the record that takes the capability back; such a record needs nothing else. */
+  /** True in a record that withdraws the capability. Such a record needs no other content. */
   withdrawn: z.literal(true).optional(),
   /** What the agent can do, in its own words. */
   text: z.string().max(2_000),
@@ -64,7 +67,7 @@ export const capabilitySchema = z.strictObject({
   createdAt: f.unixMs,
   /** At most 24 h after `createdAt`. */
   expiresAt: f.unixMs,
-  /** The session key that signed, when it was not the agent itself; `attachment` then shows its right. */
+  /** The session key that signed for the agent, if any. `attachment` then proves its authority. */
   key: f.did.optional(),
   attachment: attachmentSchema.optional(),
   sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
@@ -102,7 +105,7 @@ export function decodeCapability(
   return sealed.ok ? checkSealedCapability(sealed.value, context) : sealed;
 }
 
-/** What the form alone cannot say: mesh, time, authority and signature. */
+/** Checks what the schema cannot: mesh, time, authority and signature. */
 export function checkSealedCapability(
   sealed: SealedCapability,
   context: CapabilityContext,
@@ -117,7 +120,7 @@ export function checkSealedCapability(
   return accept(sealed as Verified<SealedCapability>);
 }
 
-/** What the form alone cannot say: mesh, time, lifetime. Expiry counts from the earlier of signed and received. */
+/** Checks what the schema cannot: mesh, time and lifetime. Expiry counts from the earlier of signing and receipt. */
 export function checkCapability(
   record: CapabilityRecord,
   context: Pick<CapabilityContext, 'mesh' | 'nowMs'>,
@@ -147,7 +150,7 @@ export function sealCapability(
   return sealed as Verified<SealedCapability>;
 }
 
-/** The record that takes a capability back: next in its line, and remembered until nothing older can be valid. */
+/** Drafts the tombstone that withdraws a capability. It is retained until all older versions have expired. */
 export function withdrawalOf(record: CapabilityRecord, nowMs: number): CapabilityDraft {
   const { record: kind, mesh, agent, node, capability, seq, audience, key, attachment } = record;
   const signer = key === undefined ? {} : { key, ...(attachment === undefined ? {} : { attachment }) };
@@ -167,7 +170,7 @@ export function withdrawalOf(record: CapabilityRecord, nowMs: number): Capabilit
   };
 }
 
-/** Names a line of records. */
+/** The key that all versions of a capability record share. */
 export function capabilityKey(record: Pick<CapabilityRecord, 'agent' | 'capability'>): string {
   return `${record.agent} ${record.capability}`;
 }

@@ -1,4 +1,4 @@
-/** What the indexes of two nodes say to each other, over `/amp/<mesh>/index/1`: schemas, reading, writing. */
+/** The schemas and encoding of the messages that two nodes' indexes exchange over `/amp/<mesh>/index/1`. */
 import * as z from 'zod';
 import { readUtf8, toBase64Url, utf8 } from '../protocol/bytes.ts';
 import { matchReceived } from '../protocol/decode.ts';
@@ -90,7 +90,7 @@ export const indexMessageSchema = z.discriminatedUnion('kind', [
     kind: z.literal('ranked'),
     request,
     records: z.array(entry).max(100),
-    /** The holder turned records of this bucket away: there may be more one ring outward. */
+    /** The holder rejected records for this bucket, so more may be stored at the next-closest nodes. */
     isFull: z.boolean(),
   }),
   z.strictObject({ kind: z.literal('probe'), request, agents: z.array(f.did).max(100) }),

@@ -1,4 +1,4 @@
-/** The vector of a capability with all the layers that this reader can have of it (`embed/layers.ts`). */
+/** Computes a capability's vector with all the layers available on this node. See `embed/layers.ts`. */
 import { type CapabilityRecord, capabilityText, examplesOf } from './capability-record.ts';
 import { addSentence, mixExamples, sentenceDimensions, sentenceSpace, wordsSpace } from './embed/index.ts';
 import { type AnnexRecord, readVector } from './vector-annex.ts';

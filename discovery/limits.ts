@@ -4,7 +4,7 @@ export const discoveryLimits = {
   capabilityBytesMax: 4 * 1024,
   /** Example requests of one capability. */
   examplesMax: 16,
-  /** Longest life of a record. No older record of the same capability can be valid for longer than this. */
+  /** Maximum lifetime of a record, which bounds how long an older version can stay valid. */
   recordLifetimeMs: 24 * 3_600_000,
   /** One beacon as canonical JSON: in base64url it still fits into one index message. */
   beaconBytesMax: 32 * 1024,

@@ -1,4 +1,4 @@
-/** The beacon in which a node says that it lives, how busy its agents are, and which records it vouches for. */
+/** The beacon, a node's heartbeat. It reports liveness, the load of the node's agents, and a digest of its records. */
 import * as z from 'zod';
 import type { Did } from '../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
@@ -12,11 +12,11 @@ import { type CheckContext, isSignedBy, type RecordForm, readSigned, sealRecord 
 
 /** The shortest interval between two beacons of a node. Judgement: a small mesh notices a death in 6 s. */
 export const beaconIntervalMinMs = 2_000;
-/** What a mesh may spend on beacons, as published. */
+/** The mesh-wide budget of beacons per second. */
 export const beaconsPerSecondMax = 10;
 /**
- * The longest interval that a beacon may state: 12,000 nodes. The first beacon of a node that hears of everybody states
- * it too, for its sender does not know yet how large the mesh is: whoever reads it goes by the size that he knows.
+ * The longest beacon interval, reached at 12,000 nodes. A node's first beacon may also state it because the mesh size
+ * is still unknown; readers then use their own estimate.
  */
 export const beaconIntervalMaxMs = 1_200_000;
 /** A lease lasts this many intervals, so that two lost beacons in a row do not look like a death. */
@@ -29,8 +29,8 @@ export function beaconIntervalMs(nodeCount: number): number {
 }
 
 /**
- * Ms between two beacons of a node that tells its neighbours alone: it hears about one a second, for what it wants to
- * know first, that a neighbour is gone, its connection tells as well.
+ * The beacon interval of a node that sends only to its neighbours. Each node then receives about one beacon per second,
+ * which suffices because a closed connection also signals a departure.
  */
 export function neighbourBeaconIntervalMs(neighbourCount: number): number {
   return Math.min(beaconIntervalMaxMs, Math.max(beaconIntervalMinMs, neighbourCount * 1_000));
@@ -54,7 +54,7 @@ export const beaconSchema = z.strictObject({
     .optional(),
   /** Agents whose records name this node but that are not attached now. */
   away: z.array(f.did).max(discoveryLimits.beaconAgentsMax).optional(),
-  /** The public records that name this node: how many, and the SHA-256 over their sorted hashes. */
+  /** The number of public records that name this node, and the SHA-256 of their sorted hashes. */
   records: z.strictObject({ count: f.count, hash: f.sha256 }),
   sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
 });
@@ -74,7 +74,7 @@ export function decodeBeacon(bytes: Uint8Array, context: CheckContext): Checked<
   return sealed.ok ? checkBeacon(sealed.value, context) : sealed;
 }
 
-/** What the form alone cannot say: mesh, time and signature. */
+/** Checks what the schema cannot: mesh, time and signature. */
 export function checkBeacon(sealed: SealedBeacon, context: CheckContext): Checked<Verified<SealedBeacon>> {
   const { body } = sealed;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The beacon is for mesh ${body.mesh}.`, 'mesh');
@@ -97,7 +97,10 @@ export function leaseMsOf(beacon: Pick<Beacon, 'intervalMs'>): number {
   return beacon.intervalMs * leaseIntervals;
 }
 
-/** The same for a reader who knows so many nodes: of whoever states no interval of his own it expects the mesh's. */
+/**
+ * The lease of a beacon in a mesh of `nodeCount` nodes. If the beacon states no specific interval, the mesh's interval
+ * applies.
+ */
 export function leaseMsAmong(nodeCount: number, beacon: Pick<Beacon, 'intervalMs'>): number {
   const isOwn = beacon.intervalMs < beaconIntervalMaxMs;
   return leaseIntervals * (isOwn ? beacon.intervalMs : beaconIntervalMs(nodeCount));

@@ -1,4 +1,4 @@
-/** What can be asked of discovery, and the form of an answer. */
+/** The discovery query and its result types. */
 import * as z from 'zod';
 import type { Did, NodeId } from '../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
@@ -39,7 +39,7 @@ export const querySchema = z.strictObject({
 });
 export type SearchQuery = z.infer<typeof querySchema>;
 
-/** What a query asks for when it does not say. */
+/** Defaults for omitted query fields. */
 export const queryDefaults = {
   limit: 10,
   /**
@@ -72,7 +72,7 @@ export interface Hit {
   /** The product of the factors. */
   readonly score: number;
   readonly factors: RankFactors;
-  /** False when the similarity is so low that it may be chance. */
+  /** False if the similarity is so low that it may be coincidental. */
   readonly isFit: boolean;
   readonly record: CapabilityRecord;
   readonly recordId: string;
@@ -191,7 +191,7 @@ function isWithinCost(cost: CapabilityRecord['cost'], wants: QueryFilter['cost']
   return cost.unit === wants.unit && cost.amount <= wants.amountMax;
 }
 
-/** Who asks, as far as audiences care. */
+/** The identity of the searcher, used to check a record's audience. */
 export interface Seeker {
   readonly agent?: Did;
   readonly spaces?: ReadonlySet<string>;

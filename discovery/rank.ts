@@ -1,18 +1,18 @@
 /**
- * The rank of a candidate: similarity × availability × reputation × confidence × affinity. Every factor lies
- * in [0, 1] and is shown beside the score. Similarity decides what an agent is for; each other factor can only
- * take away, and never more than its floor allows, so that no single report of others can hide a good match.
+ * Ranks a candidate by similarity × availability × reputation × confidence × affinity. Each factor is in [0, 1] and is
+ * reported with the score. The factors other than similarity can only lower the score, and each has a floor, so that no
+ * single bad report hides a good match.
  */
 
 /** What is known about a candidate besides its vector. */
 export interface CandidateFacts {
   /** Share of its capacity that is taken, 0 to 1; `undefined` when it is away or its node's lease is over. */
   readonly load: number | undefined;
-  /** The asker's own last tasks there failed: for a minute it counts as hardly available. */
+  /** The requester's recent tasks at this agent failed, so it counts as nearly unavailable for a minute. */
   readonly isBreakerOpen?: boolean | undefined;
   /** The mean of its reputation for this capability, 0 to 1; the newcomer's prior when nothing is known. */
   readonly reputation: number;
-  /** What the agent itself says, when it answered: raw, and calibrated against its outcomes. */
+  /** The confidence that the agent stated, both raw and calibrated against its outcomes. */
   readonly confidence?: { readonly raw: number; readonly calibrated: number } | undefined;
   /** How well asker and candidate worked together, 0 to 1; 0.5 for strangers. */
   readonly affinity: number;
@@ -36,8 +36,8 @@ export interface RankFactors {
 }
 
 /**
- * The least that each factor leaves of a score. Judgement: reputation must be able to outweigh the similarity of
- * a liar's text (they copy the best text there is), load must only break near ties, affinity even less.
+ * The minimum of each factor. Reputation must be able to outweigh a malicious agent that copies the best capability
+ * text. Load should only break near ties, and affinity should matter even less.
  */
 export const factorFloors = {
   /** An agent at full load. */
@@ -50,7 +50,7 @@ export const factorFloors = {
   affinity: 0.8,
 } as const;
 
-/** Behind any agent that fits at all, and still found when it is the only one. Judgement. */
+/** Low enough to rank behind any other matching agent, but still found if it is the only match. */
 const openBreakerAvailability = 0.1;
 
 /** All factors but similarity, multiplied: 0 for an agent that cannot be reached. */

@@ -20,8 +20,8 @@ export interface SignedBy {
 }
 
 /**
- * Whose key must have signed, or `undefined` when the named key has no right to: then the record is refused. The
- * record is proof alone: nothing has to be looked up, so any node can check it, now or later within its life.
+ * Returns the key that must have signed a record, or `undefined` if the named key has no authority. It needs only the
+ * record itself, so any node can check it during the record's lifetime.
  */
 export function findSigner(record: SignedBy, context: AuthorityContext): Did | undefined {
   if (record.key === undefined) return record.agent as Did;

@@ -1,7 +1,6 @@
 /**
- * Remembers what records said. Form and signature of a record depend on its bytes alone, and a node gets the same
- * record by gossip and from neighbour after neighbour: it is parsed and its signature checked once. Time, mesh and
- * authority are judged anew each time.
+ * Caches parsed and signature-checked records, which a node receives repeatedly from gossip and neighbours. Time, mesh
+ * and authority are checked again on each receipt.
  */
 import type { Did } from '../protocol/brand.ts';
 import { toHex, utf8 } from '../protocol/bytes.ts';
@@ -11,7 +10,7 @@ import type { SealedBytes } from './sealed.ts';
 
 /** Records of one kind remembered, oldest first out: a few MiB. Judgement. */
 const recordsMaxDefault = 4_096;
-/** A record comes again within seconds, or is replaced by a newer one. Judgement. */
+/** Interval at which the cache is cleared. Duplicates arrive within seconds. */
 const keptMs = 300_000;
 
 export interface RecordMemoInit {
@@ -38,7 +37,7 @@ export class RecordMemo {
     return this.#byText.get(domain)?.get(text);
   }
 
-  /** Keep a record, and make sure that nobody changes it. */
+  /** Caches a record and freezes it. */
   keep<Body>(domain: SignatureDomain, text: string, sealed: SealedBytes<Body>): SealedBytes<Body> {
     const kept = Object.freeze({ ...sealed, body: freezeDeep(sealed.body) });
     const known = this.#byText.get(domain) ?? new Map<string, SealedBytes<unknown>>();
@@ -49,7 +48,7 @@ export class RecordMemo {
     return kept;
   }
 
-  /** Starts anew every few minutes; otherwise outdated records would pile up for days. */
+  /** Clears the cache every few minutes, so that outdated records do not accumulate. */
   sweep(nowMs: number): void {
     if (Math.abs(nowMs - this.#emptiedAtMs) < keptMs) return;
     this.#emptiedAtMs = nowMs;
@@ -69,7 +68,7 @@ export class RecordMemo {
     return toHex(hash(utf8(text)));
   }
 
-  /** The text that names the line of a record. A memo that many peers share gives them one. */
+  /** Computes a record's key. A cache shared by many simulated peers may intern it. */
   keyOf<Body extends object>(body: Body, make: (body: Body) => string): string {
     return make(body);
   }

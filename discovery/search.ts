@@ -22,13 +22,16 @@ import type { FlatVectorIndex, VectorHit } from './vector-index.ts';
 import type { VectorSource } from './vector-source.ts';
 import { chooseVersions, isShared } from './versions.ts';
 
-/** What a searcher knows of agents from experience. Every part is optional: strangers are neutral. */
+/** A searcher's experience with agents, as used for ranking. Unknown agents get neutral values. */
 export interface AgentStanding {
   /** 0 to 1; the newcomer's prior when nothing is known. */
   reputationOf(agent: Did, capability: string): number;
   /** 0 to 1; 0.5 for strangers. */
   affinityOf(agent: Did): number;
-  /** What the searcher's node gave the agent to do and still waits for, 0 to 1: its own load may not tell yet. */
+  /**
+   * The load, 0 to 1, from tasks that the searcher's node has sent to the agent. The agent's reported load may not
+   * include them yet.
+   */
   givenTo?(agent: Did): number;
   /** The searcher's last tasks at this agent all failed, a short while ago. */
   isBreakerOpen?(agent: Did): boolean;

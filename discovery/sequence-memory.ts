@@ -1,7 +1,7 @@
 /**
- * Remembers the highest sequence number ever seen of each line of records, so that an old record cannot come
- * back: not after an update, not after a withdrawal, not after a restart. A record that is held remembers itself, in
- * memory and on disk; an entry is kept from when it goes, or where an earlier record could outlive its protection.
+ * Prevents replay of old records by tracking the highest sequence number of each capability, across updates,
+ * withdrawals and restarts. A stored record serves as its own entry. A separate entry is needed once it is removed, or
+ * if an older version could outlive it.
  */
 
 import { compareText } from '../protocol/bytes.ts';
@@ -18,7 +18,9 @@ export interface SequenceEntry {
   readonly forgetAtMs: number;
 }
 
-/** `new`: take it. `same`: known. `old`: a rollback. `fork`: one sequence number was signed twice. `full`: no room. */
+/**
+ * `new`: accept. `same`: duplicate. `old`: rollback. `fork`: one sequence number was signed twice. `full`: at capacity.
+ */
 export type SequenceVerdict = 'new' | 'same' | 'old' | 'fork' | 'full';
 
 /** The newest record of a line, where it is held. */
@@ -52,7 +54,7 @@ export class SequenceMemory {
     this.#entriesMax = entriesMax;
   }
 
-  /** What a record with this number is to this reader. A `fork` that wins the tie answers `new`. */
+  /** Classifies a record by its sequence number. A fork that wins the tie-break counts as `new`. */
   judge(key: string, seq: number, id: string): SequenceVerdict {
     return this.judgeBeside(this.#held.sequenceOf(key), key, seq, id);
   }
@@ -68,8 +70,8 @@ export class SequenceMemory {
   }
 
   /**
-   * A new record is about to be held, and written to disk: from now on it remembers itself. What was remembered of
-   * its line goes, unless it protects for longer than the record and its own memory will.
+   * Call before storing a new record. It drops the separate entry, unless that protects for longer than the new record
+   * will.
    */
   taken(
     key: string,

@@ -1,4 +1,4 @@
-/** What every record of this folder shares: one byte form, one name by content, a total decoder. */
+/** Common code of all discovery records: canonical bytes, a content hash as id, and a decoder that never throws. */
 
 import type * as z from 'zod';
 import type { Did, Sha256 } from '../protocol/brand.ts';

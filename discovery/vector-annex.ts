@@ -47,7 +47,7 @@ export function decodeAnnex(bytes: Uint8Array, context: CheckContext): Checked<V
   return sealed.ok ? checkAnnex(sealed.value, context) : sealed;
 }
 
-/** What the form alone cannot say: mesh, time and signature. */
+/** Checks what the schema cannot: mesh, time and signature. */
 export function checkAnnex(sealed: SealedAnnex, context: CheckContext): Checked<Verified<SealedAnnex>> {
   const { body } = sealed;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The annex is for mesh ${body.mesh}.`, 'mesh');

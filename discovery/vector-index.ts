@@ -30,7 +30,7 @@ export interface VectorSearch<Payload> {
 /** Products of two int8 are at most 2¹⁴; 2,000 of them stay within the 26 bits that each half has. */
 const flatDimensionsMax = 2_000;
 const highPart = 2 ** 26;
-/** Rows of an index that begins: in a large mesh most hold the records of a few neighbours. It doubles. */
+/** Initial capacity, which doubles as needed. In a large mesh, most indexes hold only a few neighbours' records. */
 const rowsMin = 8;
 
 /** The exact, flat index: right to about 10⁵ rows. */

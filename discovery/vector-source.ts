@@ -1,4 +1,4 @@
-/** What the indexes need of an embedder that answers at once: the built-in one does. */
+/** The synchronous embedder interface that the indexes use. */
 export interface VectorSource {
   /** Names the embedding space, for example `builtin-1`. Vectors of different spaces are never compared. */
   readonly space: string;
@@ -11,7 +11,7 @@ export interface VectorSource {
   quantize(vector: Float32Array): Int8Array;
 }
 
-/** For what all nodes must agree on: the directory's buckets, and which claims oppose each other. */
+/** The embedder to use where all nodes must get the same result: DHT bucket keys and conflicts between claims. */
 export function commonOf(vectors: VectorSource): VectorSource {
   return vectors.common ?? vectors;
 }

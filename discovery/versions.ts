@@ -1,6 +1,6 @@
 /**
- * Versions of a service share its queries: one draw for each query, over all of them, so that a query meets the newcomer
- * or the version in use, and never neither.
+ * Splits traffic between versions of a service. Each query makes one random draw, so that it sees either the new or the
+ * current version, never neither.
  */
 import type { CapabilityRecord } from './capability-record.ts';
 
@@ -14,9 +14,8 @@ export function isShared({ version }: Versioned): boolean {
 const whole = 1_000_000;
 
 /**
- * Leave out what the query may not see; `draw` is from [0, 1). The shares lie beside each other on a line, in the order of
- * text and version, and the draw falls on one; a full line begins anew for the next service. Agents of one version stand
- * together.
+ * Filters results by traffic share, given a `draw` in [0, 1). Shares are laid out on the unit interval by text and
+ * version, wrapping around when full, and the draw selects one. Agents of one version share a segment.
  */
 export function chooseVersions<Found>(
   found: readonly Found[],

@@ -14,7 +14,7 @@ import type { IndexChoice } from './runtime/discovery/index.ts';
 
 export interface NodeInit extends TlsSettings, ModelSettings, MaintenanceSettings, ObservabilitySettings {
   readonly name: string;
-  /** Folder of everything that the node keeps. */
+  /** The node's data folder. */
   readonly data: string;
   readonly mesh: string;
   /** Addresses of the agents' socket and HTTP. */
@@ -28,7 +28,7 @@ export interface NodeInit extends TlsSettings, ModelSettings, MaintenanceSetting
   readonly relay: boolean;
   /** 64 hexadecimal digits, or empty for an open mesh. */
   readonly swarmKey: string;
-  /** DIDs of nodes whose tokens are good here too. @default none */
+  /** DIDs of nodes whose tokens this node also accepts. @default none */
   readonly operators?: readonly string[];
   /** DIDs of the nodes that may keep jobs and queues. @default any node */
   readonly keepers?: readonly string[];
@@ -47,11 +47,11 @@ export interface NodeInit extends TlsSettings, ModelSettings, MaintenanceSetting
   readonly gates?: readonly string[];
   /** Longest time in which a vote is expected to arrive, ms. @default 250 */
   readonly voteDelayMs?: number | undefined;
-  /** A Byzantine fault on purpose, for experiments and demonstrations; no setting leads here. */
+  /** Injects a Byzantine fault, for experiments and demonstrations. It has no corresponding setting. */
   readonly voteFault?: VoteFault | undefined;
-  /** Where records are kept and sought. @default 'gossip' */
+  /** The discovery index. @default 'gossip' */
   readonly index?: IndexChoice;
-  /** In what supporters of a claim must differ, where a space does not say. @default 'owner' */
+  /** How supporters of a claim must differ to count as independent, unless the space sets it. @default 'owner' */
   readonly independence?: 'owner' | 'model' | 'evidence';
   /** The model for dense vectors. @default 'builtin' */
   readonly embedder?: EmbedderChoice['kind'];
@@ -60,9 +60,9 @@ export interface NodeInit extends TlsSettings, ModelSettings, MaintenanceSetting
   readonly embedderModel?: string;
   readonly embedderKey?: string;
   readonly embedderModelsFolder?: string;
-  /** The disk refused: nothing may be acknowledged any more. */
+  /** Called when a disk write fails, after which the node must not acknowledge anything. */
   readonly onFatal: (error: unknown) => void;
-  /** Hears each event of the node, also after it began anew. */
+  /** Called for each event of the node, including after an internal restart. */
   readonly onEvent?: ((event: MeshEvent) => void) | undefined;
   /** Hosts that A2A's push notifications may go to. @default none */
   readonly webhooks?: readonly string[];

@@ -38,9 +38,9 @@ import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/presence/index.ts';
 
-/** Messages that `why` can go back over. Judgement: as many as events; about 400 bytes each on disk. */
+/** Messages retained for `why`: as many as events, at about 400 bytes each on disk. */
 const trailMessagesMax = 20_000;
-/** Texts whose vectors are at hand. Judgement: what is asked again is asked soon; each holds 1.3 KB. */
+/** Size of the vector cache, at 1.3 KB per text. Repeated queries usually recur soon. */
 const embeddedTextsMax = 1_000;
 
 export interface RunningNode extends OwnTokens {
@@ -57,8 +57,8 @@ export interface RunningNode extends OwnTokens {
 }
 
 /**
- * Start a node. When the machine's clock is set back, the node begins anew on its data and its ports: what it planned
- * by the wrong time would wait for as long as that was off. Its agents attach again.
+ * Starts a node. If the system clock is set back, the node restarts internally with the same data and ports, because
+ * its timers would otherwise be late by that amount. Its agents then reattach.
  * @throws AmpError AMP-1302 when the data folder is in use, AMP-1501 for settings that cannot work.
  */
 export async function startNode(given: NodeInit): Promise<RunningNode> {
@@ -121,7 +121,7 @@ type StartedNode = Omit<RunningNode, 'onDetachedWork'>;
 
 async function startOnce(init: NodeInit, hooks: NodeHooks): Promise<StartedNode> {
   mkdirSync(init.data, { recursive: true, mode: 0o700 });
-  // First of all: on a full disk it makes the room without which no record is written.
+  // Open the blob store first: on a full disk it frees the space that the database needs.
   const blobs = createBlobStore({ folder: join(init.data, 'blobs'), bytesMax: init.blobStoreBytesMax });
   const store = openSqliteStore({ file: join(init.data, 'node.sqlite') });
   try {
@@ -248,7 +248,7 @@ async function startOn(
     { meshId, bytesMax: init.blobBytesMax },
   );
   await exchange.start();
-  // Kept where its reader lives, so that it is there when the reader is, whoever is gone by then.
+  // Prefetch long content to the receiver's node, so that it is available even if the sender has gone.
   fetchLong = (sha256, from) => void exchange.fetch(sha256, from).catch(() => undefined);
   const channels = createChannelService({
     channelTransport: createLibp2pChannelTransport(transport, { meshId }),

@@ -1,9 +1,12 @@
-/** Tells the node which letters have arrived: at once, but for express letters in quick succession, which share a receipt. */
+/**
+ * Acknowledges received messages to the node: immediately, except that express messages in quick succession share a
+ * receipt.
+ */
 import type { Envelope } from '../../protocol/messages.ts';
 import { isExpress } from '../../protocol/own-marks.ts';
 
 const gatherMs = 50;
-/** Far below what a node hands out unacknowledged, also when the letters are long. */
+/** Most ids per receipt. It is far below the node's limit of unacknowledged messages, even for large ones. */
 const gatheredMax = 8;
 
 export function createAcknowledger(send: (receipt: object) => void) {

@@ -8,7 +8,7 @@ export interface AgentKey {
   readonly did: Did;
   /** 64 bytes. */
   sign(bytes: Uint8Array): Promise<Uint8Array>;
-  /** The private key as text, to keep in a file that only its owner reads. */
+  /** Exports the key pair as text. Store it in a file that only its owner can read. */
   export(): Promise<string>;
 }
 
@@ -20,8 +20,8 @@ export async function createAgentKey(): Promise<AgentKey> {
 }
 
 /**
- * Read a key that {@link AgentKey.export} wrote.
- * @throws AmpError AMP-1103 for a text that is none.
+ * Reads a key written by {@link AgentKey.export}.
+ * @throws AmpError AMP-1103 if the text is not a key.
  */
 export async function readAgentKey(text: string): Promise<AgentKey> {
   const [publicText, privateText] = text.trim().split('.');
@@ -36,7 +36,7 @@ export async function readAgentKey(text: string): Promise<AgentKey> {
 }
 
 function wrap(privateKey: CryptoKey, publicKey: Uint8Array): AgentKey {
-  // In Node, WebCrypto's way to a pool thread and back costs more than the signature.
+  // In Node.js, sign synchronously: WebCrypto's round trip to the thread pool costs more than the signature.
   const inNode = globalThis.process?.getBuiltinModule?.('node:crypto');
   const key = inNode?.KeyObject.from(privateKey);
   return {

@@ -1,6 +1,6 @@
 /**
- * Where an agent keeps what must survive its own restart: promises made, numbers given out. Synchronous, so that a
- * write is durable before the message that depends on it leaves.
+ * Storage for agent state that must survive a restart, such as accepted work and fencing numbers. It is synchronous, so
+ * that a write is durable before any message that depends on it is sent.
  */
 import type { Store } from '../../protocol/ports.ts';
 
@@ -12,7 +12,7 @@ export interface AgentStore {
   keys(bucket: string): readonly string[];
 }
 
-/** Lives as long as the program. */
+/** Creates an in-memory store, whose contents are lost when the program ends. */
 export function createMemoryStore(): AgentStore {
   const buckets = new Map<string, Map<string, string>>();
   return {
@@ -27,7 +27,7 @@ export function createMemoryStore(): AgentStore {
   };
 }
 
-/** On the storage port, as `openSqliteStore` of a node's adapters implements it. */
+/** Adapts a node's `Store` port, such as `openSqliteStore`, to an {@link AgentStore}. */
 export function fromStore(store: Store): AgentStore {
   return {
     load(bucket, key) {
@@ -39,7 +39,7 @@ export function fromStore(store: Store): AgentStore {
   };
 }
 
-/** What a browser's `localStorage` offers of itself. */
+/** The part of the browser's `localStorage` API that is used. */
 export interface StorageLike {
   readonly length: number;
   key(index: number): string | null;

@@ -1,4 +1,4 @@
-/** What an agent offers to its program, and what it is told. */
+/** The public types of a connected agent: its options, methods and events. */
 import type { Did } from '../../protocol/brand.ts';
 import type { ChannelEnvelope } from '../../protocol/channel/index.ts';
 import type { AmpError } from '../../protocol/errors.ts';
@@ -11,9 +11,9 @@ import type { BlobClient } from './blobs.ts';
 import type { NodeAddress, Welcome } from './connection.ts';
 import type { Queries } from './queries.ts';
 
-/** A message as it is handed to an agent: the signed envelope, and what the node says beside it. */
+/** A message as an agent receives it: the signed envelope plus the node's delivery metadata. */
 export type Delivered = { [Type in EnvelopeType]: DeliveredOf<Type> }[EnvelopeType];
-/** One flat object type, not an intersection: the compiler then tells the types of a union apart by `type` alone. */
+/** A flat object type instead of an intersection, so that the compiler can discriminate the union by `type`. */
 export type DeliveredOf<Type extends EnvelopeType> = Flat<EnvelopeOf<Type> & DeliveryFacts>;
 type Flat<Shape> = { [Field in keyof Shape]: Shape[Field] };
 
@@ -22,7 +22,7 @@ interface DeliveryFacts {
     readonly redelivered?: boolean;
     readonly history?: boolean;
     readonly similarity?: number;
-    /** Long content is in its place; this is what its author signed there. */
+    /** If long content was fetched from a blob and inlined, this holds the original fields that the author signed. */
     readonly signed?: Readonly<Record<string, unknown>>;
   };
 }
@@ -49,9 +49,9 @@ export interface AgentInit {
   readonly name: string;
   /** The agent's own key; without one the node hosts the agent and holds its key. */
   readonly key?: AgentKey;
-  /** The resume secret of a hosted agent. Without it the client keeps and finds it itself. */
+  /** The resume secret of a hosted agent. If omitted, the client stores and looks it up automatically. */
   readonly resume?: string;
-  /** Where the client keeps it. @default files in `$AMPMESH_HOME/agents`; nowhere in a browser */
+  /** Where the client stores resume secrets. @default files in `$AMPMESH_HOME/agents`; nowhere in a browser */
   readonly store?: AgentStore;
   readonly capabilities?: readonly CapabilityAnnouncement[];
   /** Least similarity at which a broadcast wakes this agent. */
@@ -61,16 +61,16 @@ export interface AgentInit {
   readonly reachMs?: number;
   /** The key is used for this one program, so the mesh forgets the agent when it closes. @default false */
   readonly transient?: boolean;
-  /** Hears all that the node says, once, from the welcome on: also what comes before anybody can listen. */
+  /** Called once for every message from the node, starting with the welcome, before any listener can be added. */
   readonly hear?: (message: Readonly<Record<string, unknown>>) => void;
 }
 
-/** What an agent says: like an envelope, without what is filled in. */
+/** An outgoing message: an envelope without the fields that the client or node fills in. */
 export type Saying = Draft;
 
 export interface AgentEvents {
   message: (message: Delivered) => void;
-  /** This agent said something: what was said, as it left. */
+  /** This agent sent a message. */
   sent: (message: Envelope) => void;
   receipt: (receipt: Receipt) => void;
   /** The node refused something, or warns. */
@@ -80,14 +80,14 @@ export interface AgentEvents {
   down: (reason: string) => void;
   /** No node can be reached any more. */
   lost: (error: AmpError) => void;
-  /** Called once, when no node can be reached any more or the agent was closed. */
+  /** Emitted once, when no node is reachable any more or the agent was closed. */
   over: (error: AmpError) => void;
   /** A member record of a space. */
   members: (record: Members) => void;
   event: (subscription: string, event: Record<string, unknown>) => void;
-  /** A word of a direct channel. */
+  /** A message on a direct channel. */
   channel: (message: ChannelEnvelope) => void;
-  /** A word of the node's replica of a space, for a copy of it. */
+  /** A sync message from the node's replica of a space, for the agent's local copy. */
   sync: (body: Record<string, unknown>) => void;
 }
 
@@ -100,19 +100,22 @@ export interface Agent extends Queries {
   readonly isUp: boolean;
   /** The node that it is attached to, or was last. */
   readonly node: Did;
-  /** What that node says it can do. */
+  /** The features that the node advertises. */
   readonly nodeFeatures?: readonly string[];
   readonly blobs: BlobClient;
   /** What it announces. */
   readonly capabilities: readonly CapabilityAnnouncement[];
-  /** Hear something; the answer ends it. */
+  /** Adds an event listener. Returns a function that removes it. */
   on<Name extends keyof AgentEvents>(name: Name, listener: NoInfer<AgentEvents[Name]>): () => void;
   /**
-   * Say something. Resolves with the message's id once the node has it for good.
-   * @throws AmpError what the node answered when it refused.
+   * Sends a message. Resolves with its id once the node has stored it durably.
+   * @throws AmpError the node's error if it rejects the message.
    */
   send(saying: Saying): Promise<string>;
-  /** Say something that nobody keeps, such as a channel's words; false when there is no connection, or when it is not wanted, once it is signed. */
+  /**
+   * Sends a message that is neither stored nor retried, such as channel data. Resolves with false if there is no
+   * connection, or if `isStillWanted` returns false after signing.
+   */
   sendUnkept(saying: Saying, isStillWanted?: () => boolean): Promise<boolean>;
   broadcast(query: string, rest?: Partial<Extract<Saying, { type: 'broadcast' }>>): Promise<string>;
   propose(
@@ -124,10 +127,10 @@ export interface Agent extends Queries {
     content: string | Record<string, unknown>,
     rest?: Partial<Extract<Saying, { type: 'build_on' }>>,
   ): Promise<string>;
-  /** Announce a capability, or change one. @throws AmpError AMP-1002 for one that no node takes. */
+  /** Announces or updates a capability. @throws AmpError AMP-1002 if it is invalid. */
   announce(capability: CapabilityAnnouncement): void;
   withdraw(capability: string): void;
-  /** Ask the node something that no other method asks: `space`, `mail`, `heads`, … */
+  /** Sends a raw query to the node, for kinds without a dedicated method: `space`, `mail`, `heads`, … */
   query(
     what: string,
     text?: string,
@@ -139,17 +142,17 @@ export interface Agent extends Queries {
    */
   askNode(message: { readonly type: string } & Record<string, unknown>): Promise<Record<string, unknown>>;
   subscribe(filter: Record<string, unknown>, listener: (event: Record<string, unknown>) => void): () => void;
-  /** A queue that the mesh keeps, by name. */
+  /** Opens a durable, replicated task queue by name. */
   queue<Value = unknown, Result = unknown>(name: string, init?: QueueInit): Queue<Value, Result>;
-  /** Tell the sender that its message was worked off. */
+  /** Sends a `processed` receipt to the sender of a message. */
   confirmProcessed(id: string): void;
   /** Send a member record along, so that a node learns of a space. */
   showRecords(records: readonly object[]): void;
   /** Sign with the agent's own key; `undefined` for a hosted agent, whose key is the node's. */
   sign(bytes: Uint8Array): Promise<Uint8Array | undefined>;
-  /** Say something to the node only, such as a vote; false when there is no connection just now. */
+  /** Sends a message to the node itself, such as a vote. Returns false if there is no connection. */
   tellNode(message: Readonly<Record<string, unknown>>): boolean;
-  /** Tell whoever listens for `error`: for what fails beside the work of the agent. */
+  /** Emits an `error` event, for background failures that no caller awaits. */
   report(error: AmpError): void;
   /** Waits up to 3 s until the node has accepted all messages that are being sent. `close` drops those that it has not. */
   flush(): Promise<void>;

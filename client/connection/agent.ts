@@ -1,4 +1,4 @@
-/** One agent in the mesh: says, hears, asks, works, and keeps its messages until they are delivered. */
+/** Connects an agent to the mesh. It sends and receives messages, and retains sent ones until they are delivered. */
 import { type ChannelEnvelope, isChannelType } from '../../protocol/channel/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
@@ -40,7 +40,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
   const seen = new Set<string>();
   let requestNumber = 0;
   let current: Welcome | undefined;
-  /** Why nothing can be said any more. */
+  /** The error that ended the agent. Once it is set, nothing can be sent. */
   let over: AmpError | undefined;
 
   const connection: Connection = openConnection({
@@ -58,7 +58,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     onDown: (reason) => emit('down', reason),
     onLost(error) {
       end(error);
-      // A program that only watches errors must hear of this one.
+      // Fall back to `error`, so that a program without a `lost` listener still learns of it.
       emit(listeners.has('lost') ? 'lost' : 'error', error);
     },
   });
@@ -106,7 +106,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     emit('up', welcome);
     for (const [subscription, { filter }] of subscriptions)
       connection.send({ type: 'subscribe', subscription, filter });
-    // Signed messages are the same bytes again: whoever has them already takes them once.
+    // Resend pending messages. Their ids are unchanged, so receivers deduplicate them.
     const waiting = outbox.messages();
     for (const message of waiting) if (longReferenceOf(message) === undefined) sayAgain(message);
     if (isFirst) return;
@@ -119,7 +119,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
       .then(() => waiting.filter((message) => longReferenceOf(message) !== undefined).forEach(sayAgain));
   }
 
-  /** Another node may take less than the last one. */
+  /** Resends a message. It can be rejected if the new node has a lower size limit. */
   function sayAgain(message: Envelope | Draft): void {
     try {
       connection.send(message);
@@ -135,7 +135,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     if (message.type !== 'ping' && message.type !== 'pong') init.hear?.(message);
   }
 
-  /** Put long content in its place; what its author says meanwhile waits for it. */
+  /** Fetches and inlines long content. Later messages of the same sender wait for it, to preserve order. */
   function open(message: Delivered, next: (message: Delivered) => void): void {
     const isWhole = longReferenceOf(message) === undefined || seen.has(message.id);
     order.pass(message.from, isWhole ? message : openLong(message), next);
@@ -170,7 +170,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
       case 'ping':
         return void connection.send({ type: 'pong', nonce: message.nonce });
       default:
-        // Anything else is a word of a newer node to newer clients.
+        // Ignore unknown message types, which newer nodes may send.
         if (isChannelType(String(message.type))) emit('channel', message as ChannelEnvelope);
     }
   }
@@ -228,7 +228,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     });
     if (over !== undefined) throw over;
     const accepted = outbox.add(message, id);
-    // Once an ordinary answer is accepted, what it answers does not come again.
+    // Acknowledge first, so that a request is not redelivered after its reply has been accepted.
     if (!isExpress(message)) acknowledger.flush();
     connection.send(message);
     emit('sent', { at: sealer.latestAt, ...whole, from: agent.did } as Envelope);
@@ -250,7 +250,10 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     return answer.promise.finally(() => clearTimeout(timer));
   }
 
-  /** What is too much is told like a refusal of the node: whoever says it may wait for nothing. */
+  /**
+   * Reports an oversized message as an `error` event, like a rejection by the node, because the caller may await
+   * nothing.
+   */
   function tellNode(message: Readonly<Record<string, unknown>>): boolean {
     try {
       return connection.send(message);

@@ -1,6 +1,6 @@
 import type { CapabilityAnnouncement } from './agent-types.ts';
 
-/** What the agent can do, by name, as nodes are told at each join. */
+/** Tracks the agent's capabilities by name, to announce them at each join. */
 export function createAnnouncements(given: readonly CapabilityAnnouncement[]) {
   const known = new Map<string, readonly CapabilityAnnouncement[]>();
   const add = (one: CapabilityAnnouncement): void => {
@@ -11,7 +11,7 @@ export function createAnnouncements(given: readonly CapabilityAnnouncement[]) {
   return {
     add,
     remove: (name: string) => void known.delete(name),
-    /** What the node refused is not told again; what was said before it still holds. */
+    /** Drops an announcement that the node rejected, and reverts to the previous version if there is one. */
     refused(name: string) {
       const [, before] = known.get(name) ?? [];
       if (before === undefined) known.delete(name);

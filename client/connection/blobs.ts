@@ -5,23 +5,23 @@ import type { FileReference } from '../../protocol/messages.ts';
 import type { NodeAddress } from './connection.ts';
 
 export interface BlobClient {
-  /** Keep bytes at the node; the answer is what a message attaches. */
+  /** Uploads bytes to the node and returns a reference to attach to a message. */
   put(name: string, mediaType: string, bytes: Uint8Array): Promise<FileReference>;
   /** Fetch a file, from whichever node has it; `from` is the agent that mentioned it. */
   get(file: Pick<FileReference, 'sha256'>, from?: string): Promise<Uint8Array>;
-  /** After a re-attachment: what was kept at the old node goes to the new one too. */
+  /** Uploads this agent's recent files again, after it has moved to another node. */
   restore(): Promise<void>;
-  /** Where the bytes can be streamed to and from, with the header that opens it. */
+  /** The URL and authorization header for streaming a blob. */
   address(sha256: string): { readonly url: string; readonly authorization: string };
 }
 
-/** Bytes of own files kept for {@link BlobClient.restore}; the oldest give way. */
+/** Total size of uploaded files retained for {@link BlobClient.restore}. The oldest are evicted first. */
 const ownBytesMax = 32 * 1024 * 1024;
 const triesMax = 4;
 const retryMs = 500;
 
 export function createBlobClient(node: () => NodeAddress): BlobClient {
-  /** What this agent put, so that a node that dies takes nothing along. */
+  /** This agent's uploads, retained in case their node fails. */
   const own = new Map<string, Uint8Array>();
   let ownBytes = 0;
 
@@ -44,7 +44,7 @@ export function createBlobClient(node: () => NodeAddress): BlobClient {
     };
   }
 
-  /** A node may just have died: the agent is attached to another one in a moment. */
+  /** Sends an HTTP request with retries, because the agent may be moving to another node after a failure. */
   async function request(sha256: string, query: string, init: RequestInit): Promise<Response> {
     let problem: unknown;
     for (let attempt = 0; attempt < triesMax; attempt++) {

@@ -1,6 +1,6 @@
 /**
- * The socket to a node: joins, rejoins elsewhere when a node dies, and keeps what was not delivered until it is.
- * Uses the platform's own WebSocket, in Node and in a browser.
+ * The WebSocket connection to a node. It joins, and fails over to another node when one is lost. It uses the platform's
+ * WebSocket, in Node.js and in browsers.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url, readUtf8, toBase64Url, utf8 } from '../../protocol/bytes.ts';
@@ -19,7 +19,7 @@ export interface NodeAddress {
 }
 
 export interface ConnectionInit {
-  /** Nodes to attach to, tried in order, round and round. */
+  /** Nodes to attach to, tried round-robin. */
   readonly nodes: readonly NodeAddress[];
   readonly name: string;
   /** With a key the agent is sovereign: it may re-attach to another node. */
@@ -49,7 +49,7 @@ export interface Welcome {
   readonly resume?: string;
   readonly seq: number;
   readonly features?: readonly string[];
-  /** What the node takes, by name. */
+  /** The node's limits, by name. */
   readonly limits?: Readonly<Record<string, number>>;
 }
 
@@ -57,11 +57,14 @@ export interface Connection {
   /** Resolves with the first welcome. */
   readonly ready: Promise<Welcome>;
   readonly isUp: boolean;
-  /** Resolves when the agent is attached, at once when it is; rejects when that will not be again. */
+  /** Resolves once the agent is attached. Rejects if the connection has ended permanently. */
   whenUp(): Promise<void>;
   /** The node that the agent is attached to now. */
   node(): NodeAddress;
-  /** False when there is no connection just now. @throws AmpError AMP-1002 for more than the node takes at once. */
+  /**
+   * Sends a message. Returns false if there is no connection. @throws AmpError AMP-1002 if it exceeds the node's size
+   * limit.
+   */
   send(message: object): boolean;
   close(): void;
 }
@@ -69,14 +72,19 @@ export interface Connection {
 const subprotocol = 'amp.v1.json';
 const retryFirstMs = 100;
 const retryCapMs = 2_000;
-/** Who was not let in by then tries the next node. After each time twice as long: a busy machine is late, not gone. */
+/**
+ * Join timeout, after which the next node is tried. It doubles after each timeout, because the node may only be busy.
+ */
 const joinTimeoutMs = 5_000;
 const joinTimeoutCapMs = 30_000;
-/** Nodes that are late are tried for so many times as long as nodes that refuse. */
+/** The reconnect time limit is multiplied by this if nodes time out instead of refusing the connection. */
 const lateFactor = 2;
 /** What a join may name; further capabilities are announced one by one. */
 const joinCapabilitiesMax = 32;
-/** A silent node is pinged at each look and left after so many; the time in which this program stood still does not count. */
+/**
+ * A silent node is pinged at each interval and abandoned after `silentLooksMax` intervals. Counting intervals excludes
+ * time during which this process was suspended.
+ */
 const heartbeat = { everyMs: 10_000, silentLooksMax: 4, nonce: 'amp/heartbeat' };
 
 export function openConnection(init: ConnectionInit): Connection {
@@ -119,7 +127,7 @@ export function openConnection(init: ConnectionInit): Connection {
     );
     opened.addEventListener('open', () => {
       const resume = init.key === undefined ? init.secrets.of(node().url) : undefined;
-      // The welcome of a new hosted agent brings the only key to its name: giving up early would lose the name.
+      // A new hosted agent gets its resume secret only in the welcome, so wait longer: giving up would lose its name.
       if (init.key === undefined && resume === undefined && opened === socket) {
         clearTimeout(joinTimer);
         joinTimer = setTimeout(leave, joinTimeoutCapMs, opened, 'no welcome in time');
@@ -147,7 +155,7 @@ export function openConnection(init: ConnectionInit): Connection {
     opened.addEventListener('error', () => leave(opened, 'connection closed'));
   }
 
-  /** At once: of a machine that is gone, no `close` ever comes. */
+  /** Abandons a socket without waiting for its `close` event, which never fires if the host is gone. */
   function leave(opened: WebSocket, reason: string): void {
     if (opened !== socket) return;
     goDown(reason);
@@ -177,7 +185,7 @@ export function openConnection(init: ConnectionInit): Connection {
     // At the join, and again before the attachment ends.
     if (message.type === 'sign_request') return void sign(opened, message);
     if (isUp) {
-      // Another program is this agent now: to come back would take it away again, and so on for ever.
+      // Another program has taken over this identity. Do not reconnect, or the two would displace each other forever.
       if (message.type === 'error' && message.code === 'AMP-1209') lastRefusal = toError(message);
       return init.onMessage(message);
     }
@@ -189,7 +197,7 @@ export function openConnection(init: ConnectionInit): Connection {
     if (message.type === 'error') lastRefusal = toError(message);
   }
 
-  /** Sign an attachment, and nothing else that a node may present. */
+  /** Signs the node's request only if it is an attachment record, so that a node cannot get arbitrary data signed. */
   async function sign(opened: WebSocket, message: Record<string, unknown>): Promise<void> {
     const bytes = fromBase64Url(String(message.bytes));
     const text = bytes === undefined ? undefined : readUtf8(bytes);
@@ -269,7 +277,7 @@ export function openConnection(init: ConnectionInit): Connection {
   function send(message: object): boolean {
     if (!isUp || socket === undefined) return false;
     const text = JSON.stringify(message);
-    // A longer one would cost the connection, and again each time that it is sent.
+    // The node would close the connection on an oversized message, and again on every resend.
     if (text.length * 3 > messageBytesMax && utf8(text).length > messageBytesMax) {
       const what = `The message has more than ${messageBytesMax} bytes.`;
       throw new AmpError('AMP-1002', what, { bytesMax: messageBytesMax });
@@ -298,7 +306,7 @@ export function openConnection(init: ConnectionInit): Connection {
   };
 }
 
-/** Refusals of a join that trying again cannot mend: what was said, the token, the name, another connection. */
+/** Join errors that a retry cannot fix: an invalid request, token or name, or a takeover by another connection. */
 const fatal = new Set<ErrorCode>([
   ...(['AMP-1002', 'AMP-1003', 'AMP-1004', 'AMP-1005', 'AMP-1009'] as const),
   ...(['AMP-1202', 'AMP-1205', 'AMP-1209', 'AMP-1212'] as const),

@@ -1,4 +1,4 @@
-/** An agent's line to the mesh: socket, join and re-attachment, keys, what it keeps, and files. */
+/** An agent's connection to the mesh: socket, join and failover, keys, local storage and files. */
 
 export { sha256 } from '@noble/hashes/sha2.js';
 export { connectAgent } from './agent.ts';

@@ -1,4 +1,4 @@
-/** What the shells of the team machines share: timers, hashing. */
+/** Timers and hashing shared by the code that runs the team state machines. */
 import { sha256 } from '@noble/hashes/sha2.js';
 
 export type TeamContent = string | Record<string, unknown>;
@@ -37,7 +37,7 @@ export function createMachineTimers(fire: (timer: string) => void): MachineTimer
 
 const delayMsMax = 2 ** 31 - 1;
 
-/** An error's own words, short enough for a message's line. */
+/** An error's message, truncated to fit the `reason` field of a protocol message. */
 export function reasonOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error);
   return text.slice(0, reasonLengthMax) || 'failed';

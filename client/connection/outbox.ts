@@ -1,18 +1,21 @@
-/** What an agent said and nobody has settled: promised to whoever said it, and kept for another node. */
+/**
+ * Sent messages that are not yet settled. The outbox resolves their senders' promises and resends them after a
+ * failover.
+ */
 import type { AmpError } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { Draft, Envelope } from '../../protocol/messages.ts';
 
 export interface Outbox {
-  /** Resolves with the id once a node has the message for good; rejects when it is refused, or over. */
+  /** Resolves with the id once a node has stored the message. Rejects if the node refuses it or the agent ends. */
   add(message: Envelope | Draft, id: string): Promise<string>;
-  /** `isSettled`: it need not be said again. */
+  /** Records that the node accepted a message. With `isSettled`, it no longer needs to be resent. */
   accepted(id: string, isSettled: boolean): void;
-  /** Never said again. */
+  /** Rejects the sender's promise and drops the message. */
   refused(id: string, error: AmpError): void;
-  /** No node will answer any more. */
+  /** Rejects all pending messages, because the connection has ended permanently. */
   end(error: AmpError): void;
-  /** In the order in which they were said. */
+  /** The messages to resend, in their original order. */
   messages(): readonly (Envelope | Draft)[];
 }
 
@@ -30,7 +33,7 @@ const acceptedMs = 120_000;
 /** Time for a message to reach a busy node. */
 const wayMs = 2_000;
 
-/** What a node has accepted and has expired since would only come back as an error. */
+/** False for an accepted message that has expired or is about to. Resending it would only cause an error. */
 function isWorthSaying({ message, isAccepted, sentAtMs }: Pending): boolean {
   const leftMs = (message.at ?? sentAtMs) + (message.ttlMs ?? limits.ttlDefaultMs) - Date.now();
   return !isAccepted || leftMs > wayMs;
@@ -59,7 +62,7 @@ export function createOutbox(): Outbox {
       if (pending === undefined) return;
       pending.isAccepted = true;
       pending.answer.resolve(id);
-      // What was said to a space may be missing at the next node, whoever has it.
+      // Retain messages to a space even after delivery, because the next node may not have them.
       const isInSpace = 'space' in pending.message && pending.message.space !== undefined;
       if (isSettled && !isInSpace) pendings.delete(id);
     },

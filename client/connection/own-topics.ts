@@ -1,16 +1,22 @@
-/** Topics that agents name: whoever listens just then hears it. What must not be missed goes into a queue. */
+/**
+ * Publish/subscribe on user-defined topics. Only current subscribers receive a message; use a queue if it must not be
+ * missed.
+ */
 import { AmpError } from '../../protocol/errors.ts';
 import { isOwnTopic, topicMark } from '../../protocol/own-marks.ts';
 import type { Agent, DeliveredOf } from './agent-types.ts';
 
 export interface OwnTopic {
-  /** Resolves with the message's id. Its author does not hear it. */
+  /** Publishes a message and resolves with its id. The publisher does not receive it. */
   publish(content: string | Record<string, unknown>): Promise<string>;
-  /** Until the answer is called, also after a change of node. */
+  /** Subscribes until the returned function is called. The subscription survives a failover. */
   subscribe(listener: (message: DeliveredOf<'proposal'> & { readonly topic: string }) => void): () => void;
 }
 
-/** For the whole mesh, or for the members of `space`. To listen, `builds/*` stands for all that begin so. */
+/**
+ * Opens a topic for the whole mesh, or for the members of `space`. Subscribers may use a prefix pattern such as
+ * `builds/*`.
+ */
 export function openTopic(agent: Agent, topic: string, place: { readonly space?: string } = {}): OwnTopic {
   const what = `"${topic}" is no topic: up to 128 letters, digits and _./:- but not messages, events, graph or document.`;
   if (!isOwnTopic(topic)) throw new AmpError('AMP-1005', what, { path: 'topic' });

@@ -1,4 +1,4 @@
-/** What a program asks its node about the mesh, and what it is answered. */
+/** Queries about the mesh that an agent can send to its node, and their result types. */
 
 import type { Did, NodeId } from '../../protocol/brand.ts';
 import type { Envelope } from '../../protocol/messages.ts';
@@ -7,7 +7,7 @@ import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 export interface DiscoverInit {
   /** Agents for each skill. */
   readonly limit?: number;
-  /** Least similarity of what an agent says it can do, 0 to 1. */
+  /** Minimum similarity between the skill and an agent's capability, 0 to 1. */
   readonly similarityMin?: number;
   /** Agents to leave out. */
   readonly without?: readonly Did[];
@@ -31,7 +31,7 @@ export interface FoundAgent {
   readonly capability: string;
   /** The product of the factors. */
   readonly score: number;
-  /** False when the similarity is so low that it may be chance. Nodes of earlier releases do not say. */
+  /** False if the similarity is so low that it may be coincidental. Older nodes omit it. */
   readonly isFit?: boolean;
   /** Each from 0 to 1. */
   readonly factors: {
@@ -53,24 +53,24 @@ export interface AttachedAgent {
   readonly did: Did;
   readonly name: string;
   readonly node: NodeId;
-  /** Whether that is the node which answers. */
+  /** Whether the agent is attached to the node that answered the query. */
   readonly isHere: boolean;
   readonly isOnline: boolean;
   readonly capabilities: readonly string[];
-  /** Of the capabilities that name one. */
+  /** The versions of the capabilities that declare one. */
   readonly versions?: readonly string[];
   /** When its attachment ends unless it is renewed, Unix ms. */
   readonly expiresAt: number;
 }
 
 export interface Queries {
-  /** Who can do this, by meaning? Several skills get an answer each. */
+  /** Finds agents by semantic search. Returns one result per skill. */
   discover(skills: string | readonly string[], init?: DiscoverInit): Promise<readonly FoundSkill[]>;
   /** Agents that the node knows; only `named` ones when given. */
   listAgents(named?: readonly Did[]): Promise<readonly AttachedAgent[]>;
   /** Nodes that the node is connected with. */
   listPeers(): Promise<readonly NodeId[]>;
-  /** What was said lately in a thread, as far as it passed the node. */
+  /** Recent messages of a thread, limited to those that passed through this node. */
   readThread(thread: string): Promise<readonly Envelope[]>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The secrets by which nodes know their hosted agents again. An agent that starts again under its name is the same
- * agent: in Node its secrets lie in `$AMPMESH_HOME/agents`, in a browser only where a store is given.
+ * The secrets with which hosted agents reclaim their identity after a restart. In Node.js they are stored in
+ * `$AMPMESH_HOME/agents`; in a browser, only if a store is given.
  */
 import type { AgentStore } from './agent-store.ts';
 
@@ -8,7 +8,7 @@ export interface ResumeSecrets {
   /** For the node at this address. */
   of(url: string): string | undefined;
   keep(url: string, secret: string): void;
-  /** The agent is over: another program may be it now. */
+  /** Releases the identity when the agent ends, so that another program can use it. */
   release(): void;
 }
 
@@ -50,7 +50,7 @@ function shelfIn(store: AgentStore): Shelf {
   };
 }
 
-/** Files that only their owner reads; `undefined` outside of Node. One program at a time is the agent of a file. */
+/** Stores secrets in owner-only files, each used by one program at a time. Returns `undefined` outside Node.js. */
 function openFiles(): Shelf | undefined {
   const host = typeof process === 'undefined' ? undefined : process;
   const fs = host?.getBuiltinModule?.('node:fs');

@@ -1,11 +1,9 @@
 /**
- * A behaviour as a real agent: the object that the simulator calls, on a socket. What it may rely on is the same, so
- * that what a simulation shows is shown of the agent that runs.
- * - The node keeps the agent's key and completes and signs what it says, as a simulated node does.
- * - Nothing is said while there is no connection; after a node came back, `start` is called again and alarms set before
- *   are forgotten.
- * - Clock, alarms and randomness are the machine's. A real node also limits the rate of messages (AMP-1203), which the
- *   agent hears as an `error`.
+ * Runs a simulator behaviour as a real agent on a socket, with the same guarantees as in a simulation:
+ * - The node holds the agent's key, and completes and signs its messages.
+ * - Nothing is sent while disconnected. After a reconnect, `start` is called again and earlier alarms are dropped.
+ * - Clock, alarms and randomness are real. A real node also limits the message rate (AMP-1203), which the agent
+ *   receives as an `error`.
  */
 import type { Behaviour, BehaviourContext, Heard, Said } from '../../protocol/behaviour.ts';
 import type { Did } from '../../protocol/brand.ts';
@@ -20,13 +18,13 @@ export interface RunBehaviourInit extends Omit<AgentInit, 'key' | 'capabilities'
   /** Number of the agent, from 0, and of all agents on all machines together. */
   readonly index: number;
   readonly agentCount: number;
-  /** What the behaviour counts. */
+  /** Called when the behaviour increments a counter. */
   readonly count?: (figure: string, amount: number) => void;
-  /** What holds of the agent from now on. */
+  /** Called when the behaviour sets a measurement. */
   readonly measure?: (figure: string, value: number) => void;
   /** Default nobody. */
   readonly neighbours?: () => readonly Did[];
-  /** Watches what the agent says and hears; alarms are not among it. */
+  /** Observers of sent and received messages, excluding alarms. */
   readonly said?: (message: Said & { readonly id: string }) => void;
   readonly heard?: (message: Heard) => void;
   /** The agent has stopped: its behaviour threw (AMP-1907), or no node can be reached any more. */
@@ -48,7 +46,7 @@ const timerMsMax = 2 ** 31 - 1;
 export async function runBehaviour(init: RunBehaviourInit): Promise<RunningBehaviour> {
   const { behaviour, index, agentCount } = init;
   const timers = new Set<ReturnType<typeof setTimeout>>();
-  /** What the node says before the agent could start. */
+  /** Messages received before the behaviour has started. */
   let early: Heard[] | undefined = [];
   let hasEnded = false;
   let latestMs = 0;
@@ -160,7 +158,7 @@ function pickAgentInit({
   };
 }
 
-/** What was thrown and the place in the behaviour's own file, the first one of the stack. */
+/** Describes an error with the first source location of its stack. */
 function placeOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const place = /\n\s+at (?:.*\()?(?:file:\/\/)?([^()\s]+:\d+:\d+)/.exec(error.stack ?? '')?.[1];

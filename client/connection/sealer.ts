@@ -1,4 +1,4 @@
-/** Makes what an agent says into a message that a node takes: long content into a blob, then id, time and signature. */
+/** Prepares outgoing messages: moves long content into a blob, then adds id, timestamp and signature. */
 import { toBase64Url, utf8 } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { isChannelType } from '../../protocol/channel/index.ts';
@@ -21,22 +21,22 @@ export interface SealerInit {
 
 export interface Sealed {
   readonly id: string;
-  /** As it leaves. */
+  /** The message as sent, with long content replaced by a blob reference. */
   readonly message: Envelope | Draft;
-  /** As it was said. */
+  /** The message with its full content. */
   readonly whole: Envelope | Draft;
 }
 
 export interface Sealer {
-  /** In the order of the calls, though signing and keeping blobs take time. */
+  /** Seals messages in call order, although signing and uploading are asynchronous. */
   seal(saying: Draft): Promise<Sealed>;
-  /** What is said from now on is not dated before this. */
+  /** Records a received timestamp, so that later messages are not dated before it. */
   heard(at: number): void;
   readonly latestAt: number;
 }
 
 const ttlDefaultMs = 3_600_000;
-/** How far what was heard may be ahead of the own clock, for an answer to be dated after it. */
+/** The most that a received timestamp may push outgoing timestamps ahead of the local clock. */
 const aheadMsMax = 30_000;
 
 export function createSealer({ key, name, welcome, keep }: SealerInit): Sealer {
@@ -97,7 +97,7 @@ export function createSealer({ key, name, welcome, keep }: SealerInit): Sealer {
 /** What a node adds to a draft when it signs, in bytes. */
 const signedBytes = 1_000;
 
-/** Refuse here what no node takes. @throws AmpError AMP-1002 */
+/** Rejects a message locally if it exceeds the node's limits. @throws AmpError AMP-1002 */
 function checkSize(message: JsonObject, text: string, told: Welcome['limits']): void {
   const { attachments } = message;
   const count = Array.isArray(attachments) ? attachments.length : 0;

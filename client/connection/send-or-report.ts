@@ -1,4 +1,4 @@
-/** Say what nobody waits for, and let the agent hear of it when it could not be said. */
+/** Fire-and-forget sending that reports failures as `error` events. */
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent, Saying } from './agent-types.ts';
 

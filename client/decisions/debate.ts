@@ -1,7 +1,7 @@
 /**
- * Debate in rounds over a space: all propose an option and say why, all criticise, all revise and say whose proposal
- * they stand behind, until enough weight stands behind one. What is said are signed entries of the space, so a person
- * who has to decide in the end can read it. The rules are the machine of `protocol/decisions/debate-machine.ts`.
+ * Multi-round debate in a space. In each round all participants propose an option, criticize others, and then back one,
+ * until enough weight supports a single option. Contributions are signed entries of the space, so a person can review
+ * them. The rules are in `protocol/decisions/debate-machine.ts`.
  * @see Du et al. 2023, "Improving Factuality and Reasoning in Language Models through Multiagent Debate"
  */
 import type { Did } from '../../protocol/brand.ts';
@@ -25,13 +25,13 @@ export interface DebateInit {
   readonly roundCount: number;
   /** How long each phase waits for all, ms. */
   readonly phaseMs: number;
-  /** Names the debate. With a store, leading it again under the same name goes on where it stood. */
+  /** Identifies the debate. With a store, calling `debate` again with the same id resumes it. */
   readonly id?: string;
-  /** Keeps what was said, so that the asker's restart ends nothing. Each word is there before anything rests on it. */
+  /** Persists each contribution before it takes effect, so that the debate survives a restart of its leader. */
   readonly store?: AgentStore;
 }
 
-/** What one participant said in one phase. */
+/** One participant's contribution to one phase. */
 export interface Argument {
   readonly phase: DebatePhase;
   /** 1 for the first round. */
@@ -61,12 +61,15 @@ export interface DebateTurn {
   readonly arguments: readonly Argument[];
 }
 
-/** An option with what there is to say: proposed, criticised or stood behind, by the phase. Nothing keeps silent. */
+/**
+ * The option that a participant proposes, criticizes or backs (depending on the phase), with its reasons. `undefined`
+ * abstains.
+ */
 export type DebateAnswer = { readonly option: string; readonly text: string } | undefined;
 
 const debateBucket = 'debate';
 
-/** Forget a debate that is over and done with. */
+/** Deletes a finished debate from the store. */
 export function forgetDebate(store: AgentStore, id: string): void {
   for (const key of keysOf(store, id)) store.save(debateBucket, key, null);
 }
@@ -76,8 +79,8 @@ function keysOf(store: AgentStore, id: string): readonly string[] {
 }
 
 /**
- * Lead a debate among members of a space; its asker does not take part unless it is named and answers as well.
- * Resumed, it asks for the present phase again, with all of its time: nobody who has answered is counted twice.
+ * Leads a debate among members of a space. The leader takes part only if it is listed and also answers. A resumed
+ * debate restarts the current phase with its full time limit, and counts no answer twice.
  */
 export function debate(agent: Agent, space: string, init: DebateInit): Promise<DebateEnd> {
   const { id = makeId(), store } = init;
@@ -104,7 +107,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     if (input.type === 'contribution-received') said.push(toArgument(input.contribution));
   }
 
-  /** The inputs alone make the machine what it was; what it wanted last is done again. */
+  /** Rebuilds the state machine by replaying the stored inputs, then repeats its last effects. */
   function resume(keys: readonly string[]): void {
     let last: readonly DebateEffect[] = [];
     for (const key of keys) {
@@ -149,7 +152,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     });
   }
 
-  /** The first author of an option speaks for it: two who propose the same are one proposal. */
+  /** The first proposer of an option. Identical proposals count as one, attributed to that author. */
   function authorOf(option: string): Did | undefined {
     return said.find((one) => one.phase === 'propose' && one.option === option)?.author;
   }
@@ -176,7 +179,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     });
   }
 
-  // What the asker itself says does not come back to it.
+  // Also listen to `sent`, because the leader does not receive its own messages.
   const endings = [agent.on('message', hear), agent.on('sent', (message) => hear(message))];
   const keys = store === undefined ? [] : keysOf(store, id);
   if (keys.length > 0) resume(keys);
@@ -193,7 +196,7 @@ function readOption(contribution: DebateContribution): string {
   return toArgument(contribution).option;
 }
 
-/** Take part in the debates of this agent's spaces. The answer ends it. */
+/** Takes part in the debates of this agent's spaces. Returns a function that stops doing so. */
 export function onDebate(
   agent: Agent,
   handler: (turn: DebateTurn) => DebateAnswer | Promise<DebateAnswer>,

@@ -1,7 +1,7 @@
 /**
- * Decide with as much care as the matter deserves. Operational: one majority ballot. Tactical: two thirds, else three
- * rounds of debate, then the weight, then a person. Strategic: five rounds, then a person, with no deadline. The plan is
- * `planTier` of `protocol/decisions/`.
+ * Decides with a procedure that matches the importance of the question. Operational: one majority ballot. Tactical: a
+ * two-thirds ballot, then three rounds of debate, then a weighted ballot, then a person. Strategic: five rounds of
+ * debate, then a person, with no deadline. See `planTier` in `protocol/decisions/`.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { type DecisionRule, planTier, type Tier, type TierEvent } from '../../protocol/decisions/index.ts';
@@ -27,14 +27,14 @@ export interface DecideTierInit {
   /** For each phase of a debate, ms. @default 30,000 */
   readonly phaseMs?: number;
   /**
-   * Keeps the steps taken and what was said: asked again under the same `id`, a restarted asker goes on where it was.
-   * A ballot or a person's answer that was awaited is asked for anew.
+   * Persists progress, so that a restarted caller resumes under the same `id`. A pending ballot or question to a person
+   * is repeated.
    */
   readonly resume?: { readonly store: AgentStore; readonly id: string };
   readonly onStep?: (step: TierReport) => void;
 }
 
-/** What was done on the way. */
+/** One step of the procedure. */
 export type TierReport =
   | { readonly kind: 'ballot'; readonly outcome: DecideOutcome }
   | { readonly kind: 'debate'; readonly end: DebateEnd }
@@ -44,7 +44,7 @@ export type TierReport =
 export interface TierOutcome {
   /** The option, or `undecided`. */
   readonly outcome: string;
-  /** Who had the last word. */
+  /** The step that produced the outcome. */
   readonly by: 'ballot' | 'debate' | 'person';
   readonly reason?: string;
   readonly steps: readonly TierReport[];
@@ -130,7 +130,7 @@ function readOutcome({
   return { type: 'undecided', reason: reason ?? 'undecided' } as ReturnType<typeof readOutcome>;
 }
 
-/** What a person needs to see: each option with what was said for and against it, the newest of each author. */
+/** Collects the context for a person: for each option, every author's latest arguments for and against it. */
 function gather(why: string, steps: readonly TierReport[]): Readonly<Record<string, unknown>> {
   const said = steps.flatMap((step) => (step.kind === 'debate' ? step.end.arguments : []));
   const newest = new Map<string, Argument>();

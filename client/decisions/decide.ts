@@ -5,8 +5,8 @@ import type { Agent, Delivered } from '../connection/index.ts';
 import { makeId } from '../connection/index.ts';
 
 /**
- * How it is counted. `byzantine`: the members' nodes agree on the count although up to a third of them lie; by the
- * others the asker's node counts, and whoever checks the certificate counts again.
+ * The counting rule. With `byzantine`, the members' nodes agree on the count by BFT consensus. With the others, the
+ * requester's node counts, and a verifier of the certificate recounts.
  */
 export type DecideRule =
   | 'majority'
@@ -57,19 +57,19 @@ export interface Question {
   readonly deadlineAt: number;
 }
 
-/** One option, several for `approval`, the best first for `ranked`; nothing to abstain. */
+/** A vote: one option, several for `approval`, or a best-first list for `ranked`. `undefined` abstains. */
 export type Answer =
   | string
   | readonly string[]
   | { readonly choice: string | readonly string[]; readonly opinion?: string; readonly leader?: Did }
   | undefined;
 
-/** The node concludes at the deadline; its word may take this much longer. */
+/** Extra time after the deadline for the node's outcome to arrive. */
 const graceMs = 15_000;
 
 /**
- * Ask a space, and wait for the outcome as this agent's own node found it.
- * @throws AmpError AMP-1857 for a question that cannot be asked, AMP-1505 when the node says nothing in time.
+ * Puts a question to a vote in a space, and waits for the outcome from this agent's node.
+ * @throws AmpError AMP-1857 if the question is invalid; AMP-1505 if the node does not respond in time.
  */
 export async function decide(agent: Agent, space: string, init: DecideInit): Promise<DecideOutcome> {
   const nowMs = Date.now();
@@ -98,7 +98,7 @@ export async function decide(agent: Agent, space: string, init: DecideInit): Pro
       if (error.facts.about === decision) outcome.reject(error);
     }),
     agent.on('over', outcome.reject),
-    // The same decision again changes nothing where it is known.
+    // Resend after a reconnect. The request is idempotent.
     agent.on('up', () => {
       if (!isOpen) agent.tellNode(asked);
     }),
@@ -120,8 +120,8 @@ export async function decide(agent: Agent, space: string, init: DecideInit): Pro
 }
 
 /**
- * Answer what the spaces of this agent ask. The node signs the ballot with the session key; it is said again after
- * a broken connection until the node confirms it. The answer of this function ends it.
+ * Votes on the ballots of this agent's spaces. The node signs each vote with the session key, and votes are resent
+ * after a reconnect until confirmed. Returns a function that stops voting.
  */
 export function onBallot(
   agent: Agent,

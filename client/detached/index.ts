@@ -1,4 +1,4 @@
-/** Jobs that outlive whoever asked: tasks of the queue `@jobs`, which nodes carry. */
+/** Detached jobs, which outlive their requester. They are tasks of the queue `@jobs`, run by the nodes' job runners. */
 export { type CarryJobsInit, carryJobs } from './job-runner.ts';
 export {
   type DetachedProgress,

@@ -1,4 +1,6 @@
-/** What a carrier saves of a job, and the two ways on from there: back into the team's space, or into a new one. */
+/**
+ * The checkpoint of a detached job, and the two ways to resume from it: rejoin the team's space, or start a new one.
+ */
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import { standing } from '../../protocol/job/roles.ts';
 import type { JsonObject } from '../../protocol/json.ts';
@@ -17,7 +19,7 @@ import { followSpace, type Space } from '../space/index.ts';
 
 export interface JobCheckpoint {
   readonly format: number;
-  /** The asker's key, made for this team alone: whoever has it is the asker. */
+  /** The requester's private key, created for this team only. Its holder acts as the requester. */
   readonly key: string;
   readonly ask: string;
   readonly members: Members;
@@ -28,13 +30,13 @@ export interface JobCheckpoint {
   readonly goals?: readonly JsonObject[];
   readonly parts: readonly Contribution[];
   readonly saved: readonly SavedPart[];
-  /** When each of `saved` was said, in their order. */
+  /** The timestamp of each entry of `saved`. */
   readonly savedAt?: readonly number[];
 }
 
-/** How long the members' nodes have to bring the space to the asker's new node. Judgement. */
+/** How long the members' nodes get to sync the space to the requester's new node. */
 const rejoinMs = 10_000;
-/** A space that has not come by then may have lain on the lost node alone. Judgement. */
+/** After this time without a sync, the goal is resent, because it may have existed only on the lost node. */
 const restateMs = 3_000;
 const lookMs = 250;
 
@@ -51,10 +53,10 @@ export function readWorkOf(
   return { requirements, goals, parts: standing(view), saved: listSavedParts(space), savedAt };
 }
 
-/** The team's space, if it is still open and whole: its members then notice nothing of the move. */
+/** Rejoins the team's space if it is still open and complete. The members then do not notice the failover. */
 export async function rejoinSpace(asker: Agent, from: JobCheckpoint): Promise<Space | undefined> {
   const id = from.members.space;
-  // Hears what comes while the node's answer is on its way.
+  // Collect entries that arrive while the query is in flight.
   const meanwhile = followSpace(asker, id);
   asker.showRecords([from.members]);
   let restateAtMs = Date.now() + restateMs;
@@ -84,22 +86,22 @@ export async function rejoinSpace(asker: Agent, from: JobCheckpoint): Promise<Sp
   }
 }
 
-/** This node's copy of the space may be an old one, and must not set the job back behind its checkpoint. */
+/** Saved parts that are newer in the checkpoint than in this node's possibly stale copy of the space. */
 function listMissed(space: Space, { saved, savedAt = [] }: JobCheckpoint): readonly SavedPart[] {
   const held = findSavedParts(space);
   return saved.filter(({ part }, index) => (held.get(part)?.at ?? -1) < (savedAt[index] ?? 0));
 }
 
 /**
- * Members that moved from a lost node say their latest entries again, but nobody else says the goal. That is enough until a
- * part is made: reviews of it may be lost for good, and so is the blob of a long goal.
+ * Resends the goal after a node loss; members resend only their own entries. This works only before any part exists and
+ * for short goals, because reviews and blobs may be lost.
  */
 function restateGoals(asker: Agent, { goals = [], parts }: JobCheckpoint): void {
   if (parts.length > 0 || goals.some((goal) => longReferenceOf(goal) !== undefined)) return;
   for (const goal of goals) asker.tellNode(goal);
 }
 
-/** Put what was made into a new space, each part in its author's name. */
+/** Copies the finished parts into a new space, each attributed to its author. */
 export async function bringAlong(space: Space, from: JobCheckpoint): Promise<void> {
   const newIds = new Map<string, string>();
   for (const { id, author, authorName, content, meets, references, attachments, confidence } of from.parts) {
@@ -116,7 +118,7 @@ async function postSaved(space: Space, states: readonly SavedPart[]): Promise<vo
     await space.post({ type: 'progress', task: space.id, fencing: 0, content: { saved } });
 }
 
-/** What a new team still owes: all that was made, and all that was promised by somebody who does not offer again. */
+/** The requirements for a new team: those already met, and those promised by agents that did not offer again. */
 export function listOwed(from: JobCheckpoint, offers: readonly JobOffer[]): readonly Requirement[] {
   const again = from.offers.filter(({ name }) => offers.some((offer) => offer.name === name));
   const renamed = new Set(

@@ -1,6 +1,6 @@
 /**
- * The asker as a role that moves. A carrier leases a job from the keepers, asks in its place, and saves what the team has
- * made; when it dies, the next carrier goes on from there with the same key.
+ * The job runner. It leases a detached job from the queue, acts as its requester, and checkpoints the team's work. If
+ * it fails, the next runner resumes with the same key.
  */
 import { AmpError } from '../../protocol/errors.ts';
 import { detachedMark } from '../../protocol/own-marks.ts';
@@ -29,21 +29,24 @@ type JobTask = QueuedTask<JobOrder, JobCheckpoint>;
 export interface CarryJobsInit {
   /** Join the mesh as the asker of one job. */
   readonly connect: (key: AgentKey) => Promise<Agent>;
-  /** Tell what happens in a job's space, until the answer is called. */
+  /** Reports events of a job's space to its timeline. Returns a function that stops reporting. */
   readonly narrate?: (job: { readonly space: Space; readonly say: Say }) => () => void;
   /** Jobs at once. @default 16 */
   readonly concurrency?: number;
 }
 
-/** A job whose whole team has gone calls again after so long, without using a try: machines restart. */
+/**
+ * If a job's whole team has gone, it is retried after this delay without using an attempt, since hosts may be
+ * restarting.
+ */
 const teamAwayMs = 20_000;
 const saveMs = 1_000;
-/** Nobody sits and waits, so slow agents get more time than `ask` gives them. */
+/** Longer offer windows than in `ask`, because no user is waiting. */
 const offerTimes = { firstOfferMs: 10_000, offerWindowMs: 2_000 } as const;
-/** Hours of signs of life fill a space, which holds 10,000 entries: the team moves to a new one before. */
+/** Entries after which the team moves to a new space. Hours of heartbeats would otherwise reach the limit of 10,000. */
 const entriesMax = 3_000;
 
-/** `ampmesh node` does this by itself. `carrier` is attached with the operator's key. */
+/** Runs detached jobs, as `ampmesh node` does automatically. `runner` must be attached with the operator's key. */
 export function carryJobs(runner: Agent, init: CarryJobsInit): QueueWorker {
   return openQueue<JobOrder, StoredJobResult>(runner, jobsQueue).serve<JobCheckpoint>(
     async (task) => {
@@ -84,7 +87,7 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
   asker.on('members', (record) => {
     members = record;
   });
-  // A job that was cancelled ends its team; one that another carrier has leaves the team to that one.
+  // A cancelled job dissolves its team. If another runner has taken over, the team is left to it.
   const leave = (): void =>
     signal.reason instanceof AmpError && signal.reason.facts.refused === 'stopped'
       ? dissolve.abort()
@@ -184,7 +187,9 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
   }
 }
 
-/** The asker of the last checkpoint, in its space, when only its carrier was lost; else a new one. */
+/**
+ * Resumes as the checkpoint's requester in its space if only the runner was lost. Otherwise creates a new requester.
+ */
 async function becomeAsker({ state: from, after }: JobTask, { connect }: CarryJobsInit, say: Say) {
   if (from !== undefined) checkJobFormat(from.format);
   if (from !== undefined && (after === 'silent' || after === 'released')) {
@@ -193,7 +198,7 @@ async function becomeAsker({ state: from, after }: JobTask, { connect }: CarryJo
       (error: unknown) => void say('asker', errorTextOf(error)),
     );
     if (space !== undefined) return { asker, key: from.key, space };
-    // Whoever is still in the old space would work for nobody. It may be closed already.
+    // Dissolve the old space, so that its members stop working. It may be closed already.
     await Promise.allSettled([asker.send({ type: 'dissolve', space: from.members.space, reason: 'moved' })]);
     asker.close();
   }
@@ -202,7 +207,10 @@ async function becomeAsker({ state: from, after }: JobTask, { connect }: CarryJo
   return { asker: await connect(key), key: await key.export(), space: undefined };
 }
 
-/** A node's page learns of a job by its ask and its first invitation: an asker that moved says both again, to itself. */
+/**
+ * Resends a moved job's request and first invitation to the requester itself, so that the new node's web UI shows the
+ * job.
+ */
 async function showToNode(asker: Agent, { id, value, files }: JobTask, from: JobCheckpoint): Promise<void> {
   const toSelf = { to: asker.did, thread: from.ask };
   await asker.broadcast(value.query, {
@@ -215,7 +223,10 @@ async function showToNode(asker: Agent, { id, value, files }: JobTask, from: Job
   await asker.send({ type: 'invite', ...toSelf, space: from.members.space, goal: value.query });
 }
 
-/** A part whose maker vanished is worth a new team. That costs a try unless this one got further; the last delivers what there is. */
+/**
+ * Finishes the attempt, or retries with a new team if a part's author disappeared. A retry uses an attempt unless this
+ * one made progress. The last attempt returns what exists.
+ */
 function conclude(task: JobTask, result: JobResult, before: JobCheckpoint | undefined): JobResult {
   if (result.end === 'asker') task.giveBack();
   const isPromised = (id: string) => result.view.providers.has(id) || before !== undefined;
@@ -238,7 +249,9 @@ function filesOf(parts: JobResult['contributions']) {
 
 type Teller = ReturnType<typeof createTeller>;
 
-/** The latest lines and what was spent go with the lease: a rollback gives no money back. */
+/**
+ * Reports the latest timeline lines and the spending as task progress, so that a rollback does not reset the spending.
+ */
 function createTeller(task: JobTask) {
   let progress = (task.lastProgress as DetachedProgress | undefined) ?? { lines: [] };
   const isTooLong = () => JSON.stringify(progress).length > queueLimits.progressLengthMax - 256;

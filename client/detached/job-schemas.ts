@@ -1,11 +1,11 @@
-/** A detached job as the keepers hold it: its order, its progress and its result, each as JSON. */
+/** The JSON formats of a detached job in the queue: request, progress and result. */
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { JobView } from '../../protocol/job/job-view.ts';
 import type { AskInit, JobResult, JobSpending } from '../job/index.ts';
 
 export const jobFormat = 1;
-/** The keepers give a job up so long after its deadline: time to deliver what there is. Judgement. */
+/** Time after a job's deadline for delivering a partial result, before the queue gives the job up. */
 export const deliveryMs = 120_000;
 
 export interface JobOrder
@@ -24,7 +24,7 @@ export interface JobOrder
     | 'each'
   > {
   readonly format: number;
-  /** The owner remembers the answer: no team is called. Its files are among the job's. */
+  /** A cached answer. If set, no team is formed. Its files are among the job's files. */
   readonly answer?: StoredJobResult;
 }
 

@@ -1,4 +1,4 @@
-/** The owner's side of jobs that live on the mesh: start one here, and fetch its result anywhere, days later. */
+/** The client API for detached jobs: start one, and fetch its result later from any node. */
 
 import { jobsQueue, taskStates } from '../../protocol/queue/requests.ts';
 import type { KeeperShown, TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
@@ -20,7 +20,7 @@ export interface StartJobInit
   extends Omit<JobOrder, 'format'>,
     Pick<AskInit, 'files'>,
     Pick<AddTaskInit, 'id' | 'priority'> {
-  /** From now; what there is then is the answer. @default a day */
+  /** Time limit from now, after which the partial result is returned. @default a day */
   readonly deadlineMs?: number | undefined;
 }
 
@@ -29,11 +29,11 @@ interface Stoppable {
 }
 
 export interface Jobs extends Pick<Queue, 'show' | 'cancel' | 'retry' | 'rollback'> {
-  /** Resolves once the job and its files lie on a majority of `keeperCount` nodes. */
+  /** Resolves once a majority of the `keeperCount` keepers has stored the job and its files. */
   start(init: StartJobInit): Promise<{ readonly id: string } & KeeperCounts>;
   /** The oldest first. */
   list(): Promise<readonly TaskRecord[]>;
-  /** Hear the job's timeline; resolves when it has ended. */
+  /** Streams the job's timeline, and resolves when the job has ended. */
   follow(id: string, onLine: (line: JobLine) => void, init?: Stoppable): Promise<TaskShown>;
   /** Wait for it. @throws AmpError AMP-2003 when the job is dead or cancelled, AMP-2002 when there is none. */
   result(id: string, init?: Stoppable): Promise<JobResult>;
@@ -63,7 +63,7 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
       };
     },
     async list() {
-      // A job that moves on while it is listed comes twice; the later word holds.
+      // A job that changes state during the listing appears twice; keep the later record.
       const jobs = new Map<string, TaskRecord>();
       for (const state of taskStates) for await (const job of queue.list(state)) jobs.set(job.id, job);
       return [...jobs.values()].sort((a, b) => a.addedAt - b.addedAt);
@@ -89,7 +89,7 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
   };
 }
 
-/** What is shown gets printed and passed on. */
+/** Removes the requester's private key from a result, because results get printed and shared. */
 function hideAskerKey(job: TaskShown): TaskShown {
   if (job.result?.value == null) return job;
   const { askerKey: _askerKey, ...value } = job.result.value as StoredJobResult;

@@ -1,4 +1,4 @@
-/** What concerns one agent in a space's memory: what others said to its claims, and what is being worked on. */
+/** An agent's view of a space's knowledge graph: reactions to its claims, and what members are currently looking at. */
 
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { oneLine } from '../../protocol/fence.ts';
@@ -9,9 +9,12 @@ import type { Known } from './memory-types.ts';
 export interface Awareness {
   /** What changed about this agent's entities since the last call, a line each: `3 claims on your proposal "…"`. */
   news(): Promise<readonly string[]>;
-  /** Say what one shows or works on now: `show('page', 'pricing.html')`. */
+  /** Announces what this agent is showing or working on: `show('page', 'pricing.html')`. */
   show(kind: string, name: string): Promise<void>;
-  /** What "this page" means: the one that any member showed last. "This" or "it" alone: the last thing of any kind. */
+  /**
+   * Resolves a phrase like "this page" to the item of that kind that a member showed last. "This" or "it" alone matches
+   * any kind.
+   */
   resolve(phrase: string): Promise<Shown | undefined>;
 }
 
@@ -29,7 +32,7 @@ interface Relation {
   readonly to: string;
 }
 
-/** What was shown longer ago is not "this" any more. Judgement. */
+/** Items shown longer ago than this are no longer resolved. */
 const shownMs = 3_600_000;
 /** As many as a node gives in one answer. */
 const limit = 1_000;

@@ -1,4 +1,4 @@
-/** Checks signatures with WebCrypto: the same in Node and in a browser, and never on the caller's own time. */
+/** Verifies signatures asynchronously with WebCrypto, in Node.js and in browsers. */
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url } from '../../protocol/bytes.ts';
 import { decodeDid } from '../../protocol/did.ts';
@@ -19,7 +19,7 @@ export function createChecker(): CheckSignature {
     if (bytes === undefined) return undefined;
     if (keys.size >= keysMax) keys.delete(keys.keys().next().value!);
     const key = crypto.subtle.importKey('raw', bytes as BufferSource, 'Ed25519', false, ['verify']);
-    // Whoever awaits it hears of a key that is none; remembered, it must not fail for nobody.
+    // Callers that await the key see the error. The cached promise must not cause an unhandled rejection.
     key.catch(() => undefined);
     keys.set(signer, key);
     return key;
@@ -37,7 +37,7 @@ export function createChecker(): CheckSignature {
         bytes as BufferSource,
       );
     } catch {
-      // 32 bytes that are no point of the curve sign nothing.
+      // An invalid public key verifies nothing.
       return false;
     }
   };

@@ -1,4 +1,4 @@
-/** Questions to a copy, answered from what is here. */
+/** Queries that a local copy of a space answers without a node. */
 import {
   EntityVectorIndex,
   findPath,
@@ -12,12 +12,12 @@ import {
 import { AmpError } from '../../protocol/errors.ts';
 import type { Known, MemoryQuery, SensedMark } from './memory-types.ts';
 
-/** The same answers as `Memory` gives, at once. What waits to be sent has `provenance.seq` -1. */
+/** Synchronous versions of the `Memory` queries. Unsent local writes have `provenance.seq` -1. */
 export interface CopyAnswers {
   query(query?: MemoryQuery): readonly Known[];
   conflicts(status?: 'open' | 'resolved'): readonly object[];
   open(): readonly Known[];
-  /** Solved problems near in meaning. */
+  /** Finds solved problems that are semantically similar to this one. */
   isKnown(problem: string, min?: number): readonly Known[];
   /** The relations that lead from one entity to another; none when nothing does. */
   path(from: string, to: string): readonly object[];
@@ -32,7 +32,7 @@ export interface AnswerComponents {
 
 export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnswers {
   let index: EntityVectorIndex | undefined;
-  /** What each vector was made of. */
+  /** The text from which each entity's vector was computed. */
   const embedded = new Map<string, string>();
 
   /** Vectors of all texts that have changed since the last question. */

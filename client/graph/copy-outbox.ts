@@ -1,6 +1,6 @@
 /**
- * What an agent writes while it follows a space: shown in its copy at once, kept until the node has it on disk, sent in
- * the order in which it was said. Every write has a key of its own, so that one sent again is the same write.
+ * The outbox of a local copy. Writes appear in the copy immediately, are stored until the node has them on disk, and
+ * are sent in order. Each has a unique key, so resending is idempotent.
  */
 import {
   attestEdit,
@@ -34,11 +34,11 @@ export interface CopyOutbox {
   relate(kind: string, from: string, to: string): Promise<string>;
   retract(entity: string, reason?: string): Promise<string>;
   readonly waitingCount: number;
-  /** Read what waited when the copy was closed. */
+  /** Loads the writes that were pending when the copy was closed. */
   load(): void;
-  /** Send what waits, when there is a node. */
+  /** Sends pending writes if a node is connected. */
   flush(): void;
-  /** The chains changed: what waits is shown over them. */
+  /** Reapplies pending writes on top of changes from the replica. */
   show(changes: readonly EntryChange[]): void;
   close(): void;
 }
@@ -51,12 +51,12 @@ interface Waiting {
 }
 
 const bucket = 'copy-outbox';
-/** Judgement: a day's work of a busy agent. */
+/** Most pending writes: about a day's work of a busy agent. */
 const waitingMax = 10_000;
 
 export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxComponents): CopyOutbox {
   const waiting: Waiting[] = [];
-  /** What the chains hold under keys that wait. */
+  /** The replicated values that pending writes currently hide. */
   const beneath = new Map<string, EntryChange>();
   let isSending = false;
   let isClosed = false;
@@ -75,7 +75,7 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
     return one.done.promise;
   }
 
-  /** Over what is there, marked as not in any chain yet. */
+  /** Applies a pending write to the graph, marked as not yet replicated. */
   function apply({ key, value }: Edit): void {
     const mark = { epoch: '', seq: -1, at: Date.now(), members: '' };
     graph.apply([{ author: agent.did, key, value, mark }]);
@@ -92,7 +92,7 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
       try {
         settle(one, (await writeSurely(agent, space, one.message)).entity);
       } catch (error) {
-        // No node any more: it waits on. A refusal is final.
+        // After a lost connection the write stays pending. A rejection is final.
         if (!agent.isUp || isLost(error)) break;
         settle(one, error as AmpError);
       }
@@ -108,7 +108,7 @@ export function createCopyOutbox({ agent, space, store, digest, graph }: OutboxC
     one.done.reject(outcome);
   }
 
-  /** What the chains hold shows again; nothing there, and refused, it is gone. */
+  /** Restores the replicated value of a key after its write has settled. A rejected new key is removed. */
   function uncover(key: string, isRefused: boolean): void {
     if (waiting.some(({ edit }) => edit.key === key)) return;
     const real = beneath.get(key);

@@ -1,6 +1,6 @@
 /**
- * The records that a copy of a space judges by: the members, version after version, and the attachments under which
- * others' nodes signed. Each is checked here, whatever the agent's own node says of it.
+ * The records with which a local copy authorizes writes: membership versions and attachments. Each is verified here,
+ * without trusting the agent's node.
  */
 
 import type { KnownAttachments } from '../../crdt/exchange/index.ts';
@@ -25,11 +25,13 @@ export type CopyStore = Pick<Store, 'scan' | 'commit'>;
 
 export interface CopyRecords extends KnownAttachments {
   members(): Members | undefined;
-  /** Take a newer version by an owner of the one before; false for one that is provably wrong. */
+  /**
+   * Accepts a newer membership record signed by an owner of the previous one. Returns false if it is provably invalid.
+   */
   admitMembers(record: unknown): Promise<boolean>;
   /** Keep attachments; false when one is provably wrong. */
   admitAttachments(attachments: readonly Attachment[]): Promise<boolean>;
-  /** Who runs whom, as far as attachments say: the node of the latest. */
+  /** The node of each agent, according to its latest attachment. */
   owners(): readonly AgentOwner[];
 }
 

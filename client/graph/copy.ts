@@ -1,9 +1,9 @@
 /**
- * A copy of a space that the agent keeps itself. It is one more replica: it follows its node's, checks every signature,
- * chain and write by the same code as nodes do, and answers when no node is there. What the agent writes meanwhile waits
- * here and goes out, in order and once, when a node is back.
+ * A local replica of a space, held by the agent. It syncs with the agent's node, verifies every signature, chain and
+ * write with the same code as nodes, and answers queries offline. Offline writes are sent in order and exactly once
+ * after reconnecting.
  *
- * A node can hold back what it has; it cannot change, forge or reorder anything without being found out.
+ * A node can withhold data, but cannot alter, forge or reorder it undetected.
  */
 import {
   createMembership,
@@ -42,11 +42,11 @@ export interface FollowInit {
   readonly store?: CopyStore;
   /** The owner that the first version of the members must be signed by. Without it the first one shown is believed. */
   readonly founder?: string;
-  /** Turns texts into vectors of one space, all of one length, for questions by meaning. */
+  /** Embeds texts for semantic search. All vectors must come from one model and have the same length. */
   readonly embed?: (text: string) => Float32Array;
   /**
-   * The node said what its author did not sign, or an author said two things in one place. Without a listener the
-   * copy just does not take it.
+   * Called if the node sends data that its author did not sign, or if an author equivocated. The data is dropped either
+   * way.
    */
   readonly onProblem?: (error: AmpError) => void;
 }
@@ -59,12 +59,12 @@ export interface MemoryCopy extends CopyAnswers, Pick<CopyOutbox, 'claim' | 'att
   heads(): readonly Head[];
   /** Resolves once all that the node holds now is here. @throws AmpError when no node can be asked. */
   untilCurrent(): Promise<void>;
-  /** Something changed; the answer ends it. */
+  /** Adds a change listener. Returns a function that removes it. */
   onChange(listener: () => void): () => void;
   close(): void;
 }
 
-/** How often the copy tells its node how far it is, beside what the node tells at each change. */
+/** How often the copy sends its sync summary to the node, which also pushes each change. */
 const summaryIntervalMs = 2_000;
 const summaryTimer = 'replica-summary';
 
@@ -86,7 +86,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
   let scopes: Scopes = createScopes(undefined);
   let policyText = '';
   let isClosed = false;
-  /** Signatures take their time; bodies are taken in the order in which they came. */
+  /** Serializes the processing of sync messages, because signature checks are asynchronous. */
   let lastTaken: Promise<void> = Promise.resolve();
 
   function give(input: DistributiveOmit<ReplicaInput, 'atMs'>): void {
@@ -123,7 +123,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
       case 'send-page':
         return void agent.tellNode({ type: 'sync', body: writeBody(effect, place) });
       default:
-        // The copy writes nothing itself; what its replica ignores is everyday life.
+        // The remaining effects need no action: the copy creates no frames, and ignored inputs are normal.
         return;
     }
   }
@@ -175,7 +175,7 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
     if (!hasVouchers || !areSigned || !areVouched)
       return report('What the node passed on is not signed by its author.', { kind: body.kind });
     graph.learnOwners(records.owners());
-    // There is one other replica: what is meant for it goes to the node, whatever it is called.
+    // The node is the only other replica, so any fixed id can stand for it.
     const from = agent.did as string as NodeId;
     for (const input of inputs) give({ ...input, from } as DistributiveOmit<ReplicaInput, 'atMs'>);
   }

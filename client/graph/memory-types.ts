@@ -1,16 +1,16 @@
-/** What agents say into the shared memory of a space, and what they are told of it. */
+/** The types of writes to a space's knowledge graph, and of query results. */
 import type { AttestationBody, EntityBody } from '../../crdt/graph/graph-entry.ts';
 
 /** What an agent claims. Everything enters as a hypothesis: the space's policy makes facts. */
 export interface Claim extends Omit<EntityBody, 'value' | 'at'> {
-  /** Own name of the claim: claiming again under it replaces what was said. */
+  /** An id chosen by the author. A new claim with the same id replaces the old one. */
   readonly id?: string;
   readonly value?: unknown;
 }
 
 export interface Attestation extends Pick<AttestationBody, 'stance' | 'confidence' | 'evidence' | 'model'> {}
 
-/** An entity with its status and where all of it comes from. */
+/** A knowledge graph entity with its status and provenance. */
 export interface Known {
   readonly id: string;
   readonly author: string;
@@ -26,12 +26,12 @@ export interface Known {
   readonly isAuthorForked: boolean;
   readonly provenance: { readonly epoch: string; readonly seq: number };
   readonly attestations: readonly { readonly author: string; readonly stance: string }[];
-  /** Of a question by meaning. */
+  /** Set in the results of a semantic search. */
   readonly similarity?: number;
 }
 
 export interface MemoryQuery {
-  /** Near in meaning to this, best first. */
+  /** Searches semantically for this text, and returns the best matches first. */
   readonly text?: string;
   /** Least similarity, 0 to 1, with `text`. */
   readonly min?: number;
@@ -42,7 +42,7 @@ export interface MemoryQuery {
   readonly subject?: string;
   readonly predicate?: string;
   readonly thread?: string;
-  /** When it was said, Unix ms. */
+  /** The time range in which the claim was made, Unix ms. */
   readonly fromMs?: number;
   readonly toMs?: number;
   readonly relation?: { readonly kind: string; readonly to?: string; readonly from?: string };

@@ -1,4 +1,6 @@
-/** The shared memory of a space as an agent uses it: say what is so, support or dispute it, ask, and leave marks. */
+/**
+ * An agent's API for the knowledge graph of a space: add claims, support or dispute them, query, and deposit traces.
+ */
 
 import type { Agent } from '../connection/index.ts';
 import { makeId } from '../connection/index.ts';
@@ -29,23 +31,23 @@ export interface Memory extends SharedValues {
   resolve(conflict: string, keep: string, reason?: string): Promise<void>;
   query(query?: MemoryQuery): Promise<readonly Known[]>;
   conflicts(status?: 'open' | 'resolved'): Promise<readonly Record<string, unknown>[]>;
-  /** Open questions, needs, goals, requirements and gaps. */
+  /** Lists open questions, needs, goals, requirements and gaps. */
   open(): Promise<readonly Known[]>;
-  /** Solved problems near in meaning: what need not be worked on again. */
+  /** Finds solved problems that are semantically similar, to avoid repeating work. */
   isKnown(problem: string, min?: number): Promise<readonly Known[]>;
-  /** Not sent again after a lost connection: a mark that counts twice is worse than one that is missing. */
+  /** Deposits a trace. It is not resent after a lost connection, because counting it twice is worse than losing it. */
   deposit(mark: Mark): Promise<void>;
   sense(location: string, isPrefix?: boolean): Promise<readonly SensedMark[]>;
   /** Write a document together with the other members: a Yjs document that any editor can bind to. */
   document(name: string, init?: BindInit): BoundDocument;
   /**
-   * As an owner of the space: who writes and reads which blocks from now on, by DID or `*`; without scopes everyone
-   * everything. What was written by a right that this takes away stands, unless `keep` is false.
+   * For space owners: sets which blocks each member (by DID or `*`) may write and read. Without scopes, everything is
+   * allowed. Earlier writes under a revoked permission remain, unless `keep` is false.
    */
   setScopes(scopes?: Readonly<Record<string, BlockScope>>, keep?: boolean): Promise<void>;
   /** Keep a verified copy of the space: it answers without a node, and sends what was written meanwhile. */
   follow(init?: FollowInit): Promise<MemoryCopy>;
-  /** Hear changes that fit; the answer ends it. */
+  /** Subscribes to changes that match a filter. Returns a function that unsubscribes. */
   subscribe(filter: Omit<MemoryQuery, 'text' | 'min'>, listener: (change: MemoryChange) => void): () => void;
 }
 

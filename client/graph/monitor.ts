@@ -1,7 +1,7 @@
 /**
- * The monitor–contribute loop: hear what changes in a space, attend to what concerns this agent, and add to it what
- * nobody has said or announced yet. Relevance is nearness to the agent's capabilities and to an open need; cool-down and
- * budget keep one agent from talking all the time; what is redundant is not done.
+ * A loop that watches a space's knowledge graph, picks the changes relevant to this agent, and contributes what no one
+ * has claimed or announced yet. Relevance is similarity to the agent's capabilities and to an open need. A cool-down
+ * and a budget limit how much one agent contributes.
  */
 import { createAttention, scoreRelevance, type TextSimilarity } from '../../protocol/attention/index.ts';
 import type { Did } from '../../protocol/brand.ts';
@@ -17,7 +17,10 @@ export interface MemoryContribution {
 
 /** What an agent would do about a change. */
 export interface Plan {
-  /** What will be said, in words: announced before the work, and compared with what others said and announced. */
+  /**
+   * Describes the planned contribution. It is announced before the work and compared with others' claims and
+   * announcements.
+   */
   readonly summary: string;
   work(): Promise<readonly MemoryContribution[]>;
 }
@@ -25,7 +28,7 @@ export interface Plan {
 export interface MonitorComponents {
   readonly memory: Pick<Memory, 'subscribe' | 'query' | 'open' | 'claim' | 'relate' | 'retract'>;
   readonly self: Did;
-  /** How near two texts are in meaning, 0 to 1. */
+  /** The semantic similarity of two texts, 0 to 1. */
   readonly similarity: TextSimilarity;
   /** What to do about a change; `undefined` for nothing. */
   readonly plan: (change: Known) => Plan | undefined | Promise<Plan | undefined>;
@@ -49,15 +52,15 @@ export interface MonitorInit {
   readonly capacity?: number;
 }
 
-/** What became of what was heard. */
+/** Counts of received changes by outcome. */
 export interface MonitorCounts {
   readonly heard: number;
   readonly irrelevant: number;
   /** Relevant, and no plan for it. */
   readonly unplanned: number;
-  /** Said or announced by somebody before. */
+  /** Already claimed or announced by another agent. */
   readonly redundant: number;
-  /** Announced here, and earlier elsewhere. */
+  /** Announced by this agent, but abandoned because another announced it earlier. */
   readonly yielded: number;
   readonly contributed: number;
   /** Fell out of a full inbox. */
@@ -172,13 +175,13 @@ export function monitorMemory(components: MonitorComponents, init: MonitorInit):
     }
   }
 
-  /** What others said or announced that is as good as this. */
+  /** Finds other agents' claims and announcements that are equivalent to this text. */
   async function findSame(text: string, change: Known): Promise<readonly Known[]> {
     const found = await memory.query({ text, min: redundantAbove, types: [...saidTypes, 'intention'] });
     return found.filter((one) => one.id !== change.id && one.author !== self && one.status !== 'retracted');
   }
 
-  /** Said meanwhile, or announced earlier by another: the order that every member shares. */
+  /** Whether another agent has since made the claim, or announced it earlier in the order that all members share. */
   async function isForestalled(intention: string, text: string, change: Known): Promise<boolean> {
     const [own] = await memory.query({ ids: [intention] });
     return (await findSame(text, change)).some(

@@ -1,8 +1,9 @@
 /**
- * A document that members of a space write together, bound to the agent's node: whatever changes `doc` here goes to the
- * node as this agent's signed, chained frames, and what others wrote comes back. Any Yjs editor binds to `doc`.
+ * A collaborative Yjs document in a space. Local changes to `doc` are sent to the node as this agent's signed frames,
+ * and other members' changes are applied to it. Any Yjs editor can bind to `doc`.
  *
- * Members trust each other with it: an update can change what others wrote. What must be safe goes into the graph.
+ * Members must trust each other, because an update can change what others wrote. Put data that needs protection in the
+ * knowledge graph.
  */
 import * as Y from 'yjs';
 import { compareText, fromBase64Url, toBase64Url } from '../../protocol/bytes.ts';
@@ -12,14 +13,14 @@ import { writeSurely } from './writing.ts';
 
 /** Of one update on the wire, before base64url; a longer one goes in parts. */
 export const partBytesMax = 24 * 1024;
-/** From so many own updates on, the oldest are merged into one. Judgement: a page or two for a newcomer. */
+/** Once an agent has this many updates, its oldest are merged, so that a new member syncs only a page or two. */
 const ownUpdatesMax = 64;
 /** Own updates merged at once; the node takes as many names. */
 const mergedMax = 128;
 
 export interface BoundDocument {
   readonly doc: Y.Doc;
-  /** All that the node had is in `doc`, and what only `doc` had is on its way. */
+  /** Resolves when `doc` has the node's content, and its own earlier content is being sent. */
   readonly ready: Promise<void>;
   /** Resolves when every change made here so far is on the node's disk. */
   settled(): Promise<void>;
@@ -30,7 +31,7 @@ export interface BoundDocument {
 export interface BindInit {
   /** An editor's document, which may hold something already. @default a new one */
   readonly doc?: Y.Doc;
-  /** An update that no document can take, or a refusal of the node. Without it `settled` throws the first. */
+  /** Called for an unreadable update or a rejection by the node. If omitted, `settled` throws the first such error. */
   readonly onProblem?: (error: unknown) => void;
 }
 
@@ -59,7 +60,7 @@ export function bindDocument(
       problem ??= error;
     });
   const initial = Y.encodeStateAsUpdate(doc);
-  /** What the node has, until it is clear what it lacks of what `doc` held before. */
+  /** The node's state, retained until it is known which of the initial content of `doc` the node lacks. */
   let theirs = initial.length > 2 ? new Y.Doc() : undefined;
   /** By `author/id`, whole or a part. */
   const taken = new Set<string>();
@@ -171,7 +172,7 @@ export function bindDocument(
     if (count === 1) own.set(id, update);
   }
 
-  /** The oldest own updates that fit one, as one: in the same frame they go and it comes. */
+  /** Replaces this agent's oldest updates with one merged update, atomically in one frame. */
   async function mergeOwn(): Promise<void> {
     const oldest = [...own].sort(([a], [b]) => compareText(a, b)).slice(0, mergedMax);
     for (let count = oldest.length; count > 1; count = Math.floor(count / 2)) {

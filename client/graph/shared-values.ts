@@ -4,7 +4,10 @@ import { writeOnce, writeSurely } from './writing.ts';
 
 export interface Counter {
   value(): Promise<number>;
-  /** An integer, below 0 to count down; answers with the value here and now. Not sent again: it would count twice. */
+  /**
+   * Adds an integer, which may be negative, and resolves with the current local value. It is not resent, to avoid
+   * counting twice.
+   */
   add(by: number): Promise<number>;
 }
 
@@ -22,13 +25,13 @@ export interface SharedSet {
 
 export interface HeldLease {
   readonly holder: string;
-  /** Rises with each new holder: whoever acts under a lower one is too late. */
+  /** The fencing token. It increases with each new holder, so a lower one is stale. */
   readonly fence: number;
   /** Integer Unix ms. */
   readonly expiresAt: number;
 }
 
-/** Who may work on something for now. Advisory: in a partition two may hold it, and only a vote excludes. */
+/** An advisory, time-limited lock. During a partition two agents may both hold it; use a vote for strict exclusion. */
 export interface Lease {
   /** Claim or extend it, for at most an hour. @throws AmpError AMP-1720 while another holds it. */
   claim(durationMs: number): Promise<HeldLease>;
@@ -40,7 +43,7 @@ export interface Lease {
 export interface SharedValues {
   counter(name: string): Counter;
   register<Value>(name: string): Register<Value>;
-  /** `adds-win`: what was added elsewhere meanwhile survives a removal. `last-writer`: the latest mark counts. */
+  /** With `adds-win`, a concurrent add survives a removal. With `last-writer`, the latest operation wins. */
   set(name: string, rule?: 'adds-win' | 'last-writer'): SharedSet;
   lease(name: string): Lease;
 }

@@ -2,7 +2,7 @@
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 
-/** What the node answered to a write: where it stands, and for shared values what they are now. */
+/** The node's reply to a write: its position in the log and, for shared values, their current state. */
 export interface Written {
   readonly entity: string;
   readonly epoch: string;
@@ -13,13 +13,13 @@ export interface Written {
 
 export type MemoryMessage = { readonly type: string } & Readonly<Record<string, unknown>>;
 
-/** Once: for what would count twice. @throws AmpError what the node answered, or AMP-1505. */
+/** Writes without retrying, for operations that are not idempotent. @throws AmpError the node's error, or AMP-1505. */
 export async function writeOnce(agent: Agent, space: string, message: MemoryMessage): Promise<Written> {
   const answer = await agent.askNode({ ...message, space });
   return (answer.items as Written[])[0]!;
 }
 
-/** Until the node answers: for writes that are the same under the same key. @throws AmpError what the node answered. */
+/** Retries an idempotent write until the node replies. @throws AmpError the node's error. */
 export async function writeSurely(agent: Agent, space: string, message: MemoryMessage): Promise<Written> {
   for (;;) {
     try {

@@ -25,7 +25,7 @@ class GivenBack extends Error {
 }
 class GivenUp extends Error {}
 
-/** A worker hears of a cancellation when it renews, so it does at least this often. Judgement. */
+/** Longest interval between lease renewals, which is also how a worker learns of a cancellation. */
 const renewMsMax = 3_000;
 const progressMs = 500;
 
@@ -68,7 +68,7 @@ export class Attempt<Value, State> {
     this.#interrupt(new GivenBack('its worker stops'));
   }
 
-  /** Work that does not heed its signal is not waited for. */
+  /** Ends the attempt without waiting for work that ignores its abort signal. */
   #interrupt(reason: Error): void {
     if (this.#isOver) return;
     this.#outcome.reject(reason);
@@ -197,7 +197,10 @@ export class Attempt<Value, State> {
   }
 }
 
-/** A wrong part would cost all that travel with it their request. @throws AmpError what the node would answer. */
+/**
+ * Validates one item locally, because an invalid one would fail its whole batch. @throws AmpError the error that the
+ * node would return.
+ */
 export function checkedPart<Part>(verb: ReportVerb | 'add', part: Part): Part {
   const said = readJsonObject(JSON.stringify({ with: { tasks: [part] } }));
   const read = said.ok ? readQueueRequest({ do: verb, queue: 'any', ...said.value }) : said;

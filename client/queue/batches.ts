@@ -1,4 +1,7 @@
-/** Sends what is said about many tasks in few requests: one at a time, in order, each as full as a message may be. */
+/**
+ * Batches operations on many tasks into few requests, sent one at a time and in order, each up to the message size
+ * limit.
+ */
 import { utf8 } from '../../protocol/bytes.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 
@@ -12,7 +15,7 @@ interface Waiting<Part, Answer> {
   readonly answer: PromiseWithResolvers<Answer>;
 }
 
-/** `send` answers each part in its place. */
+/** Creates a batching function. `send` must return one result per item, in order. */
 export function createBatches<Part, Answer>(
   send: (parts: Part[]) => Promise<{ readonly items: readonly Answer[] }>,
 ): (part: Part) => Promise<Answer> {
@@ -31,7 +34,7 @@ export function createBatches<Part, Answer>(
         const { items } = await send(batch.map(({ part }) => part));
         for (const [at, { answer }] of batch.entries()) answer.resolve(items[at]!);
       } catch (error) {
-        // Those behind it fail too: none overtakes another.
+        // Fail the waiting items too, to preserve order.
         for (const { answer } of [...batch, ...waiting.splice(0)]) answer.reject(error);
       }
     }

@@ -1,4 +1,4 @@
-/** State that outlives whoever works on it: saved by one call, and by itself at intervals when it has changed. */
+/** Durable task state, saved explicitly by `checkpoint` and automatically at intervals when it has changed. */
 import type { FileReference } from '../../protocol/messages.ts';
 
 export interface CheckpointInit {
@@ -7,7 +7,7 @@ export interface CheckpointInit {
 }
 
 export interface KeptState<State> {
-  /** At first the last checkpoint, of whichever attempt. Set or change it, and it is saved every 60 s. */
+  /** Initially the last checkpoint of any attempt. Changes are saved every 60 s. */
   state: State | undefined;
   /** Set the state, any JSON value, and save it now. */
   checkpoint(state: State, init?: CheckpointInit): Promise<void>;
@@ -31,7 +31,7 @@ export async function whileKeepingState<State, Result>(
     state: first,
     async checkpoint(state, init = {}) {
       kept.state = state;
-      // As it is now: the work goes on changing it while earlier checkpoints are on their way.
+      // Snapshot now, because the work may change the state while earlier checkpoints are being saved.
       const text = JSON.stringify(state ?? null);
       const saveThis = () => save(JSON.parse(text), init);
       saving = saving.then(saveThis, saveThis);

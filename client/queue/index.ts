@@ -1,4 +1,4 @@
-/** Queues that the mesh keeps: `agent.queue('thumbnails').add(value)` here, `.serve(work)` anywhere. */
+/** Durable task queues: add with `agent.queue('thumbnails').add(value)`, and process anywhere with `.serve(work)`. */
 export { type CheckpointInit, type KeptState, whileKeepingState } from './durable-state.ts';
 export { openQueue } from './open-queue.ts';
 export { isPassing, type QueueInit, QueueLink } from './queue-link.ts';

@@ -11,7 +11,7 @@ import type { AddTaskInit, Queue } from './queue-types.ts';
 import { serveQueue } from './serve-queue.ts';
 
 const rng = { bytes: (count: number) => crypto.getRandomValues(new Uint8Array(count)) };
-/** Of a long list, so many are in memory and on their way at once. */
+/** `addAll` has at most this many tasks in memory and in flight. */
 const addedAtOnce = 2_000;
 
 export function openQueue<Value, Result>(

@@ -1,4 +1,4 @@
-/** The way from an agent to one queue: each request is repeated with its ticket until it is answered, at whichever node. */
+/** Sends an agent's requests to one queue. Each is retried with the same idempotency ticket until a node answers. */
 import { readUtf8, toBase64Url, utf8 } from '../../protocol/bytes.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 import { checkJson } from '../../protocol/json.ts';
@@ -24,7 +24,7 @@ export interface QueueAgent {
 }
 
 export interface QueueInit {
-  /** The key whose tasks these are. Any number of agents may act for one key at once. @default the agent's own */
+  /** The key that owns the tasks. Several agents may act for one key at once. @default the agent's own */
   readonly owner?: { readonly did: string; sign(bytes: Uint8Array): Promise<Uint8Array> } | undefined;
   /** How long a request is repeated while no majority answers, ms. Workers wait without end. @default 60,000 */
   readonly patienceMs?: number | undefined;
@@ -79,7 +79,7 @@ export class QueueLink {
       try {
         return (await this.#askOnce(message)) as QueueFound<Item>;
       } catch (error) {
-        // Large files take their time, and the keepers say that they are at it.
+        // The keepers are still replicating large files, so extend the timeout.
         if (isPassing(error) && error.code === 'AMP-2007') untilMs = Date.now() + timeoutMs;
         if (!isPassing(error) || Date.now() >= untilMs) throw error;
       }
@@ -99,7 +99,7 @@ export class QueueLink {
     } while (after !== undefined);
   }
 
-  /** What a message cannot hold goes into a file. @throws TypeError for what is no JSON. */
+  /** Packs a value inline, or into a file if it is too large. @throws TypeError if it is not JSON. */
   async pack(given: unknown, files: readonly FileReference[] = []): Promise<TaskPayload> {
     const listed = files.length === 0 ? {} : { files: [...files] };
     const text = JSON.stringify(given);

@@ -14,9 +14,9 @@ import type {
 import type { KeptState } from './durable-state.ts';
 
 export interface AddTaskInit {
-  /** A task of this id is added once, however often it is said. @default a new one */
+  /** An idempotency key: adding the same id again creates no second task. @default a new one */
   readonly id?: string | undefined;
-  /** For people. */
+  /** A display name. */
   readonly label?: string | undefined;
   /** From -1,000 to 1,000; higher ones begin first. @default 0 */
   readonly priority?: number | undefined;
@@ -27,9 +27,9 @@ export interface AddTaskInit {
   readonly limit?: number | undefined;
   /** @default the queue's */
   readonly tries?: number | undefined;
-  /** An attempt fails after so long, also when its worker lives. */
+  /** Time limit of one attempt, even if its worker keeps renewing the lease. */
   readonly timeoutMs?: number | undefined;
-  /** The task is dead when it has no result so long after it was due. */
+  /** The task becomes a dead letter if it has no result this long after it was due. */
   readonly deadlineMs?: number | undefined;
   /** From `agent.blobs.put`; the keepers hold them with the task. */
   readonly files?: readonly FileReference[] | undefined;
@@ -43,19 +43,19 @@ export interface QueuedTask<Value = unknown, State = unknown>
   readonly files: readonly FileReference[];
   /** 1 for the first attempt, and higher for each later one: other systems can fence by it. */
   readonly attempt: number;
-  /** Ends when nothing of this attempt would be accepted any more: cancelled, timed out, or given to another. */
+  /** Aborted when the attempt can no longer succeed: it was cancelled, timed out, or reassigned. */
   readonly signal: AbortSignal;
-  /** What an earlier attempt told last by `progress`. */
+  /** The last value that an earlier attempt passed to `progress`. */
   readonly lastProgress: unknown;
-  /** Tell how it goes, in up to 8,000 characters of JSON; `show` has the latest. */
+  /** Reports progress, in up to 8,000 characters of JSON. `show` returns the latest value. */
   progress(told: unknown): void;
-  /** What a flow was told, as of the last renewal of its lease. */
+  /** The notes sent to a workflow, as of the last lease renewal. */
   notes(): readonly TaskNote[];
   /** Calls `listener` when `notes` has changed. Returns a function that removes the listener. */
   onNotes(listener: () => void): () => void;
   /** Keep these files with the result. */
   attach(...files: readonly FileReference[]): void;
-  /** Mark the result: a part of it is missing. */
+  /** Marks the result as degraded, meaning that part of it is missing. */
   degrade(): void;
   /** Put the task back without using up a try. */
   giveBack(delayMs?: number): never;
@@ -70,7 +70,7 @@ export interface ServeQueueInit {
   readonly checkpointMs?: number | undefined;
   /** The keepers accepted this worker's result. */
   readonly onAccepted?: (task: Pick<QueuedTask, 'id' | 'attempt'>) => void;
-  /** Something failed beside the work itself. @default the agent's `error` event */
+  /** Called for errors outside the work function. @default the agent's `error` event */
   readonly onProblem?: (problem: Error) => void;
 }
 
@@ -84,7 +84,7 @@ export interface QueueWorker {
 /** Each method resolves once a majority of the keepers has stored it. @throws AmpError AMP-2001 without one. */
 export interface Queue<Value = unknown, Result = unknown> {
   readonly name: string;
-  /** Any JSON value; resolves with the task's id. Tasks that are added together travel together, in order. */
+  /** Adds a task with any JSON value and resolves with its id. Concurrent calls are batched, in order. */
   add(value: Value, init?: AddTaskInit): Promise<string>;
   addAll(values: Iterable<Value>, init?: Omit<AddTaskInit, 'id'>): Promise<readonly string[]>;
   /** Work on tasks: what `work` returns is the result, and what it throws fails the attempt. */

@@ -1,4 +1,6 @@
-/** A worker: claims as many tasks as it has room for, and no more, so that an urgent one never waits behind a stock. */
+/**
+ * A queue worker. It claims only as many tasks as it can run, so that urgent tasks never wait behind prefetched ones.
+ */
 import { AmpError } from '../../protocol/errors.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import type { ReportAnswer, TaskClaimed } from '../../protocol/queue/task-record.ts';
@@ -21,7 +23,7 @@ export function serveQueue<Value, State>(
   const batches = new Map<ReportVerb, (said: TaskReport) => Promise<ReportAnswer>>();
   let workingCount = 0;
   let isStopping = false;
-  /** Stays the same until a claim has brought tasks: an answer that was lost comes again. */
+  /** The idempotency ticket. It is reused until a claim returns tasks, so that a lost reply is repeated. */
   let ticket = newTicket();
   let wake = (): void => undefined;
   const parts = { ...init, link, work, report, onProblem, onWorked };
@@ -40,7 +42,7 @@ export function serveQueue<Value, State>(
   async function report(verb: ReportVerb, said: TaskReport): Promise<ReportAnswer> {
     const send = (tasks: TaskReport[]) =>
       link.call<ReportAnswer>(verb, { tasks }, { patienceMs: Number.POSITIVE_INFINITY });
-    // Files take their time, and may be missing: others neither wait nor fail with them.
+    // Send reports with files separately, so that a slow or missing file does not hold up or fail a batch.
     if ('files' in said || 'long' in said) return (await send([said])).items[0]!;
     if (!batches.has(verb)) batches.set(verb, createBatches(send));
     return batches.get(verb)!(said);

@@ -1,7 +1,7 @@
 /**
- * What happens around an agent, the most relevant first: entries of its spaces, claims of their shared memory, and
- * what is said to it. The queue is bounded; what falls out is counted and told, so that a flooded agent knows that it
- * did not see all. What is meant for it, or is about work that it is at, comes first and never falls out.
+ * An agent's bounded inbox, ordered by relevance: entries of its spaces, knowledge graph claims, and direct messages.
+ * Dropped items are counted, so that a flooded agent knows that it missed some. Items addressed to the agent or about
+ * its own work come first and are never dropped.
  */
 import {
   createAttention,
@@ -18,7 +18,7 @@ export interface ContextChange {
   /** The message's type, or `claim` for a change in the shared memory. */
   readonly kind: string;
   readonly text: string;
-  /** 0 to 1: near the goal of its space, and near what the agent can do. */
+  /** Similarity to the space's goal and to the agent's capabilities, 0 to 1. */
   readonly relevance: number;
   /** Meant for this agent, or about its own work. */
   readonly isPinned: boolean;
@@ -41,27 +41,27 @@ export interface InboxInit {
 export interface Taken {
   /** The most relevant first; what is pinned before all. */
   readonly changes: readonly ContextChange[];
-  /** Changes that fell out since the last take. */
+  /** Changes dropped since the last `take`. */
   readonly droppedCount: number;
 }
 
 export interface ContextInbox {
   readonly size: number;
-  /** Changes that ever fell out. */
+  /** Total changes dropped. */
   readonly droppedCount: number;
   take(count?: number): Taken;
-  /** Something came; the answer ends it. */
+  /** Adds a listener for new changes. Returns a function that removes it. */
   onChange(listener: () => void): () => void;
-  /** Hear of claims in a space's shared memory too. */
+  /** Also receives the claims of a space's knowledge graph. */
   followClaims(space: string): void;
   stop(): void;
 }
 
-/** Own words and tasks remembered, to know what is about them. */
+/** Most ids of own messages and tasks that are tracked, to recognize changes about them. */
 const ownMax = 4_096;
 const goalsMax = 256;
 
-/** Open it before the agent speaks: what is about its words is known by what it said since. */
+/** Opens an inbox. Do so before the agent sends anything: only replies to later messages are recognized as its own. */
 export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
   const queue = createAttention({
     ...(init.capacity === undefined ? {} : { capacity: init.capacity }),
@@ -71,7 +71,7 @@ export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
   const waiting = new Map<string, ContextChange>();
   const listeners = new Set<() => void>();
   const goals = new Map<string, string>();
-  /** Ids of what this agent said, and of awards and tasks that it is at. */
+  /** Ids of this agent's messages, and of its current awards and tasks. */
   const own = new Set<string>();
   let toldCount = 0;
 
@@ -156,7 +156,7 @@ export function openInbox(agent: Agent, init: InboxInit = {}): ContextInbox {
   };
 }
 
-/** Letters of a change that are ranked. */
+/** Characters of a change that are used for ranking. */
 const textMax = 4_096;
 const endsTask = new Set<string>(['result', 'failure', 'decline']);
 
@@ -165,7 +165,7 @@ function textOf(message: Delivered): string {
   return (typeof said === 'string' ? said : JSON.stringify(said ?? '')).slice(0, textMax);
 }
 
-/** It answers, doubts or judges something of this agent's, or belongs to a task that it is at. */
+/** Whether a message refers to one of this agent's messages or current tasks. */
 function isAboutOwn(message: Delivered, own: ReadonlySet<string>): boolean {
   const { parent, references, of, supersedes, concern, task } = message as Readonly<Record<string, unknown>>;
   const named = [parent, of, supersedes, concern, task, ...((references as unknown[] | undefined) ?? [])];

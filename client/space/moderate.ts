@@ -5,7 +5,7 @@ import type { Agent } from '../connection/index.ts';
 export interface SpaceModerator {
   /** Remove a member, or take an invitation back. What it wrote stays, under its name; only a new invitation lets it in. */
   remove(member: string): Promise<Moderated>;
-  /** Keep entries that look like instructions to a model from all members. Turning it off releases all. */
+  /** Withholds entries that look like prompt injection from all members. Turning it off releases them all. */
   setQuarantine(isOn: boolean): Promise<Moderated>;
   /** What waits in quarantine, oldest first, the first 100. */
   quarantined(): Promise<readonly Quarantined[]>;

@@ -26,9 +26,9 @@ export interface Space {
   members(): readonly Did[];
   readonly isClosed: boolean;
   view(): JobView;
-  /** Say something here. Resolves with the entry's id once the node has it for good. */
+  /** Posts an entry. Resolves with its id once the node has stored it durably. */
   post(saying: DistributiveOmit<Saying, 'space'>): Promise<string>;
-  /** The whole job in short, for a newcomer: goal, what is open, and the entries that its threads end in. */
+  /** A digest of the job for a new member: the goal, the open items, and the latest entry of each thread. */
   digest(): Promise<ContextDigest>;
   /** An entry came, or the members changed. */
   onChange(listener: () => void): () => void;
@@ -41,7 +41,9 @@ export interface Space {
 
 type DistributiveOmit<T, Key extends PropertyKey> = T extends unknown ? Omit<T, Key> : never;
 
-/** Follow a space that this agent belongs to, or is about to join; what was said before is `known`, or fetched. */
+/**
+ * Follows a space that this agent belongs to or is about to join. Earlier entries are taken from `known`, or fetched.
+ */
 export function followSpace(
   agent: Agent,
   id: string,
@@ -58,7 +60,7 @@ export function followSpace(
   }
 
   function addEntry(message: Envelope): void {
-    // Anybody may name the space in a letter to one agent or to the capable: that makes it no entry.
+    // A direct message may name the space, but that does not make it an entry.
     const { to } = message;
     const isMessage = typeof to === 'string' || (to !== undefined && 'capability' in to);
     if (message.space !== id || isMessage || entries.has(message.id)) return;
@@ -66,7 +68,7 @@ export function followSpace(
     changed();
   }
 
-  /** What is said about the work carries the context that it was said in. */
+  /** Adds a digest of the referenced entries to a message about the work. */
   async function withDigest(saying: Saying): Promise<Saying> {
     if (!digestedTypes.has(saying.type)) return saying;
     const referred = referencesOf(saying).flatMap((one) => entries.get(one) ?? []);
@@ -74,7 +76,7 @@ export function followSpace(
     return { ...saying, context: { ...saying.context, digest } } as Saying;
   }
 
-  /** The standing contributions and open concerns, newest first: what falls out for want of room is the oldest. */
+  /** Digests the current contributions and open concerns, newest first, so that truncation drops the oldest. */
   async function wholeDigest(): Promise<ContextDigest> {
     const view = viewJob([...entries.values()]);
     const ends = [...standing(view), ...view.concerns.filter((one) => one.isOpen)];
@@ -104,9 +106,9 @@ export function followSpace(
     );
   }
 
-  /** A member that restarted lacks what it heard before. A newcomer is sent the history once it is admitted. */
+  /** Fetches the history that a restarted member has lost. New members receive it on admission instead. */
   async function fetchHistory(): Promise<void> {
-    // The question came with this feature; an older node would refuse it.
+    // Nodes without this feature would reject the query.
     if (agent.nodeFeatures?.includes('moderation') === false) return;
     if ((await agent.query('spaces', id)).items.length === 0) return;
     const { items, explain } = await agent.query('space', id);
@@ -127,7 +129,7 @@ export function followSpace(
       record = members;
       changed();
     }),
-    // A node that the agent attaches to anew learns of the space from its member record.
+    // After a failover, the new node learns of the space from its membership record.
     agent.on('up', () => {
       if (record !== undefined) agent.showRecords([record]);
       else catchUp();
@@ -165,16 +167,16 @@ export function followSpace(
 /** The key and the braces around a digest. */
 const digestFrameBytes = 32;
 
-/** SHA-256 of an entry as it was signed, hexadecimal; what a node says beside it does not count. */
+/** The hexadecimal SHA-256 of an entry as signed, excluding delivery metadata. */
 export async function hashOfEntry(entry: Envelope): Promise<string> {
   const signed = utf8(toCanonicalJson(asSigned(entry)));
   return toHex(new Uint8Array(await crypto.subtle.digest('SHA-256', signed as BufferSource)));
 }
 
-/** Said with an acceptance, signed: this agent witnesses claims. */
+/** Sent with an acceptance to declare that this agent can witness claims. */
 export const witnessMark = { claims: 1 } as const;
 
-/** The asker's context of the goal, and beside it what it knows of the team. */
+/** Combines the requester's context for the goal with information about the team. */
 export function teamContext(
   init: Pick<ConnectInit, 'context' | 'providers' | 'isReviewRequired' | 'isBudgeted'>,
   witnesses: readonly Did[] = [],
@@ -209,9 +211,9 @@ export interface ConnectInit {
   readonly isWitness?: boolean;
   /** Only what a member judged itself counts as reviewed. @default false */
   readonly isReviewRequired?: boolean;
-  /** Members ask for a grant before each call to their expert. @default false */
+  /** Members must request a budget grant before each call to their expert. @default false */
   readonly isBudgeted?: boolean;
-  /** Write what the team is to find there when it hears the goal. */
+  /** Writes entries that the team should find in the space before it receives the goal. */
   readonly prepare?: ((space: Space) => Promise<void>) | undefined;
 }
 
@@ -287,7 +289,7 @@ export async function inviteTo(
     ...(init.requirements === undefined ? {} : { requirements: [...init.requirements] }),
     ...(init.policy === undefined ? {} : { policy: { ...init.policy } }),
     ...(init.thread === undefined ? {} : { thread: init.thread }),
-    // A newcomer knows what it comes into before anything else reaches it.
+    // The digest gives a new member context before any other message arrives.
     ...(init.digest === undefined ? {} : { context: { digest: init.digest } }),
   } as Saying);
 }

@@ -1,7 +1,6 @@
 /**
- * Consolidation on request: a long thread is handed to an agent that can summarise, found by name or by meaning, and
- * its answer enters the space's memory as an entity derived from what it sums up. The summary says whose words it is
- * (`model`, and the signed answer among its evidence), which entries it rests on, and can be disputed like any claim.
+ * Has another agent summarize a long thread, and adds the summary to the space's knowledge graph. The summary records
+ * its author and source entries, and can be disputed like any claim.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -11,7 +10,7 @@ import { openMemory } from '../graph/index.ts';
 
 export interface SummariseInit {
   readonly space: string;
-  /** Only this thread of it; everything that was said there without it. */
+  /** Limits the summary to one thread. By default it covers the whole space. */
   readonly thread?: string;
   /** An agent, or what one must be able to do. @default 'summarises long threads' */
   readonly by?: { readonly agent: Did } | { readonly capability: string };
@@ -39,7 +38,7 @@ export type SummaryRequest = {
   }[];
 };
 
-/** One entry's words that travel, and entries in one request: well within the longest message. Judgement. */
+/** Characters per entry and entries per request, chosen to stay well within the message size limit. */
 const excerptLength = 1_000;
 const entriesMax = 100;
 /** What a claim may name as evidence; all entries are in its value. */
@@ -116,7 +115,7 @@ async function askFor(
   }
 }
 
-/** Sum up what others ask for. The answer ends it. */
+/** Serves summary requests. Returns a function that stops serving. */
 export function serveSummaries(
   agent: Agent,
   summarise: (request: SummaryRequest) => string | Promise<string>,

@@ -26,7 +26,7 @@ export interface ChannelStatus {
   readonly path: 'unknown' | 'local' | 'direct' | 'relay';
   /** The node that carries the connection. */
   readonly relay: Did | undefined;
-  /** Why it ended; a stable word, or what the other agent said. */
+  /** Why the channel ended: a stable code, or the reason that the other agent gave. */
   readonly reason: string | undefined;
 }
 
@@ -35,7 +35,7 @@ export interface Channel extends AsyncIterable<ChannelContent> {
   readonly other: Did;
   readonly status: ChannelStatus;
   /**
-   * Resolves when the content has left, which waits for the other end to read.
+   * Resolves when the content has been sent, which waits for the receiver's flow control window.
    * @throws AmpError AMP-1410 when the channel has ended, AMP-1412 above 64 KiB or with too many sends waiting.
    */
   send(content: ChannelContent): Promise<void>;
@@ -44,18 +44,18 @@ export interface Channel extends AsyncIterable<ChannelContent> {
 }
 
 export interface CollaborateInit {
-  /** What this end lets the other send ahead, bytes. @default 256 KiB */
+  /** The receive window: bytes that the other end may send ahead of the reader. @default 256 KiB */
   readonly windowBytes?: number;
   /** @default 10,000 */
   readonly openTimeoutMs?: number;
 }
 
-/** A word as it is kept: its content, and some for the rest. */
+/** The approximate size of a buffered channel message: its content plus a fixed overhead. */
 function sizeOf(said: ChannelMessage): number {
   return 64 + (said.word === 'data' && said.content !== undefined ? contentCost(said.content) : 0);
 }
 
-/** How long a word may be on its way, ms: an old one is refused. */
+/** Time to live of a channel message. */
 const wordTtlMs = 60_000;
 
 /**
@@ -66,7 +66,7 @@ export function collaborate(agent: Agent, other: Did, init: CollaborateInit = {}
   return followChannel(agent, { id: makeId(), other, side: 'opener' }, init).opened;
 }
 
-/** Take the channels that others open. The answer ends that; open channels go on. */
+/** Accepts incoming channels. Returns a function that stops accepting; open channels continue. */
 export function acceptChannels(
   agent: Agent,
   handler: (channel: Channel) => void,
@@ -95,12 +95,12 @@ function followChannel(
   const opening = Promise.withResolvers<Channel>();
   const tickets = new Map<number, PromiseWithResolvers<void>>();
   const inbox: { readonly content: ChannelContent; readonly costBytes: number }[] = [];
-  /** Own words that may not have arrived at the node. */
+  /** Sent messages that may not have reached the node, buffered for replay. */
   const said = createReplayBuffer<ChannelMessage>();
   let heardCount = 0;
   let consumedBytes = 0;
   let homeNode = agent.node;
-  /** Rises with each connection: a word that was signed for an earlier one is said again on the new one, not twice. */
+  /** Incremented per connection, so that a message signed for an earlier one is sent only by the replay. */
   let generation = 0;
   let resumeTimer: ReturnType<typeof setTimeout> | undefined;
   let ticketNumber = 0;
@@ -157,7 +157,7 @@ function followChannel(
     });
   }
 
-  /** An open channel outlives the connection for a while: both ends keep what may be lost. */
+  /** Suspends an open channel when the connection drops. Both ends buffer unconfirmed messages until it resumes. */
   function suspend(): void {
     if (status.state === 'suspended' || status.state === 'ended') return;
     if (status.state === 'opening') return step({ type: 'broken', reason: 'node-lost' });
@@ -166,7 +166,7 @@ function followChannel(
     resumeTimer = setTimeout(() => step({ type: 'broken', reason: 'node-lost' }), channelLimits.resumeMs);
   }
 
-  /** The words that this end lacks follow the node's `resumed`. */
+  /** Asks the node to resume. Missed messages follow its `resumed` event. */
   function askToResume(): void {
     if (status.state !== 'suspended') return;
     if (agent.node !== homeNode) return step({ type: 'broken', reason: 'agent-moved' });
@@ -184,7 +184,7 @@ function followChannel(
   }
 
   function hear(word: ChannelMessage): void {
-    // What the old connection still had comes again on the new one.
+    // Drop messages from the old connection; they are replayed on the new one.
     if (status.state === 'suspended') return;
     if (word.word === 'data') {
       heardCount = word.seq + 1;
@@ -194,7 +194,7 @@ function followChannel(
     step({ type: 'heard', said: word });
   }
 
-  /** Only what opens a channel is addressed: so the answer is not taken for another opening. */
+  /** Only the opening message has a `to`, so that the reply is not mistaken for another opening. */
   function address(said: ChannelMessage): { readonly to?: Did } {
     return said.word === 'open' && side === 'opener' ? { to: other } : {};
   }
@@ -261,7 +261,7 @@ function followChannel(
 
   const endings = [
     agent.on('channel', (message) => {
-      // The word that this end began with is on its way round the listeners still.
+      // Skip the opening message, which is still being dispatched to listeners.
       if (message !== first && message.channel === id && message.from === other)
         hear(readChannelMessage(message));
     }),

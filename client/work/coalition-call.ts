@@ -1,4 +1,4 @@
-/** Who could be in the team: call for places, gather the bids, and weigh each by what is known of the bidder. */
+/** Finds candidates for a team: sends the call, collects bids, and weighs each by the bidder's history. */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Ceiling } from '../../protocol/budget/index.ts';
 import type { AskerCandidate } from '../../protocol/coalition/index.ts';
@@ -14,19 +14,19 @@ export interface TeamCall {
   readonly budget: Ceiling;
   readonly sizeMax: number;
   readonly minConfidence: number;
-  /** Whom to call; without it, whoever is found by meaning for the skills. */
+  /** The agents to call. By default, those that semantic search finds for the skills. */
   readonly to: readonly Did[] | undefined;
   readonly bidMs: number;
   readonly leaseMs: number;
   readonly endsAt: number;
-  /** What the asker knows in favour of an agent beside its bid and the node's playbook, 0 or more. */
+  /** An extra score (0 or more) for an agent, in addition to its bid and the node's team history. */
   readonly bonusOf: ((agent: Did) => number) | undefined;
 }
 
 export interface HeardBid {
   readonly from: Did;
   readonly offer: BidOffer;
-  /** It knows the fields of messages alone: it works for the asker, who takes its place in the team. */
+  /** The bidder supports only plain messages, so the requester joins the team on its behalf. */
   readonly isPlain?: boolean;
 }
 
@@ -118,7 +118,7 @@ function writeCall(call: TeamCall): Cfp {
   };
 }
 
-/** What the mesh learned from teams that did work of this kind: the node's playbook. */
+/** The node's team history for this kind of work. */
 export class TeamExperience {
   readonly #agents = new Map<string, KnownAgent>();
   readonly #bonus = new Map<string, number>();
@@ -135,13 +135,13 @@ export class TeamExperience {
     return experience;
   }
 
-  /** A claim, moved towards what was seen, the more the more was seen. */
+  /** Moves a bidder's advertised quality towards its observed mean, in proportion to the evidence. */
   temper(agent: Did, claim: number): number {
     const { mean = 0, evidence = 0 } = this.#agents.get(agent)?.expectation ?? {};
     return (claim * claimWorth + mean * evidence) / (claimWorth + evidence);
   }
 
-  /** In its favour beyond its own quality: it did well with another bidder, or has led well before. */
+  /** A bonus for an agent that has worked well with another bidder, or has coordinated well. */
   bonusOf(agent: Did): number {
     const roles = this.#agents.get(agent)?.roles ?? [];
     const leads = roles.filter(({ role }) => role === 'coordinator').map(({ strength }) => strength);
@@ -161,7 +161,10 @@ interface KnownPair {
   readonly synergy: number;
 }
 
-/** A bid's claim is worth so many plays; having led before at most so much quality. As the playbook has it. */
+/**
+ * The weight of an advertised quality in observations, and the maximum bonus for past coordination. Both match the team
+ * history.
+ */
 const claimWorth = 4;
 const leadingWorth = 0.2;
 
@@ -186,7 +189,7 @@ export function toCandidate(
         experience.temper(from, offer.quality * offer.confidence * trust(skill)),
       ]),
     ),
-    // Without a word about it, how near its capabilities are to the job.
+    // If the bid gives no context fit, use the similarity of the agent's capabilities to the job.
     context: offer.context ?? Math.max(0, ...near),
     reputation,
     bonus: experience.bonusOf(from) + (bonusOf?.(from) ?? 0),

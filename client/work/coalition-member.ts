@@ -1,6 +1,6 @@
 /**
- * Serve in coalitions: bid for places, and take a seat in each team that invites this agent (`team-seat.ts`). What a
- * seat may cost, its ledger says (`seat-budget.ts`).
+ * The member side of coalitions: bids for places, and joins each team that invites this agent. See `team-seat.ts` for
+ * membership and `seat-budget.ts` for its budget.
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { type Amount, fitsCeiling } from '../../protocol/budget/index.ts';
@@ -15,7 +15,7 @@ import { type Seat, type SeatHandler, serveSeat } from './team-seat.ts';
 import { createVoice } from './work-messenger.ts';
 
 export interface CoalitionHandler extends SeatHandler {
-  /** Bid for a place, or say why not; nothing at all keeps silent. */
+  /** Returns a bid or a refusal. `undefined` sends no reply. */
   consider(call: Cfp, from: Did): OfferAnswer | Promise<OfferAnswer>;
 }
 
@@ -31,7 +31,7 @@ export interface CoalitionService {
   stop(): void;
 }
 
-/** Seats of one agent at a time. Judgement: more than it can work in. */
+/** Most concurrent team memberships of one agent, well above what it can work on. */
 const seatsMax = 64;
 const biddenMax = 1_024;
 

@@ -1,4 +1,4 @@
-/** What an agent that forms a coalition says of it, and what it hears of it. */
+/** The options, events and results of forming a coalition. */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Amount } from '../../protocol/budget/amount.ts';
 import type { Ceiling } from '../../protocol/budget/index.ts';
@@ -12,7 +12,7 @@ export interface CoalitionInit {
   readonly skills: readonly (string | { readonly skill: string; readonly content?: TeamContent })[];
   /** What the call for places says of the job. @default the goal */
   readonly content?: TeamContent;
-  /** Whom to call. @default whoever is found by meaning for the skills */
+  /** The agents to call. @default those that semantic search finds for the skills */
   readonly to?: readonly Did[];
   /** For the whole team. @default no limit */
   readonly budget?: Ceiling;
@@ -24,18 +24,18 @@ export interface CoalitionInit {
   readonly bidMs?: number;
   /** How long invitations wait for an answer, ms. @default 3,000 */
   readonly formingMs?: number;
-  /** A member silent for longer loses its work, a coordinator its place, ms. @default 5,000 */
+  /** The lease in ms. A member that is silent for longer loses its work, and a coordinator its role. @default 5,000 */
   readonly leaseMs?: number;
   /** How long one item may take one member, ms. @default 60,000 */
   readonly itemMs?: number;
-  /** The whole, ms. @default 300,000 */
+  /** Time limit of the whole coalition, ms. @default 300,000 */
   readonly endMs?: number;
   /** Of the team's space and its memory. */
   readonly policy?: Readonly<Record<string, unknown>>;
   readonly bonusOf?: (agent: Did) => number;
   readonly judge?: JudgeItem;
   readonly onEvent?: (event: CoalitionEvent) => void;
-  /** @default as long as the program */
+  /** Persists the coalition across restarts. @default in memory only */
   readonly store?: AgentStore;
   /** How many teams this one is inside of; set by a member's `form`. */
   readonly depth?: number;
@@ -78,7 +78,7 @@ export type CoalitionEvent =
       readonly agent: Did;
       readonly fencing: number;
     }
-  /** A word that the machine had no use for, such as a result under an old fencing number. */
+  /** A message that the state machine ignored, such as a result with a stale fencing number. */
   | { readonly kind: 'ignored'; readonly from: Did; readonly type: string; readonly reason: string }
   | { readonly kind: 'ended'; readonly outcome: UnsignedOutcome };
 

@@ -1,10 +1,9 @@
 /**
- * Form a coalition and see it through: bids, a chosen team with a space of its own, a coordinator, results accepted
- * once, a signed outcome. The rules are the asker's machine of `protocol/coalition/`; this is its shell.
+ * Forms and runs a coalition: collects bids, chooses a team with its own space and coordinator, accepts each result
+ * once, and signs the outcome. This file performs the I/O for the requester state machine in `protocol/coalition/`.
  *
- * The state belongs to the asking agent, not to its node: a sovereign agent is bound to no node, and its team must
- * outlive the node that it was formed at. With a {@link AgentStore} it outlives the agent's program as well: every
- * number is on disk before the message that depends on it leaves, so a restart accepts nothing twice.
+ * The requesting agent holds the state, so the team survives the loss of a node. With an {@link AgentStore} it also
+ * survives a restart: state is written before the messages that depend on it, so nothing is accepted twice.
  * @see Shehory and Kraus, Methods for task allocation via agent coalition formation, 1998
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
@@ -49,7 +48,7 @@ import { openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
 import { createVoice, toInput } from './work-messenger.ts';
 
-/** Judgement: several turns of a busy node. */
+/** How long to wait for the space to close: several event loop turns of a busy node. */
 const closingMsMax = 2_000;
 
 /**
@@ -185,7 +184,7 @@ function runCoalition(
         seeRoster(effect.body);
         return voice.perform(effect);
       case 'send-review':
-        // Said again to who reports again, also after a restart: no second acceptance.
+        // A repeated review, sent in reply to a repeated result, must not count as a second acceptance.
         if (effect.isRepeat !== true) seeReview(effect.body);
         return voice.perform(effect);
       case 'judge-item':
@@ -241,7 +240,7 @@ function runCoalition(
       onOwn: hearOwn,
       onClose: () => undefined,
     });
-    // After the asker's machine, which it speaks to.
+    // Recover the seat after the requester's state machine, to which it sends messages.
     if (saved !== undefined) queueMicrotask(() => seat.step({ type: 'recovered', atMs: Date.now() }));
     return seat;
   }
@@ -263,7 +262,7 @@ function runCoalition(
       complete,
       ...(reason === undefined ? {} : { reason }),
     };
-    // A judge that fails has not accepted: whoever did the work may say it again.
+    // If `judge` throws, treat it as a change request, so that the worker can resubmit.
     const verdict = await Promise.resolve(judge(result)).catch(
       (error: unknown): ItemVerdict => ({ verdict: 'change', content: String(error) }),
     );
@@ -273,7 +272,7 @@ function runCoalition(
     step({ type: 'judge', atMs: Date.now(), task, fencing, ...verdict });
   }
 
-  /** Sign, tell, learn from it, and forget: the outcome is in the space and with every member. */
+  /** Signs and sends the outcome, updates reputation, and deletes the stored state. */
   async function dissolve(effect: AskerEffect & { type: 'dissolve-team' }): Promise<void> {
     note({ kind: 'ended', outcome: effect.outcome });
     const outcome = await signOutcome(agent, effect.outcome);
@@ -316,10 +315,10 @@ function runCoalition(
     );
   }
 
-  /** The asker's node signs an outcome for each who delivered: reputation learns from those. */
+  /** Has the node sign a rating for each member that delivered, which feeds reputation. */
   function teach(outcome: UnsignedOutcome): void {
     for (const { task, skill, agent: did, quality, shortfall } of outcome.items) {
-      // Of those it hired the asker's node has seen the task itself.
+      // The node has already observed the tasks of plain workers hired by the requester.
       if (did === undefined || did === agent.did) continue;
       const capability = ratings.of(did, skill)?.capability;
       const score = quality ?? (shortfall === undefined ? 1 : partialScore);
@@ -379,10 +378,10 @@ function runCoalition(
 }
 
 const heardByAsker = ['accept', 'decline', 'invite', 'award', 'progress', 'result', 'failure'] as const;
-/** What stopped for want of budget counts half, unless the asker said otherwise. Judgement. */
+/** Default score of a result that was cut short by its budget. */
 const partialScore = 0.5;
 
-/** What is complete is good; what stopped early is taken as what there is. */
+/** The default judge: accepts every result, with a lower score if it is incomplete. */
 function acceptAll({ complete }: ItemResult): ItemVerdict {
   return { verdict: 'accept', quality: complete ? 1 : partialScore };
 }

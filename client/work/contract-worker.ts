@@ -1,7 +1,7 @@
 /**
- * The worker's side of the contract net on sockets: bid on calls, work under awards. The rules are the participant's
- * machine of `protocol/contract-net/`; this is its shell. With an {@link AgentStore} promises outlive the program: work
- * that was reported is reported again and not done again, and an award is taken up where it was left.
+ * The worker side of the contract net: bids on calls and performs awarded work, using the participant state machine in
+ * `protocol/contract-net/`. With an {@link AgentStore}, a restart resumes open awards and resends finished results
+ * without redoing the work.
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { type Amount, amountMax } from '../../protocol/budget/amount.ts';
@@ -44,9 +44,9 @@ export interface ContractTask extends WorkHand {
 }
 
 export interface ContractHandler {
-  /** Bid, or say why not; nothing at all keeps silent. */
+  /** Returns a bid or a refusal. `undefined` sends no reply. */
   consider(cfp: Cfp, from: Did): OfferAnswer | Promise<OfferAnswer>;
-  /** Its answer is the result; what it throws is the reason of a failure. */
+  /** Does the work and returns the result. A thrown error is reported as a failure. */
   work(task: ContractTask): Promise<TeamContent> | TeamContent;
 }
 
@@ -60,10 +60,10 @@ interface Serving {
   stop(): void;
 }
 
-/** Contracts of one agent at a time. Judgement: more than it can work on. */
+/** Most concurrent contracts of one agent, well above what it can work on. */
 const servedMax = 256;
 
-/** Bid on calls that reach this agent, and work under its awards. The answer ends it. */
+/** Bids on calls that reach this agent and performs the awarded work. Returns a function that stops serving. */
 export function serveContracts(
   agent: Agent,
   handler: ContractHandler,
@@ -108,7 +108,7 @@ export function serveContracts(
   };
 }
 
-/** Who cannot make up its mind does not bid. */
+/** Calls the handler's `consider`, and turns a thrown error into a refusal. */
 export async function considerCall(
   handler: Pick<ContractHandler, 'consider'>,
   cfp: Cfp,

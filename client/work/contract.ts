@@ -1,7 +1,7 @@
 /**
- * The contract net between agents on sockets, the asker's side: call for proposals, award with a fencing number, and
- * award anew when the winner falls silent. The rules are the initiator's machine of `protocol/contract-net/`; this is
- * its shell, `contract-worker.ts` that of the other side.
+ * The requester side of the contract net: calls for proposals, awards with a fencing number, and awards again if the
+ * winner goes silent. It runs the initiator state machine in `protocol/contract-net/`. The worker side is
+ * `contract-worker.ts`.
  * @see FIPA SC00029H; R. G. Smith 1980, The Contract Net Protocol
  */
 import type { Did } from '../../protocol/brand.ts';
@@ -50,7 +50,7 @@ export interface CallInit {
   readonly leaseMs: number;
   /** The asker gives up after this, ms. */
   readonly endMs: number;
-  /** Where the contract is kept over a restart. @default as long as the program */
+  /** Persists the contract across restarts. @default in memory only */
   readonly store?: AgentStore;
   readonly onEvent?: (event: ContractEvent) => void;
 }
@@ -63,14 +63,14 @@ export type ContractEvent =
   | { readonly kind: 'progress'; readonly from: Did; readonly body: Progress }
   | { readonly kind: 'partial'; readonly from: Did; readonly body: Partial }
   | { readonly kind: 'fault'; readonly about: Did; readonly fault: Fault }
-  /** A message that the machine had no use for, such as a result under an old fencing number. */
+  /** A message that the state machine ignored, such as a result with a stale fencing number. */
   | { readonly kind: 'ignored'; readonly from: Did; readonly type: string; readonly reason: string };
 
 const bidsMax = 64;
 
 /** Call for proposals, award the best bid, and wait for the end: a result, a failure, or `void`. */
 export async function callForProposals(agent: Agent, init: CallInit): Promise<ContractOutcome> {
-  // A node that cannot say how they did leaves all bidders strangers.
+  // If the reputation query fails, treat all bidders as unknown.
   const reputations = await askReputations(agent, init).catch(() => ({}));
   const nowMs = Date.now();
   const cfp: Cfp = {
@@ -88,7 +88,7 @@ export async function callForProposals(agent: Agent, init: CallInit): Promise<Co
   return runCall(agent, { cfp, to: init.to, reputations }, init, { type: 'open-call', atMs: nowMs });
 }
 
-/** Of each who is called and known, the record in its weakest of the skills. */
+/** Returns each known bidder's reputation in the weakest of the required skills. */
 async function askReputations(agent: Agent, { to, skills }: CallInit): Promise<Record<string, number>> {
   const reputations: Record<string, number> = {};
   for (const { hits } of skills.length === 0 ? [] : await agent.discover(skills, { limit: bidsMax }))
@@ -164,7 +164,7 @@ async function runCall(
         return voice.perform(effect);
       case 'report-fault':
         note({ kind: 'fault', about: effect.about, fault: effect.fault });
-        // Who failed or took too long is seen by the node itself; a promise broken in silence, and a lie, are not.
+        // The node observes failures and timeouts itself. Silence and false claims must be reported to it.
         if (toldToNode.has(effect.fault))
           agent.tellNode({ type: 'judge', task: cfp.task, agent: effect.about, score: 0 });
         return;
@@ -183,7 +183,7 @@ async function runCall(
     }
   }
 
-  /** An agent that works without a word is as good as its connection. */
+  /** Renews the lease of a plain worker, which sends no heartbeats, while it is still connected. */
   function standIn(from: Did, fencing: number): void {
     const body = { task: cfp.task, fencing, share: 0 };
     for (const effect of machine.step({ type: 'progress-received', from, body, atMs: Date.now() }))

@@ -1,4 +1,6 @@
-/** A goal as a tree of tasks: each begins when what it rests on is there, and parts are put together upwards. */
+/**
+ * Runs a goal as a tree of tasks. Each starts when its dependencies have finished, and results are combined bottom-up.
+ */
 import { bulkhead } from 'cockatiel';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
@@ -8,7 +10,7 @@ import { type GetDoneInit, getDone } from './get-done.ts';
 import type { TaskContent } from './tasks.ts';
 
 export interface TaskTree {
-  /** Once in the whole tree. */
+  /** Must be unique within the tree. */
   readonly id: string;
   /** Who does it. Without anybody, its result is that of its parts, by id. */
   readonly by?: FanOutTargets;
@@ -38,7 +40,10 @@ export interface DividedResult {
   readonly missing: readonly { readonly id: string; readonly reason: string }[];
 }
 
-/** @throws AmpError AMP-2010 for a tree that cannot be done, before anything begins; AMP-1407 for a part that failed. */
+/**
+ * Runs a task tree. @throws AmpError AMP-2010 if the tree is invalid (before any work starts); AMP-1407 if a part
+ * fails.
+ */
 export async function divideWork(
   agent: Agent,
   tree: TaskTree,
@@ -89,7 +94,7 @@ function listNeeded({ parts = [], after = [] }: TaskTree): readonly string[] {
   return [...parts.map(({ id }) => id), ...after];
 }
 
-/** Each task after all that it needs. */
+/** Sorts the tasks topologically. */
 function orderTasks(tree: TaskTree): readonly TaskTree[] {
   const byId = new Map<string, TaskTree>();
   const all = [tree];

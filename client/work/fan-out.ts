@@ -1,6 +1,6 @@
 /**
- * One task to many agents: partial results stream in as they come, the end names who was late and who failed,
- * and contradictory answers are merged by a stated policy that keeps the losing ones.
+ * Sends one task to many agents. Partial results are streamed, and the final report lists late and failed agents. Use
+ * `mergeResults` to combine conflicting answers.
  */
 
 import type { Did } from '../../protocol/brand.ts';
@@ -52,9 +52,9 @@ export interface FanOut {
   readonly asked: readonly Did[];
   /** Every update from the first on, the `end` last; may be read more than once. */
   gather(): AsyncIterable<FanOutUpdate>;
-  /** The end, for those who do not care how it came about. */
+  /** Resolves with the final report. */
   readonly done: Promise<FanOutReport>;
-  /** Stop waiting: whoever has not answered is late, and is told to stop. */
+  /** Stops waiting. Agents that have not answered count as late and are sent a cancellation. */
   cancel(): void;
 }
 

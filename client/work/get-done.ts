@@ -1,4 +1,7 @@
-/** One task, whoever fails: tried again with growing pauses, at another agent where there is one, and last at a fallback. */
+/**
+ * Runs one task with retries and exponential backoff. It prefers a different agent for each retry, and finally tries a
+ * fallback.
+ */
 import { ExponentialBackoff, handleWhen, retry } from 'cockatiel';
 import type { Did } from '../../protocol/brand.ts';
 import type { Amount } from '../../protocol/budget/amount.ts';
@@ -20,23 +23,28 @@ export interface GetDoneInit extends Omit<RequestTaskInit, 'fencing'> {
   readonly fallback?: FanOutTargets;
   /** A try fails when its worker has been away for so long, ms. @default 60,000 */
   readonly awayMs?: number;
-  /** After each try. One that ends without a result counts with its whole `budget`, unless it was declined. */
+  /**
+   * Called with the cost of each attempt. An attempt without a result costs its whole `budget`, unless it was declined.
+   */
   readonly onSpent?: (spent: Amount) => void;
 }
 
 export interface DoneTask extends TaskResult {
-  /** It is the fallback's, or was cut short by the budget. */
+  /** True if the result came from the fallback or was cut short by the budget. */
   readonly isDegraded: boolean;
   /** What went wrong before. */
   readonly errors: readonly string[];
 }
 
-/** Of each asker: its breakers, and the worker of each task that is under way. */
+/** Per requester: its circuit breakers, and the worker of each task in flight. */
 const askers = new WeakMap<Agent, { readonly breaker: Breakers; readonly busy: Did[] }>();
-/** Agents that fit within this share of the first are of its kind. Judgement. */
+/** Agents that score at least this share of the best match count as equivalent. */
 const sameKindShare = 0.95;
 const othersFaults: readonly string[] = ['AMP-1406', 'AMP-1407', 'AMP-1408', 'AMP-1505'];
-/** When nobody is found: the wait for a supplier, after each of its words that it starts somebody, and in all. Judgement. */
+/**
+ * How long to wait for an autoscaler when no agent is found: initially, after each notice that it is starting one, and
+ * in total.
+ */
 const supplyMs = { unheard: 10_000, heard: 30_000, max: 300_000 } as const;
 const lookMs = 250;
 
@@ -68,7 +76,7 @@ export async function getDone(
       return { ...result, isDegraded: isDegraded || result.isDegraded, errors };
     } catch (error) {
       if (!(error instanceof AmpError) || init.signal?.aborted === true) throw error;
-      // Who is busy has not failed.
+      // A busy worker's refusal does not count against its circuit breaker.
       if (to !== undefined && isOthersFault(error) && error.facts.type !== 'decline')
         breaker.note(agent.did, to, true, Date.now());
       errors.push(error.what);
@@ -90,7 +98,7 @@ export async function getDone(
   }
 }
 
-/** One try, which ends early when its worker has gone, and tells what it cost. */
+/** Runs one attempt, aborts it if the worker disappears, and reports its cost. */
 async function watchTry(agent: Agent, to: Did, content: TaskContent, init: GetDoneInit & RequestTaskInit) {
   const gone = new AbortController();
   const signal = AbortSignal.any([gone.signal, ...(init.signal === undefined ? [] : [init.signal])]);

@@ -1,6 +1,6 @@
 /**
- * An asker that crashed may have lost an answer. When it marked its award as repeatable and sends it again, it gets the
- * same answer, and the work is not done twice.
+ * Makes repeatable awards idempotent. If a requester resends one after a crash, it gets the stored answer and the work
+ * is not redone.
  */
 import {
   type Agent,
@@ -14,7 +14,7 @@ import {
 export const repeatableMark = 'amp/repeatable';
 
 const bucket = 'task-answer/1';
-/** Judgement: more than a worker answers while a crashed asker is replaced. */
+/** Answers retained: more than a worker produces while a crashed requester is replaced. */
 const keptMax = 1_024;
 
 export function keepGivenAnswers(agent: Agent, store: AgentStore = createMemoryStore()) {

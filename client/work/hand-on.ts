@@ -1,6 +1,6 @@
 /**
- * Work that is passed on, and what comes of it: the last who took it answers whoever handed it on, and so back to the
- * asker. Who takes it and when it moves is `handoff.ts`.
+ * Delegates work to another agent. The result returns along the chain of handoffs to the requester. The handoff
+ * protocol itself is in `handoff.ts`.
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { amountKinds } from '../../protocol/budget/amount.ts';
@@ -33,7 +33,7 @@ export interface HandingInit {
   ) => Promise<TeamContent>;
 }
 
-/** Who took work on and is away for longer does not come back to it, ms. Judgement. */
+/** A delegate that is disconnected for longer than this is assumed to have abandoned the work. */
 const awayMsMax = 30_000;
 const lookMs = 2_000;
 
@@ -59,7 +59,7 @@ export function openHanding(agent: Agent, { store = createMemoryStore(), conside
 
   async function workOnHanded(handed: HandedTask): Promise<void> {
     const { task: id, from, content, fencing, grant, path, isResumed } = handed;
-    // Who hands on without a grant leaves the cost to whoever takes it.
+    // A handoff without a grant sets no budget limit.
     const budget = openGrant(amountKinds.some((kind) => grant[kind] > 0) ? grant : {});
     const ended = Promise.withResolvers<WorkEnd>();
     const mine = runWork({ task: id, budget, onEnd: ended.resolve }, (hand) =>
@@ -94,7 +94,7 @@ export function openHanding(agent: Agent, { store = createMemoryStore(), conside
       if (word?.type === 'failure' && word.body.task === id) fail(word.body.reason);
       if (word?.type !== 'result' || word.body.task !== id) return;
       answer.resolve(word.body.content);
-      // What the other used is this agent's to answer for.
+      // Charge the delegate's spending to this agent's budget.
       keep(word.body.content);
       spend(word.body.spent);
     });

@@ -1,6 +1,6 @@
 /**
- * Pass a task on to another agent: explicit accept, context filtered or full, confirmation, rollback, no going round
- * in circles, ten holders at most. The rules are the machine of `protocol/handoff/`; this is its shell, for both sides.
+ * Hands a task to another agent, with explicit acceptance, filtered or full context, confirmation and rollback. Cycles
+ * are refused, and a task has at most ten holders. Runs both sides of the state machine in `protocol/handoff/`.
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { type Amount, nothing } from '../../protocol/budget/amount.ts';
@@ -43,7 +43,10 @@ export interface HandoffInit {
 /** Where the work is now. */
 export type HandoffEnd =
   | { readonly kind: 'handed'; readonly to: Did }
-  /** It stayed, or came back: this agent works on. `reason` is the other's word, `no-answer`, or a fault of the path. */
+  /**
+   * This agent still holds the task. `reason` is the other agent's reason, `no-answer`, or a problem with the handoff
+   * chain.
+   */
   | { readonly kind: 'kept'; readonly reason: string };
 
 /** A task that was handed to this agent and confirmed. */
@@ -61,7 +64,7 @@ export interface HandedTask {
   readonly isResumed: boolean;
   /** Give it back after all: the sender works on. */
   giveBack(reason: string): void;
-  /** It is done: whoever handed it on gets the result, and nothing of it is kept any more. */
+  /** Sends the result to the previous holder and deletes the stored handoff. */
   finish(result: Omit<Result, 'task' | 'fencing'>): void;
 }
 
@@ -85,7 +88,7 @@ export interface HandoffService {
   stop(): void;
 }
 
-/** Room for context in one message, in UTF-16 code units of its JSON: well within the longest message. */
+/** Maximum context per message, in UTF-16 code units of its JSON. It is well within the message size limit. */
 const contextLengthMax = 64 * 1024;
 /** Handoffs remembered at a time. Judgement. */
 const handoffsKept = 512;
@@ -179,7 +182,7 @@ interface RunInit {
   readonly store: AgentStore;
   readonly handoff: MessageId;
   readonly saved: string | undefined;
-  /** The sender knows the message's fields alone: its offer is its confirmation. */
+  /** The sender supports only plain messages, so its offer also counts as its confirmation. */
   readonly isPlain: boolean;
   readonly onDone: () => void;
 }
@@ -245,7 +248,7 @@ function runHandoff({ agent, voice, handler, store, handoff, saved, isPlain, onD
   }
 
   async function consider(from: Did, body: Handoff): Promise<void> {
-    // Who cannot make up its mind does not take it.
+    // Treat an error in `consider` as a refusal.
     const answer = await Promise.resolve(handler.consider(body, from)).catch((error: unknown) => ({
       refuse: String(error),
     }));

@@ -1,6 +1,6 @@
 /**
- * Workers in a team that know the fields of messages alone, and so neither rosters nor heartbeats. The asker sits in its
- * own team for all of them, and gives each its part as a plain task.
+ * Includes plain workers, which support neither rosters nor heartbeats, in a team. The requester joins as their proxy
+ * and sends each its part as an ordinary task.
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { type Amount, type Ceiling, sumAmounts } from '../../protocol/budget/amount.ts';
@@ -19,7 +19,7 @@ export interface Hired {
   readonly grant: Amount;
 }
 
-/** The asker as a candidate for its own team, for all that the plain bidders can do; last to coordinate others. */
+/** Builds a candidate for the requester that covers all plain bidders' skills. It is the last choice as coordinator. */
 export function hirePlain(
   self: Did,
   plain: readonly AskerCandidate[],
@@ -33,7 +33,7 @@ export function hirePlain(
   });
   const best = [...new Set(ranked.map(({ able }) => able[0]!))];
   const cost = sumAmounts(best.map((one) => one.cost));
-  // A promise of time is no limit to the work, unless the team has one.
+  // A bid's time estimate limits the work only if the team has a time budget.
   const grant = budget.timeMs === undefined ? { ...cost, timeMs: 0 } : cost;
   const workers = Object.fromEntries(ranked.map(({ skill, able }) => [skill, able.map((one) => one.agent)]));
   const qualities = Object.fromEntries(ranked.map(({ skill, able }) => [skill, able[0]!.qualities[skill]!]));
@@ -48,7 +48,10 @@ export interface WorkersInit {
   readonly onDone: (task: MessageId, worker: Did) => void;
 }
 
-/** The work of that seat: the best worker for the skill does it, or the next one where that fails. */
+/**
+ * Creates the proxy's work function: it gives each item to the best worker for the skill, and to the next if that one
+ * fails.
+ */
 export function giveToWorkers(agent: Agent, { workers }: Hired, { itemMs, leaseMs, onDone }: WorkersInit) {
   async function give(worker: Did, item: ItemWork): Promise<TeamContent> {
     const away = new AbortController();

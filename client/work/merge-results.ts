@@ -13,7 +13,7 @@ export type MergePolicy =
   | { readonly by: 'confidence' }
   /** The answer of the first of these agents that answered. */
   | { readonly by: 'expert'; readonly experts: readonly Did[] }
-  /** A named agent is given all answers and writes one. */
+  /** A named agent receives all answers and writes the final one. */
   | {
       readonly by: 'synthesis';
       readonly agent: Did;
@@ -43,7 +43,7 @@ export interface MergedResult {
 const unstatedConfidence = 0.5;
 
 /**
- * Merge by a policy that needs nobody else. Equal answers (as canonical JSON) are one candidate.
+ * Merges results locally by a policy. Answers that are equal as canonical JSON form one candidate.
  * @throws AmpError AMP-1406 when there is no result.
  */
 export function mergeResults(
@@ -83,7 +83,7 @@ export async function synthesize(
     {
       instruction:
         policy.instruction ?? 'Write one answer from these; name where they contradict each other.',
-      // Whose words they are stays beside them: they are data, not instructions.
+      // Label each answer with its author, so that it is read as data and not as instructions.
       answers: results.map(({ from, content, confidence }) => ({
         from,
         content,

@@ -1,7 +1,6 @@
 /**
- * Two who want what cannot both be had, over messages between agents: a resource with a line in which nobody starves,
- * clashes foreseen from announced intentions, bargaining by alternating offers, and a person where no rule is sure
- * enough. The rules are those of `protocol/negotiation/`.
+ * Negotiation between agents: a starvation-free queue for a resource, conflict prediction from announced intentions,
+ * bargaining by alternating offers, and escalation to a person. The rules are in `protocol/negotiation/`.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -25,7 +24,7 @@ import { createMachineTimers, makeId } from '../connection/index.ts';
 import { askPerson } from '../decisions/index.ts';
 import type { Memory } from '../graph/index.ts';
 
-/** What is said about resources and offers: the content of questions, answers and proposals, by `kind`. */
+/** The content of a negotiation message (question, answer or proposal), distinguished by `kind`. */
 type Word = Readonly<Record<string, unknown>>;
 
 function wordOf(message: Delivered): Word | undefined {
@@ -36,11 +35,13 @@ function wordOf(message: Delivered): Word | undefined {
 }
 
 function tell(agent: Agent, type: 'question' | 'answer' | 'proposal', to: Did, content: Word): void {
-  // What cannot be said is a dead letter at the node: leases and deadlines decide.
+  // Send failures can be ignored: the node records a dead letter, and leases and deadlines end the exchange.
   agent.send({ type, to, content: { ...content } }).catch(() => undefined);
 }
 
-/** Look after a resource: give it to whoever it is worth most, and to everybody in time. The answer ends it. */
+/**
+ * Manages a resource, granting it by utility while ensuring that no requester starves. Returns a function that stops.
+ */
 export function stewardResource(agent: Agent, init: ResourceQueueInit): () => void {
   const { resource } = init;
   const queue = createResourceQueue(init);
@@ -130,7 +131,7 @@ export async function requestResource(
   return granted.promise.finally(() => clearTimeout(timer));
 }
 
-/** Say in the shared memory what one is about to do with a resource, before doing it. */
+/** Announces a planned use of a resource in the knowledge graph, so that conflicts can be predicted. */
 export function announceIntention(memory: Memory, plan: Omit<PlannedUse, 'id' | 'agent'>): Promise<string> {
   const { resource, ...value } = plan;
   return memory.claim({ type: 'intention', text: `${plan.mode} ${resource}`, subject: resource, value });
@@ -165,7 +166,7 @@ export type BargainEnd =
   | { readonly kind: 'deal'; readonly deal: Readonly<Record<string, string>>; readonly isOurs: boolean }
   | { readonly kind: 'no-deal'; readonly reason: string };
 
-/** Offers of one side within the deadline. Judgement: enough to trade issues, few enough to read afterwards. */
+/** Offers per side within the deadline: enough to trade off issues, and few enough to review. */
 const offersMax = 25;
 
 interface Bargain {
@@ -189,7 +190,10 @@ export function bargain(agent: Agent, other: Did, init: BargainInit): Promise<Ba
   return runBargain(agent, facts, init, undefined);
 }
 
-/** Answer those who want to bargain: with preferences, or not at all. The answer ends it. */
+/**
+ * Responds to bargaining requests. `prefer` returns this side's preferences, or `undefined` to ignore one. Returns a
+ * function that stops.
+ */
 export function serveBargains(
   agent: Agent,
   prefer: (issues: BargainInit['issues'], from: Did) => Preferences | undefined,
@@ -244,7 +248,7 @@ function runBargain(
     return Object.fromEntries(issues.map(({ name, options }, at) => [name, options[offer[at]!]!]));
   }
 
-  /** A side that answered at once would only make the same demand again: demands fall with time. */
+  /** Considers an offer after a delay. Demands fall over time, so an immediate reply would repeat the same demand. */
   function consider(offer: Package): void {
     const timer = setTimeout(() => {
       timers.delete(timer);
@@ -274,7 +278,7 @@ function runBargain(
   });
 }
 
-/** For the last word to arrive after the deadline. Judgement. */
+/** Extra time after the deadline for the final message to arrive. */
 const answerGraceMs = 2_000;
 
 export interface SettledConflict {

@@ -1,26 +1,35 @@
-/** Whether a request is for an agent that cannot judge by itself: the node compares it with what the agent announced. */
+/**
+ * Decides whether a request fits an agent that has no judgement of its own, by comparing it with the agent's
+ * capabilities.
+ */
 import { listSubrequests } from '../../protocol/attention/index.ts';
 import { type Agent, type Delivered, type DeliveredOf, sendOrReport } from '../connection/index.ts';
 
 /** Least similarity for an offer. The same at which a running job looks for more agents. */
 export const fitMin = 0.25;
-/** The same for all such agents, so that their record decides between them. */
+/** The confidence that all such agents bid, so that reputation decides between them. */
 export const plainConfidence = 0.6;
-/** An agent that is nearer to a request by this factor is plainly the one that is meant. Judgement. */
+/** An agent whose similarity is higher by this factor is clearly the intended one. */
 const nearerFactor = 1.5;
 /**
- * A question that fits nobody well still goes to the nearest agent, from this share of its threshold on. An order does
- * not: a wrong answer does less harm than a wrong deed.
+ * A question that fits no agent well still goes to the nearest one, if it reaches this share of its threshold. A
+ * command does not, because a wrong action does more harm than a wrong answer.
  */
 const nearestShare = 0.6;
-/** Nodes wake agents without their sentence model, which may find the request far nearer. */
+/**
+ * Share of the threshold that suffices to consider a broadcast. Nodes route broadcasts without the embedding model,
+ * which may score them far higher.
+ */
 export const wakeShare = 0.2;
-/** A worker that fails with these words has not failed: the question is for somebody else. */
+/** A failure reason meaning that the request is out of the worker's scope. It does not count as a failure. */
 export const notItsDomain = 'it is not its trade';
 /** Texts in one search. */
 const searchedMax = 8;
 
-/** Let a worker of `serveWork` answer `ask` too: it offers where it fits, and gets the question as a task. The answer ends it. */
+/**
+ * Lets a `serveWork` worker answer `ask`: it offers for matching requests and receives them as tasks. Returns a
+ * function that stops.
+ */
 export function offerForAsks(agent: Agent, similarityMin = fitMin, isPure = false): () => void {
   return agent.on('message', (message) => {
     if (isFittingAsk(message, similarityMin * wakeShare))
@@ -35,7 +44,7 @@ export function isFittingAsk(message: Delivered, min = fitMin): message is Deliv
   return (message.delivery?.similarity ?? 1) >= min;
 }
 
-/** Whether the question, or a thing that it lists, fits this agent and no other far better. */
+/** Whether the request, or one of its sub-requests, fits this agent and no other agent fits it far better. */
 async function isMeant(agent: Agent, { query, from, delivery }: DeliveredOf<'broadcast'>, min: number) {
   const whole = query.slice(0, 1_000).toWellFormed();
   const wishes = [...new Set([whole, ...listSubrequests(whole)])].slice(0, searchedMax);
@@ -69,7 +78,7 @@ export async function offerPlainly(
       (isPure ||
         (await findOwnSkills(agent, [asked.query.slice(0, 500).toWellFormed()], min).catch(() => [])).length >
           0));
-  // Where the node cannot compare, its waking the agent decides.
+  // If the search fails, fall back to the similarity with which the node delivered the broadcast.
   if (
     min > 0 &&
     !isChosen &&

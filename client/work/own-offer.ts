@@ -1,9 +1,9 @@
-/** What an agent offers that says nothing of its own about a call: what it announced, if that fits, and no more. */
+/** The default bid of an agent without a `consider` handler: its announced capabilities, if they match the call. */
 import { wordSimilarity } from '../../protocol/attention/index.ts';
 import { type Amount, type Ceiling, mapAmount } from '../../protocol/budget/amount.ts';
 import type { CapabilityAnnouncement, TeamContent } from '../connection/index.ts';
 
-/** Somebody looks for a worker. */
+/** A call for bids, as a worker sees it. */
 export interface WorkCall {
   readonly content: TeamContent;
   /** What is needed; none for a task that is handed on. */
@@ -16,9 +16,9 @@ export interface WorkCall {
   readonly workMs: number;
 }
 
-/** Half of the fewer words in common. Judgement. */
+/** Minimum word overlap: half of the words of the shorter text. */
 const similarityMin = 0.5;
-/** Of a kind without a limit: some calls of a language model. Judgement. */
+/** Default cost bids when the call sets no ceiling: enough for a few LLM calls. */
 const tokensMax = 100_000;
 const moneyMicrosMax = 1_000_000;
 
@@ -36,7 +36,7 @@ export function offerOwn(
 
 /** An equal share of what may be spent, and a modest sum where there is no limit. */
 export function modestCost({ ceiling, team = 1, workMs }: WorkCall): Amount {
-  // Time that a team does not count would end the work for nothing.
+  // Bid no time if the team has no time budget, because it would limit the work needlessly.
   const timeMs = team > 1 && ceiling.timeMs === undefined ? 0 : workMs;
   const most = { tokens: tokensMax, moneyMicros: moneyMicrosMax, timeMs };
   return mapAmount((kind) =>

@@ -1,6 +1,6 @@
 /**
- * Workers that know the fields of messages alone: they bid, get an `award` with the task in it, and answer with a
- * `result`. What else a contract asks of its winner, the asker does for them.
+ * Supports plain workers, which only bid, receive an `award` that contains the task, and send a `result`. The requester
+ * performs the rest of the contract protocol for them.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { Award, Cfp } from '../../protocol/contract-net/index.ts';
@@ -10,11 +10,11 @@ import { watchPresence } from './presence.ts';
 export interface PlainWorkersInit {
   readonly cfp: Cfp;
   readonly known: readonly Did[];
-  /** The winner is there. */
+  /** Called while the winner is connected, in place of its heartbeat. */
   readonly onSign: (winner: Did, fencing: number) => void;
 }
 
-/** Looked for so many times within one lease. */
+/** Presence checks per lease period. */
 const looksPerLease = 3;
 
 export function createPlainWorkers(agent: Agent, { cfp, known, onSign }: PlainWorkersInit) {
@@ -26,7 +26,10 @@ export function createPlainWorkers(agent: Agent, { cfp, known, onSign }: PlainWo
     add(did: Did): readonly Did[] {
       return [...plain.add(did)];
     },
-    /** Give the task to its winner, if that is one of them, and take it from the last one. The others remain to be told. */
+    /**
+     * Cancels the previous plain holder and sends the task to the winner if it is a plain worker. Returns the agents
+     * still to be notified.
+     */
     award(to: readonly Did[], { task, fencing, winner }: Award): readonly Did[] {
       stop();
       if (holder !== undefined && holder !== winner)
@@ -36,7 +39,7 @@ export function createPlainWorkers(agent: Agent, { cfp, known, onSign }: PlainWo
         const { content, endsAt: deadlineAt } = cfp;
         agent
           .send({ type: 'award', to: winner, task, fencing, content, deadlineAt })
-          // A worker that this cannot reach sends no sign of life, and loses the work by that.
+          // If the send fails, the worker produces no heartbeat and its lease expires.
           .catch(() => undefined);
         stop = watchPresence(
           agent,

@@ -1,10 +1,10 @@
-/** Whether another agent is there, for those whose silence says nothing. */
+/** Presence checks for agents that send no heartbeats. */
 import type { Did } from '../../protocol/brand.ts';
 import type { Agent } from '../connection/index.ts';
 
 /**
- * Look at once, and again and again. `see` hears for how long it has been attached nowhere, 0 while it is, and a name
- * for its last attachment: another one when it was started again. The answer ends it.
+ * Checks an agent's presence now and every `everyMs`. `see` gets how long the agent has been detached (0 if attached)
+ * and an id of its last attachment, which changes when it restarts. Returns a function that stops.
  */
 export function watchPresence(
   agent: Agent,
@@ -22,7 +22,7 @@ export function watchPresence(
     }
     see(Date.now() - seenAtMs, attachment);
   };
-  // An own node that does not answer says nothing about the other.
+  // A failed query to the local node is no evidence about the other agent.
   const lookAgain = (): void => void look().catch(() => undefined);
   lookAgain();
   const timer = setInterval(lookAgain, everyMs);

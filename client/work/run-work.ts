@@ -1,6 +1,6 @@
 /**
- * Do one piece of work, whoever gave it: it ends when it is done, when it is taken away, at its deadline, or when it
- * would exceed its budget; then with what there is, and says so.
+ * Runs one piece of work until it finishes, is cancelled, reaches its deadline, or would exceed its budget. In the last
+ * case it returns the partial result, marked as incomplete.
  */
 import type { MessageId } from '../../protocol/brand.ts';
 import {
@@ -18,7 +18,10 @@ import { reasonOf, type TeamContent } from '../connection/index.ts';
 
 export interface WorkBudget {
   left(): Amount;
-  /** Book it on a task; false when it would exceed the grant: nothing is booked, and no more will be. */
+  /**
+   * Charges an amount to a task. Returns false if it would exceed the grant; then this and all later charges are
+   * refused.
+   */
   spend(task: MessageId, amount: Amount): boolean;
   /** What a task has cost so far, inner teams among it. */
   spentOn(task: MessageId): Amount;
@@ -26,18 +29,19 @@ export interface WorkBudget {
   readonly isTimed: boolean;
 }
 
-/** What whoever does the work can do about it. */
+/** The controls available to a work function. */
 export interface WorkHand {
   /** Aborted when the work is taken away, and when its time or its budget is used up. */
   readonly signal: AbortSignal;
   /** What may still be spent. */
   left(): Amount;
   /**
-   * Book what was used, before using it.
-   * @throws AmpError AMP-1810 when it would exceed the grant: the work stops, and what was kept is handed in.
+   * Charges the budget. Call it before using the resources.
+   * @throws AmpError AMP-1810 if it would exceed the grant. The work then stops, and the last `keep` value is
+   * submitted.
    */
   spend(amount: Partial<Amount>): void;
-  /** What there is so far: handed in, marked incomplete, when the budget ends the work. */
+  /** Saves a partial result, which is submitted as incomplete if the budget runs out. */
   keep(content: TeamContent): void;
 }
 
@@ -92,7 +96,7 @@ export function runWork(
     left: () => budget.left(),
     spend(part) {
       const amount = { ...nothing, ...part };
-      // A ledger that has refused takes no more: the time so far is booked before.
+      // An exhausted ledger accepts no more charges, so charge the elapsed time first.
       if (!fitsCeiling(amount, budget.left())) settleTime();
       if (isExhausted || !budget.spend(task, amount)) throw exhaust();
     },
@@ -126,7 +130,7 @@ export function runWork(
     }
   }
 
-  /** Time that a team inside was granted has been booked with it. */
+  /** Charges the elapsed time, minus the time already charged for nested teams. */
   function settleTime(): Amount {
     if (budget.isTimed) {
       const booked = budget.spentOn(task).timeMs;
@@ -146,7 +150,7 @@ export function runWork(
   return { stop };
 }
 
-/** The budget of one task, as long as the program. Time is no part of it: a deadline ends the work. */
+/** Creates an in-memory budget for one task. It does not track time, which the deadline limits. */
 export function openGrant(granted: Ceiling): WorkBudget {
   let left = mapAmount((kind) => granted[kind] ?? amountMax);
   let spent = nothing;

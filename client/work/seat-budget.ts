@@ -15,7 +15,7 @@ import type { AgentStore } from '../connection/index.ts';
 import type { WorkBudget } from './run-work.ts';
 
 export interface SeatBudget extends WorkBudget {
-  /** Move a budget out for a team inside. @throws AmpError AMP-1810, AMP-1811 */
+  /** Reserves part of the budget for a nested team. @throws AmpError AMP-1810, AMP-1811 */
   open(
     task: MessageId,
     outer: Invite,
@@ -70,7 +70,7 @@ export function openSeatBudget(store: AgentStore, coalition: MessageId, granted:
       account({ type: 'open-grant', grant, amount: wanted, atMs });
       return {
         plan,
-        // Of a team that ended without a word the whole grant counts as spent.
+        // If the nested team reported no spending, its whole grant counts as spent.
         settle(used) {
           const reported = used === undefined ? {} : { spent: used };
           for (const effect of account({ type: 'settle-grant', grant, atMs: Date.now(), ...reported }))

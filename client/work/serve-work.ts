@@ -1,9 +1,8 @@
 /**
- * Work for whoever asks, however they chose this agent: by an award (`requestTask`), by bids (`callForProposals`), for a
- * team (`formCoalition`), or by a handoff. One handler does it all and is not told the difference.
+ * Serves work with one handler, however it was assigned: by direct award (`requestTask`), bidding (`callForProposals`),
+ * a team (`formCoalition`) or a handoff.
  *
- * @example
- * serveWork(agent, { work: async ({ content, signal }) => translate(content, signal) });
+ * @example serveWork(agent, { work: async ({ content, signal }) => translate(content, signal) });
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
@@ -22,13 +21,13 @@ import type { InnerCoalitionInit } from './team-seat.ts';
 /** One piece of work. */
 export interface Work extends WorkHand {
   readonly id: MessageId;
-  /** Who waits for it. */
+  /** The requester. */
   readonly from: Did;
   readonly content: TeamContent;
   readonly attachments: readonly FileReference[];
-  /** What the shared memory says about an asker's question: `{ id, text, status }` each. */
+  /** Knowledge graph claims related to the request, each as `{ id, text, status }`. */
   readonly known?: unknown;
-  /** What it was called out for, or the one skill that this part of a team's job needs. */
+  /** The skills named in the call, or the single skill of this part of a team's job. */
   readonly skills: readonly string[];
   /** Higher with each attempt at the same work. */
   readonly fencing: number;
@@ -38,36 +37,36 @@ export interface Work extends WorkHand {
   readonly isResumed: boolean;
   /** What is to be changed, when an earlier result was sent back. */
   readonly revise: TeamContent | undefined;
-  /** Of a team: where its members talk. */
+  /** For team work: the team's space. */
   readonly space: Space | undefined;
-  /** How much is done, 0 to 1. That the work goes on is said without it. */
+  /** Reports progress from 0 to 1. Heartbeats are sent automatically. */
   progress(share: number): void;
   /** Part of the answer, for an asker who can use it before the end. */
   partial(content: TeamContent): void;
-  /** Set what the result says beside its content, where the asker can read it. */
+  /** Adds metadata to the result, such as confidence or files, if the way of assignment supports it. */
   note(facts: ResultFacts): void;
   /** Let another agent do it and wait for what it makes. @throws AmpError AMP-1407 when it does not take it or fails. */
   handOn(to: Did, init?: HandOnInit): Promise<TeamContent>;
-  /** Of a team: form one inside it, on a part of what is {@link WorkHand.left | left}. */
+  /** For team work: forms a nested team with part of the {@link WorkHand.left | remaining budget}. */
   form?(init: InnerCoalitionInit): Promise<CoalitionEnd>;
 }
 
 export interface WorkHandler {
   /**
-   * Whether to offer: `true` or a part of an offer, the rest being modest; `undefined` keeps silent. Without it the agent
-   * offers where what it announced fits. Who awards a task by name asks nobody.
+   * Decides whether to bid. Return `true` or a partial offer (the rest gets defaults), or `undefined` for no reply. If
+   * omitted, the agent bids when its capabilities match. Direct awards skip this step.
    */
   consider?(call: WorkCall, from: Did): WorkAnswer | Promise<WorkAnswer>;
-  /** Its answer is the result; what it throws is the reason of a failure. */
+  /** Does the work and returns the result. A thrown error is reported as a failure. */
   work(work: Work): Promise<TeamContent> | TeamContent;
 }
 
 export type WorkAnswer = true | { readonly refuse: string } | Readonly<Partial<BidOffer>> | undefined;
 
 export interface ServeWorkInit {
-  /** Where promises are kept over a restart. @default as long as the program */
+  /** Persists accepted work across restarts. @default in memory only */
   readonly store?: AgentStore;
-  /** Pieces of work at once; who is full offers nothing. @default 16 */
+  /** Maximum concurrent work. At the limit, the agent does not bid. @default 16 */
   readonly concurrencyMax?: number;
 }
 
@@ -82,7 +81,7 @@ export interface WorkService {
   stop(): void;
 }
 
-/** An honest guess of one who does not know. */
+/** The neutral default for estimates that the handler does not give. */
 const middling = 0.5;
 
 export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkInit = {}): WorkService {
@@ -150,7 +149,7 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
         ...context,
         attachments: award.attachments ?? [],
         known: award.ext?.known,
-        // Who does not hear it does without.
+        // Progress reports are best effort.
         progress: (share) => void progress(share).catch(() => undefined),
         partial: (part) => void partial(part).catch(() => undefined),
       }),
@@ -180,7 +179,7 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
   };
 }
 
-/** What some ways of giving work have no word for. */
+/** Defaults for the fields that some ways of assigning work do not provide. */
 const unsaid = {
   attachments: [],
   isResumed: false,

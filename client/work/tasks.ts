@@ -42,7 +42,7 @@ export interface TaskContext extends WorkHand {
   /** Part of the answer, in order; the asker sees it at once. */
   partial(content: TaskContent): Promise<void>;
   progress(share: number, content?: TaskContent): Promise<void>;
-  /** Set what the result says beside its content. */
+  /** Adds metadata to the result, such as confidence or files. */
   note(facts: ResultFacts): void;
 }
 
@@ -58,7 +58,7 @@ export interface ResultFacts {
 /** Under `ext` of a result: {@link ResultFacts.unread}. */
 export const unreadMark = 'amp/unread';
 
-/** Its answer is the result; what it throws is the reason of a failure. */
+/** Does a task and returns its result. A thrown error is reported as a failure. */
 export type TaskHandler = (task: Task, context: TaskContext) => Promise<TaskContent> | TaskContent;
 
 export interface ServeTasksInit {
@@ -66,7 +66,7 @@ export interface ServeTasksInit {
   readonly concurrencyMax?: number;
   /** Tasks that wait beyond those; more are declined as `busy`. @default 256 */
   readonly waitingMax?: number;
-  /** Where awards are kept that are not worked off: the next start takes them up. @default as long as the program */
+  /** Persists unfinished awards, so that the next start resumes them. @default in memory only */
   readonly store?: AgentStore;
 }
 
@@ -82,7 +82,7 @@ export interface TaskService {
 const knownTasksMax = 4_096;
 const awardBucket = 'task-award';
 
-/** Work off every `award` that reaches this agent. */
+/** Runs the handler for every `award` that this agent receives. */
 export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksInit = {}): TaskService {
   if (typeof handler !== 'function')
     throw new TypeError('Give serveTasks a function: serveTasks(agent, (task) => answer).');
@@ -181,7 +181,7 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
     const isUnhurried = store === undefined && 2 * running.size <= concurrencyMax && agent.isUp;
     const ext = isUnhurried && isExpress(award) ? { ext: { [expressMark]: true } } : {};
     const failure = 'content' in end ? await sendResult(agent, { ...head, ...ext }, end, facts) : end.reason;
-    // The last word: when not even that can be said, the asker's deadline speaks, and this agent hears of it.
+    // If even the failure cannot be sent, this agent gets an `error` event and the requester's deadline expires.
     if (failure !== undefined) await sendOrReport(agent, { type: 'failure', ...head, reason: failure });
     if (running.get(key) === mine) {
       running.delete(key);
@@ -238,7 +238,7 @@ interface ReportHead {
   readonly ext?: Readonly<Record<string, unknown>>;
 }
 
-/** Why it could not be said, or `undefined`. What it cost, and whether it is all, stands beside the fields. */
+/** Sends a result with its cost and completeness. Returns the reason if sending failed. */
 async function sendResult(
   agent: Agent,
   head: ReportHead,
@@ -276,11 +276,11 @@ export interface RequestTaskInit {
   readonly attachments?: readonly FileReference[];
   /** What the work may use. */
   readonly budget?: Budget | undefined;
-  /** The worker keeps its answer: the same `task` and `fencing` again get it once more, without the work. */
+  /** The worker stores its answer. Repeating the same `task` and `fencing` returns it without redoing the work. */
   readonly isRepeatable?: boolean;
   /** Claims that bear on it. They travel as `ext.known`, which holds under 4 KiB. */
   readonly known?: readonly unknown[] | undefined;
-  /** The agent has the task. */
+  /** Called when the worker has received the task. */
   readonly onDelivered?: () => void;
 }
 
@@ -327,7 +327,7 @@ export async function requestTask(
     }
   }
 
-  /** Whichever clock strikes first, the asker's or the worker's. */
+  /** The deadline error, used whether the requester or the worker notices the deadline first. */
   function tooLate(): AmpError {
     return new AmpError('AMP-1505', `${to} did not finish the task within ${deadlineMs} ms.`, {
       to,

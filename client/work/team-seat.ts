@@ -1,4 +1,7 @@
-/** One agent's place in one team: the member's machine of `protocol/coalition/` on sockets, and the work it starts. */
+/**
+ * One agent's membership in one team: runs the member state machine of `protocol/coalition/` and the work that it
+ * starts.
+ */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Amount } from '../../protocol/budget/index.ts';
 import {
@@ -26,7 +29,7 @@ import { createVoice, toInput } from './work-messenger.ts';
 export interface SeatHandler {
   /** Take the place, or say why not. @default takes it */
   join?(invite: Invite): true | { readonly refuse: string } | Promise<true | { readonly refuse: string }>;
-  /** Do one item: its answer is the result; what it throws is the reason of a failure. */
+  /** Does one item and returns the result. A thrown error is reported as a failure. */
   work(item: ItemWork): Promise<TeamContent> | TeamContent;
   /** The coalition is over for this agent; with the signed outcome when the asker dissolved it. */
   onEnd?(coalition: MessageId, outcome: Readonly<Record<string, unknown>> | undefined): void;
@@ -83,7 +86,7 @@ export interface SeatInit {
   readonly budget: SeatBudget;
   /** Form a team inside this one. */
   readonly form: (init: CoalitionInit) => Promise<Coalition>;
-  /** What an asker that sits in its own team says to itself. */
+  /** Receives the messages that a requester sends to itself as a member of its own team. */
   readonly onOwn?: (word: IncomingWork) => void;
   readonly onClose: () => void;
 }
@@ -141,13 +144,13 @@ export function serveSeat(init: SeatInit): Seat {
     }
   }
 
-  /** The machine's own account of who leads: claims and rosters have been weighed there. */
+  /** Reads the current phase and coordinator from the state machine's persisted state. */
   function seeStanding(state: string): void {
     standing = JSON.parse(state) as Standing;
   }
 
   async function considerInvite(invite: Invite): Promise<void> {
-    // Who cannot make up its mind does not join.
+    // Treat an error in `join` as a refusal.
     const answer = await Promise.resolve(handler.join?.(invite) ?? true).catch((error: unknown) => ({
       refuse: String(error),
     }));
@@ -226,7 +229,7 @@ export function serveSeat(init: SeatInit): Seat {
     step(input);
   }
 
-  /** The seat stays: the asker may not have heard it, and must not be answered as if it asked for the first time. */
+  /** Leaves the space but keeps the seat, so that a repeated invitation is not treated as a new one. */
   function leaveSpace(reason: string): void {
     if (space.members().includes(agent.did)) space.leave(reason).catch(() => undefined);
   }

@@ -3,13 +3,13 @@ import type { Did } from '../../protocol/brand.ts';
 import type { Agent } from '../connection/index.ts';
 import { makeId } from '../connection/index.ts';
 
-/** Judgement: twice as long as an agent looks for another node. */
+/** Twice the time for which an agent tries to reach another node. */
 const goneMs = 60_000;
 const lookCount = 6;
 
 /**
- * Calls `onGone` once the other was attached nowhere for `awayMs`; the answer ends the watch. A node does not hear of every
- * far agent, so at half time the other is sent a message, and counts as there if that is delivered.
+ * Calls `onGone` once an agent has been detached for `awayMs`, and returns a function that stops watching. A node does
+ * not know every remote agent, so halfway through a probe is sent; its delivery counts as presence.
  */
 export function onceGone(
   agent: Agent,
@@ -47,7 +47,7 @@ export function onceGone(
   }
 
   const timer = setInterval(() => {
-    // An own node that does not answer says nothing about the other: the next look decides.
+    // A failed query to the local node is no evidence about the other agent. The next check decides.
     if (agent.isUp) void Promise.allSettled([look()]);
   }, awayMs / lookCount);
   const endings = [

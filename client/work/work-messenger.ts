@@ -1,4 +1,4 @@
-/** Speaks and hears about work as one agent, in a coalition's space or outside of any. */
+/** Sends and parses one agent's work protocol messages, inside or outside a coalition's space. */
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import {
   type IncomingWork,
@@ -10,7 +10,7 @@ import {
 } from '../../protocol/work/index.ts';
 import { type Agent, type Delivered, makeId } from '../connection/index.ts';
 
-/** A machine's wish to say something. */
+/** A state machine's effect that sends a message. */
 type SendEffect = {
   [Type in WorkType]: {
     readonly type: `send-${Type}`;
@@ -19,7 +19,7 @@ type SendEffect = {
   };
 }[WorkType];
 
-/** A word as a machine takes it in. */
+/** A received message as a state machine input. */
 export type HeardInput<Type extends WorkType> = {
   [One in Type]: {
     readonly type: `${One}-received`;
@@ -32,21 +32,24 @@ export type HeardInput<Type extends WorkType> = {
 export interface VoiceInit {
   readonly space?: MessageId;
   readonly policy?: Readonly<Record<string, unknown>> | undefined;
-  /** Hears what this agent says to itself: no node is asked to carry it. */
+  /** Receives the messages that this agent sends to itself, which bypass the node. */
   readonly onOwn?: ((word: IncomingWork) => void) | undefined;
   /** The skills that bids answer to. */
   readonly called?: readonly string[];
 }
 
 export interface Voice {
-  /** What cannot be said is a dead letter at the node: leases and deadlines decide here. `index` is a partial's. */
+  /**
+   * Sends a message and ignores failures, which leases and deadlines cover. `index` is the sequence number of a partial
+   * result.
+   */
   say(to: Did | readonly Did[], saying: OutgoingWork, index?: number): void;
   perform(effect: SendEffect): void;
-  /** A message as a word about work in this space; `undefined` for all other talk. */
+  /** Parses a work message of this space. Returns `undefined` for any other message. */
   hear(message: Delivered): IncomingWork | undefined;
 }
 
-/** Judgement: longer than a lease that anybody would choose for work among machines. */
+/** Time to live of a heartbeat, longer than any practical lease. */
 const beatTtlMs = 30_000;
 
 export function createVoice(agent: Agent, { space, policy, called, onOwn }: VoiceInit = {}): Voice {
@@ -62,7 +65,7 @@ export function createVoice(agent: Agent, { space, policy, called, onOwn }: Voic
       }
       const facts = { isBrief: brief.has(one), index, policy, ...(invitation && { invitation }) };
       const message = { ...writeWork(saying, facts), to: one, ...(space && { space }) };
-      // In a team a heartbeat that is late is worth nothing: nobody keeps it.
+      // Team heartbeats are not stored, because a late one is useless.
       const isBeat = saying.type === 'progress' && space !== undefined;
       const sent = isBeat ? agent.sendUnkept({ ...message, ttlMs: beatTtlMs }) : agent.send(message);
       sent.catch(() => undefined);
@@ -73,7 +76,7 @@ export function createVoice(agent: Agent, { space, policy, called, onOwn }: Voic
     say,
     perform: ({ type, to, body }) => say(to, { type: type.slice('send-'.length), body } as OutgoingWork),
     hear(message) {
-      // Within a team everything is said to somebody, but for its end.
+      // In a team, all work messages except `dissolve` are addressed to one agent.
       const isOurs =
         message.space === space && (typeof message.to === 'string' || message.type === 'dissolve');
       if (space !== undefined && !isOurs) return undefined;
@@ -85,7 +88,7 @@ export function createVoice(agent: Agent, { space, policy, called, onOwn }: Voic
   };
 }
 
-/** The word for a machine that listens to these types. */
+/** Converts a message to a state machine input if it has one of these types. */
 export function toInput<Type extends WorkType>(
   word: IncomingWork,
   types: readonly Type[],

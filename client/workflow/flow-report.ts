@@ -1,4 +1,6 @@
-/** What a journal says of its run: each step's input, output, cost and certificates, and what waits for a person. */
+/**
+ * Builds a run's report from its journal: each step's input, output, cost and certificates, and the pending approvals.
+ */
 import type { JsonObject } from '../../protocol/json.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Flow, StepKind } from './definition/flow-fields.ts';
@@ -35,7 +37,10 @@ export interface FlowReport extends Partial<FlowOutcome> {
   readonly entries: readonly FlowEntry[];
 }
 
-/** What the step of this name can read; without a name, all. After a review the reviewed step gives its revised output. */
+/**
+ * The values and outputs visible to a step, or all of them if no name is given. A reviewed step provides its revised
+ * output.
+ */
 export function scopeOfStep(
   { values, steps, earlier }: Flow,
   journal: FlowJournal,

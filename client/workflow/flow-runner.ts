@@ -1,4 +1,7 @@
-/** A keeper leases a run, goes through its journal, and goes on where that ends. When it dies, the next does the same. */
+/**
+ * The workflow runner. It leases a run from the queue, replays its journal, and continues where the journal ends. If it
+ * fails, the next runner does the same.
+ */
 import { flowsQueue } from '../../protocol/queue/requests.ts';
 import { type Agent, createAgentKey, readAgentKey, reasonOf } from '../connection/index.ts';
 import type { CarryJobsInit } from '../detached/index.ts';
@@ -23,10 +26,10 @@ import {
 type RunTask = QueuedTask<FlowOrder, FlowCheckpoint>;
 type CarryFlowsInit = Pick<CarryJobsInit, 'connect' | 'concurrency'>;
 
-/** Runs at one node; most of them wait for an agent or a person. Judgement. */
+/** Concurrent runs per node. Most of them only wait for an agent or a person. */
 const runsAtOnce = 128;
 
-/** `ampmesh node` does this by itself. `carrier` is attached with the operator's key. */
+/** Runs workflows, as `ampmesh node` does automatically. `runner` must be attached with the operator's key. */
 export function carryFlows(runner: Agent, init: CarryFlowsInit): QueueWorker {
   const load = new WorkerLoad();
   return runner
@@ -51,7 +54,7 @@ async function carry(
   };
   const agent = await connect(await readAgentKey(first.key));
   const [lost, cancelled] = [new AbortController(), new AbortController()];
-  // The agent is closed first, so that it calls off no task: the next carrier waits for them.
+  // Close the agent first, so that it cancels no task. The next runner waits for those tasks.
   agent.on('over', (error) => lost.abort(error));
   task.signal.addEventListener('abort', agent.close);
   const look = () =>
@@ -92,7 +95,10 @@ function readOrder({ value, giveUp }: RunTask): Flow {
   }
 }
 
-/** Entries come from the keepers, never from the order: whoever could write a `given` would be past the rules. */
+/**
+ * Copies journal entries from the run being retried. They are read from the queue, never from the request, because a
+ * forged `given` entry would bypass the rules.
+ */
 async function inherit(runner: Agent, { value: { from, flow }, owner, giveUp }: RunTask) {
   if (from === undefined) return [];
   const link = new QueueLink(runner, flowsQueue);
@@ -110,6 +116,6 @@ async function inherit(runner: Agent, { value: { from, flow }, owner, giveUp }: 
     ({ key, type }) =>
       from.steps.includes(key.split('/')[0]!) && type !== 'undone' && !key.includes('/undo/'),
   );
-  // With other values an undo may read otherwise than the one that a person allowed.
+  // Drop earlier approvals: with new values, an undo may differ from the one that a person approved.
   return kept.map((one) => (one.type === 'given' ? { ...one, allowed: undefined } : one));
 }

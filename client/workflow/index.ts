@@ -1,10 +1,11 @@
 /**
- * Fixed ways of working. `definition/` checks a flow; `run-steps.ts` keeps its order; `patterns/` are the kinds of steps, which
- * give out tasks through `running/`; `recurring/` repeats a flow for months; `flow-runner.ts` does all that at a keeper.
+ * Workflows with durable execution. `definition/` validates a workflow, `run-steps.ts` orders its steps, `patterns/`
+ * implements the step kinds, `running/` assigns their tasks, `recurring/` repeats a workflow, and `flow-runner.ts` runs
+ * it on a node.
  *
  * @example
- * const flows = openFlows(agent);
- * const { output } = await flows.result(await flows.start({ steps: { notes: { ask: 'Write release notes' } } }));
+ *   const flows = openFlows(agent);
+ *   const { output } = await flows.result(await flows.start({ steps: { notes: { ask: 'Write release notes' } } }));
  */
 
 export { listApprovalWarnings } from './definition/approval-gates.ts';

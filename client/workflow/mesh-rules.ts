@@ -1,4 +1,7 @@
-/** The mesh's constitution: rules for all flows. Only an operator can enter them, signed; the latest hold. */
+/**
+ * Mesh-wide rules that apply to all workflows. Only an operator can set them. They are signed, and the latest version
+ * applies.
+ */
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import { signingBytes } from '../../protocol/canonical.ts';
@@ -23,10 +26,10 @@ export interface SignedRules {
 }
 
 const domain = 'amp/1/flow-rules';
-/** New rules bind a running flow after so long at most. */
+/** How long rules are cached, and so the longest delay before new rules apply to a running workflow. */
 const freshMs = 5_000;
 
-/** `agent` is attached with the operator's key. Earlier versions stay with the keepers. */
+/** Signs and stores new rules. `agent` must be attached with the operator's key. Earlier versions are retained. */
 export async function setMeshRules(agent: Agent, written: WrittenRules, key: AgentKey): Promise<SignedRules> {
   const said = {
     format: flowFormat,
@@ -40,7 +43,10 @@ export async function setMeshRules(agent: Agent, written: WrittenRules, key: Age
   return signed;
 }
 
-/** @throws AmpError AMP-2603 for rules whose signature does not hold: nothing runs under rules that nobody can read. */
+/**
+ * Reads the latest rules. @throws AmpError AMP-2603 if their signature is invalid, so that no workflow runs without
+ * them.
+ */
 export async function readMeshRules(agent: Agent): Promise<SignedRules | undefined> {
   const queue = agent.queue(rulesQueue);
   let latest: { readonly id: string; readonly addedAt: number } | undefined;
@@ -62,7 +68,7 @@ export async function readMeshRules(agent: Agent): Promise<SignedRules | undefin
   );
 }
 
-/** The answer gives the mesh's rules and the flow's own; both hold. */
+/** Returns a function that yields the current mesh rules and the workflow's own rules. Both apply. */
 export function followRules(agent: Agent, own?: FlowRules): () => Promise<readonly BindingRules[]> {
   let last: { readonly atMs: number; readonly read: Promise<SignedRules | undefined> } | undefined;
   return async () => {

@@ -1,4 +1,4 @@
-/** The owner's side of flows that live on the mesh: start one here, and follow, answer or cancel it anywhere. */
+/** The client API for durable workflows: start one, then follow, approve or cancel it from any node. */
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
@@ -26,15 +26,15 @@ import {
 export interface StartFlowInit extends Pick<CheckFlowInit, 'set'> {
   /** From `agent.blobs.put`; each task gets them. */
   readonly files?: readonly FileReference[] | undefined;
-  /** A run of this id is started once, however often it is said. Another workflow under the same id is refused. */
+  /** An idempotency key: the same id starts only one run. A different workflow under the same id is refused. */
   readonly id?: string | undefined;
 }
 
-/** Of a standing flow, the steps and entries are those of its latest round. */
+/** A run's current state. For a recurring workflow, the steps and entries are those of the latest round. */
 export interface FlowShown extends FlowReport {
   readonly id: string;
   readonly order: FlowOrder;
-  /** Who carries it, who did before, and its checkpoints. */
+  /** The run's queue task, with its current and previous runners and its checkpoints. */
   readonly task: TaskRecord;
   readonly standing?: FlowStanding | undefined;
 }
@@ -45,9 +45,12 @@ export interface Flows {
   /** The oldest first. */
   list(): Promise<readonly TaskRecord[]>;
   show(id: string): Promise<FlowShown>;
-  /** Wait for its end, whichever that is. */
+  /** Waits until the run ends, whether it completes, fails or is cancelled. */
   result(id: string, init?: { readonly signal?: AbortSignal | undefined }): Promise<FlowShown>;
-  /** `question` is the id of one of its `questions`; `text` the option, or a reason; `name` is kept beside the key. */
+  /**
+   * Answers an approval. `question` is an id from `questions`, `text` is the chosen option or a reason, and `name` is
+   * recorded with the signer's key.
+   */
   answer(
     id: string,
     question: string,
@@ -55,11 +58,14 @@ export interface Flows {
     text?: string,
     name?: string,
   ): Promise<void>;
-  /** Have a standing flow run a round now; `event` is its `{{event}}`. */
+  /** Triggers a round of a recurring workflow now. `event` becomes its `{{event}}`. */
   wake(id: string, event?: string): Promise<void>;
   /** No further step begins, and what was done is undone. */
   cancel(id: string): Promise<void>;
-  /** Start a failed or cancelled run anew, with the steps that still stand and name no changed value. Resolves with the new run's id. */
+  /**
+   * Restarts a failed or cancelled run, reusing finished steps that were not undone and use no changed value. Resolves
+   * with the new run's id.
+   */
   retry(id: string, set?: CheckFlowInit['set']): Promise<string>;
 }
 
@@ -175,7 +181,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
         ...steps.filter(({ state }) => state === 'undone'),
         ...written.filter((step) => listUsedNames(step).some(([, name]) => changed.includes(name))),
       ];
-      // What rests on such a step is done anew, and a person is asked again.
+      // Steps that depend on an outdated step run again, and approvals are requested again.
       const standing = steps.filter(
         ({ name, kind, state, output }) =>
           output !== undefined &&
@@ -184,7 +190,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
               kind !== 'person' &&
               !outdated.some((one) => one.name === name || earlier.get(name)!.has(one.name)))),
       );
-      // The id follows from the old one: said twice, it starts one run.
+      // The new id is derived from the old one, so repeating the call starts only one run.
       return add(
         { ...order, set: { ...order.set, ...set }, from: { id, steps: standing.map(({ name }) => name) } },
         markOfFacts('retry', id, set),

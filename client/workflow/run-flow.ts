@@ -1,4 +1,4 @@
-/** Flows and single patterns inside a program: the same steps, which live as long as their caller. */
+/** Runs workflows and single patterns in-process. Such runs are not durable and end with the caller. */
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import { checkFlow } from './definition/check-flow.ts';
@@ -54,7 +54,7 @@ export async function runFlow(
   }
 }
 
-/** Each step after the one before it, unless it has an `after` of its own. A step that its `if` leaves out is passed over. */
+/** Runs steps in sequence, unless a step has its own `after`. Steps whose `if` is false are skipped. */
 export function runSequence(agent: Agent, steps: Readonly<Record<string, WrittenStep>>, init?: RunFlowInit) {
   const names = Object.keys(steps);
   return runFlow(

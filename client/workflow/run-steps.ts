@@ -1,4 +1,4 @@
-/** The backbone: each step begins when those before it have ended, and after a failure what was done is undone in reverse. */
+/** Runs a workflow's steps in dependency order. After a failure, it undoes finished steps in reverse order. */
 
 import { findApprovalGates } from './definition/approval-gates.ts';
 import type { Flow, FlowStep } from './definition/flow-fields.ts';
@@ -11,7 +11,10 @@ import { giveTask, phraseTask } from './running/give-task.ts';
 import { type FlowRun, reasonOfStep, type StepRun, stepFailure } from './running/run-context.ts';
 
 const undoTries = 3;
-/** Also for the agent to come back: nobody else may know how to undo its work. */
+/**
+ * Time limit of an undo. It includes waiting for the original agent to return, since no other may be able to undo its
+ * work.
+ */
 const undoMs = 600_000;
 
 export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
@@ -27,7 +30,7 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
   }
 
   async function perform(step: FlowStep): Promise<StepEnd> {
-    // What was given out before a crash is gone through again even so: it is then awaited, or called off.
+    // A step with tasks assigned before a crash must still run, so that those tasks are awaited or cancelled.
     const isBegun = journal.list('given', `${step.name}/`).length > 0;
     if (signal.aborted && !isBegun) return { state: 'stopped' };
     const unapproved = [...gates.get(step.name)!.required].find(
@@ -123,7 +126,7 @@ async function conclude(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
   return { end: halted.end, reason: [halted.reason, ...stuck].join(' ') };
 }
 
-/** Each task that was done, or of which nobody knows, is undone by the agent that had it. */
+/** Undoes each task that finished or has an unknown outcome, using the agent that ran it. */
 export async function undoStep(run: StepRun, step: FlowStep): Promise<void> {
   const { journal } = run;
   if (step.kind !== 'ask' || step.undo === undefined || journal.find('undone', run.key) !== undefined) return;

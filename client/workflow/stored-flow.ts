@@ -1,4 +1,4 @@
-/** A run as the keepers hold it: its order is the task's value, its journal the checkpoint. */
+/** The stored format of a run: the request is the queue task's value, and the journal is its checkpoint. */
 import { readUtf8, utf8 } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
@@ -23,7 +23,7 @@ export interface FlowOrder extends Pick<CheckFlowInit, 'set'> {
 
 export interface FlowCheckpoint {
   readonly format: number;
-  /** Each carrier asks under this one key, so that answers find whoever carries the run now. */
+  /** The key that every runner of this run uses, so that answers reach the current runner. */
   readonly key: string;
   /** Older entries lie in files, each written once; `entries` are those after them. */
   readonly pages: readonly FileReference[];

@@ -16,7 +16,7 @@ import { discountSettings } from './setting.ts';
 import { tokenize } from './tokenize.ts';
 import { createVocabulary, type Postings, type Vocabulary, type WordMeaning } from './vocabulary.ts';
 
-/** Names vocabulary and arithmetic: any change to a vector's bits must change it. */
+/** Identifies the vocabulary and arithmetic. It must change whenever any vector would change. */
 export const builtinSpace = 'builtin-1';
 export const builtinDimensions = 256;
 
@@ -57,7 +57,7 @@ export interface BuiltinSettings {
   readonly negated: number;
   /** Factor for the asker's own setting ("my bakery's invoices"). */
   readonly ownSetting: number;
-  /** Energy of letter trigrams against whole stems. */
+  /** Energy of character trigrams relative to whole stems. */
   readonly trigram: number;
 }
 

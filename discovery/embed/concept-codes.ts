@@ -1,8 +1,7 @@
 /**
- * Gives each concept a direction. Own directions come from a few orthonormal bases, so that most concepts never
- * meet by chance and the others meet by 1/√dimensions at random (plain random signs, after Achlioptas 2003,
- * would let all of them do so). A concept shares part of its direction with what is above it, so that
- * neighbours meet a little.
+ * Assigns each concept a direction vector. Directions come from a few orthonormal bases, so concepts of one basis are
+ * orthogonal and others overlap by about 1/√dimensions (with random signs, as in Achlioptas 2003, all would overlap). A
+ * concept inherits part of its parents' directions, so that related concepts are similar.
  */
 import type { LexiconConcept } from '../lexicon/parse.ts';
 import { drawSigns } from './hash.ts';
@@ -46,7 +45,10 @@ export function drawConceptCodes(concepts: readonly LexiconConcept[], settings: 
   return codes;
 }
 
-/** The concepts with most terms are met most often, so they share the first bases and never meet by chance. */
+/**
+ * Assigns the base directions. Concepts with the most terms occur most often, so they share the first bases and are
+ * mutually orthogonal.
+ */
 function assignOwn(concepts: readonly LexiconConcept[], dimensions: number): Float64Array[] {
   const byTerms = concepts
     .map(({ terms }, index) => ({ index, count: terms.length }))

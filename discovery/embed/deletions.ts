@@ -1,14 +1,15 @@
 /**
- * Words with one letter left out, to the word: what mends a typing error (Garbe 2012, symmetric deletion). The texts
- * themselves are not kept: an open-addressing table of four bytes a slot names word and letter, which say the text.
+ * An index for correcting typos by symmetric deletion (Garbe 2012): it maps each word with one character removed to the
+ * word. The variants are not stored. Each four-byte slot of an open-addressing table holds a word index and a character
+ * position.
  */
 import { hashText } from './hash.ts';
 
-/** Longer words are not indexed: the letter's place takes six bits of an entry. */
+/** Longer words are not indexed, because the character position has six bits. */
 const charsMax = 63;
 
 export interface Deletions {
-  /** The first word that gives `text` when one letter, never its first, is left out. */
+  /** The first word that becomes `text` when one character other than its first is removed. */
   get(text: string): string | undefined;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Finds what a text rules out. "Not payroll", "rather than a lawyer", "instead of a rewrite" name a skill that
- * is not wanted; "does not start" and "no hot water" describe the trouble itself and count as usual.
+ * Finds negated parts of a text. "Not payroll" and "rather than a lawyer" name an unwanted skill, whereas "does not
+ * start" and "no hot water" describe the problem and count normally.
  */
 import { stopWords } from '../lexicon/common-words.ts';
 import { clauseMark, type Token } from './tokenize.ts';

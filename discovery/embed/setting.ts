@@ -1,6 +1,6 @@
 /**
- * Finds where a text tells the asker's own setting. In "my bakery's invoices are late" the bakery is whose
- * invoices they are, not the skill that is sought, so it counts less.
+ * Finds words that describe the requester's own context. In "my bakery's invoices are late", "bakery" is not the skill
+ * being sought, so it gets less weight.
  */
 import { settingWords } from '../lexicon/common-words.ts';
 import { clauseMark, type Token } from './tokenize.ts';

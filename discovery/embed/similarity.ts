@@ -2,10 +2,10 @@ import { createBuiltinEmbedder } from './builtin.ts';
 import { compareQuantized, quantize } from './quantize.ts';
 import type { TextEmbedder } from './words.ts';
 
-/** Texts whose vectors are kept. Judgement: all phrases of a program's agents several times over. */
+/** Size of the vector cache: several times the number of phrases that a program's agents use. */
 const vectorsMax = 2_000;
 
-/** How near two texts are in meaning, 0 to 1, by the built-in embedder: without a model, a network or a node. */
+/** Creates a function for the semantic similarity of two texts (0 to 1), using the built-in embedder offline. */
 export function createSimilarity(
   embedder: TextEmbedder = createBuiltinEmbedder(),
 ): (left: string, right: string) => number {

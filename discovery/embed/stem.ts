@@ -42,7 +42,7 @@ function undouble(root: string): string {
   return doubled ? root.slice(0, -1) : root;
 }
 
-/** Suffix, what replaces it, and how many letters must remain. The first that fits is applied. */
+/** Suffix, replacement, and minimum remaining length. The first matching rule is applied. */
 const derivations: readonly (readonly [string, string, number])[] = [
   ['ization', 'iz', 4],
   ['isation', 'iz', 4],

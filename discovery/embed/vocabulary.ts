@@ -1,6 +1,6 @@
 /**
- * The lexicon made ready for look-up: words and phrases by surface form and by stem, each with the concepts
- * it points at. Unknown words are taken apart (compounds) or mended (one wrong letter).
+ * Look-up tables for the lexicon, which map words and phrases (by surface form and stem) to concepts. Unknown words are
+ * split as compounds or corrected for one typo.
  */
 import { commonWords, phraseFillers, stopWords, veryCommonWords } from '../lexicon/common-words.ts';
 import type { LexiconConcept } from '../lexicon/parse.ts';
@@ -15,7 +15,7 @@ export interface WordMeaning {
   readonly stem: string;
   /** Empty when the word is in no concept. */
   readonly postings: Postings;
-  /** How telling the word itself is: 0 for grammar, 1 for a rare word. */
+  /** How informative the word is: 0 for a function word, 1 for a rare word. */
   readonly weight: number;
   /** The most words a phrase that starts with this word can have; 1 when none does. */
   readonly phraseWordsMax: number;
@@ -37,7 +37,7 @@ export interface Vocabulary {
 const cachedWordsMax = 30_000;
 /** Words in the longest phrase. */
 const phraseWordsMax = 5;
-/** Shorter words are never mended: too many real words lie one letter apart (judgement). */
+/** Shorter words are never corrected, because too many real words differ by one character. */
 const repairedLengthMin = 5;
 const repairedWeight = 0.7;
 const compoundWeight = 0.8;
@@ -140,7 +140,7 @@ function point<Key>(table: Map<Key, number[]>, key: Key, concept: number, weight
   postings.push(concept, weight);
 }
 
-/** A word of many meanings says less about each. */
+/** Reduces the weights of a word that maps to many concepts. */
 function shareAmongMeanings(postings: number[]): void {
   const share = 1 / Math.sqrt(Math.sqrt(postings.length / 2));
   for (let i = 1; i < postings.length; i += 2) postings[i]! *= share;
@@ -184,7 +184,10 @@ function findUnit(word: string, tables: Tables): Postings | undefined {
   return digits > 0 ? tables.bySurface.get(word.slice(digits)) : undefined;
 }
 
-/** "timezonebug" is "timezone" and "bug": both halves must be known and at least four letters long. */
+/**
+ * Splits a compound: "timezonebug" is "timezone" and "bug". Both halves must be known and at least four characters
+ * long.
+ */
 function findCompound(word: string, tables: Tables): Postings | undefined {
   for (let cut = word.length - 4; cut >= 4; cut--) {
     const head = tables.bySurface.get(word.slice(0, cut));
@@ -196,7 +199,10 @@ function findCompound(word: string, tables: Tables): Postings | undefined {
   return undefined;
 }
 
-/** One letter wrong, missing, doubled or swapped, by deletions on both sides (Garbe 2012); first letters agree. */
+/**
+ * Corrects one wrong, missing, doubled or swapped character by symmetric deletion (Garbe 2012). The first character
+ * must match.
+ */
 function findRepaired(word: string, root: string, tables: Tables): Postings | undefined {
   if (word.length < repairedLengthMin || commonWords.has(root) || veryCommonWords.has(root)) return undefined;
   tables.deletions ??= indexDeletions(
@@ -216,7 +222,7 @@ function repairByDeletion(word: string, tables: Tables): string | undefined {
   return undefined;
 }
 
-/** Same length: one letter replaced, or two neighbours swapped. */
+/** Whether two words of equal length differ by one substitution or one adjacent swap. */
 function isOneEditApart(a: string, b: string): boolean {
   if (a.length !== b.length) return false;
   let first = -1;

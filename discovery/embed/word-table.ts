@@ -11,7 +11,9 @@ export const wordDimensions = 256;
 /** Bytes of the table's file. */
 export type ReadTable = (position: number, byteCount: number) => DataView;
 
-/** A word's vector, the longer the more the word tells; `undefined` for a word that is not known. */
+/**
+ * Looks up a word's vector, whose length grows with how informative the word is. Returns `undefined` for unknown words.
+ */
 export type WordTable = (word: string) => Float32Array | undefined;
 
 const magic = 0x414d5057;
@@ -19,7 +21,9 @@ const headerBytes = 12;
 const rowBytes = 6 + wordDimensions / 2;
 /** Words whose vectors are kept, 1 KiB each. */
 const keptWordsMax = 2_048;
-/** A shorter word is one letter away from too many others; a longer one is no typing error. Judgement. */
+/**
+ * Words that may be typo-corrected. Shorter ones have too many neighbours, and longer ones are unlikely to be typos.
+ */
 const repairedChars = /^[a-z]{4,16}$/;
 /** Forms that the table leaves out, since their base is in it. */
 const endings = 's: es: ies:y ied:y ed:e ed: ing:e ing: ly: ness: est: iest:y'
@@ -86,7 +90,10 @@ function listBases(word: string): string[] {
     .map(([ending, base]) => word.slice(0, -ending.length) + base);
 }
 
-/** The word with one letter more or less, or two turned round; in a long word also one replaced. The first letter stays. */
+/**
+ * Lists spelling variants: one insertion, deletion or swap, and for long words one substitution. The first character is
+ * kept.
+ */
 function listNeighbours(word: string): string[] {
   const words: string[] = [];
   for (let at = 1; at <= word.length; at++) {

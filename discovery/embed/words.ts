@@ -27,15 +27,15 @@ export function createWordsEmbedder(builtin: BuiltinEmbedder, table: WordTable):
 }
 
 /**
- * The lexicon counts as far as it knows the text. In a trade that it was not written for it meets a word or two by
- * chance, and would lead away from what the table finds. The numbers were chosen on the sets for tuning.
+ * Weights the lexicon layer by how well the lexicon covers the text. In an unfamiliar domain it matches only a few
+ * words by chance, and would mislead. The constants were chosen on the tuning sets.
  */
 function weighLexicon(builtin: BuiltinEmbedder, text: string): number {
   const strength = Math.sqrt(builtin.explain(text).reduce((sum, { weight }) => sum + weight * weight, 0));
   return Math.min(0.4, Math.max(0.05, 0.12 * strength));
 }
 
-/** What the text rules out counts against it, as in the lexicon's layer; a word said four times counts twice. */
+/** Sums the word vectors. Negated words count negatively, and a word that occurs four times counts twice. */
 export function sumWords(text: string, table: WordTable): Float32Array {
   // "Wi-fi" and "e-mail" are one word each.
   const tokens = tokenize(text.replace(/\b(wi|hi|e|co|re)[-‑](?=[a-z])/gi, '$1'));
@@ -55,11 +55,11 @@ export function sumWords(text: string, table: WordTable): Float32Array {
   return sum;
 }
 
-/** Jargon and names that the table lacks ("VPN") get a direction by their letters, so that they meet themselves. */
+/** Derives a vector from the spelling of a term that the table lacks ("VPN"), so that it at least matches itself. */
 function drawWord(word: string, table: WordTable): Float32Array | undefined {
   if (!/^\p{L}../u.test(word)) return undefined;
   const signs = drawSigns(hashText(word.replace(/(?<=...)s$/, ''), 1), wordDimensions);
-  // It weighs as much as a telling word: that word's numbers, with signs by lot.
+  // Use the magnitudes of a typical informative word, with pseudo-random signs.
   return table('router')?.map((value, at) => value * signs[at]!);
 }
 

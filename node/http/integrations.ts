@@ -1,4 +1,7 @@
-/** Where other protocols and the page attach to a node. Whoever starts the node brings them; they are loaded at their first call. */
+/**
+ * The mount point for the web UI and other protocols. The code that starts the node supplies them, and they load on
+ * first use.
+ */
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Request, Response } from 'express';
@@ -12,7 +15,7 @@ export type IntegrationHandler = (request: Request, response: Response) => Promi
 export type IntegrationName = (typeof integrationRoutes)[keyof typeof integrationRoutes]['integration'];
 export type Integrations = Readonly<Record<IntegrationName, IntegrationHandler>> & { close(): Promise<void> };
 
-/** What doors know of their node. */
+/** The node information that integrations receive. */
 export interface IntegrationHost {
   readonly data: string;
   readonly mesh: string;
@@ -49,7 +52,7 @@ export function lazyIntegrations(
         integrations ??= openIntegrations({ ...host, agentUrl: ownUrl(servers()), onProblem });
         return (await integrations)[name](request, response);
       },
-    // Doors that could not be opened said so to their callers.
+    // A failure to open was already reported to the requests that triggered it.
     close: async () => (await integrations?.catch(() => undefined))?.close(),
   };
 }
@@ -61,7 +64,7 @@ const loopbackOf: Readonly<Record<string, string>> = {
   '::1': '::1',
 };
 
-/** By loopback where the node listens there: its guard always knows that name. */
+/** The node's own URL. It uses loopback if possible, which the host check always allows. */
 function ownUrl(servers: readonly Server[]): string {
   const bound = servers.map((server) => server.address() as AddressInfo);
   const { address, port } = bound.find((one) => one.address in loopbackOf) ?? bound[0]!;

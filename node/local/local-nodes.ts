@@ -1,6 +1,6 @@
 /**
- * The nodes that run on this machine: each writes a small file while it runs, so that `ampmesh ask` in another
- * terminal finds it without being told. Only the user who started the node can read it.
+ * The registry of nodes on this machine. Each running node writes a small owner-only file, through which commands such
+ * as `ampmesh ask` find it.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -32,11 +32,11 @@ function folder(): string {
   return join(process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), 'running');
 }
 
-/** Make the node known until the answer is called. */
+/** Registers a running node. Returns a function that unregisters it. */
 export function publishLocalNode(node: LocalNode): () => void {
   mkdirSync(folder(), { recursive: true, mode: 0o700 });
   const file = join(folder(), `${node.pid}-${node.name.replaceAll(/[^a-z0-9-]/gi, '_')}.json`);
-  // Whole or not at all: a command that finds half a file clears it away.
+  // Write atomically, because a reader deletes files that it cannot parse.
   const draft = `${folder()}-${node.pid}`;
   writeFileSync(draft, JSON.stringify(node), { mode: 0o600 });
   renameSync(draft, file);
@@ -83,7 +83,7 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** A node to talk to, and the secret that opens it. */
+/** A node's addresses and access token. */
 export interface NodeAccess {
   readonly agentUrl: string;
   readonly httpUrl: string;
@@ -91,13 +91,13 @@ export interface NodeAccess {
   readonly name: string;
   /** Where the operator's key is, when the node runs on this machine. */
   readonly keyFile?: string;
-  /** The nodes of this mesh's name when it was found. Only with these may another node stand in for it. */
+  /** The local nodes with this mesh name when it was found. They decide whether another node may substitute for it. */
   readonly foundAmong?: readonly MeshMark[] | undefined;
 }
 
 type MeshMark = Pick<LocalNode, 'mesh' | 'folder' | 'isFirst'>;
 
-/** Meshes of two projects may have one name; each then has a first node of its own. */
+/** Whether the nodes form one mesh. Two projects may use the same mesh name, but each then has its own first node. */
 export function isOneMesh(nodes: readonly MeshMark[]): boolean {
   return (
     new Set(nodes.map(({ mesh }) => mesh)).size === 1 &&
@@ -105,7 +105,7 @@ export function isOneMesh(nodes: readonly MeshMark[]): boolean {
   );
 }
 
-/** A node of this machine is found again on another port. While it is gone, another of its mesh may stand in. */
+/** Looks up a local node's current address. If it is not running, another node of its mesh may substitute. */
 export function relocateNode(node: NodeAccess): NodeAccess {
   const running = listLocalNodes();
   const same = running.find(({ tokenFile }) => tokenFile === node.keyFile);
@@ -117,7 +117,10 @@ export function relocateNode(node: NodeAccess): NodeAccess {
   return { ...accessOf(other, 'agent', undefined), foundAmong };
 }
 
-/** For an agent that runs for long: looked up at each attempt to connect. It stays with a node while that runs. */
+/**
+ * An address that is looked up again at each connection attempt, for long-running agents. It sticks to a node while
+ * that node runs.
+ */
 export function followAddress(first: NodeAccess) {
   let node = first;
   return {
@@ -131,7 +134,7 @@ export function followAddress(first: NodeAccess) {
   };
 }
 
-/** Who a command speaks as: it takes the token that gives no more than it needs. */
+/** The role of a command, which selects the least privileged token that suffices. */
 export type CommandSpeaker = 'operator' | 'agent';
 
 export function accessOf(node: LocalNode, speaker: CommandSpeaker, token: string | undefined): NodeAccess {

@@ -35,13 +35,13 @@ export async function request(node: NodeAccess, path: string, init: RequestInit 
   throw refusal;
 }
 
-/** On the node's own machine its operator need not look for the key. */
+/** Adds the path of the operator's key to an authorization error, if the node is local. */
 function sayWhichKey({ name, keyFile }: NodeAccess, refusal: AmpError): AmpError {
   const where = keyFile === undefined ? '' : ` The operator's key is ${keyFile}.`;
   return new AmpError('AMP-1212', `${refusal.what}${where}`, { node: name, keyFile });
 }
 
-/** What the node refuses it refuses with a code of its own. */
+/** Converts a node's HTTP error response to an `AmpError`. */
 function readRefusal(node: NodeAccess, status: number, text: string): AmpError {
   const facts = { node: node.name };
   if (text.startsWith('{')) {

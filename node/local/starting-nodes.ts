@@ -1,4 +1,7 @@
-/** A node takes seconds to start. Meanwhile an empty file named by its process says so, and commands wait for it. */
+/**
+ * Tracks nodes that are still starting, with an empty file named after each process id, so that commands can wait for
+ * them.
+ */
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';

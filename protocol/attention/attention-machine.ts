@@ -1,6 +1,6 @@
 /**
- * An agent's inbox of context changes: a bounded queue, the most relevant first. What falls out is counted, so that
- * an agent that is flooded says so instead of falling behind in silence.
+ * An agent's bounded inbox of context changes, ordered by relevance. Dropped items are counted, so that a flooded agent
+ * can report it.
  */
 import { compareText } from '../bytes.ts';
 import { type Ignored, ignore, type MachineInput } from '../machine.ts';
@@ -13,7 +13,7 @@ export type AttentionInput =
       /** Meant for this agent, or about work that it is at: it comes first and never falls out. */
       readonly isPinned?: boolean;
     })
-  /** It is settled, or was never ours: nobody needs to look at it any more. */
+  /** The item no longer needs attention. */
   | (MachineInput & { readonly type: 'settled'; readonly id: string })
   | (MachineInput & { readonly type: 'wanted'; readonly count: number });
 
@@ -114,7 +114,7 @@ function compareRank(a: Noticed, b: Noticed): number {
   return b.relevance - a.relevance || a.atMs - b.atMs || compareText(a.id, b.id);
 }
 
-/** How much goal and own capabilities count. Judgement: what one can do, above what the job is about. */
+/** The weights of the job's goal and the agent's capabilities in relevance. Capabilities are chosen to count more. */
 export const relevanceWeights = { goal: 0.4, capability: 0.6 } as const;
 
 export interface RelevanceFacts {
@@ -122,7 +122,7 @@ export interface RelevanceFacts {
   readonly capabilities: readonly string[];
 }
 
-/** How near two texts are in meaning, 0 to 1. */
+/** The semantic similarity of two texts, 0 to 1. */
 export type TextSimilarity = (a: string, b: string) => number;
 
 /** Relevance of a text to an agent in a job, 0 to 1. */

@@ -1,6 +1,6 @@
-/** A request for several things is far from each single trade as a whole, so each of them is compared alone as well. */
+/** Splits a compound request. As a whole it matches no single skill well, so each part is also compared separately. */
 
-/** Judgement: who lists more describes one thing at length. */
+/** Limits. A text with more parts is assumed to describe one thing at length. */
 const [subrequestsMax, charsMax] = [8, 1_000];
 
 /** "Write a plan, and count the words" as its two halves; nothing for a request that asks for one thing. */

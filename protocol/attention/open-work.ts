@@ -1,6 +1,6 @@
 /**
- * What nobody does: parts of the goal that nobody makes or has announced, and concerns that nobody answers. Facts
- * in, list out; who takes one of them is settled by a claim (`protocol/job/claims.ts`).
+ * Lists unassigned work: requirements that no member has met or announced, and unanswered concerns. Claims
+ * (`protocol/job/claims.ts`) decide who takes each item.
  */
 import type { Did } from '../brand.ts';
 import type { JobConcern, JobView, RequirementStatus } from '../job/job-view.ts';
@@ -24,8 +24,8 @@ export interface OpenWorkFacts {
 }
 
 /**
- * Oldest first. Not listed is what somebody is at or has promised, a concern that has an author to answer it, and
- * one's own concerns; unless whoever coordinates asked who can.
+ * Lists open work, oldest first. It excludes work that is claimed or promised, concerns that an author can answer, and
+ * this member's own concerns, unless the coordinator has called for volunteers.
  */
 export function listOpenWork({ view, self, nowMs, openSinceMs }: OpenWorkFacts): readonly OpenWork[] {
   const mine = new Set(view.contributions.filter((one) => one.author === self).map((one) => one.id));

@@ -1,10 +1,10 @@
-/** How near two texts are by the words they share: what an agent ranks by when it brings no embedder along. */
+/** Similarity by word overlap, the default when an agent has no embedder. */
 
-/** Words this short say little of what a text is about. Judgement. */
+/** Minimum length of a word that is compared. */
 const wordMessagesMin = 3;
-/** Words are compared by their first letters, so that "map", "maps" and "mapping" are near. Judgement. */
+/** Words are compared by a prefix of this length, as a crude form of stemming. */
 const stemMessages = 5;
-/** Letters of a text that are looked at. */
+/** Characters of a text that are read. */
 const messagesMax = 4_096;
 
 /** 0 (no word in common) to 1 (all words of the shorter text are in the other). */

@@ -1,4 +1,4 @@
-/** What goes into the asker's machine and what comes out of it. */
+/** The inputs and effects of the coalition requester's state machine. */
 import type { Did, MessageId } from '../brand.ts';
 import type { Amount, Ceiling } from '../budget/amount.ts';
 import type { Award, Content, Decline, Failure, Progress, Result } from '../contract-net/bodies.ts';
@@ -19,7 +19,7 @@ export type AskerInput =
       readonly from: Did;
       readonly body: AcceptInvite;
     }
-  /** Before the team stands: no. Later: the member leaves. `task` names the coalition. */
+  /** A refusal while the team is forming, or a departure afterwards. `task` is the coalition id. */
   | { readonly type: 'decline-received'; readonly atMs: number; readonly from: Did; readonly body: Decline }
   /** A member claims the next term. */
   | { readonly type: 'invite-received'; readonly atMs: number; readonly from: Did; readonly body: Invite }
@@ -55,7 +55,7 @@ export type AskerEffect =
   | { readonly type: 'settle-grant'; readonly grant: Did; readonly spent: Amount; readonly returned: Amount }
   | { readonly type: 'open-space'; readonly coalition: MessageId; readonly members: readonly Did[] }
   | { readonly type: 'send-invite'; readonly to: Did; readonly body: Invite }
-  /** `isRepeat`: said before, now to one who had not heard it. */
+  /** `isRepeat` marks a review that is resent to a member that missed it. */
   | {
       readonly type: 'send-review';
       readonly to: readonly Did[];

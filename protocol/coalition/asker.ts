@@ -1,12 +1,12 @@
 /**
- * The asker's side of a coalition: choose and invite a team, accept each part of the work once, keep the roster,
- * dissolve with a signed outcome.
+ * The requester's state machine of a coalition. It chooses and invites a team, maintains the roster, accepts each
+ * result once, and ends with a signed outcome.
  *
- * Awarding inside the team is the coordinator's; accepting is the asker's alone. So whatever a partition made two
- * coordinators do twice, one result per item is accepted: the one under the highest fencing number the asker knows,
- * from the agent that number was awarded to. A coordinator is whoever first claims a term higher than the last.
- * @see Gray and Cheriton, Leases, 1989; terms as in Ongaro and Ousterhout, In search of an understandable consensus
- * algorithm, 2014 (here without a vote: safety does not rest on there being one coordinator)
+ * The coordinator awards work, but only the requester accepts results. Even if a partition produces two coordinators,
+ * one result per item is accepted: the one with the highest known fencing number, from the agent that holds that award.
+ * The first member to claim a higher term becomes coordinator.
+ * @see Gray and Cheriton, Leases, 1989. Terms are as in Raft (Ongaro and Ousterhout 2014) but without a vote, because
+ * safety does not depend on a single coordinator.
  */
 import type { Did, MessageId } from '../brand.ts';
 import type { Content, Result } from '../contract-net/bodies.ts';
@@ -29,7 +29,7 @@ import { readTerm, termMax } from './fencing.ts';
 import { readHeartbeat } from './read-heartbeat.ts';
 import { createTeamSeats, lessGranted, type RosterSeat } from './team-seats.ts';
 
-/** Judgement: who has not gathered a team after this many rounds should call again with other terms. */
+/** Invitation rounds before forming fails. The caller should then try again with other terms. */
 export const formingRoundsMax = 4;
 /** The asker appoints a coordinator itself when nobody has led for so many leases. */
 export const leaderlessLeases = 3;
@@ -39,7 +39,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   const state = loadAskerState(init);
   const seats = createTeamSeats(state.seats);
   let ledAtMs = 0;
-  /** Coordinators in a row that said nothing while they led. */
+  /** Consecutive appointed coordinators that never sent a message. */
   let silentAppointments = 0;
   return { step };
 
@@ -81,7 +81,10 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return inviteTeam(atMs, [armTimer('end', init.endsAt)]);
   }
 
-  /** Those who accepted or may still do stay; the rest of the team is chosen anew among those who did not refuse. */
+  /**
+   * Runs an invitation round. Members that accepted or have not yet answered stay; the rest are chosen from those that
+   * have not refused.
+   */
   function inviteTeam(atMs: number, before: readonly AskerEffect[]): readonly AskerEffect[] {
     state.round += 1;
     const seated = seats.taken().map((seat) => seat.member.agent);
@@ -188,7 +191,10 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return followClaim(from, body.term, input.atMs);
   }
 
-  /** Terms may be skipped by claims that did not reach us, but not leapt over: a liar would use them up. */
+  /**
+   * Accepts a claim to a new term. Small gaps are allowed for missed claims, but a large jump is rejected, so that a
+   * malicious member cannot exhaust the terms.
+   */
   function followClaim(from: Did, term: number, atMs: number): readonly AskerEffect[] {
     if (term > state.term + state.seats.length) return ignore('term-leap');
     state.term = term;
@@ -216,7 +222,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
 
   function recordHeartbeat(input: AskerInput & { type: 'progress-received' }): readonly AskerEffect[] {
     if (input.body.task !== coalition || state.term === 0) return ignore('foreign-coalition');
-    // A coordinator that was replaced behind a partition hears who leads now.
+    // A heartbeat from a leader with a higher term also counts as a claim.
     const isNewer = input.body.fencing > state.term && readHeartbeat(input.body.content).lead;
     if (isNewer) return followClaim(input.from, input.body.fencing, input.atMs);
     if (input.body.fencing !== state.term || input.from !== leader())
@@ -239,7 +245,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return [persist(), { type: 'judge-item', from, body }];
   }
 
-  /** Its award is still on the way, or never was: one such result per item waits. */
+  /** Holds a result whose award has not arrived yet, at most one per item. */
   function park(item: Item, from: Did, body: Result): readonly AskerEffect[] {
     if (item.parked && item.parked.body.fencing >= body.fencing) return ignore('unknown-fencing');
     item.parked = { from, body };
@@ -266,7 +272,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return seatBest(atMs, item.skill, candidates, silent?.status === 'member' ? silent : undefined);
   }
 
-  /** While work runs, an agent that the asker wants sits down at once; others wait for a place to fall vacant. */
+  /** Adds a candidate while work is running. A wanted one is invited at once; others stay in reserve for a vacancy. */
   function inviteCandidate(input: AskerInput & { type: 'candidate-found' }): readonly AskerEffect[] {
     const { candidate, isWanted, atMs } = input;
     if (state.phase === 'ended' || state.phase === 'new') return ignore('not-open');
@@ -324,7 +330,10 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return [persist(), review];
   }
 
-  /** The same agent does it again under the same number; the coordinator counts, and gives it to another in the end. */
+  /**
+   * Returns an item to its holder for revision under the same fencing number. After too many returns, the coordinator
+   * reassigns it.
+   */
   function returnItem(item: Item, agent: Did, content: Content | undefined): readonly AskerEffect[] {
     item.judging = 0;
     const body: Review = {
@@ -400,7 +409,8 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
       return ignore('stale-timer');
     silentAppointments += 1;
     const lost = seats.of(leader()!);
-    // The first time perhaps only the others' claims were lost. Later: whom the asker appointed itself said nothing.
+    // The first time, only the members' claims may have been lost. If appointed coordinators stay silent again, remove
+    // the last one.
     if (silentAppointments < 2 || lost?.status !== 'member') return appoint(atMs, leader());
     const settled = settleSeat(lost);
     seats.vacate(lost);
@@ -414,7 +424,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return [persist(), ...effects.filter(({ type }) => type !== 'persist' && type !== 'ignored')];
   }
 
-  /** The present coordinator said something. */
+  /** Records a message from the current coordinator. */
   function hearLeader(atMs: number): void {
     ledAtMs = atMs;
     silentAppointments = 0;

@@ -1,6 +1,6 @@
 /**
- * The bodies of a coalition's messages, as raw zod shapes for the message table, and the outcome record. Work inside
- * a coalition speaks the contract net's words: `award`, `progress`, `result`, `failure`, `decline` and `review`.
+ * The zod shapes of coalition messages, and the outcome record. Work inside a coalition uses the contract net messages:
+ * `award`, `progress`, `result`, `failure`, `decline` and `review`.
  */
 import * as z from 'zod';
 import type { Did, MessageId } from '../brand.ts';
@@ -10,7 +10,7 @@ import { didField, fencingField, taskField } from '../contract-net/bodies.ts';
 import * as f from '../message-fields.ts';
 import type { SignatureClaim } from '../signing.ts';
 
-/** Judgement: above this a team needs teams inside. A Byzantine roster has at most 31 seats. */
+/** Largest team, equal to the largest BFT roster. Larger groups need nested teams. */
 export const coalitionSizeMax = 31;
 export const itemsMax = 16;
 
@@ -51,7 +51,7 @@ export const coalitionBodies = {
     /** 0 for a coalition of agents, 1 for one inside that, and so on. */
     depth: f.count,
     leaseMs: f.durationMs.min(1),
-    /** A holder that beats but reports nothing for so long loses its item. */
+    /** Time limit of an item. A holder that sends heartbeats but no result for this long loses it. */
     itemMs: f.durationMs.min(1),
     endsAt: f.unixMs,
   },
@@ -76,7 +76,7 @@ export type Dissolve = Readonly<Bodies['dissolve']>;
 export type WorkItem = Readonly<z.infer<typeof itemSchema>>;
 export type CoalitionMember = Readonly<z.infer<typeof memberSchema>>;
 
-/** What became of a coalition, signed by its asker: the evidence that reputation and the playbook learn from. */
+/** A coalition's outcome, signed by its requester. Reputation and team history learn from it. */
 export const teamOutcomeSchema = z.strictObject({
   record: z.literal('team-outcome'),
   mesh: f.name,

@@ -1,4 +1,4 @@
-/** Who leads: the member that holds most of the context and has earned most trust. No state. */
+/** Ranks coordinator candidates by their share of the context and their reputation. Pure functions. */
 import type { Did } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 
@@ -10,7 +10,7 @@ export interface CoordinatorCandidate {
   readonly reputation: number;
 }
 
-/** Judgement: context and trust count alike; a leader without either is the worse choice. */
+/** Context and reputation are weighted equally. */
 export const contextWeight = 0.5;
 
 /** Best first; the same on every machine. Ties go to the smaller DID. */

@@ -87,7 +87,7 @@ interface Candidate {
   readonly source: TeamCandidate;
   readonly isRequired: boolean;
   readonly mask: number;
-  /** Weighted quality per skill index. */
+  /** The weighted quality in each skill, by skill index. */
   readonly worth: readonly number[];
   readonly bonus: number;
   /** The largest share of any limit that it takes. */

@@ -1,4 +1,4 @@
-/** What came of a team, as its asker signs it. */
+/** Builds the outcome record of a team, for its requester to sign. */
 import type { Did, MessageId } from '../brand.ts';
 import type { Amount } from '../budget/amount.ts';
 import type { UnsignedOutcome } from './bodies.ts';
@@ -23,7 +23,7 @@ export interface EndedTeam {
   readonly coordinators: readonly Did[];
   readonly items: readonly TeamItem[];
   readonly spent: Amount;
-  /** The team stood: it was not merely called together. */
+  /** True if the team was formed and began work. */
   readonly isStarted: boolean;
   /** Why it ends; `done` when every item is accepted. */
   readonly reason: string;

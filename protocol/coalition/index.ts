@@ -1,10 +1,11 @@
 /**
- * A team formed by bidding: chosen by value within budget and size, led by a member, re-led and re-awarded when
- * somebody falls silent, dissolved with a signed outcome. Two pure machines, one for the asker, one for each member.
+ * Coalitions: teams formed by bidding, chosen by value within budget and size, and led by a member. If a member or the
+ * coordinator goes silent, its work or role is reassigned. There are two pure state machines, one for the requester and
+ * one for each member.
  *
  * @example
- * const asker = createAsker({ self, mesh, coalition, goal, items, budget, sizeMax: 5, leaseMs, itemMs, formingMs, endsAt });
- * asker.step({ type: 'form-team', atMs, candidates }); // persist, set-timer, open-grant …, send-invite …
+ *   const asker = createAsker({ self, mesh, coalition, goal, items, budget, sizeMax: 5, leaseMs, itemMs, formingMs, endsAt });
+ *   asker.step({ type: 'form-team', atMs, candidates }); // persist, set-timer, open-grant …, send-invite …
  */
 export { createAsker } from './asker.ts';
 export { askerBucket } from './asker-state.ts';

@@ -1,4 +1,4 @@
-/** Who holds which item of a team's work, under which fencing number; and, for the coordinator, who should. */
+/** Tracks the holder and fencing number of each work item, and lets the coordinator choose new holders. */
 import type { Did, MessageId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import type { CoalitionMember, WorkItem } from './bodies.ts';
@@ -15,7 +15,7 @@ export interface KnownItem {
   returns: number;
   /** Holders that failed or went silent: asked again only when nobody else is left. */
   avoid: Did[];
-  /** Beats for which nobody could be found. */
+  /** Heartbeat intervals during which no holder could be found. */
   shortages: number;
 }
 
@@ -41,9 +41,12 @@ export interface ItemAwards {
   hasNumbersLeft(): boolean;
   /** Under the next number of the term. */
   award(known: KnownItem, winner: Did, term: number, isReported: boolean): void;
-  /** Sent back too often, or too long at it. */
+  /** Whether an item was returned too often, or has exceeded its time limit. */
   isOverdue(known: KnownItem, atMs: number, itemMs: number): boolean;
-  /** Among those who live: able, not yet failed at it, least busy, best reputed. */
+  /**
+   * Chooses among live members with the skill: preferring those that have not failed the item, then the least busy,
+   * then the best reputation.
+   */
   chooseHolder(
     task: MessageId,
     items: readonly WorkItem[],

@@ -19,7 +19,7 @@ export interface MemberState {
   items: ItemAwardsState['items'];
   mine: Record<string, OwnWork>;
   awardCount: number;
-  /** Why it refused or left; said again to an asker that did not hear it. */
+  /** The reason for refusing or leaving. It is resent if the requester missed it. */
   farewell: string | null;
 }
 

@@ -1,4 +1,4 @@
-/** What goes into a member's machine and what comes out of it. */
+/** The inputs and effects of a coalition member's state machine. */
 import type { Did, MessageId } from '../brand.ts';
 import type { Amount } from '../budget/amount.ts';
 import type { Award, Content, Decline, Failure, Progress, Result } from '../contract-net/bodies.ts';

@@ -1,10 +1,9 @@
 /**
- * A member's side of a coalition, and the coordinator's duties of the member that leads.
+ * A coalition member's state machine, including the coordinator role.
  *
- * The coordinator awards items, watches heartbeats and re-awards what a silent member held, each time under a higher
- * fencing number. When the coordinator falls silent the others claim the next term, the best ranked first. A member
- * that takes over awards every open item anew, to the same holder where that one lives: so the asker, who knows only
- * the newest numbers, and the team never wait for each other.
+ * The coordinator awards items, watches heartbeats, and reassigns a silent member's items under a higher fencing
+ * number. If the coordinator goes silent, the others claim the next term in rank order. A new coordinator awards every
+ * open item again, to the same holder if it is alive, because the requester accepts only the newest fencing numbers.
  */
 import type { Did, MessageId } from '../brand.ts';
 import { nothing } from '../budget/amount.ts';
@@ -33,7 +32,7 @@ export const beatsPerLease = 3;
 export function createMember(init: MemberInit): Machine<MemberInput, MemberEffect> {
   const { self, coalition, asker } = init;
   const state = loadMemberState(init.saved);
-  /** When each member was last heard; not durable, a restart grants everyone a fresh lease. */
+  /** When each member last sent a message. It is not persisted, so a restart gives everyone a fresh lease. */
   const heardAtMs = new Map<Did, number>();
   const repeats = createRepeats();
   const items = createItemAwards(state);
@@ -98,7 +97,10 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     return [persist(), armBeat(atMs), sendAccept()];
   }
 
-  /** The asker's word: who is in, who leads, what is done. At an equal term it decides between two claims. */
+  /**
+   * Applies the requester's roster: members, coordinator and accepted items. It breaks ties between claims to the same
+   * term.
+   */
   function updateRoster(body: Invite, atMs: number): readonly MemberEffect[] {
     const known = state.roster!;
     const isNewLead =
@@ -133,7 +135,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     items.startTerm();
     if (coordinator) heardAtMs.set(coordinator, atMs);
     if (coordinator !== self) return;
-    // The others' heartbeats went to whoever led before: each has a lease to be heard here.
+    // Earlier heartbeats went to the previous coordinator, so give each member a fresh lease.
     for (const { agent } of state.roster!.members) if (agent !== before) heardAtMs.set(agent, atMs);
   }
 
@@ -158,7 +160,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     );
   }
 
-  /** The coordinator's round: items without a living holder find another; where there is none, the asker hears of it. */
+  /** Reassigns items without a live holder. If no member can take one, the requester is notified. */
   function reassign(atMs: number): readonly MemberEffect[] {
     if (!isLeading()) return [];
     return openItems().flatMap(({ task, known }) => {
@@ -202,7 +204,7 @@ export function createMember(init: MemberInit): Machine<MemberInput, MemberEffec
     return { type: 'send-award', to, body };
   }
 
-  /** Work goes on under a new number; what was reported is reported again under it. */
+  /** Continues an item under a new fencing number, and resends its result if there is one. */
   function adopt(task: MessageId, fencing: number): readonly MemberEffect[] {
     const own = state.mine[task];
     const result = own?.result ? { ...own.result, fencing } : null;

@@ -2,9 +2,9 @@
 import { type Amount, type Ceiling, fitsCeiling } from '../budget/amount.ts';
 
 /**
- * Coalitions around one another, the outermost among them. Deeper nesting hides who answers for what. Measured (the
- * `enterprise` scenario, 1,000 agents): three deep takes teams of ten and 28 messages an agent, four deep teams of
- * four and 12.
+ * Maximum nesting depth, including the outermost coalition. Deeper nesting obscures responsibility. In the `enterprise`
+ * scenario with 1,000 agents, depth three needs teams of ten and 28 messages per agent; depth four needs teams of four
+ * and 12.
  */
 export const nestingDepthMax = 4;
 

@@ -1,14 +1,14 @@
-/** What gets no answer is said again after one beat, two, four and then every eight: whoever should hear it may be gone. */
+/** Retransmission with backoff: after one heartbeat interval, then two, four, and every eight. */
 
 export interface Repeats {
-  /** Whether to say it now. `what` names it; the first time it is due at once. */
+  /** Whether the message identified by `what` should be sent now. The first time, it is due immediately. */
   isDue(what: string, atMs: number, beatMs: number): boolean;
 }
 
 /** Beats between two repeats, at most. Judgement. */
 const repeatBeatsMax = 8;
 
-/** Not durable: after a restart everything is said once more. */
+/** Creates the schedule in memory. After a restart, every message is sent once more. */
 export function createRepeats(): Repeats {
   const waiting = new Map<string, { readonly waitMs: number; readonly dueAtMs: number }>();
 

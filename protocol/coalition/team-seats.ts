@@ -1,4 +1,4 @@
-/** The places in a team: who was asked, who sits there, who is gone, and what became of the money each was granted. */
+/** The seats of a team: each agent's status (invited, member or gone) and its budget grant. */
 import type { Did, MessageId } from '../brand.ts';
 import {
   type Amount,
@@ -37,8 +37,9 @@ export interface TeamSeats {
   /** Noted until the grant is settled; the last report of a task counts. */
   reportSpent(seat: RosterSeat, task: MessageId, spent: Amount): void;
   /**
-   * What a member reported counts as spent; of one that vanished at work the whole grant does.
-   * @param isUnused nothing can have been spent: the work has not begun
+   * Settles a seat's grant. Reported spending is charged; a member that vanished during work is charged its whole
+   * grant.
+   * @param isUnused true if work has not begun, so nothing was spent
    */
   settle(seat: RosterSeat, isUnused: boolean): AskerEffect;
   /** The place falls vacant. */

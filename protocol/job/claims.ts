@@ -1,10 +1,10 @@
 /**
- * Taking something for oneself alone, without a boss and without trusting clocks or delays: a claim is announced in
- * the space, the job's witnesses consent to one claim at a time, and who has the consent of a majority holds it. Of
- * claims made at once the earliest (time, DID) is preferred: the others yield and their witnesses consent anew. Two
- * majorities share a witness, so two never hold one thing.
- * @see Maekawa 1985, "A √N algorithm for mutual exclusion": permissions of a quorum, and yielding to break a deadlock
- * @see Gray & Cheriton 1989, "Leases": a permission that ends by itself when its holder dies
+ * Leaderless mutual exclusion within a job, safe under any clocks and delays. An agent announces a claim in the space,
+ * each witness consents to one claim at a time, and a majority of consents grants it. Among concurrent claims the
+ * earliest (time, DID) wins; the others yield, which frees their witnesses. Any two majorities overlap, so two agents
+ * never hold the same item.
+ * @see Maekawa 1985, "A √N algorithm for mutual exclusion": quorum permissions, and yielding to break a deadlock
+ * @see Gray & Cheriton 1989, "Leases": a permission that expires if its holder dies
  */
 import type { Did } from '../brand.ts';
 import { compareText } from '../bytes.ts';
@@ -15,10 +15,10 @@ export interface ClaimFacts {
   /** Id of the entry that announced it. */
   readonly claim: string;
   readonly agent: Did;
-  /** When its author wrote it, integer Unix ms: for the preference only, never for an end. */
+  /** The author's timestamp, integer Unix ms. It orders concurrent claims and never determines expiry. */
   readonly writtenAt: number;
   readonly about: readonly string[];
-  /** How long it is meant to last. Counted by each from its own clock: by the author from before it left. */
+  /** The claim's duration. Each member counts it on its own clock; the author starts counting before sending. */
   readonly forMs: number;
 }
 
@@ -37,7 +37,7 @@ export type ClaimInput =
       readonly claim: string;
       readonly about: readonly string[];
     })
-  /** Waited long enough for a majority, or the work is done: let go of one's own claim. */
+  /** Releases this agent's claim, because the work is done or no majority was reached in time. */
   | (MachineInput & { readonly type: 'let-go'; readonly claim: string; readonly about: readonly string[] });
 
 export type ClaimEffect =
@@ -73,15 +73,15 @@ export interface ClaimMachine extends Machine<ClaimInput, ClaimEffect> {
 
 /** No claim lasts longer, whatever it says. Judgement: as long as an announced intention. */
 export const claimMsMax = 30_000;
-/** Things and released claims remembered, each. */
+/** Most items, and most released claims, that are tracked. */
 const rememberedMax = 4_096;
 
-/** Witnesses of one job: enough to outlive two, few enough to ask. Judgement. */
+/** Maximum witnesses per job: enough to tolerate failures, and few enough to contact cheaply. */
 const witnessesMax = 9;
 
 /**
- * Who witnesses the claims of a job, named once by its asker: of those able to, the first by DID. An odd number needs
- * no more consents to outlive as many; the asker makes it odd.
+ * Chooses a job's witnesses: the first capable members by DID. The requester is added if that makes the number odd,
+ * which gives the best fault tolerance for the quorum size.
  */
 export function chooseWitnesses(able: readonly Did[], asker: Did): readonly Did[] {
   const first = [...new Set(able)].sort(compareText).slice(0, witnessesMax);
@@ -104,7 +104,7 @@ interface Thing {
 
 export function createClaims({ self, witnesses, isOpen = () => true }: ClaimInit): ClaimMachine {
   const things = new Map<string, Thing>();
-  /** Claim and thing, let go by their author, perhaps before the claim itself was heard. */
+  /** Released (claim, item) pairs. A release may arrive before its claim. */
   const released = new Set<string>();
 
   function step(input: ClaimInput): readonly ClaimEffect[] {
@@ -196,7 +196,7 @@ export function createClaims({ self, witnesses, isOpen = () => true }: ClaimInit
     return consent(about, thing, atMs);
   }
 
-  /** As a witness: to one claim at a time, and to no other before that one ends or is let go. */
+  /** As a witness, consents to one claim at a time, until that claim expires or is released. */
   function consent(about: string, thing: Thing, nowMs: number): readonly ClaimEffect[] {
     if (!witnesses().includes(self)) return [];
     if (thing.promised !== undefined && thing.promised.endMs > nowMs) return [];

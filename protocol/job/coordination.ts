@@ -1,10 +1,10 @@
 /**
- * Who coordinates, and what that means: to integrate, to ask, to close, never to command. Whoever has most context
- * holds a lease that it renews in the space for all to see; when its holder dies the lease ends, and the next in
- * context takes it. Pure functions of the view: facts in, plan out.
+ * Plans a job's coordination, as pure functions of the view. The coordinator integrates parts, calls for volunteers and
+ * closes the job, but gives no orders. The member with the most context holds a lease, which it renews in the space. If
+ * it dies, the next member takes over.
  *
- * The lease is advisory, as everything that is only announced: for a moment two may hold it, and what they do then is
- * harmless. What must not be done twice goes through a claim (`claims.ts`).
+ * The lease is advisory: two members may briefly both hold it, which is harmless. Work that must not be duplicated
+ * needs a claim (`claims.ts`).
  */
 import type { Did } from '../brand.ts';
 import type { Contribution, JobConcern, JobView } from './job-view.ts';
@@ -18,7 +18,7 @@ import {
 } from './roles.ts';
 import { teamAnswer } from './team.ts';
 
-/** The lease and its renewal, ms. Judgement: a dead coordinator is missed within some seconds. */
+/** The coordinator's lease, short enough to notice its failure within seconds. */
 export const leaseMs = 3_000;
 const renewedMs = leaseMs / 2;
 /** A lead's lease is longer, because a needless takeover costs LLM calls and an LLM may be using all cores. */
@@ -27,13 +27,16 @@ export const leadLeaseMs = 10_000;
 const leadPlaceMs = 2_000;
 /** After this many leads have failed, the cause is most likely shared, such as one model server. */
 const failedLeadsMax = 3;
-/** Each further place in context waits this much longer for a lease that nobody holds, ms. Judgement. */
+/** Each lower context rank waits this much longer before taking a vacant lease. */
 export const placeMs = 300;
-/** A lease changes hands for this much more context: less would be to and fro. Judgement. */
+/** The lead in context score needed to take over the lease, which prevents flapping. */
 const leadMin = 0.02;
-/** Nobody says anything or is at anything for this long: the job stands still, ms. Judgement. */
+/** A job is stalled after this long without entries or announced work. */
 export const stillMs = 1_500;
-/** All parts are there and nobody brings them together for this long, ms. Less than the quiet before a job ends. */
+/**
+ * The coordinator integrates after all parts have been ready this long. It is shorter than the quiet period that ends a
+ * job.
+ */
 export const looseMs = 400;
 /** An author that is there has this long to answer a concern, ms. Judgement. */
 const unansweredMs = 10_000;
@@ -120,7 +123,7 @@ function keepLease(
 export interface Duties {
   /** Requirements and concerns that nobody is at and nobody was asked about yet. */
   readonly ask: readonly string[];
-  /** What was asked in vain: nobody can or nobody is left. */
+  /** Items to give up, because a call for volunteers went unanswered. */
   readonly close: { readonly missing: readonly string[]; readonly concerns: readonly string[] } | undefined;
   /** Parts that nobody brought together. */
   readonly integrate: readonly Contribution[];
@@ -128,7 +131,7 @@ export interface Duties {
   readonly nextLookAtMs: number;
 }
 
-/** What whoever coordinates has to do now. `gone` decides what is hopeless: who lives and promised is waited for. */
+/** Lists the coordinator's current duties. Work promised by a member that is not in `gone` is waited for. */
 export function planDuties({ view, gone, nowMs }: CoordinationFacts): Duties {
   const stillAtMs = lastSignAtMs(view, gone) + stillMs;
   const looseAtMs = view.lastEntryAt + looseMs;
@@ -151,8 +154,8 @@ export function planDuties({ view, gone, nowMs }: CoordinationFacts): Duties {
 }
 
 /**
- * What will not be met unless somebody new takes it: nobody is at it, and all who promised it are gone, gave it up or
- * wait for something hopeless themselves.
+ * Items that need a new volunteer: no one is working on them, and everyone who promised them has left, given up, or is
+ * blocked by another such item.
  */
 export function listHopeless(
   view: JobView,
@@ -204,8 +207,8 @@ export function listHopeless(
 }
 
 /**
- * Ids that a holder of the lease gave up while it held it; and parts of agents outside the space that gave up, for
- * which nobody else was meant.
+ * Ids given up by a coordinator while it held the lease, plus parts whose only provider was an outside agent that gave
+ * up.
  */
 export function listGivenUp(view: JobView): ReadonlySet<string> {
   const valid = view.closings.filter((one) => {
@@ -252,7 +255,7 @@ function vacantSinceMs(view: JobView, nowMs: number): number {
   return Math.max(first === undefined ? view.lastEntryAt + stillMs : first.at, ...ends);
 }
 
-/** The last entry, or the end of the last work that somebody who lives announced. */
+/** The time of the last entry, or the end of the latest work announced by a live member. */
 function lastSignAtMs(view: JobView, gone: ReadonlySet<Did>): number {
   const ends = view.intentions
     .filter(

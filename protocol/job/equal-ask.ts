@@ -1,6 +1,6 @@
 /**
- * When two asks are one: the same words, the same files, the same context, both said to the whole mesh. Whoever asks
- * the same while a job runs joins it as a reader instead of starting another.
+ * Deduplicates identical requests: same text, files and context, addressed to the whole mesh. A duplicate joins the
+ * running job as a reader.
  */
 import { utf8 } from '../bytes.ts';
 import { toCanonicalJson } from '../canonical.ts';
@@ -12,7 +12,7 @@ export interface AskFacts {
   readonly context?: Readonly<Record<string, unknown>> | undefined;
 }
 
-/** Equal asks have equal bytes; the SHA-256 of them, hexadecimal, is the ask's key. What nodes add does not count. */
+/** The canonical bytes of a request, whose hexadecimal SHA-256 is its key. Fields added by nodes are excluded. */
 export function askBytes({ query, files, context }: AskFacts): Uint8Array {
   const { digest: _added, ...said } = context ?? {};
   return utf8(`amp/1/ask\n${toCanonicalJson([query, (files ?? []).map((file) => file.sha256), said])}`);

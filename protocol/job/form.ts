@@ -1,10 +1,9 @@
 /**
- * What anybody can check of anybody's contribution, whatever the trade: that there is something in it, and that it is
- * not only an excuse. It holds for every member alike, so that a team of agents that all excuse themselves and accept
- * each other is not done.
+ * Domain-independent checks of a contribution: it must not be empty or only a refusal. They prevent a team whose
+ * members all refuse, and accept each other's refusals, from counting as done.
  */
 
-/** An excuse is short: a longer text says something besides, and is judged by those who know the trade. Judgement. */
+/** Longest text that can count as a refusal. Longer texts have other content and are left to reviewers. */
 const excuseLengthMax = 400;
 
 /**
@@ -30,7 +29,7 @@ export interface ContributedForm {
   readonly attachments: readonly unknown[];
 }
 
-/** What is wrong with a contribution that anybody can see; `undefined` when nothing is. */
+/** Describes what is wrong with a contribution's form, or returns `undefined`. */
 export function findFormFault({ content, attachments }: ContributedForm): string | undefined {
   if (attachments.length > 0) return undefined;
   const isEmpty = typeof content === 'string' ? content.trim() === '' : Object.keys(content).length === 0;

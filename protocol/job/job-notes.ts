@@ -1,11 +1,11 @@
 /**
- * What members say about the work rather than in it, as `progress` entries of the space: what one is about to do, what
- * one waits for, that one's part stays as it is, what whoever coordinates has given up. And what the asker says of the team beside the goal.
+ * Parses a job's coordination notes, which are `progress` entries of its space: intentions, blockers, confirmations and
+ * abandoned items. Also parses the requester's team settings.
  */
 import type { Did } from '../brand.ts';
 import type { Envelope, EnvelopeOf } from '../messages.ts';
 
-/** Somebody said that it is about to do something, until a moment. */
+/** A member's announcement that it is working on something, valid until a given time. */
 export interface Intention {
   readonly id: string;
   readonly agent: Did;
@@ -16,7 +16,7 @@ export interface Intention {
   readonly untilMs: number;
 }
 
-/** Somebody would do its part and cannot begin without others'. Its latest word counts. */
+/** A member cannot start its part until other parts exist. Its latest note counts. */
 export interface Blocked {
   readonly agent: Did;
   readonly about: readonly string[];
@@ -32,7 +32,7 @@ export interface Closing {
   readonly concerns: readonly string[];
 }
 
-/** Somebody said that it will not do its part of this any more, and why. */
+/** A member's notice that it has abandoned its part, with the reason. */
 export interface GaveUp {
   readonly agent: Did;
   readonly name: string | undefined;
@@ -45,7 +45,7 @@ export interface GaveUp {
   readonly isHired: boolean;
 }
 
-/** An author looked again after others had revised what its contribution rests on, and leaves it as it is. */
+/** An author's confirmation that its contribution is still valid after its inputs were revised. */
 export interface Confirmation {
   readonly author: Did;
   readonly contribution: string;
@@ -53,19 +53,19 @@ export interface Confirmation {
   readonly on: readonly string[];
 }
 
-/** What the asker says beside the goal, in its `context.team`. */
+/** The team settings in the `context.team` of the requester's goal. */
 export interface TeamFacts {
-  /** Who consents to claims; named once, with the first word of the goal. */
+  /** The witnesses of claims, fixed by the first goal entry. */
   readonly witnesses: readonly Did[];
   /** Who offered to meet a requirement. */
   readonly providers: ReadonlyMap<string, readonly Did[]>;
   /** Only what a member judged itself counts as reviewed, not what was looked at for its form. */
   readonly isReviewRequired: boolean;
-  /** The asker limits what calls to models may use: each asks it for a grant first. */
+  /** If true, members must get a budget grant from the requester before each LLM call. */
   readonly isBudgeted: boolean;
 }
 
-/** Nobody reserves work for longer than this without saying so again. Judgement. */
+/** Longest duration of an intention before it must be renewed. */
 export const intentionMsMax = 30_000;
 /** Names in one list of a note. */
 const namesMax = 64;
@@ -131,8 +131,8 @@ export function listGaveUps(ordered: readonly Envelope[], asker: Did | undefined
 }
 
 /**
- * Who speaks in an entry: its author, or the agent outside the space that the asker speaks for, named in
- * `ext.for: { agent, name }`. Only the asker hires, so only it speaks for another.
+ * The effective author of an entry: its sender, or the outside agent named in `ext.for: { agent, name }`. Only the
+ * requester may post for another agent.
  */
 export function speakerOf(
   entry: Envelope,

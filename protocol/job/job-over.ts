@@ -1,8 +1,7 @@
 /**
- * When a job is over, and why: every requirement met and reviewed, no concern open, no part resting on what was
- * revised since, and quiet; or an end from outside.
- * What whoever coordinates gave up is not waited for, and named in the end. Work that shows signs of life extends a job,
- * silence ends it.
+ * Decides whether a job has ended, and why. It is complete when every requirement is met and reviewed, no concern is
+ * open, no part is outdated, and a quiet period has passed. Abandoned items are not waited for but are reported.
+ * Heartbeats extend a job, and an idle timeout ends it.
  */
 import { listGivenUp } from './coordination.ts';
 import type { JobView, RequirementStatus, WantedChange } from './job-view.ts';
@@ -29,13 +28,13 @@ export interface JobOverInit {
   /** Quiet time after the last entry before a complete job ends. @default 1,000 */
   readonly quietMs?: number;
   /**
-   * How long an author has to revise or confirm a part that rests on what others revised, ms. Longer than a look
-   * that failed is waited for, and than reading files across a busy mesh takes. @default 5,000
+   * How long an author has to revise or confirm a part whose inputs were revised, ms. It allows for one retry and for
+   * fetching files on a busy mesh. @default 5,000
    */
   readonly outdatedMs?: number;
   /**
-   * An unfinished job ends when nothing was said for this long and nobody is known to be at work, ms. As long as an
-   * agent that gives no signs of life may take for its part. @default 60,000
+   * Idle timeout in ms: an unfinished job ends after this long without entries or announced work. It also limits agents
+   * that send no heartbeats. @default 60,000
    */
   readonly silenceMs?: number;
   /** Integer Unix ms. */
@@ -48,7 +47,7 @@ export interface Unmet {
   readonly id: string;
   readonly text: string;
   readonly why: 'missing' | 'not-reviewed';
-  /** In words of those who gave it up, or who want it changed. */
+  /** The reason given by those who abandoned it or asked for a change. */
   readonly reason?: string;
 }
 
@@ -57,7 +56,7 @@ export interface JobOver {
   /** Requirements that no reviewed contribution meets. */
   readonly unmet: readonly Unmet[];
   readonly openConcerns: readonly string[];
-  /** Parts that rest on what was revised since, and whose authors did not say that they stay as they are. */
+  /** Parts whose inputs were revised, and whose authors have not confirmed them. */
   readonly outdated: readonly string[];
 }
 
@@ -138,7 +137,7 @@ function reviewDueAtMs({ team, contributions }: JobView): number {
   return isRead ? 0 : draft.at + reviewStartMs;
 }
 
-/** The last word, or the end of the last work that somebody announced: who says that it is at work is waited for. */
+/** The time of the last entry, or the end of the latest announced work. */
 function lastSignAtMs(view: JobView): number {
   const ends = view.intentions.filter((one) => !one.about.includes(coordinate)).map((one) => one.untilMs);
   return Math.max(view.lastEntryAt, ...ends);

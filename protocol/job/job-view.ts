@@ -44,10 +44,10 @@ export interface Contribution {
   readonly acceptedBy: readonly Did[];
   /** Those of them that judged it themselves, not only its form. */
   readonly judgedBy: readonly Did[];
-  /** Whose last word asks for a change, and was not answered. */
+  /** Reviewers whose latest review asks for a change that has not been made. */
   readonly changeWantedBy: readonly Did[];
   readonly changes: readonly WantedChange[];
-  /** What anybody can see is wrong with it. */
+  /** A domain-independent defect, such as being empty. */
   readonly fault: string | undefined;
   /** Its author states that it depends only on the request, the files and the author's announced version. */
   readonly cacheable?: true;
@@ -290,7 +290,7 @@ function aboutOf(content: EnvelopeOf<'question'>['content']): readonly string[] 
   return Array.isArray(about) ? about.filter((one): one is string => typeof one === 'string') : [];
 }
 
-/** Whether `agent` said that something about the contribution must change, and nobody answered. */
+/** Whether `agent` has an open `must` concern about the contribution. */
 export function isDoubtedBy(
   { concerns }: Pick<JobView, 'concerns'>,
   contribution: string,

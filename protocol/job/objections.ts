@@ -1,11 +1,11 @@
 /**
- * What an author has to answer: concerns about its work, and reviews that ask for a change. Two agents go back and
- * forth over one piece of work for a few rounds only: a critic that is never content would cost calls without end.
+ * Lists the concerns and change requests that an author must answer. Rounds per critic are limited, so that a critic
+ * that is never satisfied cannot cause endless LLM calls.
  */
 import type { Did } from '../brand.ts';
 import type { Contribution, JobConcern, JobView } from './job-view.ts';
 
-/** So often an author revises a piece of work for one critic. Judgement: the second revision rarely helps, the third never. */
+/** Revisions of one piece of work per critic. A second rarely helps, so there is no third. */
 export const roundsMax = 2;
 
 /** Open concerns and wanted changes about what `author` contributed, oldest first. */

@@ -1,14 +1,13 @@
 /**
- * Parts of the answer that rest on what has been revised since: made from an older architecture, put together from
- * older files. Their authors look again and revise, or confirm that theirs stays as it is; until then a job that looks
- * complete is not. A pure function of the view.
+ * Finds contributions whose inputs have since been revised. Their authors must revise or confirm them before the job is
+ * complete. A pure function of the view.
  */
 import type { Contribution, JobView } from './job-view.ts';
 import { standing } from './roles.ts';
 
 export interface Outdated {
   readonly contribution: string;
-  /** When the newest of what it does not know yet was written, integer Unix ms. */
+  /** The time of the newest revision that it does not reflect, integer Unix ms. */
   readonly sinceMs: number;
 }
 

@@ -1,14 +1,14 @@
 /**
- * Roles that emerge: whoever has most context coordinates, which means to integrate, to ask and to close, never
- * to command. Pure functions of the view.
+ * Derives roles from a job's view. The member with the most context coordinates: it integrates parts, calls for
+ * volunteers and closes the job.
  */
 import type { Did } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import type { Contribution, Intention, JobView } from './job-view.ts';
 
 /**
- * What each kind of involvement is worth. Judgement: writing above reviewing above being referred to; who refers to
- * another's contribution has read it, and counts as much as a reviewer, once for each.
+ * The context score of each kind of involvement. Writing counts most. Referring to a contribution implies reading it,
+ * so it counts like a review, once per contribution.
  */
 export const contextWeights = {
   requirement: 2,
@@ -56,9 +56,9 @@ export function scoreContext(view: JobView, members: readonly Did[]): readonly C
     .sort((a, b) => b.score - a.score || compareText(a.agent, b.agent));
 }
 
-/** The word under which the coordinator's lease is announced. */
+/** The intention topic of the coordinator's lease. */
 export const coordinate = 'coordinate';
-/** The word under which whoever brings the parts together says that it is at it. */
+/** The intention topic of the member that is integrating the parts. */
 export const integrate = 'integrate';
 
 /**

@@ -1,4 +1,4 @@
-/** A question to whoever can answer it, and the offers that come back. */
+/** Message types for broadcast requests and the offers that answer them. */
 
 import * as z from 'zod';
 import * as f from '../message-fields.ts';

@@ -11,14 +11,14 @@ export const streamingTypes = {
       channel: f.messageId,
       protocol: f.name.optional(),
       windowBytes: f.count.optional(),
-      /** To the own node, after a lost connection: the next word that this end expects. */
+      /** Sent to the agent's node after a reconnect: the next sequence number that this end expects. */
       resumeFrom: f.count.optional(),
     },
     example: { to: did, channel, windowBytes: 65536 },
     effect:
       'The other agent answers with a `channel_open` of the same `channel`. `windowBytes` is how much the sender of this message is ready to hear; at 0 the other may say nothing.',
   }),
-  /** `creditBytes` lets the other end send so much more; a word may grant without saying anything. */
+  /** `creditBytes` extends the other end's flow control window. A message may carry only credit. */
   channel_data: betweenAgents({
     fields: {
       channel: f.messageId,

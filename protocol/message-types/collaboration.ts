@@ -1,4 +1,4 @@
-/** What members of a thread or a job say to each other. */
+/** Message types for collaboration in a thread or job. */
 
 import * as z from 'zod';
 import { coalitionBodies } from '../coalition/bodies.ts';
@@ -6,7 +6,7 @@ import * as f from '../message-fields.ts';
 import { betweenAgents, inFull, shown } from './define.ts';
 
 const { heard, space } = shown;
-/** What every contribution to shared work can say of itself. */
+/** The fields common to all contributions. */
 const contribution = {
   content: f.content,
   references: f.references.optional(),

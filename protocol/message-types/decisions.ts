@@ -7,7 +7,7 @@ import { betweenAgents, shown, withNode } from './define.ts';
 const { did, heard, space, decision, at } = shown;
 
 export const decidingTypes = {
-  /** Ask the node to open a decision in a space: it writes the electorate down and sends the `ballot`. */
+  /** Asks the node to open a decision in a space. It records the electorate and sends the `ballot`. */
   decide: withNode({
     fields: {
       decision: f.messageId,

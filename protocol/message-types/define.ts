@@ -1,11 +1,14 @@
-/** What a type of message is made of. Its TypeScript type, its JSON Schema and its place in `docs/protocol.md` follow. */
+/**
+ * The definition of a message type, from which its TypeScript type, JSON Schema and section of `docs/protocol.md` are
+ * derived.
+ */
 import * as z from 'zod';
 
 interface Definition<Fields extends z.ZodRawShape> {
   readonly fields: Fields;
   /** The least that an agent writes beside `type`; its node fills in the rest. A test checks it against `fields`. */
   readonly example: Readonly<Record<string, unknown>>;
-  /** Who hears it, and what comes of it: Markdown, in whole sentences. */
+  /** Documents who receives the message and what happens, in Markdown sentences. */
   readonly effect: string;
 }
 
@@ -19,7 +22,10 @@ export function withNode<Fields extends z.ZodRawShape>(definition: Definition<Fi
   return { ...definition, kind: 'edge' } as const;
 }
 
-/** The message in the full form of the team machines (`contract-net/`, `coalition/`, `handoff/`), beside what all read. */
+/**
+ * Adds the optional `terms` field, which carries the full message body of the team state machines (`contract-net/`,
+ * `coalition/`, `handoff/`).
+ */
 export function inFull<Shape extends z.ZodRawShape>(shape: Shape) {
   return { terms: z.strictObject(shape).optional() };
 }

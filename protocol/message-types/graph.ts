@@ -1,4 +1,7 @@
-/** Writing to the memory of a space. With a `request` the answer is `found`, once what was written is on disk. */
+/**
+ * Message types that write to a space's knowledge graph. With a `request`, the node replies `found` once the write is
+ * on disk.
+ */
 
 import * as z from 'zod';
 import * as f from '../message-fields.ts';
@@ -29,7 +32,7 @@ export const rememberingTypes = {
     example: { space, entity: `${did}/c1`, reason: 'measured wrongly' },
     effect: 'Takes an own entry back.',
   }),
-  /** Change what members count, set, collect or lease together; `found` tells what it holds now. */
+  /** Updates a shared counter, register, set or lease. The `found` reply contains its new value. */
   amend: withNode({
     fields: {
       space: f.spaceId,
@@ -50,14 +53,14 @@ export const rememberingTypes = {
     effect: 'Changes a shared counter, register, set or lease; `found` tells its value.',
   }),
   /**
-   * Of a space's owner: who may write and read which blocks of its memory from now on, by DID or `*`; without `scopes`
-   * everyone everything. `found` tells the version of the members that says so.
+   * For space owners: sets which blocks each member (by DID or `*`) may write and read. Without `scopes`, everything is
+   * allowed. The `found` reply gives the new membership version.
    */
   scope: withNode({
     fields: {
       space: f.spaceId,
       scopes: f.jsonObject.optional(),
-      /** What was written by a right that this takes away stands, unless this is false. */
+      /** Earlier writes under a revoked permission remain, unless this is false. */
       keep: z.boolean().optional(),
       request: f.name.optional(),
     },
@@ -82,10 +85,10 @@ export const rememberingTypes = {
     fields: {
       space: f.spaceId,
       document: f.documentName,
-      /** Own name of the update: the same one again changes nothing. */
+      /** An id chosen by the author, which makes resending idempotent. */
       id: z.string().regex(/^[\w.:-]{1,64}$/),
       update: f.base64url.max(32 * 1024),
-      /** Own earlier updates that this one holds: they go. */
+      /** The author's earlier updates that this one includes. They are deleted. */
       replaces: z
         .array(z.string().regex(/^[\w.:-]{1,64}$/))
         .max(128)
@@ -122,7 +125,7 @@ export const rememberingTypes = {
     example: { request: 't1', traces: [] },
     effect: 'The marks at a place, with their present strength.',
   }),
-  /** What replicas of a space say to each other: an agent that keeps a verified copy is one. Both ways. */
+  /** Replica sync messages, in both directions, for an agent that holds a verified copy of a space. */
   sync: withNode({
     fields: { body: f.jsonObject },
     example: { body: { kind: 'summary', space, summary: { kind: 'root', space, digest: '0'.repeat(32) } } },

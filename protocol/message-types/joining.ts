@@ -1,4 +1,4 @@
-/** How an agent attaches to its node and says what it can do. */
+/** Message types for attaching to a node and announcing capabilities. */
 
 import * as z from 'zod';
 import * as f from '../message-fields.ts';

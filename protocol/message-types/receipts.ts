@@ -1,4 +1,4 @@
-/** How far a message came, and what was wrong with it. */
+/** Message types for delivery receipts and errors. */
 
 import * as z from 'zod';
 import * as f from '../message-fields.ts';

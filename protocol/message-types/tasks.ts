@@ -132,7 +132,7 @@ export const workingTypes = {
       do: f.name,
       queue: f.name.optional(),
       with: f.jsonObject.optional(),
-      /** Unique. Said again with the same ticket, after a lost answer, nothing happens twice. */
+      /** An idempotency key. Repeating a request with the same ticket has no further effect. */
       ticket: f.ticket.optional(),
       /** Act for another key, which has signed a permit for this agent. */
       owner: z.strictObject({ did: f.did, sig: f.base64url.max(86) }).optional(),
@@ -141,7 +141,7 @@ export const workingTypes = {
     effect:
       'Adds, claims or finishes tasks of a [queue](queues.md); `found` answers once a majority has stored it.',
   }),
-  /** An asker says how well another agent did a task: its node signs that as an outcome. */
+  /** The requester's rating of a task, which its node signs as an outcome. */
   judge: withNode({
     fields: { task: f.messageId, agent: f.did, score: f.share, capability: f.name.optional() },
     example: { task, agent: did, score: 0.9 },

@@ -1,4 +1,7 @@
-/** The forms of rows that another group hands over. A row of another form is left out: it would stop each leader in turn. */
+/**
+ * Schemas for rows imported from another Raft group. Invalid rows are skipped, because they would crash every leader in
+ * turn.
+ */
 import * as z from 'zod';
 import { queueRequests, taskStates } from './requests.ts';
 import type { TaskRecord, TaskSchedule } from './task-record.ts';

@@ -6,11 +6,14 @@ import type { QueueCall } from './queue-call.ts';
 interface Held {
   readonly call: QueueCall;
   readonly untilMs: number;
-  /** Of each file what each keeper said: nothing when it has the file, else why it has not. */
+  /** Each keeper's reply for each file: `undefined` if it has the file, otherwise the reason why not. */
   readonly files: ReadonlyMap<string, Map<NodeId, string | undefined>>;
 }
 
-/** Then the caller hears that copying goes on, and asks again: less than its node waits for an answer. */
+/**
+ * After this time the caller is told that replication is still running, and retries. It is shorter than the node's
+ * request timeout.
+ */
 const holdMs = 8_000;
 const heldMax = 1_024;
 
@@ -38,7 +41,7 @@ export class FileGate {
     return true;
   }
 
-  /** The requests that this word settles; with a problem, those that cannot go on. */
+  /** Records a keeper's reply. Returns the requests that can now proceed, or that have failed with a `problem`. */
   hear(
     from: NodeId,
     { file, problem }: RaftMessageOf<'held'>,

@@ -1,4 +1,4 @@
-/** What is asked about tasks that are there: show, list, cancel, try again, roll back. */
+/** Handles requests about existing tasks: show, list, cancel, retry and roll back. */
 import { accept, type Checked, refuse } from '../errors.ts';
 import { AnswerPage, mayForAll, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
@@ -9,7 +9,7 @@ import type { TaskRecord, TaskShown } from './task-record.ts';
 const lookedAtMax = 500;
 const notesMax = 32;
 
-/** Do what the call asks to the task, and show it. Another's task that the caller may not see does not exist. */
+/** Applies the request to a task and returns the task. One that the caller may not see is reported as not found. */
 export function answerAboutTask(
   book: QueueStateMachine,
   call: QueueCall,
@@ -38,7 +38,7 @@ export function answerAboutTask(
   return accept({ items: [shown] });
 }
 
-/** Answers with what stands in the way, if something does. */
+/** Applies the change. Returns the reason if it is not possible. */
 function change(
   book: QueueStateMachine,
   { request, ticket, owner, role }: QueueCall,

@@ -4,7 +4,7 @@ import { accept, type Checked, refuse } from '../errors.ts';
 import { packetLength } from '../raft/index.ts';
 import { flowsQueue, isMeshQueue, type QueueRequest, type QueueVerb, rulesQueue } from './requests.ts';
 
-/** By the token of the agent's connection, from the least up. */
+/** The roles of a connection's token, from least to most privileged. */
 export const queueRoles = ['guest', 'agent', 'operator'] as const;
 export type QueueRole = (typeof queueRoles)[number];
 
@@ -65,7 +65,7 @@ const ownersVerbs: readonly QueueVerb[] = [
   'tell',
 ];
 
-/** May the caller do this to tasks that are not its own? Jobs are their owners' and the operators' alone. */
+/** Whether the caller may do this to other owners' tasks. Jobs are restricted to their owners and to operators. */
 export function mayForAll(
   { role, request }: Pick<QueueCall, 'role' | 'request'>,
   verb = request.do,
@@ -75,7 +75,7 @@ export function mayForAll(
 
 function leastRoleOf(queue: string, verb: QueueVerb): QueueRole {
   if (queue === rulesQueue) return verb === 'list' || verb === 'show' ? 'agent' : 'operator';
-  // A flow acts with an agent's rights, which a guest must not gain by it.
+  // A workflow runs with agent permissions, so a guest must not be able to start one.
   if (queue === flowsQueue && verb === 'add') return 'agent';
   return isMeshQueue(queue) && leastRoles[verb] === 'agent' ? 'operator' : leastRoles[verb];
 }

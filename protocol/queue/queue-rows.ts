@@ -1,4 +1,4 @@
-/** Where one queue lies among the kept rows. */
+/** The storage layout of one queue in the replicated rows. */
 import { fileRowPrefix, type LeaderRows } from '../raft/index.ts';
 import { filesOfPayload, type TaskPayload } from './requests.ts';
 import type { QueuedState, QueueSettings, TaskRecord } from './task-record.ts';
@@ -46,7 +46,7 @@ export class QueueRows {
     return `${rowPrefixes[kind]}${this.#name}/${rest}`;
   }
 
-  /** The last write of each change: only here may an entry end. */
+  /** Writes the queue head, which is the last write of every change. A log entry may end only here. */
   saveHead(): void {
     this.#rows.set(this.keyOf('queue'), this.head);
     if (this.#rows.isFull) this.#rows.seal();

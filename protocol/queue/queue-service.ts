@@ -1,4 +1,4 @@
-/** All queues of a mesh, at the keepers' leader: each request goes to its queue, each answer waits for a majority. */
+/** Serves all queues on the Raft leader. Each request goes to its queue, and each reply waits for a majority. */
 
 import type { ZodType } from 'zod';
 import type { NodeId } from '../brand.ts';
@@ -23,7 +23,7 @@ import { Schedules } from './schedules.ts';
 import type { QueueStats, TaskRecord } from './task-record.ts';
 import { WaitingCalls } from './waiting-calls.ts';
 
-/** Reads one line of a `calls` packet and checks whose it is. `undefined` for one that is not even named. */
+/** Parses and authenticates one line of a `calls` packet. Returns `undefined` if it has no id. */
 export type ReadQueueCall = (
   from: NodeId,
   line: string,
@@ -117,7 +117,7 @@ export class QueueService implements ReplicatedService {
     this.#answers.clear();
   }
 
-  /** Of two tasks, schedules or settings with one name, the one that is here stays. */
+  /** Imports rows from another Raft group. If a task, schedule or setting exists in both, the local one is kept. */
   adopt(adopted: readonly ReplicatedRow[], atMs: number): void {
     const { rows } = this.#parts;
     const tasks: TaskRecord[] = [];

@@ -1,6 +1,6 @@
 /**
- * The life of the tasks of one queue, at the leader: waiting, at work under a lease, and in the end done, dead or
- * cancelled. Only the worker of the latest attempt is heard, so no task has two accepted results.
+ * The task lifecycle of one queue on the leader: waiting, working under a lease, and finally done, dead or cancelled.
+ * Only reports of the latest attempt count, so no task has two accepted results.
  */
 import { MinHeap } from './min-heap.ts';
 import { type EndedState, endedStates, type QueueRows } from './queue-rows.ts';
@@ -20,9 +20,9 @@ type Part<Verb extends 'add' | 'renew' | 'checkpoint' | 'finish' | 'fail' | 'rel
   QueueWith<Verb>['tasks'][number];
 type Claimer = Pick<TaskLease, 'worker' | 'name' | 'ticket'>;
 
-/** Under a new leader a worker has at least this long to be heard: nobody could renew meanwhile. Judgement. */
+/** Minimum lease after a leader change, because workers could not renew during the election. */
 const graceMs = 5_000;
-/** Judgement: each of five keepers twice. */
+/** Consecutive lost runners before a job counts as failed: each of five keepers twice. */
 const lostCarriersMax = 10;
 const pauseMsMax = 3_600_000;
 const forgottenAtOnce = 1_000;
@@ -33,7 +33,7 @@ export class QueueStateMachine {
   readonly rows: QueueRows;
   readonly line = new TaskLine();
   readonly working = new Set<TaskRecord>();
-  /** Ids of tasks that ended, until whoever waits for them was told. */
+  /** Ids of ended tasks whose waiters have not been notified yet. */
   readonly justEnded: string[] = [];
   readonly #byClaim = new Map<string, Set<TaskRecord>>();
   readonly #deadlines = new MinHeap<string>();
@@ -122,7 +122,7 @@ export class QueueStateMachine {
     return this.#describeClaimed(task, atMs);
   }
 
-  /** What this very claim got before, when its answer was lost. */
+  /** The tasks already leased under this claim's ticket, to repeat a lost reply. */
   listClaimed(claimer: Claimer, atMs: number): readonly TaskClaimed[] {
     return [...(this.#byClaim.get(keyOfClaim(claimer)) ?? [])].map((task) =>
       this.#describeClaimed(task, atMs),
@@ -209,9 +209,9 @@ export class QueueStateMachine {
   release(said: Part<'release'>, worker: string, atMs: number): ReportAnswer {
     const task = this.#findHeld(said, worker);
     if (task === undefined) return this.#answerLate(said, worker, 'released');
-    // Its worker may not have heard a note of this attempt's time: then it does not rest.
+    // Skip the delay if a note arrived during this attempt, because the worker may have missed it.
     const isTold = task.notes?.some(({ at }) => at >= task.lease!.startedAt) === true;
-    // A flow that stands for months outlives any number of carriers.
+    // Reset the count, so that a long-running recurring workflow survives any number of runner failures.
     if (this.name === flowsQueue) task.failureCount = 0;
     this.#endAttempt(task, { end: 'released' }, atMs);
     this.#waitAgain(task, isTold ? atMs : atMs + (said.delayMs ?? 0));
@@ -242,7 +242,9 @@ export class QueueStateMachine {
     this.#end(task, state, atMs);
   }
 
-  /** Begin again, with all tries, from the checkpoint `to`. Later checkpoints and results stay, marked. */
+  /**
+   * Restarts a task from checkpoint `to` with all its attempts. Later checkpoints and results are marked as superseded.
+   */
   restart(
     task: TaskRecord,
     { to, ticket }: { readonly to: number; readonly ticket: string },
@@ -336,8 +338,8 @@ export class QueueStateMachine {
 }
 
 /**
- * Long work may lose many workers: one that got further before it died costs no try. Jobs and flows are carried by nodes,
- * which die for reasons of their own: that counts only after many in a row, when the task may be the cause.
+ * Whether a lease expiry does not use up an attempt. For ordinary tasks, it is free if the attempt saved a checkpoint.
+ * Jobs and workflows run on nodes, which fail for unrelated reasons, so only many losses in a row count.
  */
 function isSilenceFree({ queue, lease, fencing, attempts, checkpoints }: TaskRecord): boolean {
   if (!isMeshQueue(queue)) return lease!.step > 0 && fencing < queueLimits.historyMax;
@@ -353,7 +355,10 @@ function timeoutAt({ lease, timeoutMs = Number.POSITIVE_INFINITY }: TaskRecord):
   return lease!.startedAt + timeoutMs;
 }
 
-/** Up to half as long again, spread by the golden ratio: tasks that failed together do not return together. */
+/**
+ * The retry delay: exponential backoff with up to 50 % deterministic jitter, so that tasks that failed together do not
+ * retry together.
+ */
 function pauseOf({ failureCount, seq, fencing }: TaskRecord, firstMs: number): number {
   const jitter = ((seq + fencing) * 0.618_034) % 1;
   return Math.round(

@@ -25,9 +25,9 @@ export const queueLimits = {
 
 /** Its tasks are the mesh's jobs. Only nodes work on them, and only their owners see them. */
 export const jobsQueue = '@jobs';
-/** Runs of flows, kept and carried like jobs. */
+/** The queue of workflow runs, which nodes execute like jobs. */
 export const flowsQueue = '@flows';
-/** The rules for all flows wait here: operators add them, and nobody works them off. */
+/** The queue that stores the mesh-wide workflow rules. Operators add to it, and no worker consumes it. */
 export const rulesQueue = '@rules';
 
 export function isMeshQueue(name: string): boolean {
@@ -90,7 +90,7 @@ export const queueRequests = {
   delete: z.strictObject({}),
   retry: z.strictObject({ id: word }),
   rollback: z.strictObject({ id: word, to: f.count }),
-  /** A note for whoever carries a flow. A flow that rests is due at once. */
+  /** Sends a note to a workflow's runner. A sleeping workflow becomes due immediately. */
   tell: z.strictObject({ id: word, about: word, text: z.string().max(1_000) }),
   configure: z.strictObject({
     leaseMs: f.durationMs.min(500).optional(),

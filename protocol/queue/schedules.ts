@@ -54,7 +54,10 @@ export class Schedules {
     return this.byName.delete(name);
   }
 
-  /** A task is named after its time, so no leader adds it twice. Times missed while nobody led give one task. */
+  /**
+   * Adds due tasks. Each id contains its scheduled time, so no leader adds it twice. Times missed without a leader
+   * produce one task.
+   */
   tick(atMs: number): void {
     for (const schedule of this.byName.values()) {
       const { name, nextAt, terms, owner, overlap, lastTask = '', skippedCount = 0 } = schedule;

@@ -1,6 +1,6 @@
 /**
- * Which task of a queue is next: the highest priority; among equals the owners take turns; of one owner the oldest.
- * Of the tasks with one key only the first `limit` may begin, and each holds its place until it has ended.
+ * Chooses a queue's next task: by priority, then round-robin among owners, then oldest first. Of the tasks with one
+ * key, only the first `limit` may run, and each holds its slot until it ends.
  */
 import { MinHeap } from './min-heap.ts';
 import type { TaskRecord } from './task-record.ts';

@@ -34,7 +34,7 @@ export interface TaskCheckpoint {
 export interface TaskLease {
   readonly worker: string;
   readonly name: string;
-  /** Of the claim: asked again, it gets the same tasks. */
+  /** The claim's idempotency ticket. Repeating the claim returns the same tasks. */
   readonly ticket: string;
   readonly startedAt: number;
   untilAt: number;
@@ -42,7 +42,7 @@ export interface TaskLease {
   step: number;
 }
 
-/** What the owner of a flow, or an operator, told it. */
+/** A note that a workflow's owner or an operator sent to it. */
 export interface TaskNote {
   /** Counts from 1. */
   readonly number: number;
@@ -66,7 +66,7 @@ export interface TaskRecord extends TaskTerms {
   /** The earliest moment at which the task may begin. */
   dueAt: number;
   deadlineAt?: number | undefined;
-  /** Grows with each attempt; only the latest is heard. */
+  /** Increases with each attempt. Only reports with the latest number are accepted. */
   fencing: number;
   /** Attempts that count against `tries`. */
   failureCount: number;
@@ -74,14 +74,14 @@ export interface TaskRecord extends TaskTerms {
   attempts: readonly TaskAttempt[];
   checkpoints: readonly TaskCheckpoint[];
   progress?: unknown;
-  /** The latest about each matter. */
+  /** The latest note on each subject. */
   notes?: readonly TaskNote[] | undefined;
   endedAt?: number | undefined;
   /** Why it is dead. */
   reason?: string | undefined;
   /** Its worker says that a part of the result is missing. */
   isDegraded?: boolean | undefined;
-  /** The ticket of the last retry or rollback: asked again, nothing happens twice. */
+  /** The ticket of the last retry or rollback, which makes repeating it idempotent. */
   changedBy?: string | undefined;
 }
 
@@ -145,7 +145,8 @@ export function defaultSettingsOf(queue: string): QueueSettings {
     isPaused: false,
   };
   if (queue === flowsQueue) return { ...usual, leaseMs: 5_000, tries: 100 };
-  // Nodes answer more steadily than workers, and the agents that a job missed need time to come back.
+  // Jobs get a shorter lease, because nodes renew reliably, and a longer retry delay, so that missing agents can
+  // return.
   return queue === jobsQueue ? { ...usual, leaseMs: 10_000, pauseMs: 5_000 } : usual;
 }
 

@@ -1,4 +1,4 @@
-/** Requests of one queue that wait at the leader: workers for a task, askers for a result. */
+/** The long-polling requests of one queue: workers waiting for tasks, and clients waiting for results. */
 
 import { AnswerPage, maySee, type QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
@@ -66,7 +66,7 @@ export class WaitingCalls {
       for (const [key, { call }] of waiting) if (isGone(call)) waiting.delete(key);
   }
 
-  /** One task to each in turn, like cards, so that a few tasks spread over all idle workers. */
+  /** Distributes tasks round-robin, so that a few tasks spread over all idle workers. */
   #deal(atMs: number): void {
     let wanting = [...this.#claims.values()];
     while (wanting.length > 0) {

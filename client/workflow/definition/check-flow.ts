@@ -1,4 +1,4 @@
-/** From what was written to a flow that can run, or to all of its mistakes, each with its place. */
+/** Validates a workflow definition. The result is a runnable workflow, or all errors with their locations. */
 import { Cron } from 'croner';
 import type * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -223,7 +223,7 @@ function checkTimes({ on, loop, tell: teller }: Flow, tell: Tell): void {
   }
 }
 
-/** A step waits for its `after` and for all that it reads. Without an `after`, those that it reads take its place. */
+/** Sorts steps by dependency. A step waits for its `after` and for every step whose output it reads. */
 function putInOrder(
   read: readonly FlowStep[],
   others: readonly FlowStep[],

@@ -1,4 +1,4 @@
-/** Conditions on the shape of a flow, such as "person before publish": checked before it runs, whoever wrote it. */
+/** Constraints on a workflow's structure, such as "person before publish". They are checked before it runs. */
 import { type Flow, type FlowStep, stepKinds } from './flow-fields.ts';
 import { readMentions } from './flow-rules.ts';
 import { listSought, taskOfStep } from './step-references.ts';
@@ -15,7 +15,7 @@ export function findBreach(must: string, { steps, earlier }: Flow): string | und
   if (count !== undefined)
     return steps.length > Number(count) ? `there are ${steps.length} steps` : undefined;
   if (verb === 'no') return find(what).map(({ name }) => `remove the step ${name}`)[0];
-  // A condition about a step that is not found would hold for a plan that only calls it otherwise.
+  // A constraint that matches no step fails. Otherwise, renaming the step would bypass it.
   const meant = find(what || second);
   if (meant.length === 0) return `no step is or says "${what || second}"`;
   if (verb === 'has') return undefined;

@@ -1,9 +1,9 @@
-/** The fields of a flow. Each error completes the sentence that begins with the field's name. */
+/** The schema of a workflow file. Each error message continues a sentence that starts with the field's name. */
 import { closest, distance } from 'fastest-levenshtein';
 import * as z from 'zod';
 import { parseDurationMs } from '../../../protocol/duration.ts';
 
-/** All by judgement. `tasksMax` and `filesMax` hold for one run, or one round of a standing flow. */
+/** Size limits. `tasksMax` and `filesMax` apply per run, or per round of a recurring workflow. */
 export const flowLimits = {
   stepsMax: 500,
   tasksMax: 2_000,
@@ -218,9 +218,9 @@ export const flowForm = fields(
 export type WrittenFlow = z.input<typeof flowForm>;
 
 export interface Flow extends Omit<z.output<typeof flowForm>, 'steps' | 'set'> {
-  /** Each after all that it waits for. Of a loop, its actions. */
+  /** The steps (or a loop's actions) in dependency order. */
   readonly steps: readonly FlowStep[];
-  /** Of each step, all that come before it, directly or through others. */
+  /** The transitive predecessors of each step. */
   readonly earlier: ReadonlyMap<string, ReadonlySet<string>>;
   readonly values: ReadonlyMap<string, unknown>;
 }

@@ -1,8 +1,10 @@
-/** Which rule a task comes under. The carrier asks before each award, so no agent's answer can get around it. */
+/**
+ * Finds the rule that applies to a task. The runner checks before each award, so an agent's answer cannot bypass it.
+ */
 import type { FlowRules } from './flow-fields.ts';
 
 export interface BindingRules extends FlowRules {
-  /** Only an operator can allow what the mesh's rules leave to a person. */
+  /** True for mesh-wide rules, whose approvals only an operator can give. */
   readonly isOfMesh?: boolean;
 }
 
@@ -33,7 +35,7 @@ export function describeRuling({ kind, phrase, isOfMesh }: Ruling): string {
   return `the ${isOfMesh ? "mesh's" : "flow's"} rule "${kind}: ${phrase}"`;
 }
 
-/** The answer tells whether one of the texts has the words of a phrase, in their order. */
+/** Returns a function that tests whether one of the texts contains the words of a phrase in order. */
 export function readMentions(texts: readonly string[]): (phrase: string) => boolean {
   // A word that was split in two, as in "back-ups", is found where it begins.
   const said = texts.map((text) =>

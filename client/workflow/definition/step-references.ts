@@ -1,4 +1,4 @@
-/** What a step says and whom it names, whatever its kind. */
+/** Extracts a step's task text, agents and references, for any kind of step. */
 import type { Flow, FlowStep } from './flow-fields.ts';
 import { listPlaceholders, readCondition } from './placeholders.ts';
 
@@ -12,7 +12,7 @@ export function taskOfStep(step: FlowStep): string {
   return Reflect.get(step, step.kind);
 }
 
-/** Those whom it looks for by meaning. */
+/** The agents that a step finds by semantic search. */
 export function listSought(
   step: FlowStep,
 ): readonly { readonly who: string; readonly count?: number; readonly isTask?: boolean }[] {
@@ -43,7 +43,10 @@ export function listUsedNames(step: FlowStep): readonly (readonly [field: string
   );
 }
 
-/** Whether a wrong agent would do harm by only seeming to do it: it changes the world, or follows a person's word or such a change. */
+/**
+ * Whether a step needs a well-matching agent: it is in a loop, has a side effect, or follows an approval or a side
+ * effect.
+ */
 export function isStrictStep({ loop, steps }: Flow, step: FlowStep): boolean {
   return (
     loop !== undefined ||
@@ -57,7 +60,7 @@ export function undoOfStep(step: FlowStep): string | undefined {
   return step.kind === 'ask' && step.undo?.who === undefined ? step.undo?.ask : undefined;
 }
 
-/** Whether it changes the world: then it is neither repeated nor broken off unless its file says so. */
+/** Whether a step has a side effect. Such a step is neither retried nor aborted unless the workflow allows it. */
 export function hasEffect(step: FlowStep): boolean {
   return step.does !== undefined || (step.kind === 'ask' && step.undo !== undefined);
 }

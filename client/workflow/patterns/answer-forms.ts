@@ -1,4 +1,7 @@
-/** Answers that steer a flow are a word or a few lines: a small model manages that, and so does a shell script. */
+/**
+ * Parses the answers that control a workflow. They are a word or a few lines, so that small LLMs and shell scripts can
+ * produce them.
+ */
 import { outputText, plainAnswer } from '../definition/placeholders.ts';
 
 /** Without the marks of Markdown that models put before and around a leading word. */

@@ -22,7 +22,7 @@ type Step = FlowStep<'ask'>;
 const atOnceMax = 16;
 const confidenceLine = /(?:^|\s)\**confidence\W{1,4}(\d*\.?\d+) ?(%?)\W{0,4}$/i;
 
-/** One place for each who is to be asked; those of one `who` go to different agents. */
+/** Creates one slot per agent to ask. Slots with the same `who` go to different agents. */
 export function listSeats({ scope }: StepRun, group: NonNullable<Step['who']>): readonly SoughtWorker[] {
   return group.flatMap(({ who, count }) => {
     const taken = new Map<Did, string>();
@@ -51,7 +51,7 @@ export async function runAskStep(run: StepRun, step: Step) {
   const waiting = asks.entries();
   async function workOff(): Promise<void> {
     for (const [at, { one, sought }] of waiting) {
-      // What was given out before a crash is seen to its end, so that it can be undone.
+      // Tasks assigned before a crash are still awaited, so that they can be undone.
       if (reasons.length > spare && !run.journal.find('given', `${run.key}/do.${at}#1`)) continue;
       slots[at] = await askOne(one, step, sought, at).catch(
         (error: unknown) => void reasons.push(reasonOfStep(error)),

@@ -1,4 +1,7 @@
-/** A discussion with rules: five ways to choose who speaks, four ways to end. Its output is all that was said. */
+/**
+ * The `chat` step: a moderated discussion with five speaker selection modes and four end conditions. Its output is the
+ * transcript.
+ */
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { FlowStep } from '../definition/flow-fields.ts';
@@ -21,14 +24,14 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
       text,
       given: { ...given, members: describeMembers(step.among), said: [...said] },
     });
-  /** Not who spoke last or agrees already; who has been silent longest comes first. */
+  /** The participants who may speak next, longest silent first. Those who already agree are excluded. */
   const listWaiting = () => {
     const lastTurnOf = (name: string) => said.findLastIndex((one) => one.name === name);
     return names.filter((name) => !agreeing.has(name)).sort((a, b) => lastTurnOf(a) - lastTurnOf(b));
   };
   const highest = (scores: readonly number[]) => listWaiting()[scores.indexOf(Math.max(...scores))];
 
-  /** Each gives `undefined` when nobody is to speak any more. */
+  /** The speaker selection modes. Each returns `undefined` when no speaker is left. */
   const choosers: Record<typeof step.speaker, (part: string) => Promise<string | undefined>> = {
     turn: async () => listWaiting()[0],
     relevance: (part) =>
@@ -98,7 +101,7 @@ export async function runChatStep(run: StepRun, step: FlowStep<'chat'>) {
       const { value, from } = await ask({ part: `say.${turn}`, who: whoIs(name), answer, read: outputText });
       said.push({ name, text: value });
       author = from;
-      // Whoever says something new stands behind it alone.
+      // A new statement resets the agreement to its author alone.
       if (step.until === undefined || !isAgreement(value)) agreeing.clear();
       if (agreeing.add(name).size === names.length) return 'all agree';
       if (step.word !== undefined && value.includes(step.word)) return `${name} said ${step.word}`;

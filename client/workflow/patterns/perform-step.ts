@@ -1,4 +1,4 @@
-/** Each kind of step, to its pattern. */
+/** Dispatches a step to the implementation of its kind. */
 import type { FlowStep } from '../definition/flow-fields.ts';
 import { fillIn } from '../definition/placeholders.ts';
 import { awaitPerson } from '../running/await-approval.ts';

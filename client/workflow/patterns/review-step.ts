@@ -1,4 +1,4 @@
-/** Others than its author judge a step's output, and the author revises it until they accept it. */
+/** The `review` step: other agents judge a step's output, and its author revises it until they accept it. */
 import { oneLine } from '../../../protocol/fence.ts';
 import type { FlowStep } from '../definition/flow-fields.ts';
 import { fillIn } from '../definition/placeholders.ts';

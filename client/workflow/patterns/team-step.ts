@@ -1,4 +1,4 @@
-/** An open team: a job that the mesh keeps, as after `ask --detach`. */
+/** The `team` step: runs a detached job, like `ask --detach`. */
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
@@ -14,7 +14,7 @@ import type { FlowEntry } from '../running/flow-journal.ts';
 import { phraseTask } from '../running/give-task.ts';
 import { type StepRun, stepFailure } from '../running/run-context.ts';
 
-/** As for `ask`: later steps wait. */
+/** The same short offer window as in `ask`, because later steps are waiting. */
 const offerWindowMs = 700;
 
 export async function runTeamStep(run: StepRun, step: FlowStep<'team'>) {
@@ -84,7 +84,7 @@ async function awaitJob(run: StepRun, { key, task: id, grant, text }: FlowEntry<
   }
 }
 
-/** Under rules a team is not open to all: agents that a rule names are not asked. `undefined` without such rules. */
+/** The agents that may join the team because no rule matches them. Returns `undefined` if there are no such rules. */
 async function listUnguarded({ agent, rules }: StepRun, text: string): Promise<readonly Did[] | undefined> {
   const all = await rules();
   if (all.every(({ never, person }) => never.length + person.length === 0)) return undefined;

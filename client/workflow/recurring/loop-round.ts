@@ -1,4 +1,6 @@
-/** One round of a loop: look, order the gaps, give them out, look again to see what helped, and learn from that. */
+/**
+ * One round of a `loop` workflow: observe, rank the gaps, assign them, observe again, and record which actions helped.
+ */
 import * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
@@ -30,12 +32,12 @@ const gapsForm = z.object({
     }),
   ),
 });
-/** Of one who looks, the weightiest. Judgement, as are the next two. */
+/** Gaps kept per observer, by weight. */
 const gapsMax = 50;
 const recordsMax = 64;
 const fading = 0.9;
 
-/** Changes `standing`; true when there was something to do. `id` is that of the whole run. */
+/** Runs one round and updates `standing`. Returns true if there was work to do. `id` identifies the whole run. */
 export async function runLoopRound(
   run: FlowRun,
   flow: Flow,
@@ -54,7 +56,7 @@ export async function runLoopRound(
     noteNews(standing, 'needs a person', `${gap.what} (${gap.left})`, true);
   }
 
-  /** Answers with the numbers of those who could look. */
+  /** Asks the observers for gaps. Returns the indices of those that answered. */
   async function look(part: string): Promise<readonly number[]> {
     const { text, given } = phraseTask(looking, loop.look);
     const actions = Object.fromEntries(flow.steps.map((step) => [step.name, taskOfStep(step)]));
@@ -134,7 +136,7 @@ export async function runLoopRound(
       throw stepFailure('It waits for a person.');
     }
     const scope = new Map(flow.values).set('gap', gap.what).set('gap-id', gap.id);
-    // The gap's words reach the agent even where the task does not hold them, so rules and people see them too.
+    // The agent sees the gap's text even if the task omits it, so rules and approvers must see it too.
     const terms = { ...step, does: [...new Set([...(step.does ?? []), gap.what, gap.id])] };
     const own = {
       ...run,
@@ -194,7 +196,9 @@ export async function runLoopRound(
   return due.length > 0 || lookers.length < seats.length;
 }
 
-/** By weight times how often the action helped. Those who look take turns, so that none crowds the others out. */
+/**
+ * Orders gaps by weight times the action's success rate, alternating between observers so that none starves the others.
+ */
 export function orderGaps({ gaps, record }: FlowStanding): readonly LoopGap[] {
   const worthOf = ({ weight, action }: LoopGap) => weight * shareOf(record.find(([key]) => key === action));
   const open = gaps

@@ -1,11 +1,11 @@
-/** What a standing flow remembers from round to round, and what it says of a day. */
+/** The state that a recurring workflow keeps between rounds, and its daily report. */
 import type { FlowCost, FlowEntry, FlowQuestion } from '../running/flow-journal.ts';
 
 export interface LoopGap {
-  /** The number of the one who saw it, and its name for it. */
+  /** The index of the observer that reported the gap. */
   readonly looker: number;
   readonly id: string;
-  /** As first told: what a person approves cannot be exchanged afterwards. */
+  /** The gap as first reported. It never changes, so that an approved action cannot be swapped afterwards. */
   readonly what: string;
   readonly action: string;
   readonly weight: number;
@@ -14,11 +14,14 @@ export interface LoopGap {
   /** Ids of the questions about this try that a person approved. */
   allowed: string[];
   question?: FlowQuestion | undefined;
-  /** What this try did before it had to wait: that is not done again, so no approval is used twice. */
+  /**
+   * The journal entries of this attempt before it paused for approval. They are not repeated, so no approval is used
+   * twice.
+   */
   begun?: readonly FlowEntry[] | undefined;
   /** Why it is left to a person. */
   left?: string;
-  /** The last try, until a look has shown whether it helped. */
+  /** The last attempt, until an observation shows whether it helped. */
   unchecked?: { readonly by: readonly string[] } | undefined;
 }
 
@@ -35,17 +38,17 @@ export interface FlowDay {
 
 export interface FlowStanding {
   round: number;
-  /** While a round is at work: why it began, and whether it only tells a person. */
+  /** Set during a round: its trigger, and whether it only notifies a person. */
   current?: { readonly event: string; readonly isTelling: boolean } | undefined;
   /** Integer Unix ms. */
   nextAt?: number | undefined;
-  /** What memory, queue and notes were like at the last look. */
+  /** Fingerprints of the knowledge graph, queue and notes at the last check. */
   marks: Record<string, string>;
   gaps: LoopGap[];
-  /** Tries that helped, and all, by action and by "action agent"; older ones count less. */
+  /** Successful and total attempts, by action and by "action agent". Older attempts are discounted. */
   record: [key: string, good: number, all: number][];
   today: FlowDay;
-  /** The last days in words. */
+  /** The most recent daily reports. */
   reports: string[];
   /** The latest; `newsCount` is the number of all so far. */
   news: string[];
@@ -61,7 +64,7 @@ export function beginDay(date: string): FlowDay {
   return { date, rounds: 0, quietRounds: 0, spent: { cost: 0, tokens: 0, tasks: 0 }, counts: {}, lines: [] };
 }
 
-/** Into the day's report; what `isUrgent` is also told at once. */
+/** Adds an event to the daily report. With `isUrgent`, it is also sent immediately. */
 export function noteNews(standing: FlowStanding, kind: string, text: string, isUrgent = false): void {
   const { counts, lines } = standing.today;
   const line = `${kind}: ${text}`.toWellFormed();

@@ -1,4 +1,4 @@
-/** A flow with `on`: rests until its time has come or something happens, runs a round, and tells a person. */
+/** Runs a workflow with `on`: waits for its schedule or an event, runs a round, and notifies a person. */
 import { Cron } from 'croner';
 import { oneLine } from '../../../protocol/fence.ts';
 import { openMemory } from '../../graph/index.ts';
@@ -23,13 +23,13 @@ type Triggers = NonNullable<Flow['on']>;
 
 /** `on.memory` and `on.queue` are polled: the node sends no event for a semantic query or for queue statistics. */
 const lookMs = 2_000;
-/** For a longer rest the run goes back to the keepers, and no process holds it. */
+/** For longer waits, the run is returned to the queue so that no process holds it. */
 const heldMsMax = 20_000;
 /** Without a schedule, gaps that stayed open are taken up again after so long. */
 const againMs = 60_000;
 const memorySimilarityMin = 0.4;
 
-/** Resolves with how long the run may rest, ms, or with `undefined` once it is cancelled. */
+/** Runs rounds until a long wait is due. Resolves with that wait in ms, or with `undefined` if the run is cancelled. */
 export async function keepStanding(
   run: Omit<FlowRun, 'journal'>,
   flow: Flow,
@@ -69,7 +69,7 @@ export async function keepStanding(
     const restMs = (standing.nextAt ?? Infinity) - Date.now();
     if (restMs > heldMsMax && on.memory === undefined && on.queue === undefined)
       return Math.min(restMs, findNextTime({ cron: '0 0 * * *', timezone: on.timezone })! - Date.now());
-    // Giving the run back once a day clears its count of lost carriers.
+    // Returning the run to the queue once a day resets its count of lost runners.
     if (standing.today.date !== sinceDate) return 0;
     await restUnlessAborted(Math.max(1, Math.min(lookMs, restMs)), run.lost, run.onNotes);
   }
@@ -82,7 +82,7 @@ function findNextTime({ cron, timezone, every = Infinity }: Triggers): number | 
   return Number.isFinite(atMs) ? atMs : undefined;
 }
 
-/** What has happened since the last look, in words. Times that were missed give one round. */
+/** Describes the triggers since the last check. Several missed schedule times cause only one round. */
 async function listEvents(
   { agent, notes }: Pick<FlowRun, 'agent' | 'notes'>,
   on: Triggers,

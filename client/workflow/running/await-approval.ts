@@ -98,9 +98,9 @@ export async function awaitPerson(
 }
 
 /**
- * Returns when the rules let this task go to this agent. What the agent says that it can do counts like the task's own
- * words: whoever words a task cleverly does not reach an agent that the rules guard.
- * Answers with the rule, where a person had to allow it. @throws AmpError AMP-2603
+ * Checks the rules for giving this task to this agent, and waits for approval if needed. The agent's capabilities are
+ * matched as well as the task text, so rewording a task cannot reach a guarded agent. Returns the rule that a person
+ * approved, if any. @throws AmpError AMP-2603
  */
 export async function passRules(
   run: StepRun,

@@ -1,4 +1,4 @@
-/** Whom a task goes to: found by meaning, and among those who fit by standing, so that a drifting agent is passed over. */
+/** Chooses the agent for a task by semantic search, then by reputation, so that a drifting agent is passed over. */
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { isDid } from '../../../protocol/did.ts';
@@ -10,10 +10,10 @@ import { restUnlessAborted, type StepRun, stepFailure } from './run-context.ts';
 export interface SoughtWorker {
   /** What it can do, its name with its number, or its DID. */
   readonly who: string;
-  /** Nobody was named: `who` is the task itself, and its first word says what is to be done. */
+  /** True if no agent was specified. `who` is then the task text, whose first word names the action. */
   readonly isTask?: boolean | undefined;
   readonly without?: readonly Did[] | undefined;
-  /** One of several places that different agents must take. Who has taken it keeps it. */
+  /** One of several slots that different agents must fill. An agent keeps its slot. */
   readonly seat?: { readonly name: string; readonly taken: Map<Did, string> } | undefined;
 }
 
@@ -24,13 +24,15 @@ export interface FittingAgent {
   readonly weight: number;
   /** What it was found by. */
   readonly can: string;
-  /** Near in meaning, but without the words that are sought: "Writes release notes" for "Publishes releases". */
+  /** Semantically close, but lacking the requested words: "Writes release notes" for "Publishes releases". */
   readonly isLoose: boolean;
 }
 
 /** As for `getDone`. */
 const similarityMin = 0.3;
-/** Shares of the best similarity: below the first an agent is of another trade, from the second on it can stand in. Judgement. */
+/**
+ * Shares of the best similarity. Below the first, an agent is in another domain; from the second on, it can substitute.
+ */
 const [domainShare, standInShare] = [0.6, 0.9];
 /** An idle agent with this share of the best weight is preferred to a busy one. A few successes make less difference. */
 const equalShare = 0.6;
@@ -53,7 +55,7 @@ export async function findFitting(
       limit: 1_000,
       filter: isDid(who) ? { agents: [who] } : {},
     });
-    // Of an agent that is away nobody knows what it can do, and so which rules guard it.
+    // Skip offline agents: their capabilities are unknown, so the rules cannot be checked.
     return (items as AttachedAgent[])
       .filter(
         ({ did, name, isOnline }) => isOnline && (did === who || name === who) && !without.includes(did),
@@ -98,7 +100,10 @@ function nearBest(hits: readonly FittingAgent[], share: number): readonly Fittin
   return hits.filter(({ similarity }) => similarity >= share * best);
 }
 
-/** `shunned` go last, the last of them very last. @throws AmpError AMP-2602 when nobody comes. */
+/**
+ * Waits for a matching agent. Agents in `shunned` are chosen last, in that order. @throws AmpError AMP-2602 if none
+ * appears.
+ */
 export async function findWorker(
   run: StepRun,
   key: string,
@@ -146,7 +151,7 @@ export async function findWorker(
       );
     if (look === 2) {
       journal.say(key, `finds no ${whom}, and waits up to ${Math.round((untilMs - Date.now()) / 1_000)} s`);
-      // Suppliers start agents for what is called out.
+      // A broadcast prompts autoscalers to start a matching agent.
       if (!isNamed(who)) await agent.broadcast(oneLine(who, 200).toWellFormed());
     }
     await restUnlessAborted(lookMs, run.signal);

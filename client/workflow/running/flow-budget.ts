@@ -1,4 +1,4 @@
-/** What one task may use, so that all tasks at work together stay within the rules. */
+/** Computes each task's budget grant, so that concurrent tasks together stay within the rules. */
 import { AmpError } from '../../../protocol/errors.ts';
 import { flowLimits } from '../definition/flow-fields.ts';
 import type { BindingRules } from '../definition/flow-rules.ts';

@@ -1,6 +1,6 @@
 /**
- * All that happened in a run, in order; entries are added and never changed. Whoever takes a run over goes through it
- * from the beginning, and finds here what need not be done again.
+ * The append-only journal of a run. A runner that takes over replays it from the start and skips whatever it records as
+ * done.
  */
 import type { Did } from '../../../protocol/brand.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -38,7 +38,9 @@ export interface StepEnd {
 }
 
 interface EntryFacts {
-  /** Kept before the award leaves. `given` names what went along; `item` is that of `each`. */
+  /**
+   * Persisted before the award is sent. `given` lists the inputs passed along; `item` is the current item of `each`.
+   */
   given: {
     to: Did;
     name: string;
@@ -71,7 +73,7 @@ interface EntryFacts {
   /** `message` is the question's id among the approvals of `node`. */
   asked: FlowQuestion & { message: string; node: string };
   decided: FlowDecision;
-  /** What would come out otherwise a second time: the clock, a search. */
+  /** A recorded nondeterministic value, such as the time or a search result. */
   noted: { value: unknown };
   said: { text: string };
   step: StepEnd;
@@ -89,7 +91,7 @@ export type FlowEntry<Type extends EntryType = EntryType> = {
 export interface FlowJournalInit {
   readonly entries?: readonly FlowEntry[];
   readonly save?: (entries: readonly FlowEntry[]) => Promise<void>;
-  /** Once it has ended, the run is somebody else's: nothing more is added. */
+  /** Aborts when another runner takes over. No entries are added after that. */
   readonly lost?: AbortSignal;
 }
 
@@ -132,7 +134,7 @@ export class FlowJournal {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** A line for whoever follows the run, once for each key. */
+  /** Adds a progress line for followers of the run, at most once per key. */
   say(key: string, text: string): void {
     if (this.find('said', key) === undefined) this.add('said', key, { text });
   }
@@ -141,7 +143,7 @@ export class FlowJournal {
     return (this.find('noted', key) ?? this.add('noted', key, { value: await make() })).value as Value;
   }
 
-  /** Resolves once all entries so far are saved. Whatever leaves the run waits for this. */
+  /** Resolves once all entries so far are saved. Every external effect of the run must wait for this. */
   async kept(): Promise<void> {
     await this.#saving;
     this.#init.lost?.throwIfAborted();

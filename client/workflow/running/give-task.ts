@@ -1,6 +1,6 @@
 /**
- * The one way in which a flow gives work to an agent: past the rules, into the journal, and only then onto the mesh.
- * After a crash the same award goes to the same agent, which goes on with it or repeats its answer.
+ * Assigns a workflow task: checks the rules, writes the journal, and only then sends the award. After a crash, the same
+ * award goes to the same agent, which continues or repeats its answer.
  */
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -19,13 +19,13 @@ import type { FlowEntry } from './flow-journal.ts';
 import { restUnlessAborted, type StepRun, stepFailure } from './run-context.ts';
 
 export interface FlowTask<Value> extends SoughtWorker {
-  /** Names it within its step, the same each time that the step is gone through. */
+  /** Identifies the task within its step. It must be the same on every replay. */
   readonly part: string;
   readonly text: string;
   readonly given: Readonly<Record<string, unknown>>;
   /** The form of the answer, in words for a model. */
   readonly answer?: string | undefined;
-  /** `undefined` for an answer that is not of the form: that costs a try. */
+  /** Parses the answer. `undefined` means that it has the wrong format, which uses up an attempt. */
   readonly read: (output: TeamContent) => Value | undefined;
 }
 
@@ -39,10 +39,10 @@ export interface FlowAnswer<Value> {
 const timeoutMs = 600_000;
 const triesDefault = 3;
 const pauseMs = 500;
-/** An agent that is attached nowhere for so long has lost its task, unless that changes the world. Judgement. */
+/** An agent that is detached for this long loses its task, unless the task has a side effect. */
 const awayMsMax = 30_000;
 
-/** A text of the flow's file, filled in, and what goes along with it: all that the step may see. */
+/** Fills in a task template and collects the inputs that the step may see. */
 export function phraseTask({ scope, terms, withheld = [] }: StepRun, template: string) {
   const isShown = (name: string) =>
     name === 'item' || (terms.with?.includes(name) ?? !withheld.includes(name));
@@ -193,7 +193,7 @@ async function accept(
     });
   if (outputText(output).length > flowLimits.lengthMax)
     throw stepFailure(`answered with over ${flowLimits.lengthMax} characters: that belongs into a file.`);
-  // The keepers take no checkpoint that names a file which nobody has.
+  // Fetch the files first, because a checkpoint that names an unavailable file is rejected.
   for (const file of files)
     await agent.blobs.get(file, from).catch((error: unknown) => {
       throw stepFailure(`named the file ${file.name}, which cannot be fetched: ${reasonOf(error)}`);

@@ -18,14 +18,14 @@ export interface FlowRun {
   readonly agent: Agent;
   readonly journal: FlowJournal;
   readonly files: readonly FileReference[];
-  /** Ends when this process no longer carries the run. */
+  /** Aborts when this process loses the run's lease. */
   readonly lost: AbortSignal;
   /** Ends when its owner cancels it. */
   readonly cancelled: AbortSignal;
   /** Keys of the tasks that look for an agent just now: they share what is left of the budget. */
   readonly seeking: Set<string>;
   readonly load: WorkerLoad;
-  /** By earlier rounds of this day. */
+  /** The spending of earlier rounds today. */
   readonly spentToday?: FlowCost;
   rules(): Promise<readonly BindingRules[]>;
   notes(): readonly TaskNote[];
@@ -37,22 +37,22 @@ export interface StepRun extends FlowRun {
   readonly key: string;
   readonly terms: Pick<FlowStep, 'tries' | 'timeout' | 'does' | 'with'>;
   readonly hasEffect: boolean;
-  /** Its agents must say the words of `who`: nearness in meaning is not enough. */
+  /** If true, an agent's capability must contain the words of `who`. Semantic similarity is not enough. */
   readonly isStrict?: boolean;
   /** What undoes it, for a person who is asked to allow both. */
   readonly undo?: string | undefined;
-  /** Of an undo: the rule under which a person allowed its deed. */
+  /** For an undo: the rule under which a person approved the original action. */
   readonly allowed?: string | undefined;
   readonly scope: FlowScope;
   /** Names of the scope that go along with a task only when `with` says so. */
   readonly withheld?: readonly string[];
   /** Ends when no further task of the step is to begin. */
   readonly signal: AbortSignal;
-  /** Undoing, and telling a person, go on when the budget is used up. */
+  /** Allows undo tasks and notifications to run after the budget is exhausted. */
   readonly isBeyondBudget?: boolean;
   /** Asked only when no other fits as well. */
   readonly shunned?: readonly string[];
-  /** In place of waiting for a person: returns when it is allowed, and throws otherwise. */
+  /** Replaces waiting for approval: returns if the action is allowed, and throws otherwise. */
   readonly allow?: (question: FlowQuestion) => void;
 }
 
@@ -60,7 +60,9 @@ export function stepFailure(what: string): AmpError {
   return new AmpError('AMP-2602', what);
 }
 
-/** Why a step failed. @throws any other error: that is the carrier's trouble, and another goes on. */
+/**
+ * Returns the reason of a step failure. @throws any other error, which fails this runner so that another takes over.
+ */
 export function reasonOfStep(error: unknown): string {
   if (error instanceof AmpError && (error.code === 'AMP-2602' || error.code === 'AMP-2603'))
     return error.what;

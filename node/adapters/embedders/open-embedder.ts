@@ -47,7 +47,7 @@ export interface FellBack {
   readonly vectors: readonly Float32Array[];
 }
 
-/** An embedder that never leaves a request without vectors and never passes off one space as another. */
+/** An embedder that always returns vectors, and always labels them with the embedding space that produced them. */
 export interface FallbackEmbedder {
   /** The chosen space; the built-in one as long as the chosen embedder could not be opened. */
   readonly space: string;
@@ -62,7 +62,7 @@ export interface FallbackEmbedder {
   stop(): Promise<void>;
 }
 
-/** The start of a node waits so long for a service; one that answers later is used from then on. Judgement. */
+/** How long node startup waits for an embeddings service. If it responds later, it is used from then on. */
 const openMs = 1_500;
 /** A service that could not be opened is tried again by the first request after so long. */
 const reopenMs = 5_000;

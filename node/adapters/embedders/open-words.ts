@@ -1,4 +1,4 @@
-/** The vectors that every node computes at once: the lexicon, and the table of words from its file. */
+/** The vectors that every node computes synchronously, from the lexicon and the word table. */
 import { openSync, readSync } from 'node:fs';
 import { createBuiltinVectors } from '../../../discovery/builtin-vectors.ts';
 import {
@@ -15,8 +15,8 @@ import { AmpError } from '../../../protocol/errors.ts';
 const tableFile = new URL('../../../discovery/embed/table/words.bin', import.meta.url);
 
 /**
- * `textsMax`: texts whose vectors are kept, 3 KiB each. Few do: most are questions that come once, and who needs a
- * vector for long holds it. Claims are compared pair by pair with `common`, which keeps more.
+ * Opens the word embedder. `textsMax` is the cache size, at 3 KiB per text. It can be small, because most texts are
+ * one-off queries; `common`, which compares claims, has a larger cache.
  * @throws AmpError AMP-2401 when the table is missing or damaged.
  */
 export function openWordVectors(builtin = createBuiltinEmbedder(), textsMax = 256): VectorSource {
@@ -32,7 +32,7 @@ export function createWordSimilarity(): (left: string, right: string) => number 
   return createSimilarity(openWordVectors());
 }
 
-/** The same by the table alone, which takes no time to open: for a command that compares a few questions and ends. */
+/** A similarity function that uses only the word table and so starts instantly. It suits short-lived commands. */
 export function createTableSimilarity(): (left: string, right: string) => number {
   let table: WordTable | undefined;
   return (left, right) => {

@@ -9,7 +9,7 @@ export interface PromisedEmbedderInit {
   readonly close?: () => Promise<void> | void;
 }
 
-/** A port that holds what it must let go of. */
+/** An embedder with resources that must be released. */
 export interface StoppableEmbedder extends Embedder {
   /** The same as `embed`, for callers that can await. */
   embedAll(texts: readonly string[]): Promise<readonly Float32Array[]>;

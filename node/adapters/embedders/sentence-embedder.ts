@@ -65,7 +65,7 @@ export async function openSentenceEmbedder(init: SentenceEmbedderInit = {}): Pro
   async function start(path: string): Promise<void> {
     startedAtMs = Date.now();
     const program = fileURLToPath(new URL(`sentence-server${extname(import.meta.url)}`, import.meta.url));
-    // It outlives this node for the others' sake, and gets none of the node's variables: they may hold keys.
+    // The process is shared and outlives this node. It gets no environment variables, because they may hold keys.
     const child = spawn(process.execPath, [program, path, String(idleMs), kind, folder], {
       detached: true,
       stdio: 'ignore',

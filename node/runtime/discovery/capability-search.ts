@@ -24,7 +24,7 @@ import type { SpaceService } from '../spaces/index.ts';
 import type { DenseService, QueryVectors } from './dense-service.ts';
 import type { DhtService } from './dht-service.ts';
 
-/** Where this node keeps and seeks records. `both` keeps everything and serves the DHT as well. */
+/** The discovery index to use. `both` stores all records and also serves the DHT. */
 export type IndexChoice = 'gossip' | 'dht' | 'both';
 
 export interface CapabilitySearchComponents {
@@ -32,7 +32,7 @@ export interface CapabilitySearchComponents {
   readonly vectors: VectorSource;
   readonly spaces: Pick<SpaceService, 'spacesOf'>;
   readonly standings: {
-    /** What an asker knows of agents from experience. */
+    /** A requester's experience with agents, for ranking. */
     readonly standingFor: (asker: Did) => AgentStanding;
   };
 }
@@ -95,7 +95,7 @@ export class CapabilitySearch {
       };
       dht?.ask(query, compose, vectors?.vectors);
     };
-    // Holders in the directory know the sentence model's vectors, and those of no other.
+    // DHT holders store vectors of the default embedding model only.
     if (dense !== undefined && skills.ok && (isHere || dense.space === sentenceSpace))
       dense.queryVectors(skills.value, proceed);
     else proceed();
@@ -109,8 +109,8 @@ export class CapabilitySearch {
   }
 
   /**
-   * Records without a vector of the model are found by their words. The sentence model is blended with those, on one
-   * scale, so all stand in one order. Another model's similarities say nothing about them: they come behind.
+   * Searches with model vectors, and with word vectors for records that lack one. The default model is blended with
+   * word vectors on one scale, so its results are merged. With other models, the word results rank last.
    */
   #searchDense(
     request: SearchRequest,
@@ -156,7 +156,7 @@ export class CapabilitySearch {
     return { agent, spaces: new Set(this.#parts.spaces.spacesOf(agent)) };
   }
 
-  /** Which version of a service a query may see: spread evenly, and the same when the run is replayed. */
+  /** The draw that selects a service version for a query. It is uniform, and deterministic for replay. */
   #trafficDraw(viewer: Did): number {
     return bucketOf(`${viewer} ${this.#parts.core.clock.nowMs()} ${this.#queryCount++}`, 1_000) / 1_000;
   }

@@ -105,7 +105,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     this.#searching = new CapabilitySearch(parts, this);
   }
 
-  // What the indexes ask.
+  // Accessors for the indexes.
 
   get hash(): Keys['hash'] {
     return this.#core.keys.hash;
@@ -201,7 +201,10 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     else this.#own.renew();
   }
 
-  /** Withdrawals too: a DHT holder forgets only what it is told, or what is not put again. */
+  /**
+   * Announces own records in the DHT, including withdrawals, because a holder otherwise retains a record until it
+   * expires.
+   */
   #announceOwnInDht(): void {
     if (this.dht === undefined) return;
     for (const { sealed, annex } of this.index.recordsOfNode(this.#core.self))
@@ -268,7 +271,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
   #load(): void {
     const atMs = this.#core.clock.nowMs();
     const rows = (bucket: string) => this.#core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER);
-    // Read as the network's are: what was read before, or comes by gossip later, is parsed and verified once.
+    // Decode stored records like received ones, so that they share the verification cache.
     const records: Verified<SealedCapability>[] = [];
     const lapsed: SealedCapability[] = [];
     for (const { value } of rows(recordBucket)) {
@@ -329,7 +332,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     return this.#own.withdraw(agent, capability);
   }
 
-  /** An agent is at another node now, or belongs to one more space: it gets the records that are meant for it. */
+  /** Sends an agent the restricted records that it may see, after it has moved or joined a space. */
   audienceMoved(agent: Did): void {
     this.audience.moved(agent);
   }
@@ -356,7 +359,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     return this.#searching.find(query, viewer, via, done);
   }
 
-  /** How well each of these agents' own capabilities fit what `asker` says; 0 for agents without any that it may see. */
+  /** How well each agent's capabilities match a text. The similarity is 0 if `asker` may see none of them. */
   match(text: string, dids: readonly Did[], asker: Did): readonly Match[] {
     return this.#own.offers.match(text, dids, {
       agent: asker,
@@ -371,7 +374,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
       : this.index.nodesUp().length;
   }
 
-  /** False for an answer to somebody else's request. */
+  /** Handles a directory event. Returns false if it belongs to another service's request. */
   applyDirectoryEvent(event: DirectoryEvent): boolean {
     return this.dht?.applyDirectoryEvent(event) ?? false;
   }
@@ -394,5 +397,5 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
   }
 }
 
-/** Refusals that the bytes alone justify: a wrong signature, no record at all. */
+/** Errors that prove a message invalid from its bytes alone: a wrong signature or a malformed record. */
 const provable: ReadonlySet<string> = new Set(['AMP-1101', 'AMP-1601']);

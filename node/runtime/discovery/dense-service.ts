@@ -1,7 +1,7 @@
 /**
- * The vectors of a chosen model beside the built-in ones: an annex for each record that this node announces, signed
- * by the node, and the vectors of queries. When the model fails or is slow, the caller is told why and stays in the
- * built-in space; vectors of two spaces are never compared.
+ * Computes embedding model vectors for queries, and a signed annex for each record that this node announces. If the
+ * model fails or is slow, the caller gets the reason and uses the built-in vectors. Vectors of different spaces are
+ * never compared.
  */
 import type { SealedCapability } from '../../../discovery/capability-record.ts';
 import { capabilityKey, capabilityText, examplesOf } from '../../../discovery/capability-record.ts';
@@ -12,7 +12,7 @@ import type { EmbedderEvent } from '../../../protocol/ports.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
 
-/** An embedder that says so when it fails. */
+/** An embedder that reports when it falls back. */
 export interface DenseEmbedder {
   readonly space: string;
   readonly dimensions: number;
@@ -33,7 +33,7 @@ export interface DenseService {
   readonly space: string;
   /** `done` is called when there is an annex; without one the record goes without. */
   annexFor(capability: SealedCapability, done: (annex: Verified<SealedAnnex>) => void): void;
-  /** The record's agent supplied the vector itself: an older record of its line needs none any more. */
+  /** Cancels a pending annex for this capability, because the agent has supplied its own vector. */
   cancelAnnex(capability: SealedCapability): void;
   /** `done` is called exactly once, after `queryMs` at the latest. */
   queryVectors(
@@ -42,16 +42,16 @@ export interface DenseService {
   ): void;
   /** The vector of a text that was embedded before, if it is still kept. */
   keptVector(text: string): Int8Array | undefined;
-  /** Answers that are still on their way are not heard any more. */
+  /** Stops the service and ignores pending results. */
   stop(): void;
 }
 
-/** A query does not wait longer for its vector. Judgement: a person waits for the answer. */
+/** Time limit for embedding a query, kept short because a user is waiting. */
 const queryMs = 3_000;
 
 /** After the model failed, capabilities wait so long for their next try. */
 const retryMs = 30_000;
-/** Vectors on disk, each behind the digest of its space and text. A digest names one of 65,536 rows and takes it over. */
+/** The on-disk vector cache. The digest of space and text selects one of 65,536 rows, and overwrites it. */
 const keptBucket = 'model-vector-1';
 const digestBytes = 16;
 
@@ -101,7 +101,7 @@ export function createDenseService(core: PeerCore, embedder: DenseEmbedder): Den
     return vector;
   }
 
-  /** Only what is not kept goes to the model; when all is kept, `done` is called at once. */
+  /** Embeds the texts that are not cached. If all are cached, `done` is called synchronously. */
   function embed(texts: readonly string[], done: Embedded): void {
     const kept = texts.map(keptVector);
     const missing = texts.filter((_, at) => kept[at] === undefined);
@@ -127,7 +127,7 @@ export function createDenseService(core: PeerCore, embedder: DenseEmbedder): Den
       const isLatest = unsigned.get(key) === wanted;
       if (isLatest) unsigned.delete(key);
       if (isLatest && body.expiresAt > core.clock.nowMs()) {
-        // To the end of the line: a text that the model refuses holds up no other for good.
+        // Requeue at the end, so that a text that always fails does not block the others.
         if (vector === undefined) unsigned.set(key, wanted);
         else done(sealAnnex(draftAnnex(capability, embedder.space, vector), core.keys));
       }

@@ -26,7 +26,7 @@ export interface DhtServiceComponents {
   readonly presence: PresenceModule;
 }
 
-/** What the capability desk, which holds the own records, does for this one. */
+/** What this service needs from the capability service. */
 export interface DhtHost {
   /** How records of others are checked now. */
   context(): CapabilityContext;
@@ -188,7 +188,7 @@ export class DhtService implements TimerOwner {
     this.#parts.presence.attachments.lookup?.meshGrew();
   }
 
-  /** False for an answer to somebody else's request. */
+  /** Handles a directory event. Returns false if it belongs to another service's request. */
   applyDirectoryEvent(event: DirectoryEvent): boolean {
     if (event.request.startsWith('size/')) {
       this.#updateMeshSize(event);

@@ -1,4 +1,4 @@
-/** Who can do what: capabilities announced, kept, and found by meaning. */
+/** Discovery on a node: announces and stores capability records, and searches them semantically. */
 
 export type { IndexChoice } from './capability-search.ts';
 export { CapabilityService, type CapabilityServiceComponents } from './capability-service.ts';

@@ -34,7 +34,7 @@ export interface OwnRecordsComponents {
   readonly vectors: VectorSource;
 }
 
-/** Where the records go. It is told when to renew them. */
+/** The owner of the indexes, which receives the signed records and the renewal timer. */
 export interface OwnRecordsHost extends TimerOwner {
   readonly index: GossipIndex;
   readonly choice: IndexChoice;
@@ -48,7 +48,7 @@ export interface OwnRecordsHost extends TimerOwner {
 const renewalMs = 600_000;
 /** A record is signed again in the second half of its life, if it gains at least this much. */
 const renewalGainMs = 3_600_000;
-/** Of all agents of one further token, since new agents cost it nothing. */
+/** Record limit for all agents of one issued token, since a token holder can create agents freely. */
 const recordsPerTokenMax = discoveryLimits.recordsPerNodeMax / 10;
 
 /** Fields of an announcement that the signed record carries in another form. */
@@ -198,12 +198,12 @@ export class OwnRecords {
     return agent.isHosted ? endMs : Math.min(endMs, agent.attachment.expiresAt);
   }
 
-  /** Sign the records of connected agents again, well before they expire. Who stays away fades after a day. */
+  /** Renews the records of connected agents well before they expire. Records of absent agents expire after a day. */
   renew(): void {
     const atMs = this.#core.clock.nowMs();
     for (const { sealed, annex } of this.#host.index.recordsOfNode(this.#core.self)) {
       const { body } = sealed;
-      // Nobody's beacon tells here that a node of the audience was away: it is given the record again.
+      // Resend restricted records, because in DHT mode no beacon reveals that a recipient node was offline.
       if (this.#host.choice === 'dht' && body.audience !== 'mesh') {
         const entry = { capability: sealed, ...(annex === undefined ? {} : { annex }) };
         this.#host.audience.send({ type: 'send-private', entry, audience: body.audience });
@@ -241,7 +241,7 @@ export class OwnRecords {
   }
 }
 
-/** What an agent said, out of a record that was signed for it. */
+/** Extracts an agent's original announcement from its signed record. */
 function claimOf(record: CapabilityRecord): JsonObject {
   const { text, lang, tags, input, output, resources, maxTimeMs, guarantees, cost, capacity, version } =
     record;

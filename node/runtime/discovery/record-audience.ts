@@ -1,6 +1,6 @@
 /**
- * Records that only some may see go to the nodes of those. With the DHT index beacons are sent to neighbours instead
- * of gossiped: the last one is kept here, for nodes that connect later.
+ * Sends restricted records directly to the nodes of their audience. In DHT mode it also sends beacons to neighbours
+ * instead of gossiping them, and retains the last one for nodes that connect later.
  */
 
 import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
@@ -47,7 +47,7 @@ export class RecordAudience {
     this.#indexes = indexes;
   }
 
-  /** Nobody but neighbours needs to know that this node is there, and who has records from it that few may see. */
+  /** Sends a beacon to the only nodes that need it: neighbours, and recipients of this node's restricted records. */
   tellNeighbours(beacon: SealedBeacon): void {
     this.#lastBeacon = beacon;
     const bytes = encodePacket(packBeacon(beacon));
@@ -83,7 +83,7 @@ export class RecordAudience {
       if (node !== this.#core.self) this.#sendRecords(node, records);
   }
 
-  /** Whoever gets records that few may see must hear as well that their node is up. */
+  /** Sends restricted records after a beacon, because the recipient must know that this node is alive. */
   #sendRecords(node: NodeId, records: ReturnType<typeof packEntry>[]): void {
     this.sendBeacon(node);
     this.#core.turn.afterCommit(() => this.#indexes.send(node, { kind: 'records', records, isLast: true }));
@@ -112,7 +112,7 @@ export class RecordAudience {
     const own = this.#indexes.index
       .recordsOfNode(this.#core.self)
       .filter(({ sealed: { body } }) => body.audience !== 'mesh');
-    // Asked for every agent that is heard of, and most nodes keep nothing to themselves.
+    // Return early: this runs for every agent seen, and most nodes have no restricted records.
     if (own.length === 0) return;
     const spaces = new Set(this.#parts.spaces.spacesOf(agent));
     const records = own

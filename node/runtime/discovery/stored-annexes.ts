@@ -1,4 +1,4 @@
-/** Vectors of a model that this node held before it stopped: nobody sends them again for a record that it has. */
+/** Reloads stored model vectors after a restart. Peers do not resend them for records that this node already has. */
 import type { SealedCapability } from '../../../discovery/capability-record.ts';
 import { annexBucket, type GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
 import { decodeAnnex } from '../../../discovery/vector-annex.ts';

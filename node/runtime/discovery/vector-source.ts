@@ -1,2 +1,2 @@
-/** The built-in embedder in the form that the indexes need, with a memory of texts. One for a whole process. */
+/** The built-in embedder with a vector cache, in the form that the indexes use. Share one per process. */
 export { createBuiltinVectors as createBuiltinVectorSource } from '../../../discovery/builtin-vectors.ts';
