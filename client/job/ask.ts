@@ -135,8 +135,14 @@ export async function runJob(
     const takeLateOffer = async (offer: JobOffer): Promise<void> => {
       asked.add(offer.agent);
       if (!chooseOffers([...first, offer]).includes(offer) || isOutbid(offer, first)) return;
-      // The lead has planned with the roster that it was given.
-      if (offer.bid !== undefined && offer.provides.length === 0) return gathered.drop(offer.agent);
+      const bids = team.admit(offer);
+      if (bids !== undefined) {
+        // The newcomer can answer questions, and take over if the leads before it die.
+        init.onOffer?.(offer);
+        await briefTeam(space, { bids });
+        const providers = new Map([[teamAnswer.id, bids.map((bid) => bid.agent)]]);
+        await space.post(restateGoal(init, space.view().requirements, providers));
+      } else if (offer.bid !== undefined && offer.provides.length === 0) return gathered.drop(offer.agent);
       const digest = await space.digest();
       await inviteTo(agent, space.id, offer.agent, { goal: init.query, requirements, thread: id, digest });
       await (isPlain(offer) ? hirePlain(offer) : addParts(offer));

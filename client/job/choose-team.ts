@@ -37,6 +37,8 @@ export interface Team {
   readonly passedOver: readonly JobOffer[];
   /** Set when LLM agents are in the team. */
   readonly brief: TeamBrief | undefined;
+  /** Adds a late bidder to the end of the roster and returns the new roster, unless the team is full or has no lead. */
+  admit(offer: JobOffer): TeamBid[] | undefined;
   /** Leaves a trace for each agent whose work is in the accepted answer. */
   reinforce(result: JobResult): Promise<void>;
 }
@@ -98,7 +100,7 @@ export async function chooseTeam(
     bid.knowledge >= fitMin ||
     (bid.provides !== undefined && parts.some(({ requires }) => requires.length > 0));
   const count = init.vote ?? ((init.only ?? init.each) === undefined ? shortlistCount : teamSizeMax);
-  const bids = running?.team?.bids ?? ranked.filter(isWanted).slice(0, count);
+  const bids = [...(running?.team?.bids ?? ranked.filter(isWanted).slice(0, count))];
   const offers = [
     ...new Set([
       ...bids.flatMap((bid) => bidders.find((offer) => offer.agent === bid.agent) ?? []),
@@ -109,6 +111,21 @@ export async function chooseTeam(
     offers,
     passedOver: made.filter((offer) => !offers.includes(offer)),
     brief: bids.length === 0 || running ? undefined : await writeBrief(agent, init, bids),
+    admit({ agent: did, name, offer, similarity = 0, bid }) {
+      if (bid === undefined || bids.length === 0 || bids.length >= count) return undefined;
+      const fit = Math.min(1, Math.max(0, similarity));
+      bids.push({
+        ...bid,
+        agent: did,
+        name,
+        can: oneLine(offer, 1_000),
+        fit,
+        reputation: 0.5,
+        trace: 0,
+        score: 0,
+      });
+      return [...bids];
+    },
     async reinforce({ contributions }) {
       if (topic === undefined || bids.length < 2) return;
       const authors = bids.filter((bid) => contributions.some(({ author }) => author === bid.agent));

@@ -16,7 +16,7 @@ import type { ModelAgentInit } from './assemble-agent-loop.ts';
 import { canRead } from './documents/read-attachment.ts';
 import { rememberTrace } from './job-call-context.ts';
 import { textOf } from './job-prompt.ts';
-import { readAttachments } from './team/attachments.ts';
+import { describeAttachments } from './team/attachments.ts';
 import { workOnItems } from './team/items.ts';
 import { leadJob } from './team/lead.ts';
 import { contextOf, type Member, teamOf } from './team/member.ts';
@@ -97,7 +97,7 @@ export function createLlmExpert(loop: AgentLoop, init: ModelAgentInit): Expert {
     const blocks = [
       ...describeBackground(member),
       { label: 'the request', text: userWords(member) },
-      ...(await readAttachments(member)),
+      ...(await describeAttachments(member)),
       ...describeConstraints(member),
       ...describeEvidence(isAnswer ? (outcome?.sources ?? []) : []),
       { label: isAnswer ? 'the draft' : 'one part of the answer', text: readableText(contribution.content) },

@@ -102,6 +102,8 @@ const planSchema = z.object({
   missing: lines,
   reviewer: didField.optional(),
   hasFiles: z.boolean().optional(),
+  /** The attachments are too long for the LLM, and the parts of rule-based members stand in for them. */
+  isFromParts: z.boolean().optional(),
   /** Found by a search in attached files that are too long to read. They stand in for the files. */
   passages: z.array(evidenceSchema).max(64).optional(),
 });

@@ -338,3 +338,42 @@ test('a call that the deadline interrupts counts as spent', () =>
     const { end, spent } = await ask('Find flights', { deadlineMs: 120_000 });
     expect([end, spent?.calls]).toEqual(['deadline', 2]);
   }));
+
+test('an agent that starts after the only lead has died takes the job over', () =>
+  inTeamWorld(
+    { roles: { first: travel.flights }, reply: ({ kind }) => (kind === 'plan' ? alone : 'TP 533.') },
+    async ({ ask, calls, killAgent, startAgent }) => {
+      const asked = ask('Find flights for a trip');
+      while (calls.length < 2) await pass(500);
+      killAgent('first');
+      await startAgent('second', travel.flights);
+      expect(await asked).toMatchObject({
+        end: 'complete',
+        text: 'TP 533.',
+        team: { leads: ['first', 'second'] },
+      });
+    },
+  ));
+
+test('a long file that a rule-based member has worked on is not read again by the LLM', () =>
+  inTeamWorld(
+    {
+      roles: { writer: { can: 'Writes a summary of sales' } },
+      reply: (call) => (call.kind === 'plan' ? alone : `There are ${quoted(call, '[1]')}.`),
+    },
+    async ({ ask, join, calls, attach }) => {
+      runExpert(await join('counter', 'Counts sales'), {
+        judge: ({ files }) => ({
+          confidence: 1,
+          offer: 'I count',
+          provides: [{ id: 'count', text: 'a count' }],
+          reads: files,
+        }),
+        contribute: ({ mine }) =>
+          mine.length === 0 ? [{ type: 'proposal', content: '9000 sales', meets: ['count'] }] : [],
+      });
+      const files = [await attach('sales.csv', 'north,tea,4.50\n'.repeat(9_000))];
+      const { end, text } = await ask('Count sales and write a summary', { files });
+      expect([end, text.split('\n')[0], calls.length]).toEqual(['complete', 'There are 9000 sales.', 2]);
+    },
+  ));

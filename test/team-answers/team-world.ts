@@ -78,8 +78,8 @@ async function startTeam(world: FlowWorld, { roles, reply, delayMs, nodeCount = 
     };
   }
 
-  for (const [at, [name, role]] of Object.entries(roles).entries()) {
-    const nodes = [addressOfPlace(role.node ?? at % nodeCount)];
+  async function startAgent(name: string, role: Role): Promise<void> {
+    const nodes = [addressOfPlace(role.node ?? agents.size % nodeCount)];
     const key = await createAgentKey();
     const agent = await connectAgent({ nodes, name, key, capabilities: [{ text: role.can }], threshold: 0 });
     const models = [{ name: 'scripted', call: (request: ModelRequest) => callModel(name, request) }];
@@ -89,6 +89,8 @@ async function startTeam(world: FlowWorld, { roles, reply, delayMs, nodeCount = 
       serveModel(agent, { ...role, models, onProblem: (problem) => problems.push(`${name}: ${problem}`) }),
     );
   }
+
+  for (const [name, role] of Object.entries(roles)) await startAgent(name, role);
   await pass(3_000);
 
   return {
@@ -96,6 +98,7 @@ async function startTeam(world: FlowWorld, { roles, reply, delayMs, nodeCount = 
     calls,
     agents,
     problems,
+    startAgent,
     /** The agent's process dies: it says nothing more. */
     killAgent(name: string): void {
       agents.get(name)!.close();

@@ -10,7 +10,7 @@ import {
   searchAttachments,
 } from '../documents/read-attachment.ts';
 import { type Block, clipToTokens, countTokens, type QuotedText } from '../prompt.ts';
-import type { Member } from './member.ts';
+import { type Member, teamOf } from './member.ts';
 
 /** The same for all members, so that they number the items alike. It fits the default context window twice. */
 const sectionTokens = 2_000;
@@ -91,4 +91,11 @@ function splitSections(text: string): readonly string[] {
   for (let at = 0; at < text.length; at += sections.at(-1)!.length)
     sections.push(clipToTokens(text.slice(at, at + 4 * sectionTokens + 1), sectionTokens));
   return sections;
+}
+
+/** The attachments for a prompt, unless the plan replaces them with items, passages or the parts of other members. */
+export async function describeAttachments(member: Member): Promise<readonly Block[]> {
+  const { plan } = teamOf(member);
+  const isReplaced = plan?.action === 'each' || plan?.passages !== undefined || plan?.isFromParts === true;
+  return isReplaced ? [] : readAttachments(member);
 }

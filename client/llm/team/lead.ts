@@ -22,7 +22,14 @@ import { textOf } from '../job-prompt.ts';
 import { digestJson } from '../journal.ts';
 import { findPart } from '../part-order.ts';
 import type { Block } from '../prompt.ts';
-import { fitsWindow, listItems, listUnreadable, readAttachments, searchLongFiles } from './attachments.ts';
+import {
+  describeAttachments,
+  fitsWindow,
+  listItems,
+  listUnreadable,
+  readAttachments,
+  searchLongFiles,
+} from './attachments.ts';
 import { groundAnswer, isNotFound } from './grounding.ts';
 import { itemsWork, nothingFound } from './items.ts';
 import {
@@ -180,7 +187,9 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
       }));
   const isTooLong =
     files.length > 0 && !(await fitsWindow(member, [...(await readAttachments(member)), request]));
-  if (isTooLong && plan.action !== 'ask' && plan.action !== 'each' && facts.team.vote === undefined) {
+  const hasParts = seat.space.view().requirements.some(({ state }) => state === 'met');
+  if (isTooLong && hasParts && plan.action !== 'each') plan = { ...plan, isFromParts: true };
+  else if (isTooLong && plan.action !== 'ask' && plan.action !== 'each' && facts.team.vote === undefined) {
     const passages = plan.action === 'split' ? undefined : await searchLongFiles(member);
     plan = {
       ...plan,
@@ -279,7 +288,10 @@ async function answerByVote(member: Member, plan: TeamPlan, signal: AbortSignal)
       ? [gap('A decision', 'the vote was undecided; this is the most frequent answer')]
       : []),
   ];
-  if (member.seat.space.view().files.length > 0 && !(await fitsWindow(member, await readAttachments(member))))
+  if (
+    member.seat.space.view().files.length > 0 &&
+    !(await fitsWindow(member, await describeAttachments(member)))
+  )
     gaps.push(gap('Reading all of the files', 'they exceed the context window'));
   const { label, evidence } = winner ?? options[0]!;
   const lines = evidence[0]!.text.trim().split('\n');

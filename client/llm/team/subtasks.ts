@@ -7,14 +7,14 @@ import type { Did } from '../../../protocol/brand.ts';
 import { didField } from '../../../protocol/contract-net/bodies.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { runningIntentions } from '../../../protocol/job/roles.ts';
-import type { Subtask } from '../../../protocol/job/team.ts';
+import { type Subtask, teamAnswer } from '../../../protocol/job/team.ts';
 import { openMemory } from '../../graph/index.ts';
 import { BudgetUsedUp, errorTextOf, type Situation } from '../../job/index.ts';
 import { callForProposals, serveContracts } from '../../work/index.ts';
 import { lineAfter, signalWords, textOf } from '../job-prompt.ts';
 import { sameMeaningMin } from '../part-order.ts';
 import type { Block } from '../prompt.ts';
-import { readAttachments } from './attachments.ts';
+import { describeAttachments } from './attachments.ts';
 import {
   contextOf,
   findResult,
@@ -212,13 +212,16 @@ export async function recordClaim(
 
 async function describeSubtask(member: Member, { kind, task }: Order): Promise<readonly Block[]> {
   const { plan, passages = [] } = teamOf(member);
-  const earlier = task.after.map((id) => {
+  const parts = member.seat.space
+    .view()
+    .requirements.filter(({ id }) => id !== teamAnswer.id && findResult(member, id));
+  const earlier = [...parts.map(({ id }) => id), ...task.after].map((id) => {
     const { author, content } = findResult(member, id)!;
     return { label: `result of ${nameOf(member, author)}`, text: textOf(content) };
   });
   const material = [
     ...describeBackground(member),
-    ...(plan?.action === 'each' ? [] : await readAttachments(member)),
+    ...(await describeAttachments(member)),
     ...(await describeOwnDocuments(member, task.text)),
     ...(kind === 'gather' ? [] : describeEvidence(passages)),
     ...earlier,

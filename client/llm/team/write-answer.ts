@@ -7,7 +7,7 @@ import type { FileReference } from '../../../protocol/messages.ts';
 import { readableText } from '../../answer/index.ts';
 import type { Action } from '../../job/index.ts';
 import type { Block } from '../prompt.ts';
-import { readAttachments } from './attachments.ts';
+import { describeAttachments } from './attachments.ts';
 import { extractFiles } from './files.ts';
 import { type Member, teamOf } from './member.ts';
 import {
@@ -68,7 +68,7 @@ export async function describeAnswerTask(
   ];
   return [
     ...describeBackground(member),
-    ...(plan?.action === 'each' || plan?.passages !== undefined ? [] : await readAttachments(member)),
+    ...(await describeAttachments(member)),
     ...(await describeOwnDocuments(member, member.seat.space.view().goal)),
     ...describeEvidence(evidence),
     ...describeConstraints(member),
