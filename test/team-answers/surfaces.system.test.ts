@@ -217,3 +217,11 @@ test('eval compares strategies, and replays them without the model', async () =>
   expect(await evaluate('--replay', 'calls.jsonl')).toEqual(recorded);
   expect(shop.server.calls).toHaveLength(length);
 });
+
+test('the demo votes with a local model, and cites passages without one', async () => {
+  const demo = (urls: string) =>
+    shop.ampmesh(['demo', 'team', '--once', '--nodes', '1'], { env: { AMPMESH_MODEL_URLS: urls } }).ended;
+  const { stdout, stderr } = await demo(shop.server.url);
+  expect(stdout, stderr).toMatch(/use the local model.* bids: .*calls a vote of 3.*Complete/s);
+  expect((await demo('')).stdout).toMatch(/ollama pull.*30 vacation days.*Source: handbook: leave.md/s);
+});
