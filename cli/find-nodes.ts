@@ -84,14 +84,17 @@ export function nodesOfProject(running: readonly LocalNode[], here: string): rea
     : fail('Nodes of several projects run, and none was started in this folder.');
 }
 
-/** While any node starts, it may be the one that is meant: unless one of that name, or of this folder, runs already. */
+/**
+ * Waits while a node is starting, because it may be the intended one. It does not wait if a matching node already runs.
+ */
 function waitForStartingNode(named: string | undefined): void {
   const names = named?.split(',').map((one) => one.trim());
   const isMeant = (node: LocalNode) => names?.includes(node.name) ?? node.folder === process.cwd();
   const isStarting = () => listStarting().some(isAlive);
   const mustWait = () => isStarting() && !listLocalNodes().some(isMeant);
   const pause = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
-  // A node that the line before this command started may not have said so yet. Counted from this command's start.
+  // A node started by the previous shell command may not have registered yet. The grace period counts from this
+  // command's start.
   const graceMs = existsSync('ampmesh.yaml') ? 4_000 : 1_500;
   const isByName = names?.every((name) => originOf(name) === undefined) === true;
   const isMissing = () => (isByName ? !listLocalNodes().some(isMeant) : listLocalNodes().length === 0);

@@ -1,4 +1,4 @@
-/** The key of whoever sits at this machine. Jobs belong to it; copied to another machine, it opens them there. */
+/** The local user's key, which owns their jobs. Copy it to another machine to access the jobs there. */
 import { existsSync, linkSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';

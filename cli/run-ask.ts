@@ -38,7 +38,7 @@ export interface AskCommandInit {
   readonly columns?: number | undefined;
   /** Ends the job early: what there is by then is delivered. */
   readonly signal?: AbortSignal;
-  /** Each part must be judged by another agent of the trade. */
+  /** Requires each part to be reviewed by another agent of the same domain. */
   readonly review?: boolean;
   /** What calls to models may use, over all agents. */
   readonly budget?: Spending;
@@ -51,10 +51,7 @@ export interface AskCommandInit {
   readonly recall?: RecallChoice;
 }
 
-/**
- * On a busy machine everybody is late, the agents too: they get so many times as long to offer as joining took.
- * Judgement: where that takes a second, the first offer comes after several.
- */
+/** Offer timeouts scale with the time that joining took, because on a busy machine the agents are slow too. */
 const tolerance = { firstOffer: 20, otherOffers: 5, joinedMsMax: 3_000 } as const;
 /** As `ask` has them. */
 const offerMs = { first: 5_000, others: 700 } as const;

@@ -1,6 +1,6 @@
 /**
- * The one way to a terminal. Whatever an agent, a file or another node wrote is text here: it moves no cursor, hides
- * nothing, and begins no line of its own. A string is one line; `block`, `table` and their like make more of them.
+ * All terminal output goes through this file. Untrusted text is escaped, so that it cannot move the cursor, hide
+ * content or start a line. A string is one line; use `block`, `table` and similar for more.
  */
 import wrapAnsi from 'wrap-ansi';
 import { escapeHidden, printable, printableJson, printableRow } from '../protocol/printable.ts';

@@ -1,4 +1,6 @@
-/** A job's timeline for people: who heard, who offered, who stayed silent, who built on whom. */
+/**
+ * Renders a job's timeline: which agents received the request, which offered, and which contributions built on which.
+ */
 import { printableLine } from '../client/index.ts';
 import type { MeshEvent } from '../node/runtime/core/index.ts';
 import { block, coloured, type Line } from './screen.ts';

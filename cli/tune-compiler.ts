@@ -1,6 +1,7 @@
 /**
- * A letter passes through hundreds of small functions, each once. V8 is set for few hot loops: left alone, it runs a
- * node's first thousands of letters on slow code, while the one helper thread is busy with the dearest compiler.
+ * Tunes V8 for message handling, which calls hundreds of small functions once each. V8's defaults suit a few hot loops:
+ * a node's first thousands of messages would run unoptimized while the single helper thread is busy with the most
+ * expensive compiler.
  */
 import { setFlagsFromString } from 'node:v8';
 
@@ -13,9 +14,9 @@ const compilerFlags = [
 ];
 
 /**
- * Have the quick compiler (Maglev) begin sooner and the thorough one later, for the whole process. Call it after the
- * start, since cached code is only taken under the flags that it was made with. Another V8, whose flags may differ,
- * is left alone, and so is one whose compilers the operator has set.
+ * Makes the fast compiler (Maglev) start sooner and the optimizing one later. Call it after startup, because the code
+ * cache is valid only under the flags it was built with. Does nothing on other V8 versions, or if the operator has set
+ * compiler flags.
  */
 export function tuneCompiler(): void {
   const hasMaglev = Boolean(Reflect.get(process.config.variables, 'v8_enable_maglev'));

@@ -1,6 +1,6 @@
 /**
- * What npm runs around packing: `npm pack`, `npm publish` and `npm install git+…` build, and the package's exports lead
- * to what was built, since Node strips no types below `node_modules`. In a clone they lead to the source.
+ * The npm pack hooks. `npm pack`, `npm publish` and `npm install git+…` build the package and point its exports at the
+ * build, because Node.js does not strip types inside `node_modules`. In a clone, the exports point at the source.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** A running job for whoever asked: who took it, what they said, and what is still open when it gets quiet. */
+/** The progress timeline of a running job: who joined, what they posted, and what is still open when it goes quiet. */
 
 import { firstParagraph } from '../client/answer/index.ts';
 import { printableLine, readableText, readableTitle, type Space } from '../client/index.ts';
@@ -15,7 +15,7 @@ export interface JobTimelineInit {
 
 const saidCharsMax = 160;
 
-/** Tell what happens in the job's space until the answer is called. */
+/** Reports the events of a job's space. Returns a function that stops reporting. */
 export function followJob({ space, say, quietMs = 10_000 }: JobTimelineInit): () => void {
   const names = new Map<string, string>();
   const told = new Set<string>();

@@ -1,4 +1,4 @@
-/** What the node tells its page. `server/` writes it and `browser/` reads it; both are always of one release. */
+/** The types of the web UI's API. The server and the browser code are always from the same release. */
 import type { JobHead, JobNote, Spent } from '../node/observability/index.ts';
 import type { Right } from '../node/permissions/index.ts';
 import type { PendingApproval } from '../node/runtime/decisions/index.ts';
@@ -39,7 +39,7 @@ export interface Attention {
   readonly level: 'fault' | 'warning';
   readonly what: string;
   readonly todo: string;
-  /** A place of the page. */
+  /** A link target within the web UI. */
   readonly to?: string;
 }
 

@@ -1,4 +1,4 @@
-/** A2A's parts and the mesh's content, each as the other. */
+/** Converts between A2A parts and mesh content. */
 import type { Part } from '@a2a-js/sdk';
 import type { TeamContent } from '../../client/connection/index.ts';
 import type { FileReference } from '../../protocol/messages.ts';
@@ -7,12 +7,15 @@ export function partOfContent(content: TeamContent): object {
   return typeof content === 'string' ? { text: content } : { data: content };
 }
 
-/** The caller fetches it from the node, with its token. */
+/** Converts a file to a URL part, which the caller fetches from the node with its token. */
 export function partOfFile({ sha256, name, mediaType }: FileReference, origin: string, from: string): object {
   return { url: `${origin}/blobs/${sha256}?from=${from}`, filename: name, mediaType };
 }
 
-/** All but the bytes of files. One object stays data; else all is one text. An address is passed on, never fetched. */
+/**
+ * Converts all parts except file bytes. A single object stays structured; anything else is joined into one text. URLs
+ * are passed on and never fetched.
+ */
 export function contentOfParts(parts: readonly Part[]): TeamContent {
   const values: unknown[] = parts.flatMap(({ content }) =>
     content === undefined || content.$case === 'raw' ? [] : [content.value],

@@ -1,4 +1,7 @@
-/** An outside A2A agent as a worker: its card's skills are its capabilities, and each task is a task there. */
+/**
+ * Wraps an external A2A agent as a worker. The skills of its agent card become capabilities, and each task is forwarded
+ * to it.
+ */
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -27,12 +30,12 @@ import type { AgentSeat } from '../host/agent-kind.ts';
 import { contentOfParts, partOfContent } from './a2a-parts.ts';
 import type { OutsideTask, OutsideWorker } from './member-kind.ts';
 
-/** For a card or a cancellation. Judgement. */
+/** Timeout for fetching an agent card or cancelling a task. */
 const answerMsMax = 10_000;
 const pollMs = { first: 100, max: 3_000 };
-/** Files travel inside the message. Judgement. */
+/** Total size limit of a task's files, which are sent inline. */
 const filesBytesMax = 16 * 2 ** 20;
-/** What a node takes of one agent. */
+/** The node's limit of capabilities per agent. */
 const skillsMax = 64;
 
 /** @throws AmpError AMP-2205 when no card can be read */
@@ -42,7 +45,7 @@ export async function openA2aWorker(address: string, tokenFile: string | undefin
     const token = tokenFile === undefined ? undefined : readSavedText(tokenFile).trim();
     const fetchImpl: typeof fetch = (url, init) => {
       const headers = new Headers(init?.headers);
-      // A card may name any address; the token is for the one that the user named.
+      // A card may point to any origin, so send the token only to the one that the user gave.
       if (token !== undefined && new URL(String(url)).origin === origin)
         headers.set('authorization', `Bearer ${token}`);
       return fetch(url, { ...init, headers, signal: init?.signal ?? AbortSignal.timeout(answerMsMax) });
@@ -75,7 +78,7 @@ export async function openA2aWorker(address: string, tokenFile: string | undefin
   }
 }
 
-/** Asks for the task's state again and again: every agent can answer that, and no connection has to last. */
+/** Sends a task and polls its state. Polling works with every A2A agent and needs no long-lived connection. */
 async function sendTask(
   client: Client,
   { work, files }: OutsideTask,

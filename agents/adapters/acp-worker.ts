@@ -19,13 +19,13 @@ import type { OutsideTask, OutsideWorker } from './member-kind.ts';
 import { startMemberProcess } from './member-process.ts';
 import { findRepository, makeWorkCopy } from './working-copy.ts';
 
-/** Judgement: `npx` may have to fetch the agent first. */
+/** Startup timeout. It is long because `npx` may have to download the agent first. */
 const greetingMsMax = 60_000;
 /** With the grace period before SIGKILL, a cancelled agent is gone within 3 s. */
 const cancelMs = 500;
-/** Judgement; a longer patch comes as a file only. */
+/** Larger patches are returned only as a file. */
 const inlineBytesMax = 2 ** 20;
-/** What a person is asked to allow must be shown whole. Judgement: half of a message. */
+/** Longest permission request, about half the message size limit. An approver must see it in full. */
 const questionCharsMax = 30_000;
 
 /** Starts the agent once, so that a wrong command is noticed now. @throws AmpError AMP-2205 */
@@ -151,7 +151,10 @@ function promptOf({ text, work, files }: OutsideTask, { agent }: AgentSeat): acp
   return [{ type: 'text', text: lines.join('\n') }, ...links];
 }
 
-/** A yes counts for this one call: "always" would outlive the task in the coding agent's own settings. */
+/**
+ * Asks a person for permission. Approval covers this call only, because "always" would persist in the coding agent's
+ * settings.
+ */
 async function askPermission(
   { toolCall, options }: acp.RequestPermissionRequest,
   { work, text }: OutsideTask,

@@ -1,4 +1,4 @@
-/** The flags of `ampmesh agent run` that make a program of the user's a member. */
+/** The flags of `ampmesh agent run` that turn a user's program into a mesh worker. */
 
 import { fitMin } from '../../client/work/index.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -1,4 +1,7 @@
-/** What all outside programs share as members: they offer where they fit, and get each task with a folder of its own. */
+/**
+ * Common behaviour of external programs as workers: they offer for matching requests, and get a temporary folder for
+ * each task.
+ */
 import { reasonOf, sendOrReport, type TeamContent } from '../../client/connection/index.ts';
 import {
   findOwnSkills,
@@ -16,7 +19,7 @@ import { type TaskFolder, withTaskFolder } from './task-folder.ts';
 
 export interface OutsideWorker {
   readonly name: string;
-  /** What it says of itself, where it does. */
+  /** The capabilities that the program declares, if any. */
   readonly can?: readonly string[];
   /** Tasks at once. */
   readonly concurrencyMax: number;

@@ -1,9 +1,9 @@
-/** A command's version follows its script, so that askers take no remembered answer from before an edit. */
+/** Derives a command's version from its script, so that cached answers from before an edit are not reused. */
 import { hash } from 'node:crypto';
 import { existsSync, statSync, unwatchFile, watchFile } from 'node:fs';
 import type { AgentKind } from '../host/agent-kind.ts';
 
-/** Judgement: less than it takes to save a file and start a command. */
+/** Polling interval, shorter than the time it takes to save a file and run a command. */
 const lookMs = 250;
 
 /** The command is started for each task, so an edit counts at once, without a restart. */
@@ -34,7 +34,7 @@ export function followScript(kind: AgentKind, command: readonly string[]): Agent
   };
 }
 
-/** The first file that is named, past an interpreter. A later one may be a log, which changes with each task. */
+/** The first file argument after any interpreter. Later ones may be logs that change with every task. */
 function findScript(command: readonly string[]): string | undefined {
   const interpreter = /(^|[\\/])(env|(ba|z|da)?sh|node|deno|bun|python[\d.]*|ruby|perl|php)(\.exe)?$/;
   return command.find((word) => !interpreter.test(word) && existsSync(word) && statSync(word).isFile());

@@ -25,7 +25,8 @@ export async function findRepository(folder: string): Promise<string> {
 
 export async function makeWorkCopy(repository: string, folder: string) {
   const [path, reference] = [join(folder, 'work'), join(folder, 'reference.git')];
-  // The copy comes from a second one: a push from it lands there, and its own `.git` need not be trusted for the patch.
+  // Clone through a bare copy, so that a push cannot reach the real repository and the patch need not trust the working
+  // copy's `.git`.
   await git('clone', '--quiet', '--shared', '--bare', repository, reference);
   await git('clone', '--quiet', '--shared', reference, path);
   const compare = (...args: string[]) =>

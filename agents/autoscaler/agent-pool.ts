@@ -1,4 +1,4 @@
-/** The agents of one file on this machine: their processes, their restarts, and the trial of a new version. */
+/** The pool of local agent processes for one agent file. It handles restarts and the canary trial of a new version. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { dirname, extname } from 'node:path';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
@@ -40,7 +40,10 @@ export class KindPool {
   readonly #instances = new Set<Instance>();
   #inUse: Version;
   #onTrial: Version | undefined;
-  /** When the last agent here has crashed: until when it was at work. It comes back unless it would be idle by then. */
+  /**
+   * The last activity of the pool's last agent, if it crashed. It is restarted unless it would have been stopped as
+   * idle by now.
+   */
   #crashedAtMs: number | undefined;
   /** The version that was rolled back; it is not tried again. */
   refused: string | undefined;
@@ -54,7 +57,7 @@ export class KindPool {
     return this.#inUse.file;
   }
 
-  /** The newest word on bounds holds at once, also while its version is on trial. */
+  /** The newest scaling settings. They apply immediately, even while their version is on trial. */
   get serve(): ScalingFile['serve'] {
     return (this.#onTrial ?? this.#inUse).file.serve;
   }
@@ -94,7 +97,7 @@ export class KindPool {
     this.#tellShares();
   }
 
-  /** Judge the version on trial, and keep one agent of it beside those in use. */
+  /** Evaluates the trial version, and keeps one agent of it running next to the current version. */
   look(): void {
     this.#judge();
     const trial = this.#onTrial;
@@ -143,7 +146,7 @@ export class KindPool {
     );
   }
 
-  /** Those that count against the bounds: one on trial does only when it is alone. */
+  /** The instances that count towards the limits. A trial instance counts only if it is the only one. */
   get #serving(): readonly Instance[] {
     const inUse = this.#listOf(this.#inUse);
     return inUse.length > 0 ? inUse : this.#listOf(this.#onTrial);
@@ -166,7 +169,7 @@ export class KindPool {
   #judge(): void {
     const [old, trial] = [this.#inUse, this.#onTrial];
     if (trial === undefined) return;
-    // A version that never worked is nothing to go back to.
+    // Do not roll back to a version that never worked.
     const verdict =
       old.done === 0 && old.failed > 0 ? 'good' : judgeVersion(old, trial, trial.file.serve.trial);
     if (verdict === undefined) return;

@@ -1,4 +1,4 @@
-/** What this machine has, measured, and whether one more agent fits beside what is reserved. */
+/** Measures this host's resources, and decides whether another agent fits. */
 import { execFile } from 'node:child_process';
 import { availableParallelism, loadavg, totalmem } from 'node:os';
 import { promisify } from 'node:util';
@@ -23,7 +23,7 @@ export interface HostCapacity extends Pick<MachineResources, 'models' | 'tools'>
 const answerMs = 30_000;
 const mib = 2 ** 20;
 
-/** Models and tools are the node's word; so is GPU memory where `nvidia-smi` says nothing. */
+/** Measures the host. Models and tools come from the node, as does GPU memory if `nvidia-smi` is unavailable. */
 export async function measureMachine(node: NodeAccess): Promise<HostCapacity> {
   const [{ has }, gpu] = await Promise.all([
     readView<{ has: MachineResources }>(node, '/resources', { signal: AbortSignal.timeout(answerMs) }).catch(
@@ -59,7 +59,9 @@ async function measureGpu(): Promise<Measured | undefined> {
   return cards.length === 0 ? undefined : { total: sum(1), free: sum(2) };
 }
 
-/** `running` has one file for each agent here. A busy processor makes a machine the last choice, but never unfit. */
+/**
+ * Computes the free capacity, given one file per running agent. High CPU load ranks a host last but never excludes it.
+ */
 export function findCapacity(
   machine: HostCapacity,
   running: readonly ScalingFile[],

@@ -1,4 +1,4 @@
-/** What a supplier and the process of one of its agents say to each other. */
+/** The IPC messages between the autoscaler and a managed agent's process. */
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import type { ScalingFile } from './scaling-file.ts';
 
@@ -11,9 +11,9 @@ export type AutoscalerCommand =
     }
   /** Be found by this share of the searches. */
   | { readonly do: 'share'; readonly share: number }
-  /** Answer a call for help that was made before the agent was there. */
+  /** Offer for a request that was broadcast before the agent started. */
   | { readonly do: 'offer'; readonly to: string; readonly parent: string }
-  /** Be found no more, finish, and end. */
+  /** Withdraw the capabilities, finish running work, and exit. */
   | { readonly do: 'drain' };
 
 export interface SuppliedNews {

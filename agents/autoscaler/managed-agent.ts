@@ -1,4 +1,4 @@
-/** The process of one supplied agent. It tells its supplier what work it holds and how each ended, and ends with it. */
+/** The process of one managed agent. It reports its open work and outcomes to the autoscaler, and exits with it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent, CapabilityAnnouncement } from '../../client/connection/index.ts';
 import { fitMin } from '../../client/work/index.ts';
@@ -7,9 +7,9 @@ import { runKind } from '../host/run-kind.ts';
 import type { AutoscalerCommand, SuppliedNews } from './managed-agent-messages.ts';
 import type { ScalingFile } from './scaling-file.ts';
 
-/** Who found the agent just before it withdrew may still give it work for so long. Judgement. */
+/** Grace period for tasks from requesters that found the agent just before it withdrew. */
 const drainMs = 2_000;
-/** Work of which nothing was heard for so long has lost its asker. Judgement. */
+/** Work without any message for this long is assumed to be abandoned. */
 const forgottenMs = 3_600_000;
 
 const stop = new AbortController();
@@ -19,7 +19,7 @@ const joined = Promise.withResolvers<{
   agent: Agent;
   describe(share: number): readonly CapabilityAnnouncement[];
 }>();
-/** Tasks and spaces, each with when it was last heard of. */
+/** Open tasks and spaces, with the time of their last message. */
 const open = new Map<string, number>();
 
 process.on('message', (order: AutoscalerCommand) => {
@@ -40,7 +40,10 @@ function fail(error: Error): void {
   process.send?.({ warning: error.message }, () => process.exit(1));
 }
 
-/** A node with a sentence model takes a while over a new capability, and wakes the agent for nothing before. */
+/**
+ * Waits until the node lists the agent's capabilities. With an embedding model this takes a while, and no broadcast
+ * reaches the agent before.
+ */
 async function untilAnnounced(agent: Agent): Promise<void> {
   for (; agent.capabilities.length > 0; await sleep(100)) {
     const { items } = await agent.query('agents', undefined, { agents: [agent.did] });

@@ -1,10 +1,13 @@
-/** What a supplier decides, as pure functions. All suppliers hear the same stocks, so they agree without a leader. */
+/**
+ * The autoscaler's decisions, as pure functions. All autoscalers receive the same status reports, so they agree without
+ * a leader.
+ */
 import * as z from 'zod';
 import { compareText } from '../../protocol/bytes.ts';
 import * as f from '../../protocol/message-fields.ts';
 import type { ScalingFile } from './scaling-file.ts';
 
-/** What one machine says of one kind of agent. */
+/** One host's status report for one kind of agent. */
 export const stockSchema = z.object({
   name: z.string(),
   running: f.count,
@@ -26,7 +29,10 @@ export interface ScalingFacts {
   readonly queued: number;
 }
 
-/** `place`: one more is wanted, and so many machines are better placed to start it. */
+/**
+ * Plans scaling. `place` is set if another agent is needed, and is the number of hosts that are better placed to start
+ * it.
+ */
 export function planScaling({ self, stocks, serve, isNeeded, queued }: ScalingFacts): {
   place?: number;
   stop?: 'idle' | 'any';
@@ -55,9 +61,12 @@ export interface VersionTally {
   failed: number;
 }
 
-/** So unlikely must its failures be, were it as good as the old one. Small, since it is asked after each task. Judgement. */
+/**
+ * Significance level for deciding that a new version fails more than the old one. It is small because the test is
+ * repeated after every task.
+ */
 const chanceMax = 0.005;
-/** Any version is allowed to fail so often. */
+/** The failure rate that is tolerated in any version. */
 const failureShareMin = 0.05;
 
 export function judgeVersion(

@@ -1,4 +1,7 @@
-/** `ampmesh agent serve`: one machine's supplier. It tells the others what it runs and has room for, and does its share. */
+/**
+ * `ampmesh agent serve`: the autoscaler of one host. It publishes its running agents and free capacity, and starts or
+ * stops its share.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import { connectAgent, createAgentKey, openTopic, reasonOf } from '../../client/connection/index.ts';
@@ -19,7 +22,7 @@ export interface AutoscalerInit {
 }
 
 const everyMs = { look: 200, read: 1_000, measure: 5_000, tell: 5_000 } as const;
-/** A supplier that was not heard for so long is gone, and its agents with it. */
+/** An autoscaler that has been silent this long is considered gone, along with its agents. */
 const goneMs = 16_000;
 /** Each machine that is better placed has so long to start an agent. */
 const turnMs = 3_000;
@@ -57,7 +60,7 @@ export async function runAutoscaler({ folder, nodes, signal, note }: AutoscalerI
   const others = new Map<string, { readonly atMs: number; readonly stocks: readonly Stock[] }>();
   const queued = new WeakMap<KindPool, number>();
   const shortSinceMs = new WeakMap<KindPool, number>();
-  // Others say what they run before this one starts anything.
+  // Wait for the other hosts' reports before starting anything.
   const actFromMs = new WeakMap(served.pools.map((pool) => [pool, Date.now() + everyMs.read]));
   let told = { text: '', atMs: 0 };
   let lastProblem = '';

@@ -1,4 +1,4 @@
-/** A file of the served folder: an agent with a model, or a command; either may say how it is to be supplied. */
+/** Reads a file of the served folder: an LLM agent or a command, with optional scaling settings. */
 import { createHash } from 'node:crypto';
 import { parse as parsePath } from 'node:path';
 import * as z from 'zod';

@@ -1,4 +1,7 @@
-/** Hears calls for help that a file of the folder would meet, and tells the asker what comes of it. */
+/**
+ * Detects broadcast requests that an agent of the served folder could meet, and notifies the requester while that agent
+ * starts.
+ */
 import type { Agent, DeliveredOf } from '../../client/connection/index.ts';
 import { fitMin } from '../../client/work/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
@@ -17,9 +20,9 @@ export interface UnmetNeedsInit {
 
 type Call = DeliveredOf<'broadcast'>;
 
-/** How long an agent may take to start, how long one word to its asker holds, and the wait for its offer. Judgement. */
+/** Time limits: for an agent to start, for the validity of a notice to the requester, and for the agent's offer. */
 const waitMs = { start: 300_000, word: 40_000, offerMin: 3_000, offerMax: 20_000, last: 1_000 } as const;
-/** A running agent whose words are as near as this to a file's does the same. Judgement. */
+/** A running agent whose capability is at least this similar to a file's counts as equivalent. */
 const sameMin = 0.8;
 const needsMax = 256;
 
@@ -69,7 +72,7 @@ export class UnmetNeeds {
     const { findObstacle, isElsewhere } = this.#init;
     for (const [call, { ready, atMs, forMs }] of this.#repeated) {
       const haveSpoken = ready.every((pool) => pool.hasSpokenSince(atMs));
-      // From here on the asker waits by the agents' own words.
+      // From now on, the agents' own messages keep the requester waiting.
       if (haveSpoken) this.#say(call, { forMs: waitMs.last });
       if (haveSpoken || Date.now() > atMs + forMs) this.#repeated.delete(call);
     }

@@ -16,7 +16,10 @@ const names = (modules: readonly WorkModule[]): readonly string[] => modules.map
 
 /** Who is started for which demonstration. */
 export const teams = {
-  /** "What stands out in this data?": fifteen, one of whom only answers concrete questions, and one of another trade who stays silent. */
+  /**
+   * "What stands out in this data?": fifteen agents. One answers only concrete questions, and one from another domain
+   * does not offer.
+   */
   data: [...names(workModules), 'translator'],
   /** "Build me a SaaS app …": six who offer, nine who stay silent. */
   saas: [...names(experts), ...names(otherDomains)],

@@ -1,4 +1,4 @@
-/** Draws what others found. */
+/** Starts the agent that draws charts of other agents' findings. */
 import { runAgents } from './start-agent.ts';
 import { charts } from './work/index.ts';
 

@@ -1,8 +1,8 @@
 /**
- * Puts a piece of work on the mesh: makes the client's `Expert` out of a pure `WorkModule`.
+ * Adapts a pure `WorkModule` to the client's `Expert` interface.
  *
- * It looks at the job whenever something changed and decides for itself: begin, wait a little for what it would build
- * on, doubt what another said, do its own part again because the ground moved. Nobody tells it when.
+ * On every change of the job, the expert decides for itself whether to start, wait for inputs, raise a concern about
+ * another's work, or revise its own part.
  */
 import type { Action, Expert, Intent, Offer, Situation, Verdict } from '../../client/index.ts';
 import { listGivenUp } from '../../protocol/job/coordination.ts';
@@ -25,32 +25,32 @@ export interface ModuleExpertInit {
   readonly pace?: number;
   /** Instead of the declared work time, ms. */
   readonly workMs?: number;
-  /** How long to wait for what one would build on, ms without any news. @default 2,000 */
+  /** How long to wait for optional inputs while the job is idle, ms. @default 2,000 */
   readonly patienceMs?: number;
 }
 
-/** What modules that look inside see of a file before they offer (judgement: most tables whole, read in a tenth of a second). */
+/** Bytes of a file that a module may inspect before offering. This covers most tables and takes about 0.1 s to read. */
 const insideBytes = 1024 * 1024;
 
 /** What one agent remembers of one job. */
 interface JobMemory {
-  /** The last own contribution as it was to be said, and what it was to take the place of. */
+  /** The fingerprint of the last contribution submitted, and the contribution that it replaced. */
   said: { readonly fingerprint: string; readonly instead: string | undefined };
   /** What it thinks of others' contributions, by id; `null` for no doubt. */
   readonly doubts: Map<string, Promise<Concern | null>>;
   readonly raised: Set<string>;
   readonly concerns: Concern[];
-  /** What it builds on was awaited in vain: go on with what is there. */
+  /** True after waiting for inputs has timed out, so that work proceeds without them. */
   isImpatient: boolean;
 }
 
 /** Doing one's part again takes this share of the first time (judgement). */
 export const revisionShare = 0.04;
 
-/** After this long without a look the job is looked at anyhow, ms (judgement). */
+/** The job is re-evaluated at least this often, ms. */
 const lookAgainMs = 700;
 
-/** What one contribution is made from, at most; a message refers to as many. */
+/** Most inputs of one contribution, equal to the reference limit of a message. */
 const groundMax = 64;
 
 /** Jobs remembered at once; the oldest is forgotten first. */
@@ -80,17 +80,17 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   async function contribute(situation: Situation): Promise<readonly Action[]> {
     const memory = memoryOf(situation);
     keeper ??= createKeeper(situation.agent);
-    // Before any thinking, so that the files live on more nodes than the asker's.
+    // Fetch the files first, so that they are replicated beyond the requester's node.
     await readAttachments(situation);
     const doubts = await doubtOthers(situation, memory);
-    // A doubt is said at once; one's own part waits for the next look.
+    // Raise concerns immediately. The agent's own part waits for the next evaluation.
     return doubts.length > 0 ? doubts : ownPart(situation, memory);
   }
 
   /** Own part: once there is enough to begin, and again when what it rests on has changed. */
   async function ownPart(situation: Situation, memory: JobMemory): Promise<readonly Action[]> {
     const mine = mineOf(situation);
-    // Another of the same trade was first: this one is in reserve.
+    // Another agent of the same domain was first, so this one stays in reserve.
     if (mine === undefined && isDoneByAnother(situation)) return [];
     const missing = missingOf(situation, module.needs ?? []);
     await situation.sayBlocked([module.kind], missing);
@@ -101,7 +101,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     const awaited = isDraft ? [] : awaitedOf(situation);
     if (awaited.length > 0 && !memory.isImpatient) {
       memory.isImpatient = await isInVain(situation, awaited);
-      // Fresh eyes: the view of this look is old by now.
+      // Re-evaluate, because the view is stale after waiting.
       if (!memory.isImpatient) return lookAgain(situation);
     }
     memory.isImpatient = false;
@@ -119,7 +119,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     return [];
   }
 
-  /** Waits for news; true when there is none and nobody has said that it is at what is awaited. */
+  /** Waits for activity. Returns true if there is none and no member has announced work on the awaited parts. */
   async function isInVain(situation: Situation, awaited: readonly string[]): Promise<boolean> {
     for (;;) {
       if (await awaitNews(situation, timeoutMs)) return false;
@@ -170,7 +170,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     return [parent === undefined ? { ...body, type: 'proposal' } : { ...body, type: 'build_on', parent }];
   }
 
-  /** The agent may have other trades: this is what it contributed in this one. */
+  /** This agent's latest contribution of this module's kind. The agent may run other modules too. */
   function mineOf(situation: Situation): JobContribution | undefined {
     return situation.mine.findLast((one) => kindOf(one) === module.kind);
   }
@@ -182,7 +182,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     );
   }
 
-  /** What stands that this module needs, builds on or heeds. */
+  /** The current contributions that this module uses as input. */
   function groundOf(situation: Situation): JobContribution[] {
     const kinds = [...(module.needs ?? []), ...module.buildsOn, ...(module.heeds ?? [])];
     return situation.standing
@@ -190,7 +190,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
       .slice(-groundMax);
   }
 
-  /** Made from all of it, or confirmed since. */
+  /** Whether a contribution was built from all these inputs, or has been confirmed since. */
   function knowsAll(situation: Situation, mine: JobContribution, used: readonly JobContribution[]): boolean {
     const confirmed = situation.view.confirmations
       .filter((one) => one.author === situation.self && one.contribution === mine.id)
@@ -199,7 +199,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     return used.every((one) => known.has(one.id));
   }
 
-  /** What it would build on, the team has promised and not given up, and is still to come. */
+  /** Optional inputs that the team has promised and not yet delivered or abandoned. */
   function awaitedOf(situation: Situation): string[] {
     const givenUp = listGivenUp(situation.view);
     const promised = situation.view.requirements
@@ -248,7 +248,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     return doubts;
   }
 
-  /** Thought through once per contribution. */
+  /** Reviews a contribution once and caches the result. */
   function doubt(one: JobContribution, situation: Situation, memory: JobMemory): Promise<Concern | null> {
     const known = memory.doubts.get(one.id) ?? doubtOnce(one, situation);
     memory.doubts.set(one.id, known);
@@ -298,7 +298,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
       ? {}
       : {
           async review(one: JobContribution, situation: Situation): Promise<Verdict | undefined> {
-            // Only what this trade can judge.
+            // Review only the kinds that this module understands.
             if (!(module.reviews ?? []).includes(kindOf(one))) return undefined;
             return (await doubt(one, situation, memoryOf(situation))) === null
               ? { verdict: 'accept' }

@@ -1,6 +1,6 @@
 /**
- * Files outlive the node that they were first kept at: an agent keeps what it made again wherever it re-attaches, and
- * fetches what it was given before it begins to think.
+ * Replicates job files so that they survive a node loss. An agent uploads its own files again after each reattachment,
+ * and fetches its inputs before working.
  */
 import type { Agent, Situation } from '../../client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -13,7 +13,7 @@ import { readCorrections } from './work/table/corrections.ts';
 import { tableBytesMax } from './work/table/table.ts';
 import type { GivenFile, OutputFile } from './work/work.ts';
 
-/** Own files remembered for keeping again; the oldest are let go first (judgement). */
+/** Total size of own files retained for re-upload. The oldest are evicted first. */
 const keptBytesMax = 64 * 1024 * 1024;
 /** Files of one ask that are fetched (judgement). */
 const filesMax = 32;
@@ -21,11 +21,11 @@ const retryMs = 1_000;
 const triesMax = 10;
 
 export interface FileKeeper {
-  /** Keep a file at the agent's node, now and after each re-attachment. */
+  /** Uploads a file to the agent's node, now and after each reattachment. */
   keep: Situation['keep'];
 }
 
-/** The keeper of one agent's own files. */
+/** Creates the replicator for one agent's files. */
 export function createKeeper(agent: Pick<Agent, 'blobs' | 'on'>): FileKeeper {
   const kept: OutputFile[] = [];
   let bytesKept = 0;
@@ -44,9 +44,8 @@ export function createKeeper(agent: Pick<Agent, 'blobs' | 'on'>): FileKeeper {
 }
 
 /**
- * The files of the job. A node that held one may just have died: whoever else has it, or its owner elsewhere, is asked
- * again for a while.
- * @throws AmpError AMP-1334 when nobody has it.
+ * Fetches the job's files, retrying for a while in case a node that held one has just failed.
+ * @throws AmpError AMP-1334 if no node has a file.
  */
 export async function readAttachments(
   situation: Pick<Situation, 'view' | 'read' | 'signal' | 'agent'>,
@@ -83,7 +82,7 @@ async function readAttachment(
   return { ...(await attachment), name };
 }
 
-/** Of a table what can be said of all its rows, of anything else its beginning. */
+/** Reads a large file: whole-table statistics for a table, and the beginning of anything else. */
 async function readLarge(
   file: FileReference,
   { view, signal, agent }: Pick<Situation, 'view' | 'signal' | 'agent'>,

@@ -1,4 +1,4 @@
-/** Waiting like somebody who works: interrupted by news, by a concern, or by the end of the job. */
+/** Waits that are interrupted by new entries, a concern, or the end of the job. */
 import type { Situation } from '../../client/index.ts';
 
 /** Resolves after `ms`; rejects when the situation ends or a concern interrupts. */

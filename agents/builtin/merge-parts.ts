@@ -1,4 +1,4 @@
-/** What whoever coordinates says when all parts are there and nobody brought them together: one page of all of them. */
+/** The coordinator's fallback when all parts exist but no agent has integrated them: one document that joins them. */
 import { type Action, rankParts, readableText } from '../../client/index.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
 import { kindOf } from './wire.ts';

@@ -1,4 +1,4 @@
-/** A glance at the first bytes of a file that somebody asks about, before any offer is made. */
+/** Reads the first bytes of an attached file, so that an agent can decide whether to offer. */
 import type { Agent } from '../../client/index.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { readHead, streamFile } from './file-stream.ts';
@@ -13,7 +13,10 @@ export interface Glance {
 /** The beginning of a file; `undefined` when it does not come in time. */
 export type Look = (file: FileReference, asker: string, bytesMax?: number) => Promise<Glance | undefined>;
 
-/** Askers wait for who says that it is judging; on a busy machine the first bytes take their time. Judgement. */
+/**
+ * Timeout for the first bytes, generous for a busy host. The requester waits for agents that report that they are
+ * evaluating.
+ */
 const lookMs = 5_000;
 /** Files remembered; the oldest is forgotten first. */
 const knownMax = 64;

@@ -1,6 +1,6 @@
 /**
- * The baseline of a job: the same modules with the same declared work times, one after another, each once. Nobody
- * hears anybody but those before it, and nobody answers a doubt.
+ * The sequential baseline of a job: the same modules and work times, each run once in order. A module sees only earlier
+ * contributions, and concerns are not answered.
  */
 import { think } from './interruptible-wait.ts';
 import type { GivenFile, HeardContribution, WorkModule } from './work/work.ts';

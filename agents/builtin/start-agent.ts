@@ -46,7 +46,7 @@ export interface StartedAgent {
   stop(): void;
 }
 
-/** Put one module on the mesh, or several as the trades of one agent. */
+/** Connects an agent that runs one or several modules. */
 export async function startAgent(
   module: WorkModule | readonly WorkModule[],
   init: StartInit,
@@ -61,7 +61,7 @@ export async function startAgent(
       tags: [...one.tags],
       ...(at === 0 ? {} : { capability: one.name }),
     })),
-    // It hears every intent and judges for itself.
+    // Receive every broadcast; the modules decide whether to offer.
     threshold: 0,
   });
   const similarity = init.similarity ?? createDomainSimilarity();
@@ -94,7 +94,10 @@ export async function startAgent(
   };
 }
 
-/** The table knows more words; the lexicon alone is less led astray by the story around a request. The nearer counts. */
+/**
+ * Uses the higher of two similarities. The word table knows more words, but the lexicon is less distracted by
+ * surrounding text.
+ */
 export function createDomainSimilarity(): Similarity {
   const lexicon = createBuiltinEmbedder();
   const [byLexicon, byTable] = [createSimilarity(lexicon), createSimilarity(openWordVectors(lexicon))];
@@ -148,7 +151,10 @@ export async function runAgents(...modules: readonly WorkModule[]): Promise<void
   }
 }
 
-/** For a program that does no trade: the agent that the command line describes, which said who it is in one line of JSON. */
+/**
+ * Connects an agent without work modules, as described by the command line, and prints its identity as one line of
+ * JSON.
+ */
 export async function connectFromCommandLine(
   name: string,
   capability: { readonly text: string; readonly tags: readonly string[] },

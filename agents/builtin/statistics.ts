@@ -1,4 +1,4 @@
-/** Gives the figures of every number column, and both means when somebody doubts one. */
+/** Starts the statistics agent, which describes every numeric column and adds outlier-free means on request. */
 import { runAgents } from './start-agent.ts';
 import { statistics } from './work/index.ts';
 

@@ -1,6 +1,6 @@
 /**
- * What an agent takes although nobody named it: a part of the goal that nobody promised, when it is a question of its
- * trade, and a concern that nobody answers, about work of its own trade or in words of it.
+ * Lets an agent volunteer for unassigned work in its domain: requirements that no one promised, and concerns that no
+ * one answers.
  */
 import type { Action, OpenWork, Situation } from '../../client/index.ts';
 import type { JobConcern, Contribution as JobContribution } from '../../protocol/job/job-view.ts';
@@ -8,14 +8,14 @@ import { kindOf, sayContribution } from './wire.ts';
 import { meaningMin } from './work/judge.ts';
 import type { Concern, Similarity, WorkInput, WorkModule } from './work/work.ts';
 
-/** Closeness of a text to the agent's own capability from which it is as fit as can be (judgement). */
+/** The similarity at which fitness reaches its maximum. */
 const meaningFull = 0.7;
-/** Fitness of an agent of the very trade whose work is doubted (judgement). */
+/** Fitness of an agent for a concern about work of its own kind. */
 const sameDomainFitness = 0.95;
 /** A gap's text and a concern's text that are looked at (judgement). */
 const textMax = 2_000;
 
-/** 0 to 1, or `undefined` for what is not its trade. */
+/** The agent's fitness for open work, 0 to 1, or `undefined` if the work is outside its domain. */
 export function fitnessOf(
   module: WorkModule,
   open: OpenWork,
@@ -38,7 +38,7 @@ export interface TakeTold {
   readonly keep: Pick<Situation, 'keep'>;
 }
 
-/** Do it; nothing when the trade has no answer after all. */
+/** Performs open work. Returns no action if the module has no answer. */
 export async function takeOpenWork(
   module: WorkModule,
   { open, situation, input, keep }: TakeTold,
@@ -59,19 +59,19 @@ export async function takeOpenWork(
     const content = { kind: 'mediation', title: `Looked at by ${module.name}`, markdown: made.markdown };
     return [{ type: 'answer', parent: open.id, references, content }];
   }
-  // The author is away: one of the same trade does its part again, with the concern in mind.
+  // The author is gone, so this agent of the same domain revises the part to address the concern.
   return [
     { ...body, type: 'revise', supersedes: doubted.id, concern: open.id, meets: doubted.meets, references },
   ];
 }
 
-/** A concern as a module hears it. */
+/** Converts a job concern to a module's input format. */
 export function concernOf(concern: JobConcern): Concern {
   const { text, ...data } = typeof concern.content === 'string' ? { text: concern.content } : concern.content;
   return { about: concern.about[0] ?? '', from: concern.author, text: String(text ?? ''), data };
 }
 
-/** The standing work of this trade that the concern is about. */
+/** The current contribution of this module's kind that a concern is about. */
 function doubtedOf(
   concern: JobConcern,
   module: WorkModule,

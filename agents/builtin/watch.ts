@@ -1,6 +1,6 @@
 /**
- * The watcher as a program of its own: it accepts whoever invites it into a group, watches the group until it is closed,
- * and lets the group decide where a concern stays true. It has no trade, and offers itself for no work.
+ * Runs the watcher as a program. It accepts invitations to groups, watches each until it closes, and calls a vote on
+ * persistent concerns. It offers no work.
  */
 import { connectFromCommandLine } from './start-agent.ts';
 import { watchInvited } from './watcher.ts';

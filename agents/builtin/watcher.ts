@@ -1,7 +1,6 @@
 /**
- * An agent of no trade that watches a group: how near it is to its goal, whether one does all the work, whether work
- * is repeated, whether what was announced is let fall. It says so as a concern of the lightest kind, which nobody has
- * to answer; when that stays true it asks the group to decide.
+ * An agent that monitors a group for progress, concentration of work, duplicated work and abandoned intentions. It
+ * raises low-severity concerns, which need no answer, and calls a vote if one persists.
  */
 import { type Agent, decide, followSpace, type Saying, type Space } from '../../client/index.ts';
 import {
@@ -32,7 +31,10 @@ export const remedies: Readonly<Record<ConcernKind, string>> = {
 /** For each decision that the watcher asks for, ms. */
 const decisionMs = 10_000;
 
-/** Watch each group that invites the agent, until the answer is called. `ask` invites it as a reader, who tells the asker. */
+/**
+ * Watches each group that invites the agent. Returns a function that stops. `ask` invites it as a reader, which reports
+ * to the requester.
+ */
 export function watchInvited(agent: Agent, onNote: (note: string) => void): () => void {
   const endings = new Set<() => void>();
   const stopListening = agent.on('message', (message) => {
@@ -70,7 +72,7 @@ export function watchInvited(agent: Agent, onNote: (note: string) => void): () =
   };
 }
 
-/** Watch a space until it is closed, or the answer is called. */
+/** Watches a space until it is closed or the returned function is called. */
 export function watchGroup(space: Pick<Space, 'view' | 'post'>, init: WatchInit = {}): () => void {
   const note = init.onNote ?? (() => undefined);
   const machine = createGroupWatch();
@@ -112,7 +114,7 @@ export function watchGroup(space: Pick<Space, 'view' | 'post'>, init: WatchInit 
   return stop;
 }
 
-/** What was done, each deed once: contributions, and announcements that came to an end. */
+/** Lists each action once: contributions, and intentions that have ended. */
 function actionsOf(view: JobView, nowMs: number): { key: string; action: Action }[] {
   const work = view.contributions
     .filter((one) => one.type !== 'revise')

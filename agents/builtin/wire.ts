@@ -1,4 +1,4 @@
-/** How a contribution travels: what it says in the message, its files and its larger data beside it. */
+/** Encodes a contribution for sending: small content inline, and files and large data as attachments. */
 import type { Action, Situation } from '../../client/index.ts';
 import type { Contribution as JobContribution } from '../../protocol/job/job-view.ts';
 import type { FileReference } from '../../protocol/messages.ts';
@@ -7,7 +7,7 @@ import { type Finding, type HeardContribution, isSafeKey, textFile, type WorkedP
 /** Data with more keys than this goes as a file (a message holds 1,000 keys). */
 const inlineKeysMax = 400;
 const inlineBytesMax = 16 * 1024;
-/** Findings told in the message itself; all are in the data. */
+/** Findings included inline. The data file has all of them. */
 const findingsTold = 12;
 const dataSuffix = '.data.json';
 /** Files of a contribution that are sent and fetched (a message holds 64). */
@@ -45,7 +45,7 @@ function countKeys(value: unknown): number {
   return children + (Array.isArray(value) ? 0 : Object.keys(value).length);
 }
 
-/** A contribution as a module sees it. What another agent sent is taken for what it is: text and bytes to judge. */
+/** Decodes a contribution for a module. Its content is untrusted. */
 export async function readHeard(
   one: JobContribution,
   situation: Pick<Situation, 'read'>,

@@ -1,4 +1,4 @@
-/** Files that an ask is about: looked at before anything starts, then streamed to the node. */
+/** Validates the files attached to a request, then streams them to the node. */
 import { createHash } from 'node:crypto';
 import { accessSync, constants, createReadStream, type Stats, statSync } from 'node:fs';
 import { basename, dirname, extname, join, resolve } from 'node:path';
@@ -10,7 +10,7 @@ import { listFolder } from '../documents/list-folder.ts';
 export interface AttachedFile {
   readonly path: string;
   readonly bytes: number;
-  /** What agents know it by: two files of one name are told apart by their folders. */
+  /** The name that agents see. Files with the same name are distinguished by their folders. */
   readonly name: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Where files from other machines lie in a folder: under their own names, as far as every file system can hold them.
- * No name leaves the folder, none takes the place of another, and what lies there already stays.
+ * Chooses safe local paths for files from other machines. Names are kept where every file system allows it. No path
+ * escapes the folder or overwrites another file.
  */
 import { lstatSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,9 +10,9 @@ export interface FileNames {
   place(name: string, ...under: readonly string[]): string;
 }
 
-/** What ext4, NTFS and APFS hold at least, with room for a number. */
+/** Name length that ext4, NTFS and APFS all support, leaving space for a numeric suffix. */
 const nameBytesMax = 240;
-/** What no system takes: controls, marks of direction, and what Windows keeps for itself. */
+/** Characters to replace: controls, bidirectional marks, and those that Windows reserves. */
 const unsafe = /[\p{Cc}\p{Cs}\u2028\u2029\u202a-\u202e\u2066-\u2069<>:"|?*/\\]/gu;
 const reservedByWindows = /^(?:con|prn|aux|nul|com\d|lpt\d|conin\$|conout\$)(?=\.|$)/i;
 

@@ -8,7 +8,7 @@ import type { FileReference } from '../../protocol/messages.ts';
 import type { TaskShown } from '../../protocol/queue/task-record.ts';
 import { createFileNames } from './file-names.ts';
 
-/** Answers with their paths. No name leads out of the folder, or over a file that is there. */
+/** Saves files into a folder and returns their paths. No name escapes the folder or overwrites a file. */
 export async function saveFiles(
   agent: Agent,
   files: readonly FileReference[],
@@ -24,8 +24,8 @@ export async function saveFiles(
 }
 
 /**
- * Into `out/QUEUE/INPUT-MARK/`, the same each time: fetching again, or twice at once, adds nothing and changes no file.
- * The mark tells apart tasks with equal inputs, and the results of one task before and after a rollback.
+ * Saves a task's result files to `out/QUEUE/INPUT-MARK/`, idempotently. The mark distinguishes tasks with equal inputs,
+ * and one task's results before and after a rollback.
  */
 export async function saveResultFiles(agent: Agent, task: TaskShown, out: string): Promise<string[]> {
   const { queue, id, fencing, addedAt, input, result } = task;

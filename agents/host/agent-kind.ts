@@ -1,4 +1,7 @@
-/** What `ampmesh agent run` needs to know of a kind of agent. Keys, folders, joining and stopping are the same for all. */
+/**
+ * The interface that `ampmesh agent run` needs from a kind of agent. Keys, folders, joining and stopping are handled in
+ * common.
+ */
 import type { Command } from 'commander';
 import type { Agent, AgentStore, CapabilityAnnouncement } from '../../client/connection/index.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
@@ -11,22 +14,25 @@ export interface AgentKind {
   readonly threshold?: number;
   /** The nodes that fit, the best first: all its agents join that one. @default all nodes, in turn */
   place?(nodes: readonly NodeAccess[]): Promise<readonly NodeAccess[]>;
-  /** Put one joined agent to work; the answer stops it. Listen at once: messages that waited for it come next. */
+  /**
+   * Starts serving with a joined agent, and returns a function that stops it. Add listeners synchronously, because
+   * stored messages arrive next.
+   */
   serve(seat: AgentSeat): () => void | Promise<void>;
   /** Release what all agents of the kind share, after the last has stopped. */
   close?(): void | Promise<void>;
 }
 
-/** One joined agent, and what is its own. */
+/** One joined agent with its private resources. */
 export interface AgentSeat {
   readonly agent: Agent;
   /** Survives a restart. */
   readonly store: AgentStore;
   /** `$AMPMESH_HOME/agents/<name>-<number>`; no other process uses it meanwhile. */
   readonly folder: string;
-  /** What the agent does, in a line. */
+  /** Logs one line of activity. */
   note(line: string): void;
-  /** What its author should know; shown with `--json` too. */
+  /** Logs a warning for the agent's author, even with `--json`. */
   warn(line: string): void;
   /** Registers a graceful shutdown: `drain` starts no more work, and resolves when the running work is reported. */
   onDrain(drain: () => Promise<unknown>): void;
@@ -34,7 +40,7 @@ export interface AgentSeat {
   progress?(task: string, done: number, total: number): void;
 }
 
-/** A kind of agent that flags choose instead of a file. */
+/** A kind of agent that is selected by flags instead of a file. */
 export interface AgentWay {
   /** Add its flags and examples to `ampmesh agent run`. */
   addFlags(run: Command): void;

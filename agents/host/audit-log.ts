@@ -1,4 +1,4 @@
-/** Each call of an agent to a model or a tool, a line each: signed with its key, and chained to the line before. */
+/** The audit log: one line per LLM or tool call, signed with the agent's key and hash-chained to the previous line. */
 import { hash } from 'node:crypto';
 import {
   appendFileSync,

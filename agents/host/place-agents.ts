@@ -5,7 +5,7 @@ import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { AgentFile } from '../yaml/agent-fields.ts';
 
-/** Judgement: a person waits for it. */
+/** Timeout for a node's reply, kept short because a user is waiting. */
 const answerMs = 10_000;
 
 /**

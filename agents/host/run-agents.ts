@@ -44,7 +44,7 @@ export interface AgentReport {
   readonly heard: Readonly<Record<string, number>>;
 }
 
-/** Judgement: a person waits for it. */
+/** Default connection timeout, kept short because a user is waiting. */
 const reachMsDefault = 3_000;
 
 /**

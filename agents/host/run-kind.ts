@@ -29,9 +29,9 @@ export interface RanAgent {
   readonly did: string;
 }
 
-/** Time in which a node must answer at first, ms; judgement: a person waits for it. */
+/** Initial connection timeout in ms, kept short because a user is waiting. */
 const reachMs = 3_000;
-/** How long an agent outlives its nodes. Judgement: a machine is updated and restarted. */
+/** How long an agent keeps trying to reconnect: enough for a host to be updated and restarted. */
 const reconnectMs = 3_600_000;
 
 /**

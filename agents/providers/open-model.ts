@@ -1,6 +1,6 @@
 /**
- * A language model behind any server that speaks OpenAI's chat completions (Ollama, vLLM, llama.cpp, LM Studio), or of
- * Anthropic or Google. The libraries for it are loaded here and nowhere else: no other command pays for them.
+ * Opens an LLM on an OpenAI-compatible server (Ollama, vLLM, llama.cpp, LM Studio), or from Anthropic or Google. The
+ * client libraries are loaded only here, so that other commands start quickly.
  */
 import type { ModelMessage, TextStreamPart, ToolSet } from 'ai';
 import * as z from 'zod';
@@ -12,7 +12,7 @@ import { watchContextWindow } from './context-window.ts';
 
 /** What a server says about a refusal, in one line of the author's terminal. */
 const reasonLengthMax = 300;
-/** For a first sign of the server, ms. A refusal comes at once; this is for a busy machine. Judgement. */
+/** Timeout for the server's first response, ms. It is generous because the machine may be busy. */
 const greetingMs = 30_000;
 /** A model that repeats itself without end is stopped after so many seconds, or characters. Judgement. */
 const timeoutDefault = 900;
@@ -32,7 +32,7 @@ export async function openModel(
   const ai = await import('ai');
   // Its warnings come with each call, and name options that an agent's file does not have.
   globalThis.AI_SDK_LOG_WARNINGS = false;
-  // What a model thinks aloud is no part of its answer.
+  // Strip the model's reasoning from its answer.
   const model = ai.wrapLanguageModel({
     model: await openProvider(choice, key),
     middleware: ai.extractReasoningMiddleware({ tagName: 'think' }),
@@ -87,10 +87,10 @@ export async function openModel(
           ]),
         ),
         ...(maxOutputTokens === Infinity ? {} : { maxOutputTokens }),
-        // Whoever calls knows how much time is left, and tries again or not.
+        // The caller decides on retries, because it knows the remaining time.
         maxRetries: 0,
         abortSignal: ended,
-        // Signs of life: under a schema the library holds text back until it adds to the JSON.
+        // Raw chunks serve as a heartbeat: with a schema, the library withholds text until it extends the JSON.
         include: { rawChunks: true },
         onError: () => undefined,
         ...(schema === undefined ? {} : { output: ai.Output.object({ schema: ai.jsonSchema(schema) }) }),
@@ -244,7 +244,7 @@ export async function listServedModels(url: string, key?: string, extraHeaders: 
   return { status: answer.status, names: listed?.data.map(({ id }) => id) ?? [] };
 }
 
-/** What its author should know before anybody asks the agent for anything. */
+/** Checks the model server at startup, and returns a warning for the agent's author if something is wrong. */
 export async function findTrouble(
   { url, name, provider = 'openai', headers }: Pick<ModelChoice, 'url'> & Partial<ModelChoice>,
   key?: string,

@@ -36,7 +36,7 @@ export async function openFileTools(entries: readonly ToolEntry[], { folder, sec
     throw error;
   }
 
-  /** Without its tools an agent would make its answer up: it fails instead, and is tried again. */
+  /** Fails if borrowed tools are unavailable, so that the task is retried instead of answered without them. */
   const borrowFor = (agent: Agent) => async (signal: AbortSignal) => {
     const borrowed = entries.map(async (entry, at) => {
       if (entry.agent === undefined) return [];
@@ -51,7 +51,7 @@ export async function openFileTools(entries: readonly ToolEntry[], { folder, sec
 }
 
 function permitTools(offered: readonly AgentTool[], entry: ToolEntry, at: number): readonly AgentTool[] {
-  // Whoever lends a tool asks its own person.
+  // Borrowed tools need no approval here, because the lending agent applies its own approval rules.
   const { only, reads, approve = entry.agent === undefined ? 'writes' : 'none' } = entry;
   const names = offered.map(({ name }) => name);
   // A mistyped name under `approve` would let the real tool run unasked.

@@ -19,7 +19,7 @@ import type { Secrets } from '../yaml/read-agent-file.ts';
 /** Time for a server to start, ms. Judgement: `npx` may have to fetch it. */
 const startMs = 120_000;
 
-/** @throws AmpError AMP-2103 with the server's last words */
+/** @throws AmpError AMP-2103 with the server's last output */
 export async function openMcpTools(entry: ToolEntry, folder: string, secrets: Secrets) {
   const { mcp = '' } = entry;
   const [command = '', ...args] = typeof mcp === 'string' ? splitWords(mcp) : mcp;

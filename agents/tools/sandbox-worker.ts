@@ -6,7 +6,7 @@ export interface SandboxStart {
   readonly code: string;
   readonly tools: readonly string[];
   readonly memoryBytes: number;
-  /** The result of a call comes here, and then the bell is set. */
+  /** The port that delivers a tool call's result. The shared flag is set afterwards. */
   readonly results: MessagePort;
   readonly bell: Int32Array;
 }

@@ -1,6 +1,6 @@
 /**
- * Runs a program that a model wrote: in QuickJS, compiled to WebAssembly, which knows no files and no network; on a
- * thread of its own, so that the agent stays awake and can end it whatever it does.
+ * Runs LLM-written code in QuickJS (WebAssembly), without file or network access. It uses a separate thread, so that
+ * the agent stays responsive and can always terminate it.
  */
 import { on } from 'node:events';
 import { extname } from 'node:path';

@@ -1,4 +1,4 @@
-/** The kind of agent that a file describes: it thinks with a language model. */
+/** The kind of agent that a YAML file describes: one driven by an LLM. */
 import { hash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -58,7 +58,7 @@ export async function openModelKind(
   const tools = await openFileTools(file.tools ?? [], { folder: dirname(path), secrets, warn });
   const similarity = createWordSimilarity();
   const resources = { models: models.slice(0, 16).map((model) => model.name.slice(0, 64)) };
-  // Askers see by it that the file was edited, and take no answer from before.
+  // The version changes with the file, which invalidates cached answers.
   const version = { name: hash('sha256', JSON.stringify(file)).slice(0, 12), trafficShare: 1 };
   return {
     name,
@@ -66,7 +66,7 @@ export async function openModelKind(
       { text: can, ...(file.examples && { examples: file.examples }), resources, version },
       ...describeToolCapabilities(tools.own),
     ],
-    // It hears every request and judges for itself.
+    // Receive every broadcast; the agent decides whether to offer.
     threshold: 0,
     place: (nodes) => placeAgents(file, nodes),
     serve(seat) {

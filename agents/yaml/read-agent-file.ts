@@ -55,7 +55,7 @@ export function readAgentFile(
 }
 
 function chooseIssue(issues: readonly z.core.$ZodIssue[]): z.core.$ZodIssue {
-  // A mistyped field is missing under its right name too: the typing error is the news.
+  // A mistyped field also causes a "missing field" error. Report the typo instead.
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]!;
   if (issue.code !== 'invalid_union') return issue;
   const inner = chooseIssue(issue.errors.flat());

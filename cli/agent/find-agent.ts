@@ -1,4 +1,4 @@
-/** The agent of this machine that a person means. */
+/** Resolves a name given on the command line to a local agent. */
 import { existsSync, readdirSync } from 'node:fs';
 import { folderOfAgent, folderOfAgents, lastFileOf } from '../../agents/host/agent-home.ts';
 import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';

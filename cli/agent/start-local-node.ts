@@ -21,7 +21,10 @@ interface LocalNodeInit {
 /** Judgement: a busy machine. */
 const startMs = 60_000;
 
-/** For agents; the answer stops it. After a `kill -9` of the agents it runs on, and their next start finds it. */
+/**
+ * Starts a node for agents and returns a function that stops it. If the agents are killed with `kill -9`, the node
+ * keeps running and is reused at their next start.
+ */
 export async function startOwnNode(signal: AbortSignal): Promise<() => Promise<void>> {
   const data = join(dirname(folderOfAgents()), 'agents-node');
   const flags = ['--name', 'agents', '--data', data, '--port', '0'];
@@ -37,7 +40,7 @@ export async function startOwnNode(signal: AbortSignal): Promise<() => Promise<v
   return stop;
 }
 
-/** For an assistant, whose messages it keeps while that is away. Answers with a sentence that says so. */
+/** Starts a persistent node that stores an assistant's messages while it is offline. Returns a notice for the user. */
 export async function startLastingNode(): Promise<string> {
   const home = dirname(folderOfAgents());
   const { AMPMESH_CONFIG: config, AMPMESH_DATA: data } = process.env;
@@ -46,7 +49,7 @@ export async function startLastingNode(): Promise<string> {
   return `No node ran here, so one was started in mesh "${node.mesh}" at ${node.httpUrl}. It stays; "kill ${node.pid}" ends it.`;
 }
 
-/** Resolves once any node runs here. @throws AmpError AMP-1503 with the node's last words */
+/** Resolves once any local node is running. @throws AmpError AMP-1503 with the node's last output */
 async function startLocalNode(flags: readonly string[], init: LocalNodeInit) {
   const { logFile, isLasting, signal } = init;
   mkdirSync(dirname(logFile), { recursive: true, mode: 0o700 });

@@ -1,4 +1,4 @@
-/** A person's answers, in files that only they read: `$AMPMESH_HOME/answers`. Each goes after 30 days. */
+/** The user's answer cache: owner-only files in `$AMPMESH_HOME/answers`, deleted after 30 days. */
 import {
   existsSync,
   mkdirSync,

@@ -1,4 +1,4 @@
-/** `ampmesh ask` with the person's memory, and what `ampmesh rate` needs afterwards. */
+/** `ampmesh ask` with the user's answer cache, and the job record that `ampmesh rate` needs afterwards. */
 import {
   type Agent,
   type AgentKey,
@@ -85,7 +85,7 @@ export function findAsked(job = 'last'): AskedJob | undefined {
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-/** Source, age and who verified it; or why the memory was of no use. */
+/** Describes a cached answer's source, age and verifiers, or why the cache was not used. */
 export function describeRemembered({ id, remembered, notRemembered }: RecalledResult): readonly string[] {
   if (remembered === undefined) return notRemembered === undefined ? [] : [`Memory: ${notRemembered}.`];
   const lines = describeSource('Remembered from', { job: id, ...remembered });

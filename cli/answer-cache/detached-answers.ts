@@ -1,4 +1,4 @@
-/** The person's memory for detached jobs: it is asked when one starts, and gets the answer when that is fetched. */
+/** The answer cache for detached jobs. It is checked when a job starts, and filled when the result is fetched. */
 
 import {
   type GivenClaim,
@@ -13,7 +13,7 @@ import { type Agent, type AskInit, createAgentKey } from '../../client/index.ts'
 import { note } from '../screen.ts';
 import { describeRemembered, noteAsked, openOwnAnswers, type RecallChoice } from './cached-ask.ts';
 
-/** What was so when a job began. */
+/** The state when a job started, needed to cache its answer later. */
 interface Begun {
   readonly asked: Pick<AskInit, 'query' | 'files' | 'review'>;
   readonly at: number;
@@ -35,7 +35,10 @@ function openOwnMemory() {
   };
 }
 
-/** A remembered answer becomes a job too, which ends at once: its id serves every command, on every machine. */
+/**
+ * Starts a job. A cache hit also creates a job, which ends immediately, so that its id works with every command on
+ * every machine.
+ */
 export async function startRemembering(
   agent: Agent,
   jobs: Jobs,
@@ -73,7 +76,7 @@ export async function fetchRemembering(agent: Agent, jobs: Jobs, id: string): Pr
   return notRemembered === undefined ? result : { ...result, notRemembered };
 }
 
-/** Only the first time: an answer that was rated bad since does not come back by being fetched. */
+/** Caches a fetched answer on the first fetch only, so that one rated bad since is not cached again. */
 async function keepFetched(agent: Agent, jobs: Jobs, result: RecalledResult): Promise<string | undefined> {
   const own = openOwnMemory();
   const text = own.answers.load(bucket, result.id);

@@ -1,4 +1,4 @@
-/** Wordings of which the person said with `--same-as` that they ask the same as another. Each goes after 30 days without use. */
+/** Question aliases that the user declared with `--same-as`. Each expires after 30 days without use. */
 import { hash } from 'node:crypto';
 import { AmpError } from '../../protocol/errors.ts';
 import { note } from '../screen.ts';
@@ -6,7 +6,7 @@ import { openAnswerFiles } from './answer-files.ts';
 
 const bucket = 'wording-1';
 
-/** The words that it stands for, if any. `fresh` forgets what was said of it. @throws AmpError AMP-1502 */
+/** Returns the question that this one is an alias of, if any. `fresh` deletes the alias. @throws AmpError AMP-1502 */
 export function chooseWording(
   question: string,
   { sameAs, fresh }: { readonly sameAs?: string; readonly fresh?: boolean },

@@ -106,7 +106,7 @@ function placeFiles(result: JobResult, names: FileNames) {
   return { files, placesOf };
 }
 
-/** Pages that link to files which lie elsewhere now are mended; all other bytes stay as they came. */
+/** Rewrites links in Markdown, HTML and SVG files whose targets have moved. Other files stay byte-identical. */
 function withLinks({ file, path, places }: PlacedFile, bytes: Uint8Array): Uint8Array | string {
   const isPage = /\.(?:md|markdown|html?|xhtml|svg)$/i.test(file.name);
   const writtenIn = posix.dirname(posix.normalize(file.name));

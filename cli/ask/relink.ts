@@ -6,8 +6,8 @@ const targets =
   /(\]\(\s*|^\s*\[[^\]\n]+\]:\s*|\b(?:src|href|poster|data)\s*=\s*)(<[^>\n]+>|"[^"\n]+"|'[^'\n]+'|[^\s<>"')]+)/gim;
 
 /**
- * `text` as it reads from a place in `folder`, when it was written for one in `writtenIn`; `places` says for each path
- * where its file lies. What is no file of these stays as it is.
+ * Rewrites the relative links of a text written for folder `writtenIn`, so that they work from `folder`. `places` maps
+ * each original path to its new one. Other links are unchanged.
  */
 export function relink(
   text: string,

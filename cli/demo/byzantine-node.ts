@@ -1,6 +1,6 @@
 /**
- * A node that lies in agreements: it tells half of the members one thing and the other half another, never the
- * truth, and keeps what would prove it to itself. For `ampmesh demo latency` and its test; nothing else starts it.
+ * A Byzantine node that sends conflicting votes to two halves of the members and withholds the evidence. It is used
+ * only by `ampmesh demo latency` and its test.
  */
 import { parseArgs } from 'node:util';
 import type { VoteFault } from '../../node/runtime/decisions/index.ts';

@@ -84,7 +84,7 @@ export async function startDemoMesh(init: DemoMeshInit): Promise<DemoMesh> {
       child.stdout!,
       (line) => line.startsWith('{"agent"') || undefined,
     );
-    // Whoever waits hears why they ended: here, and when they can be told nothing any more.
+    // These errors surface where the result is awaited, so ignore them here.
     joined.catch(() => undefined);
     child.stdin!.on('error', () => undefined);
     return { names, child, joined };

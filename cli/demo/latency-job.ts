@@ -1,6 +1,7 @@
 /**
- * The job "API latency increased tenfold" on five real nodes with five agents, of which one lies, node and all. The
- * agent that repairs is killed at work. In the second run a voter is killed during the ballot as well, node and all.
+ * The job "API latency increased tenfold" on five real nodes with five agents, one of which is Byzantine along with its
+ * node. The repairing agent is killed at work. In the second run, a voter and its node are also killed during the
+ * ballot.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { extname } from 'node:path';

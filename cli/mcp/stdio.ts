@@ -74,8 +74,8 @@ export async function serveAssistant(flags: McpFlags): Promise<void> {
 }
 
 /**
- * Tell the client of each message and finished job. One without channels ignores it, and none confirms it, so nothing
- * counts as read here. The answer tells of what waits already.
+ * Notifies the MCP client of each new message and finished job. Clients without channels ignore this and none confirms
+ * it, so nothing is marked as read. Returns a function that announces what is already waiting.
  * @see https://code.claude.com/docs/en/channels-reference
  */
 function wakeOnNews(assistant: Assistant, current: () => McpServer | undefined): () => void {
@@ -106,7 +106,9 @@ function wakeOnNews(assistant: Assistant, current: () => McpServer | undefined):
   };
 }
 
-/** A message may talk a model into sending a file, so only the project's visible files can go. */
+/**
+ * Restricts attachments to the project's non-hidden files, because a prompt injection could make the model send a file.
+ */
 function openDisk(chosen: string | undefined, received: string): AssistantDisk {
   const root = resolve(chosen ?? '.');
   const stepsTo = (path: string) => relative(realpathSync(root), realpathSync(path));

@@ -12,7 +12,7 @@ import { answersOf, type PeersScenario, settingsOfAgents } from '../../sim/peers
 import { connectAgents } from '../../sim/peers/topology.ts';
 import { lastJoinMs } from '../../sim/peers/workload.ts';
 
-/** Whole nodes that one process bears beside their agents. Judgement, on two cores. */
+/** The most full nodes that one process supports next to their agents, on two cores. */
 const nodesMax = 40;
 /** Judgement: nodes that share a busy process answer by then. */
 const joinLimitMs = 30_000;

@@ -10,7 +10,7 @@ export interface Replayed {
   readonly text: string;
 }
 
-/** @throws AmpError AMP-1904 when the run breaks a promise: that is what a replay is for. */
+/** @throws AmpError AMP-1904 if the run violates an invariant. */
 export function replaySeed(file: ScenarioFile, point: Point, seed: number, repeats: number): Replayed {
   const settings = resolveScenario(file, point);
   if (file.model === peersModel) {

@@ -1,4 +1,6 @@
-/** Stay with a run until it ends, then deliver what it made. The run needs none of this, except to hear of changed files. */
+/**
+ * Follows a run until it ends, then delivers its output. The run needs a follower only to be notified of changed files.
+ */
 import { globSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,7 @@
-/** From a goal to a flow: one that worked on a goal like it, else a model's. Either is checked as a written one is. */
+/**
+ * Plans a workflow for a goal: reuses one that worked for a similar goal, or asks an LLM. The plan is validated like a
+ * hand-written one.
+ */
 import { stringify } from 'yaml';
 import type { Agent } from '../../client/connection/index.ts';
 import {

@@ -1,4 +1,4 @@
-/** Which pattern fits a wish: by its telling words and by nearness in meaning. No model is called. */
+/** Suggests a workflow pattern for a goal, by keywords and semantic similarity. It calls no LLM. */
 import type { WrittenFlow } from '../../client/workflow/index.ts';
 import { createSimilarity } from '../../discovery/embed/index.ts';
 import type { PastRun } from './past-runs.ts';
@@ -101,7 +101,7 @@ export function suggestPattern(goal: string, past: readonly PastRun[]) {
   const [best, second] = Object.entries(patterns)
     .map(([name, { signs, fits }]) => {
       const words = [...new Set(goal.toLowerCase().match(signs))];
-      // Nearly every wish has a "then".
+      // Discount `sequence`, because nearly every goal contains "then".
       return {
         name,
         words,

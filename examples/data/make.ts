@@ -58,7 +58,7 @@ function makeSales(): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** A cold room's sensors as a German logger writes them: semicolons, decimal commas, hourly, one fault. */
+/** Cold store sensor data in a German logger's format: semicolons, decimal commas, hourly values, and one fault. */
 function makeSensors(): string {
   const lines = ['\ufeffZeit;Sensor;Temperatur °C;Feuchte %;Strom kW'];
   const first = Date.UTC(2025, 2, 3);

@@ -1,6 +1,6 @@
 /**
- * Fields that pass the first check of a message as any object and are read by the desk that serves it. The published
- * schema shows what that desk takes.
+ * Schemas of fields that the envelope check accepts as any object and that the handling service validates. The
+ * published schema shows what that service accepts.
  */
 import * as z from 'zod';
 import { entityTypes, relationKinds, stances } from '../../crdt/graph/graph-entry.ts';

@@ -4,7 +4,7 @@ import { exampleOf, messageTopics, messageTypes } from '../../protocol/message-t
 
 type Type = keyof typeof messageTypes;
 
-/** The parts of the page that are written by `npm run schema`, by the name of their marks. */
+/** The generated sections of `docs/protocol.md`, by marker name. */
 export function renderPageParts(): ReadonlyMap<string, string> {
   return new Map([
     ['messages', renderMessages()],
@@ -12,7 +12,7 @@ export function renderPageParts(): ReadonlyMap<string, string> {
   ]);
 }
 
-/** The page with its generated parts in place, between `<!-- name -->` and `<!-- /name -->`. */
+/** Replaces the generated sections of a document, between `<!-- name -->` and `<!-- /name -->`. */
 export function fillPage(page: string): string {
   return [...renderPageParts()].reduce((text, [name, part]) => {
     const [before, after] = text.split(new RegExp(`(?<=<!-- ${name} -->\n)[\\s\\S]*(?=<!-- /${name} -->)`));

@@ -1,4 +1,4 @@
-/** A2A over JSON-RPC and over REST: the SDK's transports, with what they get wrong for a node mended around them. */
+/** A2A over JSON-RPC and REST, using the SDK's transports with workarounds for a node's needs. */
 import {
   A2A_ERROR_CODE,
   ContentTypeNotSupportedError,

@@ -1,4 +1,4 @@
-/** The mesh's side of a caller's A2A tasks: an award to one agent, or a job; and what comes back, as task states. */
+/** Maps a caller's A2A tasks to the mesh, as an award to one agent or as a job, and maps the replies to task states. */
 import { Message, Part } from '@a2a-js/sdk';
 import { RequestMalformedError, UnsupportedOperationError } from '@a2a-js/sdk/errors';
 import { contentOfParts, partOfFile } from '../../agents/adapters/a2a-parts.ts';
@@ -35,7 +35,7 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
     const by = { authors: [{ did: message.from, name: message.name }] };
     switch (message.type) {
       case 'progress':
-        // A sign of life does not answer the agent's own question.
+        // A heartbeat must not clear the input-required state.
         if (task.status.state === 'TASK_STATE_INPUT_REQUIRED') return;
         return book.setState(id, 'WORKING', message.content, by);
       case 'partial':
@@ -123,7 +123,7 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
   return {
     book,
     agent: delegate.agent,
-    /** Book the message, in a new task or the one that it names. The mesh hears of it at `pass`. */
+    /** Stores a message in a new task or in the one that it names. It is sent to the mesh later, by `pass`. */
     async receive(message: Message, place: Pick<BookedTask, 'worker' | 'origin'>) {
       const agent = await delegate.agent();
       const { attachments, parts } = await keepFiles(agent, message.parts, place.origin);

@@ -70,7 +70,7 @@ function keepUnknown(error: unknown): AmpError {
 function sendCard(card: object, response: Response): void {
   const text = JSON.stringify(card);
   const etag = `"${createHash('sha256').update(text).digest('base64url')}"`;
-  // It is made anew for each request; the tag tells whether it has changed.
+  // The card is rebuilt for each request, so only the ETag shows whether it changed.
   response
     .set({ etag, 'last-modified': new Date().toUTCString(), 'cache-control': 'private, max-age=10' })
     .type('json')

@@ -1,6 +1,6 @@
 /**
- * The methods of A2A 1.0 for one request. The SDK reads and writes the wire. Its own handler is not used: there a task
- * lives in the call that began it, and here it outlives calls, sleeping agents and the node's process.
+ * The A2A 1.0 methods for one request. The SDK handles only the wire format. Its request handler ties a task to one
+ * call, whereas these tasks outlive calls, offline agents and node restarts.
  */
 import { on } from 'node:events';
 import {

@@ -1,6 +1,6 @@
 /**
- * One job for an MCP or A2A caller. The mesh's keepers hold it, so it goes on without the caller. Where most of them are
- * away, as with one of two laptops, the caller's own agent asks instead.
+ * Runs one job for an MCP or A2A caller. It is a detached job, so it continues without the caller. If the keepers have
+ * no majority, the caller's own agent runs it directly.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { composeAnswer, continueConversation } from '../../client/answer/index.ts';
@@ -44,7 +44,7 @@ export interface CallerAnswer {
   readonly next?: Omit<CallerQuestion, 'query'>;
 }
 
-/** How long the keepers have to show that they are there, and the pause before they are asked again. Judgement. */
+/** Timeout for the keepers' first reply, and the pause between retries. */
 const timeoutMs = 3_000;
 const outOfReach: readonly ErrorCode[] = ['AMP-1503', 'AMP-1505', 'AMP-2001'];
 const hasCode = (error: unknown, ...codes: ErrorCode[]) =>

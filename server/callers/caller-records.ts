@@ -1,4 +1,4 @@
-/** Records that a door keeps for one caller: in memory, written through to disk, and bounded. */
+/** An integration's bounded records for one caller, cached in memory and written through to disk. */
 import type { AgentStore } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
@@ -6,9 +6,9 @@ export interface IntegrationRows<Row> {
   get(id: string): Row | undefined;
   /** The oldest first. */
   list(): readonly Row[];
-  /** Add or replace a row. The oldest finished rows make room for it. */
+  /** Adds or replaces a row, evicting the oldest finished rows if needed. */
   put(row: Row): void;
-  /** False while unfinished rows alone fill the room. */
+  /** False if the store is full of unfinished rows. */
   hasCapacity(): boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Who calls at a node's HTTP doors. Each token, with each name, is an agent with a key and records of its own. That
- * agent joins with the caller's token, so a door can never do more than its caller may.
+ * The callers of a node's HTTP integrations. Each token and name gets an agent with its own key and records. That agent
+ * joins with the caller's token, so an integration can never exceed the caller's permissions.
  */
 import { join } from 'node:path';
 import type { Response } from 'express';
@@ -12,7 +12,7 @@ import type { Access } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { IntegrationCaller } from './delegate.ts';
 
-/** What a door holds for one caller. */
+/** The state that an integration holds for one caller. */
 interface Held {
   isBusy(): boolean;
   close(): void;
@@ -26,7 +26,7 @@ interface Visit {
 
 /** A caller that makes no call for this long is away, and its messages wait. Judgement. */
 const idleMs = 600_000;
-/** Names of one token at one door. Judgement: each holds a socket while it is used. */
+/** Most agent names per token and integration. Each holds a socket while in use. */
 const namesMax = 32;
 
 export type Callers = ReturnType<typeof openCallers>;
@@ -73,7 +73,7 @@ export function openCallers(host: IntegrationHost) {
 
   function begin(id: string, held: Promise<Held>): Visit {
     const idle = setTimeout(() => leaveIfIdle(id).catch(host.onProblem), idleMs).unref();
-    // The call that waits for it reports the failure; the next one tries anew.
+    // The waiting call reports the failure, and the next call retries.
     held.catch(() => {
       clearTimeout(idle);
       visits.delete(id);
@@ -82,7 +82,9 @@ export function openCallers(host: IntegrationHost) {
   }
 
   return {
-    /** The answer gives what `open` made for the caller of a request, at its first call. */
+    /**
+     * Returns a function that gives the per-caller state for a request, created by `open` at the caller's first call.
+     */
     keep<One extends Held>(integration: string, open: (caller: IntegrationCaller) => One) {
       return (response: Response, chosen?: string): Promise<One> => {
         const token = response.req.headers.authorization?.split(' ')[1] ?? '';

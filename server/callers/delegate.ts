@@ -1,4 +1,4 @@
-/** The agent that speaks in the mesh for a caller of another protocol. It outlives its connections. */
+/** The agent that represents a caller of another protocol on the mesh. It outlives its connections. */
 
 import { type AnswerStore, pruneAnswers } from '../../client/answer-cache/index.ts';
 import {
@@ -20,7 +20,7 @@ export interface IntegrationCaller {
   readonly store: AgentStore;
   /** Asked before each join. `isAwaited` is false for a retry that no call waits for. */
   findNodes(isAwaited: boolean): Promise<readonly NodeAddress[]>;
-  /** Hears what fails while no call waits for it. */
+  /** Receives background errors that no call is waiting for. */
   onProblem(problem: unknown): void;
 }
 
@@ -41,9 +41,12 @@ export interface Delegate {
   close(): void;
 }
 
-/** How long a message waits for an agent that is away. Judgement: a holiday. */
+/** How long a message for an offline agent is stored: about the length of a holiday. */
 export const keptMs = 7 * 24 * 3_600_000;
-/** How long known nodes are tried, and the pause before nodes are looked for anew. Judgement: a call waits for it. */
+/**
+ * How long known nodes are retried, and the pause before searching for nodes again. It is short because a call is
+ * waiting.
+ */
 const retryMs = 5_000;
 
 export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Delegate {

@@ -10,7 +10,7 @@ import { type InboxMessage, openMessages } from './mailbox.ts';
 
 export type Assistant = ReturnType<typeof openAssistant>;
 
-/** A task that the assistant was volunteered for goes back when it is not read within this time. Judgement. */
+/** A task assigned to the assistant is declined if it stays unread for this long. */
 const unreadMsMax = 90_000;
 const offersMax = 256;
 

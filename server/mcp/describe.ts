@@ -1,4 +1,7 @@
-/** What a model reads of the mesh. Outside fences stand only our own words, ids, DIDs and numbers. */
+/**
+ * Formats mesh data for an LLM. Untrusted text is always fenced; only fixed wording, ids, DIDs and numbers appear
+ * outside fences.
+ */
 import type { AttachedAgent } from '../../client/connection/index.ts';
 import { type ForeignText, fenceText, oneLine } from '../../protocol/fence.ts';
 import type { FileReference } from '../../protocol/messages.ts';
@@ -125,7 +128,7 @@ async function describeFiles(files: readonly (FileReference & { from: string })[
   return lines.length === 0 ? [] : [fenceText({ origin: 'its files', text: lines.join('\n') })];
 }
 
-/** Ends each answer of a tool: this is how a client that cannot be woken learns of news. */
+/** The footer of every tool result, which lets clients without notifications learn of new messages. */
 export function describeWaiting({ messages, jobs }: Assistant): string[] {
   const unread = messages.listUnread().length;
   const lost = messages.sent.list().filter(({ level, isShown }) => level === 'dead' && !isShown).length;

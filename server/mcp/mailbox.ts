@@ -120,7 +120,9 @@ export function openMessages(store: AgentStore, self: string) {
       return [...new Set(named.map((one) => ('to' in one ? one.to : one.from)))];
     },
     listUnread: () => inbox.list().filter((mailItem) => !mailItem.isRead),
-    /** The letter that a message is; `undefined` for other talk and for one that came before. */
+    /**
+     * Converts a delivered message to an inbox entry. Returns `undefined` for other message types and for duplicates.
+     */
     read(message: Delivered): InboxMessage | undefined {
       const isForMe = message.to === self || (typeof message.to === 'object' && 'capability' in message.to);
       const { id, type, from, name, at, parent = '', thread = id, attachments: files = [] } = message;

@@ -1,4 +1,4 @@
-/** The page itself, its script, and the frame in which agents' files are shown. They hold nothing of the mesh. */
+/** Serves the web UI's HTML, its script, and the sandbox frame for agents' files. None of them contains mesh data. */
 import { hash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
@@ -19,7 +19,7 @@ const page = `<!doctype html>
 <body><noscript>This page needs JavaScript.</noscript><div id="page"></div></body>
 </html>`;
 
-/** It becomes the document that the page hands it. */
+/** The frame document, which replaces itself with the content that the web UI posts to it. */
 const frame = `<!doctype html><html lang="en"><title>A file of an agent</title><script>
 addEventListener('message', ({ source, data }) => {
   if (source !== parent || typeof data?.html !== 'string') return;
@@ -32,7 +32,7 @@ addEventListener('message', ({ source, data }) => {
 const closed =
   "default-src 'none'; style-src 'unsafe-inline' data:; img-src data:; base-uri 'none'; form-action 'none'";
 const pagePolicy = `${closed}; script-src 'self'; connect-src 'self'; frame-src 'self'; frame-ancestors 'none'`;
-/** Without `allow-same-origin` it has no origin: no storage, no cookie, no way into the page. */
+/** Without `allow-same-origin`, the frame has no origin, and so no access to storage, cookies or the web UI. */
 const framePolicy = `${closed}; script-src 'unsafe-inline' data:; font-src data:; sandbox allow-scripts; frame-ancestors 'self'`;
 
 export async function openPageFiles(): Promise<IntegrationHandler> {

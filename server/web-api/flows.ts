@@ -1,4 +1,4 @@
-/** Runs of flows, asked of the keepers by the viewer's own agent: the operator gets all. */
+/** Lists and shows workflow runs through the viewer's own agent. The operator sees all runs. */
 import { openFlows, outputText } from '../../client/workflow/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { AmpError } from '../../protocol/errors.ts';

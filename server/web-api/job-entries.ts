@@ -1,4 +1,6 @@
-/** The entries of a job that its page needs. A team that waits writes a sign of life each second, for hours. */
+/**
+ * Selects the entries of a job that the web UI needs, omitting the heartbeats that a waiting team writes every second.
+ */
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { intentionMsMax } from '../../protocol/job/job-notes.ts';
@@ -9,7 +11,7 @@ import { whyQuarantined } from '../../protocol/space/moderation.ts';
 /** Notes that count beyond their moment. */
 const lasting = ['doing', 'blocked', 'closing', 'gaveUp', 'confirmed'];
 
-/** The answer lists a space's entries in order, without signs of life that have run out. */
+/** Returns a function that lists a space's entries in order, without expired heartbeats. */
 export function createEntryReader({ spaces: { machine } }: MeshPeer) {
   const runOut = new WeakSet<object>();
   return (space: string | undefined): readonly Envelope[] => {

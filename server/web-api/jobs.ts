@@ -22,7 +22,7 @@ const nearMax = 20;
 /** Whom a job waits for is worked out so often, for lists. */
 const standMs = 2_000;
 
-/** Offers and costs are letters to the asker. */
+/** Offers and costs are private messages to the requester. */
 export function maySeeMessages(viewer: PageViewer, head: JobHead): boolean {
   return hasRight(viewer.access, 'operate') || viewer.agent === head.asker;
 }

@@ -1,4 +1,7 @@
-/** Shared memory for the page. The operator reads all that the node holds; anybody else asks through their own agent. */
+/**
+ * Knowledge graph queries for the web UI. The operator reads everything on the node; other viewers query through their
+ * own agent.
+ */
 import * as z from 'zod';
 import type { Known } from '../../client/graph/index.ts';
 import type { Observability } from '../../node/observability/index.ts';

@@ -230,7 +230,7 @@ function warnOfHoldUp({ id, query, waitsFor }: ShownJob, needsApproval: boolean)
       ];
 }
 
-/** Signs of life and bookkeeping would drown the rest. */
+/** Filters out heartbeats and bookkeeping events, which would flood the list. */
 function isNews({ kind, type }: MeshEvent): boolean {
   return (
     type !== 'progress' && !['members', 'agents-not-woken', 'outcome', 'play', 'blob-fetched'].includes(kind)

@@ -1,4 +1,4 @@
-/** A person at the page as a member of the mesh: an agent with their name, key and token, and what waits for them. */
+/** A web UI user as a mesh member: an agent with their name, key and token, and their inbox. */
 import { readableText } from '../../client/answer/index.ts';
 import type { Delivered } from '../../client/connection/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
@@ -18,7 +18,10 @@ export type Person = ReturnType<typeof openPerson>;
 
 /** A page in the background may ask only once a minute. */
 const presentMs = 90_000;
-/** How long an asker is told to wait for a person's offer: less than its patience, so that no job ends incomplete by it. */
+/**
+ * How long a requester is asked to wait for a person's offer. It is below the requester's timeout, so that it cannot
+ * make a job incomplete.
+ */
 const judgingMs = 25_000;
 const signMs = 10_000;
 const textCharsMax = 20_000;

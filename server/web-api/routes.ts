@@ -1,4 +1,4 @@
-/** The routes behind the page. Each answers with what the table of rights lets the viewer see elsewhere. */
+/** The web UI's API routes. Each returns only what the permission table lets the viewer see through other APIs. */
 import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
 import express, { type Request } from 'express';

@@ -1,4 +1,6 @@
-/** What a person does on the page. Their own agent says it, so the node allows no more than their token does. */
+/**
+ * The actions of a web UI user. They are sent by the user's own agent, so the node enforces their token's permissions.
+ */
 import * as z from 'zod';
 import { mediaTypeOfName } from '../../agents/files/attachments.ts';
 import { askOrRecall } from '../../client/answer-cache/index.ts';
@@ -148,7 +150,7 @@ export async function perform(
   }
 }
 
-/** Resolves once the mesh is asked; the job goes on at the node, also when the page is closed. */
+/** Resolves once the request is sent. The job continues on the node even if the browser tab is closed. */
 function startAsk(
   observability: Observability,
   person: Person,

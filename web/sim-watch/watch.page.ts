@@ -1,4 +1,7 @@
-/** The page of `ampmesh sim watch`, in the browser. Its film lies in the page, or comes from the command while it is made. */
+/**
+ * The browser app of `ampmesh sim watch`. Its frames are embedded in the HTML, or fetched from the command during a
+ * run.
+ */
 import { h, render } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { showNumber } from '../../sim/scenario/plot.ts';

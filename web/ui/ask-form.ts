@@ -1,4 +1,4 @@
-/** A question to the mesh, with files that are chosen or dropped anywhere on the page. */
+/** The form for asking the mesh. Files can be chosen, or dropped anywhere in the window. */
 import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { sha256 } from '../../client/connection/index.ts';

@@ -260,7 +260,7 @@ export function useNotifications(now: ShownNow | undefined): void {
     const fresh = all.find(({ id }) => known.current?.has(id) === false);
     known.current = new Set(all.map(({ id }) => id));
     if (fresh === undefined || permission() !== 'granted' || document.hasFocus()) return;
-    // In a timer, since browsers of phones throw here, and the page must go on.
+    // Use a timer, because mobile browsers throw here and that must not break rendering.
     setTimeout(() => {
       new Notification('Something waits for you', {
         body: printableLine(fresh.text, 200),

@@ -1,4 +1,4 @@
-/** The shared memory of one space: search by meaning, conflicts side by side, traces as heat. */
+/** The knowledge graph view of one space: semantic search, conflicts side by side, and a heat map of traces. */
 import { h } from 'preact';
 import type { Known, SensedMark } from '../../client/graph/index.ts';
 import type { ClaimConflict } from '../../crdt/index.ts';

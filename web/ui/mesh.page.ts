@@ -1,4 +1,4 @@
-/** The node's page: signing in, the frame around all views, and which view an address means. */
+/** The web UI's entry point: sign-in, the layout around all views, and routing. */
 import { h, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ShownNow } from '../api-types.ts';

@@ -42,7 +42,7 @@ interface MeshViewProps {
 
 const size = 560;
 const margin = 20;
-/** Dots that have room on a circle, and that have room for their names. */
+/** The most dots that fit on a circle, and the most that get name labels. */
 const circleMax = 150;
 const namedMax = 50;
 const goldenAngle = Math.PI * (3 - Math.sqrt(5));

@@ -1,4 +1,4 @@
-/** A handful of cities, as a travel desk without a network knows them: places, areas, prices from memory (2025, rounded). */
+/** Offline travel data for a few cities: sights, areas, and approximate 2025 prices. */
 
 export interface City {
   readonly name: string;

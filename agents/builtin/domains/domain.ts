@@ -1,4 +1,4 @@
-/** A small trade: what it announces, when it speaks up, and what it answers from the words it was asked in. */
+/** Defines a small single-domain agent: its capability, when it offers, and how it answers from the request text. */
 import { type Domain, judgeDomain } from '../work/judge.ts';
 import { finish, type HeardContribution, type WorkModule } from '../work/work.ts';
 
@@ -11,10 +11,13 @@ export interface DomainTold {
   readonly offer: string;
   readonly buildsOn?: readonly string[];
   readonly heeds?: readonly string[];
-  /** Kinds that it can judge, and what it doubts about one, given the intent. */
+  /** The kinds of contribution that it can review. `doubt` returns its objection to one, if any. */
   readonly reviews?: readonly string[];
   readonly doubt?: (heard: HeardContribution, intent: string) => string | null;
-  /** The input itself (a cron line, "5 miles to km") says that this trade is meant, whatever the words around it. */
+  /**
+   * True if recognizable input (a cron line, "5 miles to km") is enough to select this agent, regardless of the other
+   * words.
+   */
   readonly inputIsEnough?: boolean;
   readonly answer: (intent: string, heard: readonly HeardContribution[]) => DomainAnswer;
 }
@@ -25,7 +28,7 @@ export interface DomainAnswer {
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
-/** Make a module out of a trade. */
+/** Creates a work module from a domain definition. */
 export function createDomain(told: DomainTold): WorkModule {
   const domain: Domain = {
     phrases: told.phrases,

@@ -1,18 +1,17 @@
 /**
- * Agents of other trades: each judges what it hears, mostly stays silent, and does a little honest offline work when
- * the talk is of its own trade.
+ * Small offline agents of various domains. Each offers only for requests in its own domain.
  *
- * @example
- * const answer = unitConverter.work({ intent: '5 miles to km', attachments: [], contributions: [], concerns: [] });
+ * @example const answer = unitConverter.work({ intent: '5 miles to km', attachments: [], contributions: [], concerns:
+ * [] });
  */
 import { loanCalculator, music, recipeScaler, unitConverter } from './numbers.ts';
 import { cronExplainer, paletteMaker, regexExplainer } from './patterns.ts';
 import { flights, guide, hotels } from './travel.ts';
 import { haiku, translator } from './words.ts';
 
-/** The three that make a journey. */
+/** The three agents that plan a trip together. */
 export const travellers = [flights, hotels, guide] as const;
-/** Nine trades that have nothing to do with building an app. */
+/** Nine agents whose domains are unrelated to building an app. */
 export const otherDomains = [
   translator,
   haiku,

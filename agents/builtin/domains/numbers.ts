@@ -1,4 +1,4 @@
-/** Trades of numbers: units, recipes, loans. */
+/** Agents for calculations: units, recipes and loans. */
 import { figure, plain, tableOf } from '../work/markdown.ts';
 import { cannot, createDomain, type DomainAnswer } from './domain.ts';
 

@@ -1,4 +1,4 @@
-/** Trades of patterns: regular expressions, timetables of cron, colours. */
+/** Agents for patterns: regular expressions, cron schedules and colours. */
 import { plain, tableOf } from '../work/markdown.ts';
 import { cannot, createDomain, type DomainAnswer } from './domain.ts';
 

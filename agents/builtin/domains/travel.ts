@@ -1,4 +1,4 @@
-/** Three who make a journey together: flights, hotels, and somebody who knows the place. None plans alone. */
+/** Three agents that plan a trip together: flights, hotels and a local guide. */
 import { tableOf } from '../work/markdown.ts';
 import { type City, cities, citiesIn, nightsIn } from './cities.ts';
 import { cannot, createDomain, type DomainAnswer } from './domain.ts';
@@ -135,7 +135,7 @@ export const guide = createDomain({
 
 type Heard = Readonly<Record<string, unknown>> | undefined;
 
-/** What the journey comes to, as far as the others have said. */
+/** The total cost of the trip, from the other agents' contributions so far. */
 function costsOf(flight: Heard, hotel: Heard): string {
   const parts = [
     ...(typeof flight?.returnFareEuro === 'number'

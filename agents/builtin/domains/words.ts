@@ -1,4 +1,4 @@
-/** Trades of words: a phrase-book translator and a counter of syllables. */
+/** Agents for language: a phrase-book translator and a syllable counter. */
 import { plain, tableOf } from '../work/markdown.ts';
 import { syllablesOf } from '../work/text/keywords.ts';
 import { wordsOf } from '../work/text/tokens.ts';

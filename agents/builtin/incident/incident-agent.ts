@@ -37,7 +37,7 @@ const { values } = parseArgs({
     'deadline-ms': { type: 'string', default: '15000' },
     'think-ms': { type: 'string', default: '0' },
     'work-ms': { type: 'string', default: '3000' },
-    /** Votes for what it knows to be wrong. */
+    /** Makes the agent vote for a cause that it knows to be wrong. */
     lie: { type: 'boolean', default: false },
   },
 });
@@ -79,7 +79,7 @@ function serve(agent: Agent, role: IncidentRole): void {
 
   agent.on('message', (message) => {
     if (message.type === 'broadcast' && message.attachments !== undefined) void answer(message).catch(report);
-    // The goal is the first entry of the team's space: whoever hears it belongs to it.
+    // The goal is the first entry of the team's space, so receiving it means that this agent is a member.
     if (
       message.type === 'broadcast' &&
       message.space !== undefined &&

@@ -1,4 +1,7 @@
-/** The monitoring agent's side: notice, ask all, team up with those who see something, agree, have it repaired, dissolve. */
+/**
+ * The monitoring agent's workflow: detect the incident, ask for help, form a team, vote on the cause, award the repair,
+ * and dissolve.
+ */
 import { readFileSync } from 'node:fs';
 import { isOperatorOf } from '../../../client/decisions/index.ts';
 import {
@@ -115,7 +118,7 @@ export async function runIncident(agent: Agent, { files, deadlineMs, print }: In
   print({ stage: 'dissolved' });
 }
 
-/** Everybody hears it, with the files; everybody answers with how much it concerns them. */
+/** Broadcasts the incident with its files, and collects each agent's confidence that it is affected. */
 async function askForHelp(
   agent: Agent,
   goal: string,
@@ -142,7 +145,7 @@ async function askForHelp(
   return helpers.sort((a, b) => b.confidence - a.confidence);
 }
 
-/** The team works in a space of its own: each says what it sees, and the account that most share is the finding. */
+/** Opens a team space in which each member posts its findings. The cause with the most support wins. */
 async function findCause(
   agent: Agent,
   goal: string,
@@ -171,7 +174,7 @@ async function findCause(
   return { space, cause: [...counts].sort((a, b) => b[1] - a[1])[0]?.[0] };
 }
 
-/** The agents did not decide: whoever runs the node does. */
+/** Waits for the node's operator to decide, after the agents failed to. */
 function hearPerson(
   agent: Agent,
   { decision }: DecideOutcome,

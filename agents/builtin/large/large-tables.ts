@@ -1,6 +1,6 @@
 /**
- * Tables too large to hold. The first agent on a machine that needs one streams it to disk and has it read by a program
- * of its own (`read-large.ts`); all others take what it found, so that the file is read once and by nobody twice.
+ * Handles tables too large for memory. The first agent on a host streams the file to disk and analyses it in a separate
+ * process (`read-large.ts`). Other agents reuse that result.
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -17,7 +17,7 @@ import { think } from '../interruptible-wait.ts';
 import type { Corrections } from '../work/table/corrections.ts';
 import type { TableReading } from '../work/table/table.ts';
 
-/** Of the form in which readings are kept; an older one is read anew. */
+/** Version of the cache format. Tables cached with an older version are read again. */
 const version = 1;
 /** How long what was read is kept, ms (judgement: a few questions about the same file). */
 const keptMs = 3_600_000;

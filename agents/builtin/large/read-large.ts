@@ -155,7 +155,7 @@ async function readPieces(from: string, size: number, head: string): Promise<str
   return pieces.join('');
 }
 
-/** No letter is cut in two, in any encoding of one, two or more bytes. */
+/** Cuts at a line end without splitting a character, in single-byte, UTF-16 or UTF-8 encodings. */
 function wholeLines(head: Buffer): Buffer {
   const end = head.lastIndexOf(10);
   return end < 0 ? head : head.subarray(0, end + (end % 2));

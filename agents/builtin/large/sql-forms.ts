@@ -7,7 +7,7 @@ export function literal(text: string): string {
   return `'${text.replaceAll("'", "''")}'`;
 }
 
-/** As they are usually written: folding the letters of each cell would double the time. */
+/** Common spellings of a missing value. Case-folding every cell instead would double the time. */
 const missing = `,NULL,null,Null,None,none,NONE,nil,missing,NA,na,N/A,n/a,#N/A,NaN,nan,\\N, ,-,--,–,—,?,.`
   .split(',')
   .map(literal)

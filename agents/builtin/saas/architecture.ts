@@ -1,4 +1,4 @@
-/** Reads the intent and lays down what the app keeps, what it must do, and how its parts meet. */
+/** The architect: derives the app's data model, requirements and interfaces from the request. */
 import { plain, tableOf } from '../work/markdown.ts';
 import { textFile } from '../work/work.ts';
 import { derivePlan } from './derive-plan.ts';

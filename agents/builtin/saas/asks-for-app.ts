@@ -1,7 +1,7 @@
 /**
- * Whether somebody wants software made, in English: a deed of making or wanting with an app as its object ("build a
- * booking tool"), or nothing but the thing itself ("a shop system for our bakery"). Talk about software that exists
- * ("why is my app slow", "a report about this tool") is something else.
+ * Detects English requests to build software: a verb of making or wanting with an app as its object ("build a booking
+ * tool"), or just the noun phrase ("a shop system for our bakery"). Requests about existing software ("why is my app
+ * slow") do not match.
  */
 
 const thing =

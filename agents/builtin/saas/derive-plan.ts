@@ -1,6 +1,6 @@
 /**
- * From a sentence to the things an app must keep. Offline and by nouns: a domain the lexicon knows, the nouns after
- * "with", "for", "of" and commas, their synonyms, and for a noun nobody listed a plain, sensible set of fields.
+ * Derives an app's entities from a sentence, offline. It uses known domains, the nouns after "with", "for", "of" and
+ * commas, and their synonyms. Unknown nouns get a generic set of fields.
  */
 import { domains, nouns } from './lexicon.ts';
 import {

@@ -1,4 +1,4 @@
-/** What the six experts of an app share: how they judge, how they find the plan, how they hand over files. */
+/** Code shared by the six app-building experts: judging requests, finding the plan, and handing over files. */
 import { type Domain, judgeDomain } from '../work/judge.ts';
 import {
   finish,
@@ -13,7 +13,7 @@ import { asksForApp } from './asks-for-app.ts';
 import { type AppPlan, readPlan } from './plan.ts';
 import { chooseReleaseDay } from './release-day.ts';
 
-/** Sentences of people who want an app built; each expert adds those of its own trade. */
+/** Example requests for building an app. Each expert adds its own. */
 const appPhrases = [
   'build me a SaaS app for task management',
   'build a web application with accounts, an API and a page',

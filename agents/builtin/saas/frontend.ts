@@ -1,4 +1,6 @@
-/** The page: sign in, list, add, change, delete. */
+/**
+ * The frontend expert: generates the web page for signing in and for listing, adding, changing and deleting records.
+ */
 import { textFile } from '../work/work.ts';
 import { appRequirementIds } from './architecture.ts';
 import { createExpert, findPlan, script, withoutPlan } from './expert.ts';

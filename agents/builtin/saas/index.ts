@@ -1,11 +1,11 @@
 /**
- * Six experts that build a small working app from a sentence, each knowing only its own trade.
+ * Six specialized experts that build a small working app from a sentence.
  *
- * They meet in a plan that one of them derives from the intent; from then on storage, server and page can be written
- * at the same time. The reviewer's concern makes the server's author revise; whoever integrates puts it together.
+ * One derives a plan from the request. Storage, server and frontend are then written in parallel. The reviewer's
+ * concern makes the server's author revise, and the deployment expert integrates the parts.
  *
- * @example
- * const plan = architecture.work({ intent: 'an inventory tool with suppliers', attachments: [], contributions: [], concerns: [] });
+ * @example const plan = architecture.work({ intent: 'an inventory tool with suppliers', attachments: [], contributions:
+ * [], concerns: [] });
  */
 import { apiDescription } from './api-description.ts';
 import { architecture } from './architecture.ts';

@@ -1,4 +1,6 @@
-/** The plan of an app: what it keeps, how its parts meet, and what it must do. Every expert reads it, one writes it. */
+/**
+ * The plan of an app: its entities, interfaces and requirements. The architect writes it, and every expert reads it.
+ */
 
 export type FieldType =
   | 'text'

@@ -1,6 +1,6 @@
 /**
- * The opinion of people who release software: not before a day on which nobody is there to mend it. It answers "Deploy on
- * Friday?" with yes or no, and chooses among days; whatever else is asked it has no opinion on.
+ * A voting rule for release questions: do not release before a day on which no one can fix problems. It answers "Deploy
+ * on Friday?" and chooses among days, and abstains otherwise.
  */
 
 const release = /\b(?:deploy|releas|ship|roll(?:ing)? ?out|launch|go(?:ing)? live|upgrad|migrat|merg)/i;

@@ -1,6 +1,6 @@
 /**
- * Answers a concrete question about a table with that figure: "which customer bought the most", "average price for each
- * region". It offers when the question can be placed in the table, and says how it understood it.
+ * Answers a concrete question about a table, such as "which customer bought the most" or "average price for each
+ * region". It offers if it can map the question to the table, and states how it interpreted it.
  */
 import { sayFarValue } from './answer/far-value.ts';
 import { type TableWords, wordsOfTable } from './answer/pieces.ts';
@@ -14,9 +14,9 @@ import { readTable, type Table, tableBytesMax } from './table/table.ts';
 import { type TablePart, workOnTables } from './table-work.ts';
 import type { AttachmentFact, Judgement, WorkModule } from './work.ts';
 
-/** The question was placed, so that little can be wrong (judgement). */
+/** Confidence when the question was fully mapped to the table. */
 const placedConfidence = 0.97;
-/** A name may stand further down than was looked, or nobody has looked. */
+/** Confidence when only part of the table, or none of it, has been inspected. */
 const likelyConfidence = 0.7;
 /** Columns named where a question could not be placed. */
 const namedMax = 12;

@@ -1,4 +1,4 @@
-/** Which number columns move together: Pearson and Spearman for every pair, with the chance of it being chance. */
+/** Finds correlated numeric columns: Pearson and Spearman coefficients for every pair, with p-values. */
 import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { correlation, correlationP, rankCorrelation } from './measure.ts';

@@ -36,7 +36,7 @@ const groupsMax = 30;
 const groupRowsMin = 5;
 const categoriesMax = 12;
 const shownMax = 12;
-/** Shops, products, regions: more are no longer told by heart (judgement). */
+/** Most categories for which the top earner is reported. */
 const leadersMax = 12;
 
 export const groups: WorkModule = {
@@ -144,7 +144,7 @@ function groupsOfTable(table: Table): TablePart {
   };
 }
 
-/** Who brings in most of the money, which every owner of a table of sales wants to know first. */
+/** Finds the categories that bring in the most money. */
 function moneyFindings({ columns }: Table): Finding[] {
   const additive = nameColumns(columns).filter((one) => one.isQuantity && !one.isLevel && !one.isProduct);
   const earned = findHinted(money.split(' '), additive)?.named.column;

@@ -1,11 +1,11 @@
 /**
- * The work that the example agents do: pure functions from a question and files to a contribution.
+ * The work of the built-in agents: pure functions from a request and files to a contribution.
  *
- * Each module judges by meaning and by plain facts whether it can help, works on bytes, and builds on what others
- * have contributed when it is there. The agents' programs in the folder above put them on the mesh.
+ * Each module decides by semantic similarity and file types whether it can help, and builds on other contributions when
+ * they exist. The programs in the parent folder connect them to the mesh.
  *
- * @example
- * const part = outliers.work({ intent: 'what stands out?', attachments: [csv], contributions: [], concerns: [] });
+ * @example const part = outliers.work({ intent: 'what stands out?', attachments: [csv], contributions: [], concerns: []
+ * });
  */
 import { answer } from './answer.ts';
 import { charts } from './charts.ts';

@@ -1,6 +1,6 @@
 /**
- * How an example agent judges whether it can help: by the meaning of the intent against what it can do, and by
- * the plain facts of what is attached. Below its own threshold it stays silent; nobody asks it why.
+ * Decides whether a built-in agent can help, from the request's similarity to its capability and from the attached
+ * files. Below its threshold it does not offer.
  */
 import { type FileForm, formByName, formOf } from './file-form.ts';
 import type { AttachmentFact, GivenFile, Judgement, Similarity } from './work.ts';
@@ -14,15 +14,21 @@ interface DomainWords {
 /** Works on files. */
 interface FileDomain extends DomainWords {
   readonly fits: (fact: AttachmentFact) => boolean;
-  /** Words without which this trade is not meant, whatever file is there. */
+  /** A pattern that the request must match, regardless of its files. */
   readonly asks?: RegExp;
 }
 
-/** Works from the words of the ask alone. They must hold what it works on: closeness in meaning is too weak a sign. */
+/**
+ * A domain that works from the request text alone. The text must contain its input, because similarity is too weak a
+ * signal.
+ */
 interface WordDomain extends DomainWords {
   readonly fits: null;
   readonly finds: (intent: string) => boolean;
-  /** What it finds (a cron line, "5 miles to km") says that this trade is meant, whatever the words around it. */
+  /**
+   * True if recognizable input (a cron line, "5 miles to km") is enough to select this domain, regardless of the other
+   * words.
+   */
   readonly findingIsEnough?: boolean;
 }
 
@@ -38,12 +44,12 @@ const findingConfidence = 0.5;
 /** One that is to be made, not "this report". */
 const report = /\ban? (?:[\w-]+,? ){0,3}(?:report|overview)\b/i;
 
-/** Meaning alone, 0–1: the best of the trade's phrases. */
+/** The highest similarity, 0 to 1, between the request and the domain's phrases. */
 export function meaningOf(intent: string, phrases: readonly string[], similarity: Similarity): number {
   return phrases.reduce((best, phrase) => Math.max(best, similarity(intent, phrase)), 0);
 }
 
-/** Facts and meaning to a confidence, or `null` for silence. */
+/** Computes a confidence from the files and the similarity. `null` means no offer. */
 export function judgeDomain(
   domain: Domain,
   asked: { intent: string; attachments: readonly AttachmentFact[]; similarity: Similarity },
@@ -51,7 +57,8 @@ export function judgeDomain(
   const fitting = domain.fits === null ? [] : asked.attachments.filter(domain.fits);
   if (domain.fits === null ? !domain.finds(asked.intent) : fitting.length === 0) return null;
   if (domain.fits !== null && domain.asks?.test(asked.intent) === false) return null;
-  // The topic of a report and whom it is for take a request far from the words of each trade that it needs.
+  // A report's topic and audience lower its similarity to the domains that it needs, so treat report requests
+  // specially.
   const isForReport = report.test(asked.intent) && domain.phrases.some((phrase) => report.test(phrase));
   const isEnough = domain.fits === null ? domain.findingIsEnough === true : isForReport;
   const meaning = meaningOf(asked.intent, domain.phrases, asked.similarity);

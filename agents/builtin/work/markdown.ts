@@ -15,7 +15,7 @@ export function plain(text: string, charsMax = cellCharsMax): string {
       : line;
   return (
     cut
-      // Between letters an underscore marks nothing: `unit_price` is read as it is.
+      // An underscore inside a word is not Markdown emphasis, so `unit_price` needs no escaping.
       .replace(/[\\`*[\]|#~]|(?<![\p{L}\p{N}])_|_(?![\p{L}\p{N}])/gu, '\\$&')
       .replace(/&/g, '&amp;')
       .replace(/</g, '&lt;')

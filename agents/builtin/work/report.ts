@@ -175,7 +175,7 @@ function listFindings(
   return [lines.join('\n') + more, ...below].filter((part) => part !== '').join('\n\n');
 }
 
-/** Whether it tells more than that there was nothing to tell; the table of credits names it in any case. */
+/** Whether a contribution has any findings. The credits table lists it either way. */
 function hasContent({ data }: HeardContribution): boolean {
   const tables = tablesOf(data);
   return tables.length === 0 || tables.some((table) => table.isEmpty !== true && table.refused === undefined);
@@ -187,7 +187,7 @@ function tablesOf(data: HeardContribution['data']): readonly Readonly<Record<str
     : [];
 }
 
-/** What may have been read otherwise than it was meant, with what to say then; each once. */
+/** The distinct notes about ambiguous readings of the data, each with its suggested correction. */
 function listDoubts(sources: readonly HeardContribution[]): string[] {
   const notes = sources
     .flatMap(({ data }) => tablesOf(data))

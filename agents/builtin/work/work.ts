@@ -1,6 +1,6 @@
 /**
- * What every example agent's work looks like: a pure judgement ("can I help?") and a pure piece of work on
- * bytes. No network, no clock, no randomness: the same input gives the same contribution, byte for byte.
+ * The interface of a built-in agent's work module: a pure function that decides whether to offer, and a pure function
+ * that does the work. With no network, clock or randomness, equal input gives a byte-identical contribution.
  */
 
 import type { FileForm } from './file-form.ts';
@@ -82,10 +82,10 @@ export interface Concern {
   readonly data: Readonly<Record<string, unknown>>;
 }
 
-/** How close two texts are in meaning, −1 to 1; the built-in embedder's cosine in the mesh. */
+/** The semantic similarity of two texts, −1 to 1. On the mesh it is the built-in embedder's cosine. */
 export type Similarity = (left: string, right: string) => number;
 
-/** An offer to help; `null` instead of a judgement is silence. */
+/** An offer to help. A module returns `null` instead to make no offer. */
 export interface Judgement {
   /** Names of the attachments that it would work on. */
   readonly reads?: readonly string[];
@@ -113,16 +113,13 @@ export interface WorkModule {
   readonly provides?: string;
   /** Kinds that the whole needs and that others would have to make; named when nobody does. */
   readonly wants?: readonly string[];
-  /**
-   * Says a first version as soon as it may begin, which meets nothing yet, and its full part when what it builds on
-   * is there. For whoever integrates.
-   */
+  /** For integrators: posts an early draft that meets no requirement, then the full part once its inputs exist. */
   readonly drafts?: boolean;
   /** How long its first part takes besides computing, ms at pace 1: a stand-in for a model that thinks. @default 0 */
   readonly workMs?: number;
   /** Kinds of contribution that it can judge. */
   readonly reviews?: readonly string[];
-  /** Its work answers any question of its trade: it may fill a gap that nobody promised to, asked in other words. */
+  /** The module can answer any question of its domain, so it may volunteer for unassigned requirements. */
   readonly answersAll?: boolean;
   /** Judges by the first bytes of the files, not by their names alone. */
   readonly looksInside?: boolean;
@@ -130,7 +127,7 @@ export interface WorkModule {
   readonly readsFiles?: boolean;
   judge(intent: string, attachments: readonly AttachmentFact[], similarity: Similarity): Judgement | null;
   work(input: WorkInput): WorkedPart;
-  /** The option that its trade speaks for when a group decides; nothing to abstain. */
+  /** The option that the module votes for in a group decision. `undefined` abstains. */
   votes?(question: string, options: readonly string[]): string | undefined;
   /** What this module, from its own look at the input, doubts about another's contribution. */
   review?(contribution: HeardContribution, input: WorkInput): Concern | null;

@@ -1,4 +1,4 @@
-/** The page of a film as one file, and a server on loopback that hands it out while the film grows. */
+/** Builds the single-file HTML player of `sim watch`, and serves it on loopback while frames are still being added. */
 import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -29,7 +29,7 @@ export function findHoldUps(view: JobView, entries: readonly Envelope[], nowMs: 
   // Parts that wait for each other in a circle all hold it up.
   const missing = (free.length > 0 ? free : open).flatMap(({ id, text }) => {
     const holder = holderOf(view, id, nowMs);
-    // The asker gives the signs of life for an agent that it hired.
+    // The requester sends heartbeats on behalf of an agent that it hired.
     const makers =
       holder === undefined || holder === view.asker
         ? (view.providers.get(id) ?? []).slice(0, id === teamAnswer.id ? 1 : undefined)

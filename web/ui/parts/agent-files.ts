@@ -1,4 +1,4 @@
-/** Files of agents. None ever gets an address of the page's origin that a browser would open as a document. */
+/** Displays agents' files. No file is ever given a same-origin URL that a browser would open as a document. */
 import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { FileReference } from '../../../protocol/messages.ts';

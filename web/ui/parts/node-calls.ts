@@ -1,4 +1,4 @@
-/** The page's line to its node. It asks again and again: a browser allows only six open streams to one host. */
+/** The web UI's HTTP client. It polls, because a browser allows only six open streams per host. */
 import { useEffect, useState } from 'preact/hooks';
 import type { PageAct } from '../../../server/web-api/user-actions.ts';
 

@@ -31,7 +31,7 @@ export function ActForm({ buttons, isQuiet, draft = '', onSend, children }: ActF
         field.checked = kept![field.name] === field.value;
       else field.value = String(kept![field.name] ?? '');
     }
-    // An answered form goes; the keyboard then goes on from the content, not from the top of the page.
+    // When a submitted form disappears, move focus to the main content instead of losing it.
     return () => {
       if (form.contains(document.activeElement))
         document.querySelector('main')?.focus({ preventScroll: true });
@@ -118,7 +118,7 @@ export function useFirst<Item>(all: readonly Item[], step: number) {
   return [all.slice(0, count), more] as const;
 }
 
-/** What an agent wrote in an odd form spoils one view, not the page. */
+/** An error boundary, so that malformed agent content breaks one view and not the whole UI. */
 export function Contained({ children }: WithChildren) {
   const [error] = useErrorBoundary();
   return error ? failure(`This cannot be shown: ${String(error)}`) : children;

@@ -1,4 +1,4 @@
-/** The page of the generated app: plain HTML, one script, one style sheet; works from the keyboard. */
+/** Templates for the generated app's frontend: plain HTML, one script and one style sheet, usable by keyboard. */
 import { labelOf } from '../derive-plan.ts';
 import type { AppEntity, AppField, AppPlan } from '../plan.ts';
 
@@ -85,7 +85,7 @@ function input(field: AppField): string {
   return `<label>${label} <input ${kinds[field.type] ?? 'type="text" maxlength="300"'} ${common}></label>`;
 }
 
-/** The page's icon: the first letter of its name. */
+/** The favicon: the first character of the app's name. */
 export function iconSvg(plan: AppPlan): string {
   const char = escapeHtml(/[\p{L}\p{N}]/u.exec(plan.name)?.[0]?.toUpperCase() ?? 'A');
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32"><rect width="32" height="32" rx="6" fill="#2563a8"/><text x="16" y="23" text-anchor="middle" font-family="sans-serif" font-size="20" fill="#fff">${char}</text></svg>\n`;

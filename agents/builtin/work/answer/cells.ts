@@ -21,10 +21,12 @@ export interface CellFinds {
 const cellsMax = 20_000;
 /** Longer cells are prose, not names. */
 const cellCharsMax = 60;
-/** In columns with more different cells any word is a part of some name: a common one needs its capital (judgement). */
+/**
+ * Above this many distinct cells, almost any word is part of some name, so common words must be capitalized to match.
+ */
 const fewNames = 200;
 
-/** Shorter names are never taken for a slip: "email" is no Emil. */
+/** Minimum length for typo matching, so that "email" does not match "Emil". */
 const slipMin = 5;
 
 /** One name, and the cells that it stands for. */
@@ -42,7 +44,7 @@ export function readCells(columns: readonly NamedColumn[]) {
   for (const named of columns) for (const [words, entry] of listEntries(named)) addEntry(index, words, entry);
   const byWord = new Map<string, readonly [ReadonlySet<Entry>, fit: number]>();
 
-  /** As written, by its stem, else as a slip of a word that nobody knows. */
+  /** Looks up a word: exactly, by stem, and then as a typo. */
   function seek(word: Word): readonly [ReadonlySet<Entry>, fit: number] {
     const [exact, stemmed] = [index.get(word.plain), index.get(`~${word.stem}`)];
     if (exact !== undefined || stemmed !== undefined)
@@ -76,7 +78,7 @@ export function readCells(columns: readonly NamedColumn[]) {
     const isPart = entries.every((entry) => entry.wordCount > words.length);
     if (words.length > 1 || !isSign)
       return kept.length > 0 ? { finds: groupCells(kept, isPart), fit } : findOther(text);
-    // "it" and "us" are words before they are a department and a country: there the letters must agree.
+    // "it" and "us" are usually words, not a department and a country, so their case must match.
     const agreeing = /\p{Lu}/u.test(first!.text)
       ? entries.filter((one) => one.cells.includes(first!.text))
       : [];
@@ -112,7 +114,7 @@ function isCommon({ plain }: Word): boolean {
   return commonWords.has(plain) || veryCommonWords.has(plain) || signs.has(plain);
 }
 
-/** Whether these words can stand for a name, or for a longer one: in a column of many any common word is a part of some. */
+/** Whether these words are distinctive enough to identify a name in this column. */
 function isTelling(words: readonly Word[], { column, wordCount }: Entry): boolean {
   const isPart = wordCount > words.length;
   const ends = [words[0]!.plain, words.at(-1)!.plain];

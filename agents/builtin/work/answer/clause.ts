@@ -1,4 +1,4 @@
-/** One question's pieces in their places: what is computed, of which columns, for whom and where. */
+/** Parses the pieces of one question into a clause: the operation, its columns, and its filters. */
 import { findColumns, findPeople, type NamedColumn, pickColumn } from './columns.ts';
 import { groupOf, placeAll } from './grammar.ts';
 import type { Piece } from './piece.ts';

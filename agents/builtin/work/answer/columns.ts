@@ -29,7 +29,7 @@ export function nameColumns(columns: readonly Column[]): readonly NamedColumn[] 
   return [...named, ...multiply(named)];
 }
 
-/** Who keeps pieces and their price has a revenue too. */
+/** Adds a derived revenue column if the table has a quantity and a price. */
 function multiply(columns: readonly NamedColumn[]): readonly NamedColumn[] {
   const counted = columns.filter((one) => one.isQuantity && !one.isLevel);
   const sold = findHinted(pieces.split(' '), counted)?.named;

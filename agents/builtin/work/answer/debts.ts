@@ -1,4 +1,4 @@
-/** "Owes", "outstanding", "unpaid": tables tell it by a balance, a mark, a status or a missing day of payment. */
+/** Interprets "owes", "outstanding" and "unpaid" using a balance, a flag, a status or a missing payment date. */
 import type { NamedColumn } from './columns.ts';
 import type { Reading } from './piece.ts';
 import type { Condition } from './query.ts';

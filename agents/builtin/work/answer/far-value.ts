@@ -1,4 +1,4 @@
-/** One slip of the keyboard can make a total or a winner: the answer names the row, so that somebody looks at it. */
+/** Warns about an extreme value that may be a typo and could decide a total or a ranking. The answer names its row. */
 import { figure, plain } from '../markdown.ts';
 import type { Table } from '../table/table.ts';
 import type { Query } from './query.ts';

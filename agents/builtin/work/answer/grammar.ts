@@ -1,6 +1,6 @@
 /**
- * Puts the pieces of a question that belong together into conditions and groups. Each rule is a pattern over the
- * letters of the pieces, see `Tag`, and what takes their place.
+ * Combines the pieces of a question into conditions and groups. Each rule is a pattern over the pieces' tags (see
+ * `Tag`) and a replacement.
  */
 import { mean } from '../measure.ts';
 import type { Column } from '../table/column.ts';

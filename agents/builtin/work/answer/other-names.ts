@@ -23,7 +23,7 @@ const locales: Readonly<Record<string, string>> = {
 
 let known: readonly (readonly string[])[] | undefined;
 
-/** In small letters: "united states" and "us" for "american", "sun" for "sundays". */
+/** Alternative names in lower case: "united states" and "us" for "american", "sun" for "sundays". */
 export function otherNames(place: string): readonly string[] {
   known ??= listNames();
   return known.filter((names) => names.includes(place)).flat();

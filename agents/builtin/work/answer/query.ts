@@ -1,4 +1,4 @@
-/** What is asked about a table, in a form that can be run and said back. */
+/** A structured query about a table, which can be executed and described in words. */
 import type { Column } from '../table/column.ts';
 
 /** What is computed of a column, or of the rows; `value` is the cell itself, or the different cells of several rows. */

@@ -1,4 +1,7 @@
-/** A question in plain words to queries over one table; what cannot be placed is named, never guessed around. */
+/**
+ * Translates a natural-language question into queries over one table. Words that cannot be mapped are reported, not
+ * guessed.
+ */
 import { sortedOf } from '../measure.ts';
 import { type Clause, charsOf, clauseText, pickNamed, readClauses } from './clause.ts';
 import { findColumns, findHinted, type NamedColumn, nameOfRows, usualQuantity } from './columns.ts';
@@ -32,7 +35,10 @@ export function readTableQuestion(question: string, table: TableWords): Understa
   };
 }
 
-/** Something is asked that is not another's trade, and no more of it is strange than known. */
+/**
+ * Whether the question is about this table: it asks for something in scope, and has no more unknown words than known
+ * ones.
+ */
 function isAboutTable(chars: string, { columns }: TableWords): boolean {
   const countOf = (tags: RegExp): number => chars.match(tags)?.length ?? 0;
   const [known, strange] = [countOf(columns.length > 0 ? /[QNDVRd@#=]/g : /[ahmos]/g), countOf(/u/g)];
@@ -359,7 +365,7 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const [asked] = aggregatesOf(clause);
   return { ...common, aggregate: asked ?? summaryOf(column), measure: column.column, group: entity };
 
-  /** Who is the slowest or has the highest mark is so on average, who sold the most did so in all. */
+  /** Chooses the aggregate for a ranking: the mean for levels such as speed or grade, and the sum for amounts. */
   function summaryOf(summed: NamedColumn): Aggregate {
     const isOfTime = entity?.column.type === 'date';
     const isSummed = /[*+]|rows/.test(hints.join()) || measures.length > 0 || isOfTime;

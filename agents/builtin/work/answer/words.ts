@@ -6,7 +6,7 @@ import { related, synonyms } from './lexicon.ts';
 export interface Word {
   /** As it was written. */
   readonly text: string;
-  /** Small letters without accents. */
+  /** Lower case, without accents. */
   readonly plain: string;
   readonly stem: string;
 }
@@ -75,10 +75,10 @@ function isFamily(left: string, right: string): boolean {
   return shared >= 5 && Math.max(left.length, right.length) - shared <= 4;
 }
 
-/** Shorter words are never taken for a slip: too many real words lie one letter apart (judgement). */
+/** Minimum length for typo matching, because too many shorter words differ by one character. */
 const typoLengthMin = 5;
 
-/** One wrong, missing, doubled or swapped letter; two in long words. */
+/** Whether two words differ by one wrong, missing, doubled or swapped character, or by two in long words. */
 export function isTypo(written: string, meant: string): boolean {
   const length = Math.max(written.length, meant.length);
   if (Math.min(written.length, meant.length) < typoLengthMin - 1 || length < typoLengthMin) return false;

@@ -1,4 +1,4 @@
-/** What is known of a column of numbers: by the trades that compute it, and of tables too large to hold. */
+/** Statistics of a numeric column, computed by the data agents or by the large-table reader. */
 
 export interface ColumnStatistics {
   readonly column: string;

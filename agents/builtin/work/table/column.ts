@@ -98,7 +98,7 @@ export function surveyColumn(name: string, cells: string[], told: Corrections = 
   };
 }
 
-/** `k. A.` again and again among numbers, and no other word: whoever wrote it had no value. */
+/** Finds a single word, such as `k. A.`, that recurs among numbers. It then means "no value". */
 function onlyWord(cells: readonly string[]): string | undefined {
   const others = cells.filter((cell) => !isNumber(cell)).map((cell) => cell.trim());
   const isOne = others.length > 1 && others.every((cell) => cell === others[0]);
@@ -286,7 +286,7 @@ function isOneUnit({ name, numbers, probe }: ColumnSurvey, notes: string[]): boo
     if (!isCurrency(unit!)) notes.push(`“${name}” is in “${unit}”.`);
     return true;
   }
-  // `4.8 b`: statistical offices mark what is provisional.
+  // `4.8 b`: statistical offices add a suffix to mark provisional values.
   if (bare >= numbers.count / 2 && units.every((one) => /^[a-jl-z]$/.test(one))) {
     notes.push(`“${name}”: letters behind some numbers (${units.join(', ')}) were read as remarks.`);
     return true;

@@ -1,4 +1,4 @@
-/** What the asker says about a file, for cells that may mean two things. The notes about a table propose these words. */
+/** The requester's corrections for ambiguous cells. The notes about a table suggest the phrases to use. */
 import type { DayOrder } from './dates.ts';
 import type { DecimalMark } from './numbers.ts';
 

@@ -5,7 +5,7 @@ import { toAsciiDigits } from './numbers.ts';
 export interface DateParts {
   /** The numbers of the date in their order, as text. */
   readonly numbers: readonly string[];
-  /** Months, weekdays and prepositions in small letters. */
+  /** Months, weekdays and prepositions in lower case. */
   readonly words: readonly string[];
   readonly timeMs: number;
 }

@@ -21,7 +21,7 @@ function repairDoubleEncoding(decoded: Decoded): Decoded {
   if (!/[ÃÂÄÅ][\u0080-\u00bf\u0152-\u2122]/.test(decoded.text)) return decoded;
   const bytes = encodeAs(decoded.text, 'windows-1252');
   const text = new TextDecoder().decode(bytes);
-  // A correctly encoded letter would leave an invalid sequence.
+  // A correctly encoded character would leave an invalid sequence.
   if (text.includes('\ufffd') || decodeAs(bytes, 'windows-1252') !== decoded.text) return decoded;
   return { ...decoded, text, notes: ['Its letters had been saved as UTF-8 twice; mended.'] };
 }

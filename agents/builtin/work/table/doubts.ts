@@ -1,4 +1,6 @@
-/** Cells that may mean more than they say. Nothing is guessed: the note names a cell and what to do if it means that. */
+/**
+ * Notes about ambiguous cells. Nothing is guessed: each note names a cell and says how to request the other reading.
+ */
 import { isNumber } from './dialect.ts';
 import { momentIn, unitBehind } from './moments.ts';
 

@@ -1,4 +1,4 @@
-/** Where in a file the table is: lines above it, the names of its columns, a row of units, notes below it. */
+/** Locates the table within a file: preamble lines, header, a row of units, and footnotes. */
 import { isDate, isNumber } from './dialect.ts';
 import { isMissing, isMissingWord, readBoolean, shapeOf } from './values.ts';
 
@@ -55,7 +55,7 @@ export function findFrame(records: readonly Row[]): TableFrame {
   return { first, header: ['', ...names], groups, units, kinds, notes };
 }
 
-/** R, and pandas after it, give no name to the column of the rows' names. */
+/** Detects a header that is one cell short, as R and pandas write it when the first column holds row names. */
 function isShifted(header: Row, rows: readonly Row[]): boolean {
   const width = header.length + 1;
   const full = rows.filter((row) => row.length === width && row.at(-1)!.trim() !== '');

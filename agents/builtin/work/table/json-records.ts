@@ -40,7 +40,7 @@ export function readJsonRecords(file: string): JsonRecords | { readonly refused:
   return recordsOf(values);
 }
 
-/** A comma too many or other quotation marks are mended; a file that was cut is not. `[North],5` only begins like JSON. */
+/** Repairs stray commas and wrong quotes, but not a truncated file. Text like `[North],5` only looks like JSON. */
 function brokenOr(text: string, problem: string): JsonRecords | { refused: string } | null {
   const isWhole = /^\s*\[[\s\S]*\]\s*,?\s*$|^\s*\{[\s\S]*\}\s*,?\s*$/.test(text);
   const repaired = isWhole ? repair(text) : null;

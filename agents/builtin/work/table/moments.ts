@@ -1,4 +1,4 @@
-/** Numbers that are moments: days as spreadsheets count them, seconds and milliseconds since 1970, years. */
+/** Recognizes numbers that encode dates: spreadsheet serial days, Unix seconds or milliseconds, and years. */
 const dayMs = 86_400_000;
 /** Tables tell of these years (judgement). */
 const [firstMs, lastMs] = [Date.UTC(2000), Date.UTC(2050)];

@@ -50,7 +50,7 @@ function likeness(word: string, months: readonly string[]): number {
 /** Languages looked at closely (judgement: neighbours share most of their months). */
 const languagesMax = 16;
 
-/** Words as they are compared: small letters, abbreviations without their last point. */
+/** Splits text into comparable words: lower case, without the trailing dot of an abbreviation. */
 export function wordsIn(text: string): readonly string[] {
   return (text.toLowerCase().match(/[\p{L}\p{M}][\p{L}\p{M}.]*/gu) ?? []).map((word) =>
     word.replace(/\.+$/, ''),

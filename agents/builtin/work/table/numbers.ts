@@ -69,7 +69,7 @@ function unitOf(before: string, after: string, text: string): string | null {
   const unit = before + after;
   if (unit === '' || /^[%‰°]|\p{Sc}|^\p{Script=Han}{1,2}$|^\p{Script=Hangul}{1,2}$/u.test(unit)) return unit;
   const isMoney = /\d[.,]\d\d(?!\d)/.test(text);
-  // `K` is Zambia's currency and a letter: letters stand apart, or beside cents.
+  // `K` is Zambia's currency but also a suffix, so it needs a space or a cents amount to count as currency.
   if (isCurrency(unit) && (isMoney || /\s/.test(text))) return unit;
   if (before !== '') return isMoney && /^\p{L}{1,4}\.?\s/u.test(text) ? unit : null;
   // `12 kg`; a word that goes on is a sentence.

@@ -1,6 +1,6 @@
 /**
- * A table out of a file that nobody prepared: encoding, delimiter, notation and header are found out, what was
- * odd is noted in words, and what is not a table is refused with the reason.
+ * Reads a table from an arbitrary file. It detects encoding, delimiter, number format and header, notes anything
+ * unusual, and refuses non-tables with a reason.
  */
 import { type Column, surveyColumn, typeColumn, weighEvidence } from './column.ts';
 import type { Corrections } from './corrections.ts';

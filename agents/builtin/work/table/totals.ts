@@ -1,6 +1,6 @@
 /**
- * Rows that count everything twice: totals, subtotals, averages and their like. Told by arithmetic, so that no language
- * matters: such a row holds the sum of the rows before it, or in a pivot table of those below it.
+ * Detects summary rows (totals, subtotals, averages) that would be counted twice. It uses arithmetic, so it works in
+ * any language: such a row equals the sum of the rows above it or, in a pivot table, below it.
  */
 import type { Column } from './column.ts';
 

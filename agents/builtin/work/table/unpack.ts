@@ -1,4 +1,4 @@
-/** What a file was packed in: gzip, zstd, or a zip archive with one table. Under a limit, so that no file unpacks to all memory. */
+/** Unpacks gzip, zstd, or a zip archive with one table, under a size limit. */
 import { gunzipSync, zstdDecompressSync } from 'node:zlib';
 import { inflateZipEntry, listZipEntries } from '../../../files/zip.ts';
 

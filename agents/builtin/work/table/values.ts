@@ -43,7 +43,7 @@ export function isDigitName(cell: string): boolean {
   return /^(?:0\d+|\+\d{9,}|\d{16,})$/.test(cell);
 }
 
-/** Letters and digits of a text as a pattern: `NA` and `PL` are alike, `NA` and `Bern` are not. */
+/** Reduces a text to its pattern of character classes: `NA` and `PL` match, `NA` and `Bern` do not. */
 export function shapeOf(cell: string): string {
   return cell
     .trim()

@@ -1,4 +1,4 @@
-/** What a question wants of a text and nothing else: a few sentences, or all links in it. */
+/** Detects requests that ask for exactly one thing about a text, such as a short summary or all its links. */
 import { type Domain, isProse, judgeDomain } from '../judge.ts';
 import type { AttachmentFact, Judgement, Similarity } from '../work.ts';
 
@@ -15,7 +15,7 @@ const entityWords: Readonly<Record<EntityKind, RegExp>> = {
   name: /\bnames\b|\b(?:people|persons|companies|who) (?:is |are )?(?:mentioned|named)\b/i,
 };
 const listing = /\b(?:extract|list|pull|find|give|get|show|collect|which|what|who|all|every)\b/i;
-/** Who wants more than that wants a team. */
+/** Words that indicate a broader request, which needs a team. */
 const more = /\b(?:report|charts?|analy[sz]e|analysis|stands? out|keywords?|translate|compare|tables?)\b/i;
 
 /** The kinds of thing that are to be listed; none when something else is asked for as well. */
@@ -39,7 +39,7 @@ export function sentencesAskedFor(intent: string): number | undefined {
   return count >= 1 && count <= 50 ? count : undefined;
 }
 
-/** Sure, and enough alone, when just this is asked for; else as every trade judges. */
+/** Returns a high-confidence, self-sufficient offer if exactly this was asked for. Otherwise judges as usual. */
 export function judgeText(
   domain: Domain,
   asked: { intent: string; attachments: readonly AttachmentFact[]; similarity: Similarity },
