@@ -1,10 +1,10 @@
 /** The permissions that `ampmesh token create --may` accepts, and the permissions of the node's built-in tokens. */
 
 export const rights = {
-  ask: 'ask, give work, talk and write in own spaces, move files',
-  join: 'all that agents do: `ask`, and be found, offer and take work',
-  watch: 'see how the node does: its state, connections and figures',
-  approve: 'see and answer what waits for a person',
+  ask: 'ask questions, assign tasks, read and write in own spaces, transfer files',
+  join: 'everything in `ask`, plus announce capabilities, bid and accept tasks',
+  watch: 'read the status, connections and metrics of the node',
+  approve: 'list and answer approval requests',
   operate: 'everything',
 } as const;
 export type Right = keyof typeof rights;

@@ -5,26 +5,27 @@ import { commands, type Operation, operations } from './operations.ts';
 import { eventKinds } from './visible.ts';
 
 const groups: readonly { readonly title: string; readonly prefix: RegExp }[] = [
-  { title: 'HTTP', prefix: /^(?=[A-Z]+ \/)/ },
-  { title: 'Messages on the socket', prefix: /^say / },
-  { title: 'In a space', prefix: /^space / },
-  { title: 'Questions: `query` with `what`', prefix: /^query / },
+  { title: 'HTTP routes', prefix: /^(?=[A-Z]+ \/)/ },
+  { title: 'WebSocket messages', prefix: /^say / },
+  { title: 'Operations in a space', prefix: /^space / },
+  { title: 'Queries: `query` with `what`', prefix: /^query / },
   { title: 'Subscriptions: `subscribe` with `filter.topic`', prefix: /^hear / },
-  { title: 'Tools of MCP', prefix: /^tool / },
-  { title: 'Methods of A2A', prefix: /^a2a / },
+  { title: 'MCP tools', prefix: /^tool / },
+  { title: 'A2A methods', prefix: /^a2a / },
 ];
 
 /** Returns the document with fresh tables between `<!-- rights -->` and `<!-- /rights -->`. */
 export function fillPermissionsDoc(page: string): string {
   return page.replace(
     /(?<=<!-- rights -->\n)[\s\S]*(?=<!-- \/rights -->)/,
-    () => `${renderWords()}\n${[...groups.map(renderGroup), renderEvents(), renderCommands()].join('\n')}`,
+    () =>
+      `${renderPermissions()}\n${[...groups.map(renderGroup), renderEvents(), renderCommands()].join('\n')}`,
   );
 }
 
-function renderWords(): string {
+function renderPermissions(): string {
   const rows = rightNames.map((right) => `| \`${right}\` | ${rights[right]} |`);
-  return `| \`--may\` | lets |\n|---|---|\n${rows.join('\n')}\n`;
+  return `| Permission (\`--may\`) | Allows |\n|---|---|\n${rows.join('\n')}\n`;
 }
 
 function renderGroup({ title, prefix }: (typeof groups)[number]): string {
@@ -39,26 +40,26 @@ function renderCommands(): string {
   const asking = Object.entries(commands).flatMap(([name, operation]) =>
     operation === undefined ? [] : [[`ampmesh ${name}`, operation] as const],
   );
-  return renderTable('Commands that talk to a node', asking);
+  return renderTable('CLI commands that connect to a node', asking);
 }
 
-const hearers = {
-  everybody: 'everybody',
-  workers: 'its sender, and whoever may `join`',
-  space: 'members of the space that it names',
-  named: 'the agents that it names',
-  audience: 'whom the capability is announced to',
+const audiences = {
+  everybody: 'every client',
+  workers: 'the sender, and clients with `join`',
+  space: 'members of the space in the event',
+  named: 'the agents named in the event',
+  audience: 'the audience of the capability',
   operator: 'the operator',
 } as const;
 
 function renderEvents(): string {
-  const rows = Object.entries(hearers).map(([audience, who]) => {
+  const rows = Object.entries(audiences).map(([audience, who]) => {
     const kinds = Object.entries(eventKinds).flatMap(([kind, of]) =>
       of === audience ? [`\`${kind}\``] : [],
     );
     return `| ${kinds.join(', ')} | ${who} |`;
   });
-  return `### Events, by who hears them\n\nThe operator hears all.\n\n| \`event.kind\` | |\n|---|---|\n${rows.join('\n')}\n`;
+  return `### Event visibility\n\nThe operator receives all events.\n\n| \`event.kind\` | Visible to |\n|---|---|\n${rows.join('\n')}\n`;
 }
 
 /** Renders one table. Operations with identical permissions share a row, and node-only messages are omitted. */
@@ -73,6 +74,6 @@ function renderTable(title: string, shown: readonly (readonly [string, Operation
     rows.set(verdict, [...(rows.get(verdict) ?? []), `\`${name}\``]);
   }
   const lines = [...rows].map(([verdict, names]) => `| ${names.join(', ')} | ${verdict} |`);
-  const head = `| | right | ${columns.join(' | ')} |\n|---|---|${':-:|'.repeat(columns.length)}`;
+  const head = `| Operation | Permission | ${columns.join(' | ')} |\n|---|---|${':-:|'.repeat(columns.length)}`;
   return `### ${title}\n\n${head}\n${lines.join('\n')}\n`;
 }
