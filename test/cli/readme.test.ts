@@ -85,7 +85,8 @@ function run(
     detached: true,
     env: {
       HOME: folder,
-      AMPMESH_HOME: folder,
+      // Not the folder itself: its `agents` links to the source tree.
+      AMPMESH_HOME: join(folder, 'home'),
       NO_COLOR: '1',
       AMPMESH_MODEL_URLS: '',
       ...env,
