@@ -14,13 +14,15 @@ import { sampleSize, summarise } from './summarise.ts';
 export const summaryKinds = ['words', 'vectors', 'none'] as const;
 export type SummaryKind = (typeof summaryKinds)[number];
 
+/** Enough of a passage to tell its topic. */
+const wordVectorChars = 500;
 /** Names of the records that nodes hold. */
 const announcedBucket = 'documents-announced';
 
 export interface SummaryInit {
   readonly kind: SummaryKind;
   readonly audience: readonly string[] | undefined;
-  /** Of the index's vectors; `undefined` while some are missing. */
+  /** Of the index's vectors; `undefined` while many are missing. */
   readonly space: string | undefined;
 }
 
@@ -33,7 +35,9 @@ export async function describeDocuments(
     kind === 'none' || (kind === 'vectors' && space === undefined) ? [] : index.sample(sampleSize);
   const words = space === undefined ? openWordVectors() : undefined;
   const topics = await summarise(
-    sample.map(({ text, vector }) => ({ text, vector: words?.embed(text) ?? vector! })),
+    sample
+      .filter(({ vector }) => vector ?? words)
+      .map(({ text, vector }) => ({ text, vector: words?.embed(text.slice(0, wordVectorChars)) ?? vector! })),
   );
   const shared = audience === undefined ? {} : { audience };
   return [

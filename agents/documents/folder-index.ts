@@ -59,10 +59,10 @@ export class FolderIndex {
     this.#running = Promise.all([this.#keepReading(), this.#keepEmbedding()]);
   }
 
-  /** The embedding space, once every passage has a vector in it. */
+  /** The embedding space, once nearly every passage has a vector in it: an edit does not take it away. */
   get space(): string | undefined {
     const { index } = this.#init;
-    return index.embeddedCount === index.size ? this.#embedder?.space : undefined;
+    return index.embeddedCount >= 0.95 * index.size ? this.#embedder?.space : undefined;
   }
 
   async search(query: string, limit: number): Promise<readonly ScoredExcerpt[]> {

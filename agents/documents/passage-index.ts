@@ -22,7 +22,7 @@ const schema = `
 const candidatesMax = 50;
 const termsMax = 48;
 /** BM25 ranks by the rarest terms, up to so many matches. Commoner terms still count in the final score. */
-const rankedMatchesMax = 20_000;
+const rankedMatchesMax = 5_000;
 
 interface Row {
   readonly id: number;
@@ -175,10 +175,11 @@ export class PassageIndex {
     ]);
     const totalWeight = terms.reduce((sum, { weight }) => sum + weight, 0);
     const coverage = new Map<number, number>();
-    const among =
-      'SELECT rowid AS id FROM words WHERE words MATCH ? AND +rowid IN (SELECT value FROM json_each(?))';
-    for (const { match, weight } of present)
-      for (const { id } of this.#all<{ id: number }>(among, match, ids))
+    // Scanning a rare term's matches is quicker than seeking each candidate; the unary plus makes SQLite do so.
+    const among = (count: number) =>
+      `SELECT rowid AS id FROM words WHERE words MATCH ? AND ${count < rankedMatchesMax ? '+' : ''}rowid IN (SELECT value FROM json_each(?))`;
+    for (const { match, weight, count } of present)
+      for (const { id } of this.#all<{ id: number }>(among(count), match, ids))
         coverage.set(id, (coverage.get(id) ?? 0) + weight / totalWeight);
     const order = new Map((JSON.parse(ids) as number[]).map((id, at) => [id, at]));
     return this.#all<Row>('SELECT * FROM passages WHERE id IN (SELECT value FROM json_each(?))', ids)

@@ -12,7 +12,7 @@ export interface Topic {
 /** Each topic is one capability record, and an agent may have 64. */
 const topicsMax = 32;
 /** Passages that are clustered. */
-export const sampleSize = 2_000;
+export const sampleSize = 1_000;
 const rounds = 5;
 const topicWordsMax = 60;
 const topicBytesMax = 700;
