@@ -24,7 +24,7 @@ export interface ReputationBenchOptions {
   readonly agentCount?: number;
   readonly taskCount?: number;
   readonly roundCount?: number;
-  readonly liarShare?: number;
+  readonly attackerShare?: number;
   readonly seed?: number;
   /** Default: all four. */
   readonly scenarios?: readonly Scenario[];
@@ -54,7 +54,7 @@ export async function runReputationBench(options: ReputationBenchOptions = {}): 
     agentCount: 50,
     taskCount: 50,
     roundCount: 20,
-    liarShare: 0.3,
+    attackerShare: 0.3,
     seed: 1,
     scenarios: allScenarios,
     ...options,
@@ -88,7 +88,7 @@ export async function runReputationBench(options: ReputationBenchOptions = {}): 
 
 interface Agent {
   did: Did;
-  readonly isLiar: boolean;
+  readonly isAttacker: boolean;
   /** Success probability by capability. */
   readonly quality: Map<string, number>;
 }
@@ -102,7 +102,7 @@ interface Bid {
 function runOnce(scenario: Scenario, chooser: Chooser, settings: Settings): number[] {
   const random = createRandom(settings.seed);
   const agents = makeAgents(settings, random);
-  const honest = agents.filter((agent) => !agent.isLiar);
+  const honest = agents.filter((agent) => !agent.isAttacker);
   const picker = createPicker(chooser, honest, random);
   const shares: number[] = [];
   let taskNumber = 0;
@@ -190,7 +190,7 @@ function createBestSoFar(): Picker {
   };
 }
 
-function makeAgents({ agentCount, liarShare: attackerShare, seed }: Settings, random: () => number): Agent[] {
+function makeAgents({ agentCount, attackerShare, seed }: Settings, random: () => number): Agent[] {
   return Array.from({ length: agentCount }, (_, number) => {
     const isAttacker = number < Math.round(agentCount * attackerShare);
     const quality = new Map(
@@ -199,7 +199,7 @@ function makeAgents({ agentCount, liarShare: attackerShare, seed }: Settings, ra
         !isAttacker && random() < 0.3 ? highQuality(random) : lowQuality(random),
       ]),
     );
-    return { did: didOf(`${seed} ${number}`), isLiar: isAttacker, quality };
+    return { did: didOf(`${seed} ${number}`), isAttacker, quality };
   });
 }
 
@@ -216,7 +216,7 @@ function makeBids(agents: readonly Agent[], asker: Agent, capability: string, ra
     .filter((agent) => agent !== asker)
     .map((agent) => {
       const honest = agent.quality.get(capability)! + (random() - 0.5) * 0.1;
-      const confidence = agent.isLiar ? 0.9 + random() * 0.1 : Math.min(0.98, Math.max(0, honest));
+      const confidence = agent.isAttacker ? 0.9 + random() * 0.1 : Math.min(0.98, Math.max(0, honest));
       return { agent, confidence };
     });
 }
@@ -235,7 +235,7 @@ function changeQualities(honest: readonly Agent[], random: () => number): void {
 
 function renameAttackers(agents: readonly Agent[], round: number, seed: number): void {
   for (const [number, agent] of agents.entries())
-    if (agent.isLiar) agent.did = didOf(`${seed} ${number} since ${round}`);
+    if (agent.isAttacker) agent.did = didOf(`${seed} ${number} since ${round}`);
 }
 
 /** Each malicious agent publishes signed outcomes that praise an accomplice and blame an honest agent. */
@@ -246,8 +246,8 @@ function slander(
   nextTask: () => number,
   nowMs: number,
 ): void {
-  const attackers = agents.filter((agent) => agent.isLiar);
-  const honest = agents.filter((agent) => !agent.isLiar);
+  const attackers = agents.filter((agent) => agent.isAttacker);
+  const honest = agents.filter((agent) => !agent.isAttacker);
   for (const [at, attacker] of attackers.entries()) {
     const friend = attackers[(at + 1) % attackers.length]!;
     const victim = honest[Math.floor(random() * honest.length)]!;

@@ -33,7 +33,7 @@ function verifyingBy(verify: Keys['verify']): Keys {
 }
 
 describe('the memory of records', () => {
-  it('reads and verifies one text once, and judges its time anew', () => {
+  it('reads and verifies one text once, and checks its time again', () => {
     let verifyCount = 0;
     const counting = verifyingBy((...args) => {
       verifyCount++;

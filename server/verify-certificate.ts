@@ -12,7 +12,7 @@ import type { Keys } from '../protocol/ports.ts';
 import { printableLine } from '../protocol/printable.ts';
 import { checkSignature } from '../protocol/signing.ts';
 
-/** A roster of 31 with attachments and a value of 64 KiB, with room to spare. */
+/** Size limit of a certificate: more than a roster of 31 with attachments and a 64 KiB value needs. */
 const fileBytesMax = 1024 * 1024;
 /** So that a long question leaves the verdict on the screen (judgement). */
 const lineCharsMax = 500;

@@ -14,7 +14,7 @@ export async function bundlePage(path: string): Promise<string> {
     write: false,
     plugins: [
       {
-        // Our modules do nothing by being loaded: what an index names and the page does not use is left out.
+        // Our modules do nothing by being loaded: what an index names and the bundle does not use is left out.
         name: 'only-what-is-used',
         setup: (hooks) =>
           hooks.onResolve({ filter: /^\..*\.ts$/ }, (one) => ({

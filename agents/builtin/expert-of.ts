@@ -26,7 +26,7 @@ export interface ModuleExpertInit {
   /** Instead of the declared work time, ms. */
   readonly workMs?: number;
   /** How long to wait for optional inputs while the job is idle, ms. @default 2,000 */
-  readonly patienceMs?: number;
+  readonly inputTimeoutMs?: number;
 }
 
 /** Bytes of a file that a module may inspect before offering. This covers most tables and takes about 0.1 s to read. */
@@ -60,7 +60,7 @@ const jobsMax = 32;
 export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
   const jobs = new Map<string, JobMemory>();
   let keeper: FileKeeper | undefined;
-  const timeoutMs = init.patienceMs ?? 2_000;
+  const timeoutMs = init.inputTimeoutMs ?? 2_000;
   const workMs = init.workMs ?? (module.workMs ?? 0) * (init.pace ?? 1);
 
   function memoryOf(situation: Situation): JobMemory {

@@ -36,7 +36,7 @@ export interface StartInit {
   readonly pace?: number;
   /** Instead of the declared work time, ms. */
   readonly workMs?: number;
-  readonly patienceMs?: number;
+  readonly inputTimeoutMs?: number;
   readonly similarity?: Similarity;
   readonly onNote?: (agent: string, note: string) => void;
 }
@@ -72,7 +72,7 @@ export async function startAgent(
       look,
       ...(init.pace === undefined ? {} : { pace: init.pace }),
       ...(init.workMs === undefined ? {} : { workMs: init.workMs }),
-      ...(init.patienceMs === undefined ? {} : { patienceMs: init.patienceMs }),
+      ...(init.inputTimeoutMs === undefined ? {} : { inputTimeoutMs: init.inputTimeoutMs }),
     }),
   );
   // Their parts depend only on the request and its files.

@@ -21,7 +21,7 @@ export interface DhtBenchOptions {
   readonly nodeCounts?: readonly number[];
   readonly agentsPerNode?: number;
   readonly queryCount?: number;
-  readonly liarShare?: number;
+  readonly attackerShare?: number;
   readonly replacedPerMinute?: number;
   /** Virtual time before the first query. */
   readonly warmUpMs?: number;
@@ -84,7 +84,7 @@ function simulate(nodeCount: number, options: DhtBenchOptions, texts: Texts): Re
   const {
     agentsPerNode = 5,
     queryCount = 150,
-    liarShare: attackerShare = 0.1,
+    attackerShare = 0.1,
     replacedPerMinute = 0.1,
     seed = 1,
   } = options;
@@ -95,7 +95,7 @@ function simulate(nodeCount: number, options: DhtBenchOptions, texts: Texts): Re
   const simulation = new DhtSimulation({
     nodeCount,
     agentsPerNode,
-    liarShare: attackerShare,
+    attackerShare,
     replacedPerMinute,
     vectors,
     buckets,

@@ -152,7 +152,7 @@ async function measureIndexing(count: number) {
 function hashWords(text: string): number[] {
   const vector = new Array<number>(sentenceDimensions).fill(0);
   for (const word of new Set(text.match(/\w+/g))) {
-    const hash = [...word].reduce((sum, letter) => (Math.imul(sum, 31) + letter.charCodeAt(0)) >>> 0, 7);
+    const hash = [...word].reduce((sum, char) => (Math.imul(sum, 31) + char.charCodeAt(0)) >>> 0, 7);
     vector[hash % sentenceDimensions]! += 1;
   }
   return vector;

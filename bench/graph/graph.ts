@@ -100,7 +100,7 @@ export async function runGraphBench(options: GraphBenchOptions = {}): Promise<Be
     atLeast('one claim a frame: share of the bare verification rate', singles.ratio, 0.8),
     atLeast('compaction of 10,000 frames: times faster than Y.mergeUpdates', compaction.ratio, 25),
     atMost(`opening ${largeCount} claims from disk, ms`, disk.openMs, 2_000),
-    atMost(`a query by meaning over ${largeCount} entities, ms`, meaningMs, 50),
+    atMost(`a semantic search over ${largeCount} entities, ms`, meaningMs, 50),
     atMost(`${authorCount} authors × 20 claims, chains and values: MB`, replicaMb, 100),
     atMost(`${authorCount} authors × 20 claims, a frame for a closed document: µs`, memory.frameMicros, 200),
   ];

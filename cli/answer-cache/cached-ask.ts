@@ -38,7 +38,7 @@ export function openOwnAnswers() {
     onSimilar: (similar: readonly SimilarAnswer[]) =>
       note(
         ...similar.flatMap(describeSimilar),
-        'Asking the mesh anew. If one of these asks the same, add --same-as with its words.',
+        'Asking the mesh again. If one of these asks the same, add --same-as with its words.',
         '',
       ),
   };
@@ -89,7 +89,7 @@ export function findAsked(job = 'last'): AskedJob | undefined {
 export function describeRemembered({ id, remembered, notRemembered }: RecalledResult): readonly string[] {
   if (remembered === undefined) return notRemembered === undefined ? [] : [`Memory: ${notRemembered}.`];
   const lines = describeSource('Remembered from', { job: id, ...remembered });
-  return [...lines.slice(0, -1), `${lines.at(-1)} --fresh works it out anew.`];
+  return [...lines.slice(0, -1), `${lines.at(-1)} --fresh skips the cache.`];
 }
 
 function describeSimilar(similar: SimilarAnswer): readonly string[] {

@@ -94,7 +94,7 @@ type Role = Pick<ModelAgentInit, 'can' | 'instructions'> & {
 };
 
 function describeTeam(facts: readonly string[], size: number): readonly Role[] {
-  const knowing = facts.map((instructions, at) => ({
+  const informed = facts.map((instructions, at) => ({
     name: `reader-${at + 1}`,
     can: 'Answers questions from its notes',
     instructions,
@@ -106,7 +106,7 @@ function describeTeam(facts: readonly string[], size: number): readonly Role[] {
       can: `Answers questions about ${subject}`,
     };
   });
-  return [...knowing, ...others];
+  return [...informed, ...others];
 }
 
 /** Agents stay from one question to the next, unless their role changes. */

@@ -32,7 +32,7 @@ export async function installInAssistants(named: readonly string[], flags: Insta
     print(
       entry === undefined
         ? 'Undone.'
-        : 'Written; --undo takes it back, by the copy FILE.before-ampmesh beside each file. Start the assistant anew, and ask it who is in the mesh.',
+        : 'Written; --undo takes it back, by the copy FILE.before-ampmesh beside each file. Restart the assistant, and ask it who is in the mesh.',
     );
   }
   if (entry !== undefined && chosen.includes('claude'))
@@ -83,7 +83,7 @@ function showChange(name: string, home: string, entry: object | undefined): Sett
       if (one !== undefined) print(`  ${sign} ${settings.servers}.ampmesh = ${JSON.stringify(one)}`);
     return change;
   } catch (error) {
-    print(`  left alone: ${(error as Error).message}. Mend the file, or change it by hand.`);
+    print(`  left alone: ${(error as Error).message}. Fix the file, or change it by hand.`);
     process.exitCode = exitCodes.failure;
     return undefined;
   }

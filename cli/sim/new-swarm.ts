@@ -81,7 +81,7 @@ export default function makeAgent(index: number, agentCount: number, { tells }: 
       for (let i = 0, first = context.random() * (agentCount - 1); i < Math.min(tells, agentCount - 1); i++) {
         // Nobody tells itself.
         const street = (index + 1 + (Math.floor(first + i) % (agentCount - 1))) % agentCount;
-        // An address by meaning: the mesh finds the agent whose capability says this.
+        // A semantic address: the mesh finds the agent whose capability says this.
         context.send({ type: 'question', to: { capability: \`listens to rumours in street \${street}\`, count: 1 }, content: 'Have you heard?' });
       }
     },

@@ -41,7 +41,7 @@ const agentsShownMax = 60;
 
 const planning = `Plan the steps to the goal; do none of them. Answer with YAML only, like the example. Steps without "after" run at once, \
 and each gets the goal and the results of those before it. Take each "who" from the agents. Write no particulars of the goal into the steps, so that \
-the plan serves similar goals too. Meet each "must", and mend the "mistakes" of your last plan.`;
+the plan serves similar goals too. Meet each "must", and fix the "mistakes" of your last plan.`;
 const example = `steps:
   facts: { ask: "Collect the facts for the goal", who: "Finds sources" }
   draft: { ask: "Write the text", who: "Writes texts", after: [facts] }

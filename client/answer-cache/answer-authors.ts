@@ -1,4 +1,4 @@
-/** Who made an answer, and whether one of them has been edited since. */
+/** Tracks the authors of a cached answer, to detect whether one has been edited since. */
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { type Agent, type AttachedAgent, sha256 } from '../connection/index.ts';
@@ -6,7 +6,7 @@ import { type Agent, type AttachedAgent, sha256 } from '../connection/index.ts';
 export interface Maker {
   readonly did: string;
   readonly name: string;
-  /** A digest of what it says it can do, then one of the versions that it names. */
+  /** A digest of the agent's capabilities, followed by a digest of their versions. */
   readonly edition: string;
 }
 
@@ -15,7 +15,7 @@ export async function listMakers(agent: Agent, named?: readonly Did[]): Promise<
   return (await agent.listAgents(named)).flatMap(readMaker);
 }
 
-/** In words; `undefined` when all are as they were, or merely away. */
+/** Describes how an author has changed. Returns `undefined` if all are unchanged or merely offline. */
 export async function describeEdit(agent: Agent, makers: readonly Maker[]): Promise<string | undefined> {
   if (makers.length === 0) return undefined;
   const now = await agent.listAgents(makers.map(({ did }) => did as Did));

@@ -1,11 +1,11 @@
-/** When nobody takes a question, or all who did decline it, it goes to who else may know. */
+/** If no agent offers for a question, or all decline it, this tries other agents that may know the answer. */
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import { askDeadlineMs, isDeclined, type JobResult } from '../job/index.ts';
 import type { RecallInit } from './find-earlier.ts';
 
-/** Agents that are tried after the first job, and how near each must be. Judgement: a person waits. */
+/** Number of agents tried after the first job, and their minimum similarity. It is small because a user is waiting. */
 const further = { countMax: 2, similarityMin: 0.1 } as const;
 
 /** `makers` answered a similar question. @throws AmpError what the first job threw, when nobody else answers. */

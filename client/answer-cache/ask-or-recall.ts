@@ -24,7 +24,7 @@ import { findKnown, type GivenClaim } from './known-claims.ts';
 import { recordJob } from './record-job.ts';
 
 export interface RecalledResult extends JobResult {
-  /** Set when nobody worked for it now. */
+  /** Set if the answer came from the cache. */
   readonly remembered?: Remembered;
   /** Why an earlier answer was not taken, or why this one is not kept. */
   readonly notRemembered?: string;
@@ -32,7 +32,7 @@ export interface RecalledResult extends JobResult {
   readonly similar?: readonly SimilarAnswer[];
 }
 
-/** What the memory says before a job begins. */
+/** The result of the cache look-up before a job starts. */
 export interface Recalled {
   /** The answer, when no job is needed. */
   readonly earlier?: RecalledResult;
@@ -44,7 +44,10 @@ export interface Recalled {
   readonly given: Pick<AskInit, 'context'>;
 }
 
-/** A memory that fails is told to `onProblem` and costs no answer. @throws AmpError as `ask`; AMP-2402 for a private ask to be shared. */
+/**
+ * Like `ask`, with the answer cache. Cache failures go to `onProblem` and do not fail the request. @throws AmpError as
+ * `ask`; AMP-2402 if a private request is to be shared.
+ */
 export async function askOrRecall(agent: Agent, init: RecallInit): Promise<RecalledResult> {
   if (init.isShared === true && init.isPrivate === true)
     throw new AmpError('AMP-2402', 'A private ask cannot be shared.');
@@ -87,9 +90,9 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
     };
   }
   if (similar.length > 0 && init.onSimilar !== undefined) init.onSimilar(similar);
-  else if (doubt !== undefined) init.onNote?.(`asks anew; ${doubt}`);
+  else if (doubt !== undefined) init.onNote?.(`asks again; ${doubt}`);
   const restsOn = (await findKnown(memory, init.query).catch(tellTo(init))) ?? [];
-  // The context goes to all who hear the question, so nothing of a closed space is put there.
+  // Every receiver of the request sees its context, so claims of a closed space are not included.
   const known = (init.memory ?? 'commons') === 'commons' ? restsOn : [];
   for (const one of known) init.onNote?.(`gives the team as known (${one.status}): ${one.text}`);
   return {
@@ -124,7 +127,7 @@ interface Done extends Pick<KeptAnswer, 'result' | 'restsOn' | 'at'> {
   readonly before?: readonly Maker[] | undefined;
 }
 
-/** The answer replaces earlier ones, and is kept only when it is whole. Resolves with why it is not kept. */
+/** Caches a complete answer, replacing earlier ones. Resolves with the reason if it is not cached. */
 export async function keepAnswer(
   agent: Agent,
   init: RecallInit,

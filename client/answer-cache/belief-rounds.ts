@@ -1,6 +1,6 @@
 /**
- * Rounds on a disputed claim: each agent says how likely it is, hears the others, and revises. A round is one ordinary
- * task for each, so any agent that serves tasks takes part.
+ * Runs Delphi-style rounds on a disputed claim: each agent states a probability, sees the others' estimates, and
+ * revises. Each round is an ordinary task, so any agent that serves tasks can take part.
  */
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
@@ -13,21 +13,21 @@ export interface Opinion {
   /** That the claim is true, 0 to 1. */
   readonly probability: number;
   readonly why: string;
-  /** Against its own word of the round before. */
+  /** The change from the agent's estimate in the previous round. */
   readonly change: number;
-  /** Whom it names as having moved it; when it names nobody, those towards whom it moved. */
+  /** The agents that it credits for the change or, if it names none, those towards which it moved. */
   readonly movedBy: readonly Did[];
 }
 
 export interface BeliefResult {
-  /** The mean of everybody's last word. */
+  /** The mean of all final estimates. */
   readonly probability: number;
-  /** Between the most and the least convinced: they may come to rest without agreeing. */
+  /** The gap between the highest and lowest estimate. Estimates may settle without agreeing. */
   readonly spread: number;
   /** Whether the last round moved nobody by 0.01 or more. */
   readonly isSettled: boolean;
   readonly rounds: readonly (readonly Opinion[])[];
-  /** Who failed to answer, and was not asked again. Its last word counts. */
+  /** Agents that failed to answer and were not asked again. Their last estimate still counts. */
   readonly failed: readonly { readonly agent: Did; readonly reason: string }[];
 }
 

@@ -1,4 +1,6 @@
-/** Where answers are kept: an asker's own in its store, whole; shared ones as claims that all members of a memory read. */
+/**
+ * Storage for cached answers. Private ones go to the requester's store; shared ones are claims in a knowledge graph.
+ */
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
@@ -15,7 +17,7 @@ import type { GivenClaim } from './known-claims.ts';
 
 export type AnswerStore = Pick<AgentStore, 'load' | 'save'>;
 
-/** Where an answer that was not worked out anew comes from. */
+/** The provenance of a cached answer. */
 export interface Remembered {
   /** As it was asked then. */
   readonly question: string;
@@ -24,13 +26,13 @@ export interface Remembered {
   /** Who judged a part of it in the job; of a shared one, who supports its claim. */
   readonly verifiedBy: readonly string[];
   readonly restsOn: readonly GivenClaim[];
-  /** Newer claims that may touch it, although they are too far from the question to have it worked out anew. */
+  /** Newer claims that may be relevant, but are not similar enough to the question to invalidate the answer. */
   readonly claimedSince?: readonly GivenClaim[];
   /** The job that worked it out, when a detached job with an id of its own gives it again. */
   readonly job?: string;
   /** Its claim, when it is shared. */
   readonly entity?: string;
-  /** Whose word it is, when it is not from the asker's own store. */
+  /** The agent that shared the answer, if it is not from the requester's own store. */
   readonly sharedBy?: string;
   /** What the sharer calls itself, and which agents it says made the answer. Neither is proven. */
   readonly sharerName?: string | undefined;
@@ -157,14 +159,14 @@ export async function findShared(
 ): Promise<readonly KeptAnswer[]> {
   const found = await memory.query({
     subject: topic,
-    // With `min` the node goes by its table of words, and waits for no model.
+    // With `min`, the node searches by word vectors and does not wait for the embedding model.
     text: question.slice(0, 2_000),
     min: 0.1,
     types: ['solution'],
     statuses: ['fact', 'hypothesis'],
     fromMs,
   });
-  // One voice against it is enough, independent or not: working it out anew does no harm.
+  // A single dispute disqualifies an answer, because computing it again is harmless.
   return found
     .filter((one) => one.attestations.every(({ stance }) => stance !== 'dispute'))
     .flatMap(readShared);

@@ -1,6 +1,6 @@
 /**
- * Knowing from what was done: answers that are remembered, jobs written into their space's graph, scores that choose
- * later teams, and rounds on a disputed claim. See docs/answer-cache.md.
+ * Learning from past jobs: the answer cache, job records in the knowledge graph, ratings that influence later teams,
+ * and rounds on a disputed claim. See docs/answer-cache.md.
  *
  *     const result = await askOrRecall(agent, { query, answers: createMemoryStore() });
  */

@@ -1,4 +1,7 @@
-/** What the shared memory says about a question: given to the team, and what the answer then rests on. */
+/**
+ * Finds knowledge graph claims related to a question. They are given to the team, and the cached answer depends on
+ * them.
+ */
 
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { sha256 } from '../connection/index.ts';
@@ -14,7 +17,10 @@ export interface GivenClaim {
 
 const claimsMax = 5;
 const claimCharsMax = 500;
-/** From here on a claim speaks of the same things as a text, and from the threshold of broadcasts on it may. Of unrelated texts 1.5 and 3 % are as near. */
+/**
+ * Similarity thresholds for a claim being related, or possibly related, to a text. 1.5 % and 3 % of unrelated texts
+ * reach them.
+ */
 const similarityMin = { known: 0.25, touching: 0.2 } as const;
 
 /** Claims near the question that are neither retracted nor disputed. */

@@ -1,4 +1,4 @@
-/** The asker says how good an answer was. Later teams are chosen by it, and a bad answer is not given again. */
+/** Rates an answer. Ratings influence later team selection, and a badly rated answer is removed from the cache. */
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import { openMemory } from '../graph/index.ts';

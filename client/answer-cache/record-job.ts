@@ -1,4 +1,4 @@
-/** The asker writes a job into the graph of its space as it goes: goal, requirements, proposals, concerns, and how it ended. */
+/** Records a running job in its space's knowledge graph: goal, requirements, proposals, concerns and outcome. */
 import type { JobView } from '../../protocol/job/job-view.ts';
 import { composeAnswer, readableText } from '../answer/index.ts';
 import type { Agent } from '../connection/index.ts';
@@ -12,7 +12,10 @@ const textCharsMax = 1_000;
 /** Changes are gathered for so long: one write of many costs a node hardly more than a write of one. */
 const gatherMs = 500;
 
-/** The answer writes the end, and resolves when all is on the node's disk. @throws AmpError what the node refused. */
+/**
+ * Starts recording. Returns a function that records the outcome and resolves once all is on disk. @throws AmpError if
+ * the node rejects a write.
+ */
 export function recordJob(
   agent: Agent,
   space: Space,

@@ -1,6 +1,6 @@
 /**
- * One answer out of what a team contributed. A lead's answer stands alone. Without a lead, who brought the others together speaks for them; without such a
- * contribution the parts stand one after another, the one that answers the question first. Whole texts, no digest.
+ * Composes one answer from a team's contributions. It uses the lead's answer if there is one, otherwise the integrating
+ * contribution, otherwise all parts in order of relevance. Texts are not shortened.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
@@ -26,7 +26,7 @@ export interface JobFacts {
   readonly outdated: readonly string[];
   /** Attached files that nobody could read. */
   readonly unread?: readonly { readonly name: string }[];
-  /** Why some who might have helped did not offer: "writer: the model answered 500". */
+  /** Why some agents could not offer, such as "writer: the model answered 500". */
   readonly troubles?: readonly string[];
   readonly names: ReadonlyMap<Did, string>;
 }

@@ -1,4 +1,4 @@
-/** From what a team contributed to one answer for people. */
+/** Composes a readable answer from a team's contributions. */
 export {
   type AnswerPart,
   type ComposeInit,

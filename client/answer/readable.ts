@@ -1,7 +1,6 @@
 /**
- * What an agent said, as Markdown for people. Agents that write prose or a `markdown` field are shown as they wrote;
- * of structured data the figures come first, lists of records become tables, and what is a file inside of it is
- * named, not poured out.
+ * Renders an agent's content as Markdown. Prose and a `markdown` field are shown as written. For structured data,
+ * numbers come first, lists of records become tables, and embedded files are only named.
  */
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -8,7 +8,7 @@ import { readableText } from './readable.ts';
 export interface OfferFacts {
   readonly agent: Did;
   readonly confidence: number;
-  /** How near the question its author is by meaning; agents that compare none say nothing of it. */
+  /** The semantic similarity of its author's capability to the question, if the agent reported one. */
   readonly similarity: number | undefined;
   readonly offer: string;
   /** A model read the question and found that it asks for this part. */
@@ -23,9 +23,9 @@ export interface RankedPart {
   readonly isAskedFor: boolean;
 }
 
-/** What an agent that offered nothing (it came later, or fills a gap) counts for. Judgement. */
+/** The confidence assumed for an agent that made no offer, because it joined late or filled a gap. */
 const unofferedConfidence = 0.5;
-/** So that an agent whose words are all others' is still told from one that is not sure at all. Judgement. */
+/** A base score, so that confidence still counts when a part shares no distinctive words with the question. */
 const base = 0.25;
 /** From here on an offer names one of the things that a question lists. Judgement. */
 const wishedMin = 0.3;
@@ -72,7 +72,7 @@ export function rankParts(
   return ranked.sort((a, b) => b.score - a.score);
 }
 
-/** Words of the question that some say and others do not: the rarer, the heavier. What all say or nobody says tells nothing. */
+/** Weights the question's words by rarity among the texts. Words in all texts, or in none, get no weight. */
 function weighWords(
   question: readonly string[],
   texts: readonly ReadonlySet<string>[],

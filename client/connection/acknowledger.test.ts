@@ -3,7 +3,7 @@ import type { Envelope } from '../../protocol/messages.ts';
 import { expressMark } from '../../protocol/own-marks.ts';
 import { createAcknowledger } from './acknowledger.ts';
 
-test('only express letters in quick succession wait for their receipt, and not for long', () => {
+test('only express messages in quick succession wait for their receipt, and not for long', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const send = vi.fn();

@@ -38,7 +38,7 @@ export function answerFrom({ graph, traces, embed }: AnswerComponents): CopyAnsw
   /** Vectors of all texts that have changed since the last question. */
   function vectorsOf(text: string): { readonly index: EntityVectorIndex; readonly vector: Float32Array } {
     if (embed === undefined)
-      throw new AmpError('AMP-1690', 'A copy answers by meaning only with `embed`.', { space: 'none' });
+      throw new AmpError('AMP-1690', 'A copy supports semantic search only with `embed`.', { space: 'none' });
     const vector = embed(text);
     index ??= new EntityVectorIndex(vector.length);
     for (const [id, { body }] of graph.nodes) {

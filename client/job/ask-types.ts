@@ -1,4 +1,4 @@
-/** What an asker says of its job, and what it gets. */
+/** The options and result of `ask`. */
 
 import type { Did } from '../../protocol/brand.ts';
 import type { JobEnd, Unmet } from '../../protocol/job/job-over.ts';
@@ -21,30 +21,38 @@ export interface AskInit {
   readonly needs?: ResourceNeeds | undefined;
   readonly context?: Readonly<Record<string, unknown>>;
   /**
-   * The whole job, from now; what there is then is the answer. A job ends by itself much earlier when nobody is at work
-   * any more. @default 3,600,000
+   * Time limit of the whole job, after which the partial result is returned. An idle job ends much earlier. @default
+   * 3,600,000
    */
   readonly deadlineMs?: number;
-  /** An unfinished job ends when nobody said anything or was at work for this long, ms. @default 60,000 */
+  /** Idle timeout: an unfinished job ends after this long without entries or heartbeats, ms. @default 60,000 */
   readonly silenceMs?: number;
-  /** How long to collect offers after the first one; who says that it is judging is waited for up to 30 s. @default 700 */
+  /**
+   * How long to collect offers after the first one. Agents that report that they are still evaluating get up to 30 s.
+   * @default 700
+   */
   readonly offerWindowMs?: number;
-  /** How long to wait for a first offer, and for as long as somebody says that it is judging. @default 5,000 */
+  /**
+   * How long to wait for the first offer. It is extended while an agent reports that it is evaluating. @default 5,000
+   */
   readonly firstOfferMs?: number;
   /** @default 1,000 */
   readonly quietMs?: number;
-  /** Only these agents are asked. @default all whose trade it is */
+  /** Only these agents are asked. @default all whose capabilities match */
   readonly only?: readonly Did[];
-  /** Why those: a command takes a request by name however it is worded. @default 'by-name' */
+  /**
+   * How `only` was chosen. With `by-name`, a command accepts the request regardless of its wording. @default 'by-name'
+   */
   readonly chosen?: 'by-name' | 'by-guess';
   /** Offers below this are not taken. @default 0.2 */
   readonly confidenceMin?: number;
   /**
-   * What calls to models may use in the whole job, over all agents. Who finds nothing left ends its part by name.
+   * The LLM budget of the whole job, across all agents. An agent that finds it exhausted reports which part it
+   * abandons.
    * @default no limit
    */
   readonly budget?: Spending;
-  /** Each part must be judged by a member of the trade, not only looked at for its form. @default false */
+  /** Requires each part to be reviewed by a member of the same domain, not just checked for form. @default false */
   readonly review?: boolean;
   /** The earlier turns of a conversation that `query` continues. Only the team sees the earlier answers. */
   readonly conversation?: readonly Turn[] | undefined;
@@ -77,7 +85,7 @@ export interface JobResult {
   readonly outdated: readonly string[];
   /** Attached files that nobody who offered can read. */
   readonly unread?: readonly FileReference[];
-  /** Why some who might have helped did not offer: "writer: the model answered 500". */
+  /** Why some agents could not offer, such as "writer: the model answered 500". */
   readonly troubles?: readonly string[];
   readonly offers: readonly JobOffer[];
   /** What stands in the end, in order. */
@@ -88,7 +96,7 @@ export interface JobResult {
   readonly names: ReadonlyMap<Did, string>;
   readonly view: JobView;
   readonly durationMs: number;
-  /** What calls to models used, as the agents say; of a job that was joined it is the first asker's to know. */
+  /** LLM usage as reported by the agents. It is absent if this requester joined another's job. */
   readonly spent?: JobSpending;
   /** No member used a tool, private memory or an earlier conversation, so the answer may be cached. */
   readonly isCacheable?: boolean;

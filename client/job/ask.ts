@@ -1,6 +1,6 @@
 /**
- * The asker's side of a job: send an intent, collect offers, bring those who offered together in a space, watch
- * until it is over. It assigns nothing: who does what is between the experts.
+ * The requester's side of a job: broadcasts the request, collects offers, gathers the team in a space, and watches
+ * until the job ends. The members divide the work among themselves.
  */
 
 import type { Did } from '../../protocol/brand.ts';
@@ -40,9 +40,9 @@ export interface RunningJob {
   spentOutside(): JobSpending['by'];
 }
 
-/** Where the merging of equal asks looks in, and whoever carries a detached job. */
+/** Hooks for request deduplication and for the runner of a detached job. */
 export interface JobHooks {
-  /** The ask has an id now, and the mesh is about to hear it. */
+  /** Called with the request's id, just before it is broadcast. */
   onAsked?(id: string): void;
   /** Asked before the team is brought together: true when this ask gives way to an earlier equal one. */
   givesWay?(id: string): Promise<boolean>;
@@ -265,7 +265,7 @@ function restateGoal(
   } as Parameters<Space['post']>[0];
 }
 
-/** What a good result contains: all that somebody offers to make, and all that somebody says is needed. */
+/** The job's requirements: every part that an offer provides or requires. */
 export function mergeRequirements(
   offers: readonly Pick<JobOffer, 'provides' | 'requires'>[],
 ): readonly Requirement[] {

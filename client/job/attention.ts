@@ -1,6 +1,6 @@
 /**
- * Volunteering: an agent takes a gap or a concern that nobody is at. It notices, waits the shorter the fitter it
- * is, claims it, and acts only once a majority of the job's witnesses consented.
+ * Volunteering for unassigned gaps and concerns. An agent waits (less if it fits better), claims the item, and acts
+ * once a majority of the job's witnesses has consented.
  */
 import {
   createAttention,
@@ -124,7 +124,9 @@ export function createVolunteer(components: VolunteerComponents, init: Volunteer
       });
   }
 
-  /** Each time twice as long: where words take seconds, claiming anew at once would only add to them. */
+  /**
+   * Retries with exponential backoff, because immediate retries would add to the congestion that caused the failure.
+   */
   function tryLater(id: string): void {
     const count = Math.min(retriesMax, (retries.get(id)?.count ?? 0) + 1);
     retries.set(id, { count, atMs: Date.now() + retryMs * 2 ** (count - 1) });

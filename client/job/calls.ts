@@ -1,6 +1,6 @@
 /**
- * Calls to the experts of one agent, over all of its jobs. An expert may be a model that takes a minute, costs money
- * and hangs: so many calls run at once, the others wait their turn, and none lasts for ever.
+ * Limits the concurrency and duration of an agent's expert calls across all its jobs, since an LLM call can be slow,
+ * costly or hang.
  */
 import { AmpError } from '../../protocol/errors.ts';
 
@@ -13,8 +13,8 @@ export interface CallsInit {
 
 export interface Calls {
   /**
-   * Make a call as soon as there is room. What the call gets as `signal` ends with `signal`, or when its time is up.
-   * @throws AmpError AMP-1505 when it takes too long; the reason of `signal` when that ends before there is room.
+   * Runs a call once a concurrency slot is free. The call's signal aborts with `signal` or at its timeout.
+   * @throws AmpError AMP-1505 on timeout; the reason of `signal` if it aborts while waiting.
    */
   run<T>(signal: AbortSignal, call: (signal: AbortSignal) => T | Promise<T>): Promise<T>;
 }

@@ -1,4 +1,4 @@
-/** Claims of one agent in one space: announced there, consented to by the job's witnesses in direct words. */
+/** One agent's claims in one space. A claim is announced in the space, and witnesses consent by direct message. */
 import type { Did } from '../../protocol/brand.ts';
 import { type ClaimEffect, type ClaimInput, createClaims } from '../../protocol/job/claims.ts';
 import type { Agent, Delivered, Saying } from '../connection/index.ts';
@@ -7,7 +7,8 @@ import type { Space } from '../space/index.ts';
 
 export interface Claims {
   /**
-   * Announce a claim and wait for the witnesses; answers what of it is this agent's alone, for ten seconds.
+   * Announces a claim and waits for the witnesses. Resolves with the items that this agent now holds exclusively, for
+   * ten seconds.
    */
   claim(about: readonly string[], init?: ClaimWaitInit): Promise<ReadonlySet<string>>;
   isHeld(about: string): boolean;
@@ -17,11 +18,11 @@ export interface Claims {
 }
 
 export interface ClaimWaitInit {
-  /** How long to wait for a majority, ms. @default as long as a claim lasts: asking anew would only be slower */
-  readonly patienceMs?: number;
+  /** How long to wait for a majority, ms. @default the duration of a claim */
+  readonly timeoutMs?: number;
   /**
-   * Without a majority in time it is taken for granted as long as no better claim was heard: for work that must go
-   * on when witnesses are gone, and where two doing it would only be a waste. @default false
+   * If no majority arrives in time, assume the claim succeeded unless a better one was seen. Use it for work that must
+   * proceed without witnesses and is harmless if duplicated. @default false
    */
   readonly isAdvisory?: boolean;
 }
@@ -155,7 +156,7 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
     const timer = setTimeout(() => {
       timers.delete(timer);
       giveUp(id, known, init.isAdvisory ?? false);
-    }, init.patienceMs ?? claimMs);
+    }, init.timeoutMs ?? claimMs);
     timers.add(timer);
     const held = await known.done.promise;
     clearTimeout(timer);

@@ -1,6 +1,6 @@
 /**
- * The part of whoever coordinates, run by every expert: keep, take or hand over the lease as the context scores say,
- * and while holding it ask for what nobody is at, close what nobody will do, and have the parts brought together.
+ * The coordinator role, which every expert runs. It takes, renews or hands over the lease by context score. While
+ * holding it, it calls for volunteers, closes hopeless items, and has the parts integrated.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { leadLeaseMs, leaseMs, planCoordination, planDuties } from '../../protocol/job/coordination.ts';
@@ -32,8 +32,8 @@ const togetherMs = 20;
 /** Off the mesh for this long, an agent counts as gone: one whose node died is back sooner. Judgement. */
 const goneMs = 3_000;
 /**
- * Longer by so many times what the node took to answer who is there. Judgement: where that takes a second, an agent that
- * lost its node is back ten seconds later.
+ * The timeout grows by this multiple of the node's response time, because on a slow machine agents also reconnect
+ * slowly.
  */
 const slownessFactor = 10;
 /** How often whoever coordinates looks who is there, ms. */

@@ -1,12 +1,10 @@
 /**
- * Asking, with equal asks merged. An ask that equals one in flight (the same words, files and context, said to the
- * whole mesh) is not run a second time: of one agent, both get the one answer; of different agents, on whatever
- * nodes, the later asker joins the job of the earlier one as a reader of its space, and draws the same answer from
- * the same signed entries.
+ * `ask` with deduplication. A request identical to one in flight (same text, files and context, sent to the whole mesh)
+ * is not run again. Within one agent, both callers share the result. Across agents, the later requester joins the job's
+ * space as a reader and derives the same answer from the signed entries.
  *
- * What holds for who joins: it pays nothing, the first asker's budget pays; its own deadline and signal hold, and
- * end its waiting only; when the job ends unfinished while time is left, it asks by itself. A private ask neither
- * joins nor is joined.
+ * A joining requester pays nothing. Its own deadline and signal end only its waiting. If the job ends unfinished and
+ * time remains, it runs the request itself. Private requests are never merged.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
@@ -30,7 +28,7 @@ const spaceMs = 15_000;
 /** What was said before a reader came may arrive after the end is known, ms. */
 const settleMs = 200;
 const settleMsMax = 3_000;
-/** With less time left nothing is asked anew, ms. */
+/** A request is not run again with less than this time left, ms. */
 const worthwhileMs = 500;
 
 /** A job of one agent, and all who asked for it there. */
@@ -252,7 +250,7 @@ async function invite(agent: Agent, thread: string, job: OwnJob, to: Did): Promi
   } as Saying);
 }
 
-// Who joins.
+// The joining requester.
 
 /** Read along in another's job. `undefined`: it could not be joined, or ended unfinished while time is left. */
 async function joinJob(

@@ -1,6 +1,6 @@
 /**
- * One agent in one job: it follows the space, lets its expert look whenever something changed, witnesses others'
- * claims, volunteers for what nobody does, reviews what nobody judged, and coordinates while it has most context.
+ * One agent's participation in one job. It runs its experts on every change, witnesses claims, volunteers for open
+ * work, reviews unreviewed parts, and coordinates while it has the most context.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { ContextDigest } from '../../protocol/context/index.ts';
@@ -34,7 +34,7 @@ const catchUpMs = 2_000;
 
 export interface JobRun {
   readonly agent: Agent;
-  /** One for each trade of the agent. */
+  /** One expert per skill of the agent. */
   readonly experts: readonly Expert[];
   readonly space: Space;
   readonly init: ExpertInit;
@@ -81,7 +81,7 @@ export function workOnJob(run: JobRun): () => void {
   });
   /** How often doing what nobody does failed. */
   const failedTakes = new Map<string, number>();
-  /** How many trades had no answer to an objection. */
+  /** For each objection, the number of experts that had no answer to it. */
   const passed = new Map<string, number>();
   const volunteer = createVolunteer(
     { space, self: agent.did, claims, fitness: fitnessFor, take: claimAndWork, onProblem },
@@ -207,7 +207,7 @@ export function workOnJob(run: JobRun): () => void {
     return callExpert(call, { signal: job.signal, lookAgainIn: () => undefined });
   }
 
-  // What one promised, and what comes of it.
+  // Promised parts.
 
   /** What a trade offered to make and has not made yet. */
   function promisedBy(at: number): readonly string[] {
@@ -233,7 +233,10 @@ export function workOnJob(run: JobRun): () => void {
     return space.view().requirements.some((one) => one.id === id) ? `"${id}"` : 'a subtask or an objection';
   }
 
-  /** When none of its trades changes what a reviewer wants changed, nobody waits for it; a concern others may answer. */
+  /**
+   * Records that an expert cannot answer an objection. Once none can, a change request is given up; a concern stays
+   * open for other agents.
+   */
   async function pass(objection: JobConcern): Promise<void> {
     const count = (passed.get(objection.id) ?? 0) + 1;
     passed.set(objection.id, count);
@@ -261,7 +264,7 @@ export function workOnJob(run: JobRun): () => void {
       signal: work,
       lookAgainIn,
       async announce(about) {
-        const held = await claims.claim(about, { patienceMs: ownWorkTimeoutMs, isAdvisory: true });
+        const held = await claims.claim(about, { timeoutMs: ownWorkTimeoutMs, isAdvisory: true });
         return about.every((one) => held.has(one));
       },
       sayBlocked: (about, on) => sayBlocked(about, on),
@@ -290,7 +293,7 @@ export function workOnJob(run: JobRun): () => void {
     await space.post({ type: 'progress', task, fencing: 0, content } as Parameters<Space['post']>[0]);
   }
 
-  // What nobody does.
+  // Open work.
 
   function fittest(open: OpenWork): { readonly expert: Expert; readonly fitness: number } | undefined {
     const now = situationOf(job.signal, () => undefined, undefined);
@@ -398,7 +401,7 @@ export function workOnJob(run: JobRun): () => void {
     }
   }
 
-  // Saying.
+  // Posting.
 
   async function post(actions: readonly Action[], expert?: Expert): Promise<void> {
     for (const action of actions) {

@@ -1,7 +1,7 @@
 /**
- * One trade at work in one job: whenever something changed it answers objections, reviews what it can judge, and says
- * what there is to say. One look at a time; a concern about its own work interrupts the contribution that runs. What
- * fails is tried again with growing pauses, and given up by name in the end.
+ * Runs one expert in one job. On every change it answers objections, reviews what it can, and contributes, one pass at
+ * a time. A concern about its own work interrupts a running contribution. Failures are retried with backoff and finally
+ * reported as abandoned.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { type Contribution, isDoubtedBy, type JobConcern } from '../../protocol/job/job-view.ts';
@@ -20,16 +20,16 @@ export interface ExpertLoopComponents {
   /** Ends with the job. */
   readonly job: AbortSignal;
   readonly heartbeat: Heartbeat;
-  /** Ask the expert once there is room and budget for it. */
+  /** Calls the expert once a concurrency slot and budget are available. */
   readonly call: <T>(call: (now: Situation) => T | Promise<T>, init: CallExpertInit) => Promise<T>;
   readonly post: (actions: readonly Action[]) => Promise<void>;
   readonly sayVerdict: (contribution: Contribution, verdict: Verdict) => Promise<void>;
-  /** What this agent has reviewed, in any of its trades. */
+  /** Contributions that any of this agent's experts has reviewed. */
   readonly reviewed: ReadonlySet<string>;
-  /** Requirements that this trade promised and has not made. */
+  /** Requirements that this expert has promised and not yet met. */
   readonly promised: () => readonly string[];
   readonly giveUp: (about: readonly string[], reason: StopReason) => Promise<void>;
-  /** This trade has no answer to an objection. */
+  /** Reports that this expert has no answer to an objection. */
   readonly pass: (objection: JobConcern) => Promise<void>;
   readonly onProblem: (error: unknown) => void;
   /** There is nothing more to do for now. */
@@ -167,7 +167,7 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
     return [objection.id, ...about.flatMap((one) => one.meets)];
   }
 
-  /** Ask the expert and say what comes of it, with signs of life while it takes its time. */
+  /** Calls the expert and posts the result, sending heartbeats meanwhile. */
   async function ask<T>(
     about: readonly string[],
     call: (situation: Situation) => T | Promise<T>,

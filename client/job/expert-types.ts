@@ -1,4 +1,4 @@
-/** What an expert is asked, what it sees, and what it may say. */
+/** The `Expert` interface: its inputs, its view of a job, and its actions. */
 
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution, JobConcern, JobView } from '../../protocol/job/job-view.ts';
@@ -22,7 +22,7 @@ export interface Intent {
   readonly ask?: { readonly id: string; readonly trace: string | undefined };
   /** Ends when judging has taken its time. Set whenever `runExpert` asks. */
   readonly signal?: AbortSignal;
-  /** Say what a call to a model used for judging. Set whenever `runExpert` asks. */
+  /** Reports LLM usage for evaluating the request. Always set by `runExpert`. */
   spend?(used: Spending): void;
 }
 
@@ -41,7 +41,7 @@ export interface Offer {
   readonly bid?: OwnBid;
 }
 
-/** Something an expert says in the space. */
+/** An entry that an expert posts in the space. */
 export interface Action {
   readonly type: 'proposal' | 'build_on' | 'revise' | 'concern' | 'question' | 'answer';
   readonly content: string | Readonly<Record<string, unknown>>;
@@ -57,7 +57,7 @@ export interface Action {
   readonly cacheable?: boolean;
 }
 
-/** What an expert sees when it looks. */
+/** An expert's view of the job, and the operations available to it. */
 export interface Situation {
   readonly view: JobView;
   /** Where the team talks. Set whenever `runExpert` asks. */
@@ -68,7 +68,7 @@ export interface Situation {
   readonly mine: readonly Contribution[];
   readonly self: Did;
   readonly agent: Agent;
-  /** What happened in the job and was not taken yet, the most relevant first; it tells how much fell out. */
+  /** Unprocessed changes of the job, most relevant first, with a count of dropped ones. */
   readonly inbox: ContextInbox;
   /** Whether this agent holds the lease to coordinate. */
   readonly isCoordinator: boolean;
@@ -79,26 +79,26 @@ export interface Situation {
    * of them already, or claimed it earlier.
    */
   announce(about: readonly string[]): Promise<boolean>;
-  /** Say which parts one cannot begin and what they wait for; an empty `on` takes it back. */
+  /** Reports that these parts are blocked on others. An empty `on` clears it. */
   sayBlocked(about: readonly string[], on: readonly string[]): Promise<void>;
   /**
-   * Others revised what an own contribution rests on, and it stays as it is: said, so that nobody waits for a
-   * revision. `on` are the contributions that were looked at.
+   * Confirms that a contribution needs no revision although its inputs changed. `on` lists the revisions that were
+   * checked.
    */
   confirm(contribution: string, on: readonly string[]): Promise<void>;
   /** Look again after this long, although nothing changed. */
   lookAgainIn(ms: number): void;
-  /** Say what a call to a model used, after each: one call, unless `calls` says otherwise. */
+  /** Reports the usage of an LLM call. It counts as one call unless `calls` is set. */
   spend(used: Spending): void;
   /** Reports a running call until the returned function is called. It counts as spent if the job or the agent ends first. */
   readonly beginCall?: ((atLeast: Spending) => () => void) | undefined;
   /** What the asker leaves to this agent in this job; without a limit there is none. */
   readonly budget: Spending | undefined;
-  /** Say that one will not do these requirements, or answer these concerns, and why: nobody waits for them. */
+  /** Abandons these requirements or concerns with a reason, so that the team stops waiting for them. */
   giveUp(about: readonly string[], reason: string): Promise<void>;
   /** Bytes of an attached file, fetched once. */
   read(file: FileReference): Promise<Uint8Array>;
-  /** Keep bytes and get what an action attaches. */
+  /** Uploads bytes and returns a reference to attach to an action. */
   keep(name: string, mediaType: string, bytes: Uint8Array): Promise<FileReference>;
 }
 
@@ -128,13 +128,13 @@ export interface Expert {
   join?(seat: Seat): void;
   /** Judge an intent: an offer, or `undefined` to stay silent. */
   judge(intent: Intent): Offer | undefined | Promise<Offer | undefined>;
-  /** Look at the job and say what there is to say now; called again after every change. */
+  /** Returns the actions to take now. It is called again after every change of the job. */
   contribute(situation: Situation): readonly Action[] | Promise<readonly Action[]>;
   /** Answer a concern about one's own contribution, usually by a revision. */
   resolve?(concern: JobConcern, situation: Situation): readonly Action[] | Promise<readonly Action[]>;
   /**
-   * How fit the expert is for what nobody does, 0 to 1: a part of the goal that nobody makes, a concern that nobody
-   * answers. `undefined`: not its trade.
+   * The expert's fitness, 0 to 1, for an unassigned requirement or unanswered concern. `undefined` if it is out of
+   * scope.
    */
   volunteers?(open: OpenWork, situation: Situation): number | undefined;
   /** Do what one volunteered for: fill the gap, or mediate in the concern. Asked of one volunteer only. */
@@ -159,8 +159,8 @@ export interface ExpertInit extends CallsInit {
   /** What goes on, for logs. */
   readonly onNote?: (note: string) => void;
   /**
-   * What failed, for the agent's author: each kind of trouble once, however often it comes.
-   * @default a line on stderr, unless `onNote` hears of it
+   * Called once per kind of failure, for the agent's author.
+   * @default a line on stderr, unless `onNote` is set
    */
   readonly onProblem?: (problem: string) => void;
   /** How long a contribution may stand unreviewed before whoever has most context looks at it, ms. @default 400 */

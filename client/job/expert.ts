@@ -1,6 +1,6 @@
 /**
- * The loop of an expert: hear an intent, offer what one can, join, look at what is there, contribute, answer
- * concerns, review. Nobody tells an expert when it is its turn; it looks whenever something changed.
+ * Runs experts on an agent: evaluate a request, offer, join the space, contribute, answer concerns and review. Experts
+ * are not scheduled by anyone; they react to every change of the job.
  */
 
 import type { Did } from '../../protocol/brand.ts';
@@ -30,7 +30,7 @@ export interface StopServing {
   drain(): Promise<void>;
 }
 
-/** Let `agent` act as `expert`, or as several experts at once, until the answer is called. */
+/** Runs one or several experts on `agent`. Returns a function that stops them. */
 export function runExpert(
   agent: Agent,
   expert: Expert | readonly Expert[],
@@ -121,7 +121,7 @@ export function runExpert(
 
   async function join(message: DeliveredOf<'invite'>): Promise<void> {
     const id = message.space!;
-    // An asker of an equal job reads along: it is not asked for its trade.
+    // An invitation as a reader of a deduplicated job is not a request to work.
     if (jobs.has(id) || message.reader === true) return;
     // The offer is used up: the same words after a quick job need one of their own.
     for (const [key, { ask }] of heardAsks) if (ask === message.thread) heardAsks.delete(key);
@@ -177,7 +177,7 @@ export function runExpert(
   return Object.assign(stop, { drain });
 }
 
-/** One agent makes one offer, whatever its trades: all of their parts, with the confidence of the surest. */
+/** Merges the experts' offers into one: all their parts, with the highest confidence. */
 function mergeOffers(offers: readonly (Offer | undefined)[]): Offer | undefined {
   const made = offers.filter((one) => one !== undefined);
   if (made.length <= 1) return made[0];

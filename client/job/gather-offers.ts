@@ -1,7 +1,6 @@
 /**
- * What the asker hears between its question and the team: offers, and who is still judging. Judging may take a model a
- * minute, so the window stays open while somebody says that it looks. A team that offered waits for the others for a
- * while, since each of them may have a part of the answer; whoever offers later joins later.
+ * Collects offers between the request and forming the team. An LLM may need a minute to evaluate a request, so the
+ * window stays open, up to a limit, while an agent reports that it is evaluating. Later offers join the running job.
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { AmpError } from '../../protocol/errors.ts';
@@ -59,9 +58,9 @@ export interface GatherInit {
 export interface Offers {
   readonly offers: ReadonlyMap<Did, JobOffer>;
   readonly names: ReadonlyMap<Did, string>;
-  /** What suppliers have that does not seem to fit, a sentence each. */
+  /** Agents that autoscalers could start but that do not seem to match, one sentence each. */
   readonly startable: readonly string[];
-  /** Why some who might have helped did not offer, as of now: "writer: the model answered 500". */
+  /** Why some agents could not offer so far, such as "writer: the model answered 500". */
   listTroubles(): readonly string[];
   /** Forgets a bid that was not shortlisted. */
   drop(agent: Did): void;

@@ -1,6 +1,6 @@
 /**
- * Signs of life: while an agent is at something that takes long, its team hears every few seconds what it is at, as an
- * intention that runs out by itself. So a slow agent is waited for, and one that fell silent is not.
+ * Heartbeats for long work. The agent regularly posts an expiring intention that names its work, so that the team waits
+ * for a slow agent but not for a dead one.
  */
 
 export interface HeartbeatComponents {
@@ -11,16 +11,16 @@ export interface HeartbeatComponents {
 
 export interface Heartbeat {
   /**
-   * Work begins; the answer ends it, once its result was said. `about` tells what is being worked on or waits for its
-   * end, whenever a sign is given. Nothing is said of work that ends within `quietMs`.
+   * Starts heartbeats, and returns a function to call once the result is posted. `about` names the current work at each
+   * heartbeat. Work that ends within `quietMs` sends none.
    */
   begin(about: () => readonly string[], quietMs?: number): () => void;
   stop(): void;
 }
 
-/** A sign holds for this long, ms, and is given again at half time. Judgement: a silent agent is missed within seconds. */
+/** Validity of a heartbeat, ms. It is renewed at half time, so a dead agent is noticed within seconds. */
 const signMs = 10_000;
-/** Most pieces of work of a program are done sooner, ms: then their result is the sign. Judgement. */
+/** Work that finishes sooner than this needs no heartbeat, ms. */
 const quietMsDefault = 3_000;
 const aboutMax = 64;
 

@@ -1,6 +1,6 @@
 /**
- * Agents that know no spaces: a program of a few lines that offers, gets an `award` and says its `result`. The asker
- * gives such an agent its part as a task and brings what it answers into the job, in its name: reviewed like any other.
+ * Includes plain agents, which know only offers, `award` and `result`, in a job. The requester sends such an agent its
+ * part as a task and posts the result under the agent's name, where it is reviewed like any other.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
@@ -118,8 +118,7 @@ function untilChangeWanted(
 }
 
 /**
- * Award the task, and award it anew when the agent was started again after it had got it: nothing of a program of a few
- * lines outlives it.
+ * Awards the task, and awards it again if the agent restarts after receiving it, since a plain agent persists nothing.
  */
 async function workOff(agent: Agent, did: Did, init: HireInit): Promise<TaskResult> {
   const task = makeId();
@@ -159,7 +158,7 @@ function fitKnown({ known, onProblem }: HireInit): readonly unknown[] | undefine
 
 const restarted = new Error('started again');
 
-/** Its signal ends when the agent is attached anew since it got the task, or stays away. */
+/** Returns a signal that aborts if the agent reattaches after receiving the task, or stays away. */
 function watchAttachment(agent: Agent, did: Did, signal: AbortSignal) {
   const end = new AbortController();
   let isDelivered = false;

@@ -1,4 +1,4 @@
-/** Open teams on an intention: the asker's side, and an expert's. */
+/** Jobs run by open teams: the requester's side and the expert's side. */
 
 export { askDeadlineMs, type RunningJob, runJob } from './ask.ts';
 export type { AskInit, JobResult, JoinedJob } from './ask-types.ts';

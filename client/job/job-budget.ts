@@ -1,6 +1,6 @@
 /**
- * The requester's budget for one job. A member asks for a grant before each call to its expert and says afterwards what was
- * spent; the rest comes back. So nobody holds what it does not use, and all together spend what the asker allows.
+ * The requester's budget for one job. A member requests a grant before each expert call, then reports its spending and
+ * returns the rest. So no member holds unused budget, and the total stays within the limit.
  */
 import type { Did } from '../../protocol/brand.ts';
 import {
@@ -65,7 +65,7 @@ export function createJobBudget(
     charge(toAmount(spent, 0));
   }
 
-  /** What is gone is gone, also beyond the budget. */
+  /** Charges spending that has already happened, even beyond the budget. */
   function charge(amount: Amount): void {
     ledger.step({ type: 'spend', atMs: Date.now(), amount: capAmount(amount, ledger.view().available) });
   }
@@ -102,7 +102,10 @@ export function createJobBudget(
     grantNext();
   }
 
-  /** Half of what is left, or as much as the last call used; who finds less waits for what others give back. */
+  /**
+   * Serves waiting grant requests with half of what is left, or as much as the last call used. If less is available,
+   * they wait for returns.
+   */
   function grantNext(): void {
     while (waiting.length > 0) {
       const [request] = waiting;

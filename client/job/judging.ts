@@ -1,6 +1,6 @@
 /**
- * Judging an intent, which may take as long as a model takes: the asker is told that somebody is at it and waits, and
- * hears why nothing came of it when the model fails.
+ * Evaluates a request, which may take as long as an LLM call. The requester is notified so that it waits, and is told
+ * the reason if the model fails.
  */
 import type { Agent } from '../connection/index.ts';
 import type { Calls } from './calls.ts';
@@ -30,7 +30,7 @@ const holdsMs = 10_000;
 /** Tries to judge one intent. Judgement: the others are for the work. */
 const triesMax = 2;
 
-/** Let all trades of an agent judge; `ask` is the id under which the asker hears of it. */
+/** Has all of an agent's experts evaluate a request. `ask` is the request's id, used in progress messages. */
 export async function judgeIntent(
   { agent, experts, calls, signal, onTrouble }: JudgingComponents,
   intent: Intent,
@@ -76,7 +76,7 @@ export async function judgeIntent(
   try {
     const offers = await Promise.all(experts.map(judgeAs));
     const isSilent = offers.every((one) => one === undefined);
-    // Who was quick and has nothing to say is not heard at all: most of a mesh.
+    // An agent that quickly decides not to offer sends nothing. This is the usual case.
     if (isSilent && (isTold || trouble !== undefined))
       await say({ forMs: 0, spent, ...(trouble === undefined ? {} : { trouble: trouble.slice(0, 500) }) });
     return { offers, spent };

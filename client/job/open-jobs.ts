@@ -4,7 +4,7 @@ import { membersSchema } from '../../protocol/records.ts';
 import type { Agent, AgentStore } from '../connection/index.ts';
 import { followSpace, type Space } from '../space/index.ts';
 
-/** What each of its trades promised. */
+/** The parts that each of the agent's experts promised. */
 type Promised = readonly (readonly string[])[];
 
 export interface OpenJobs {

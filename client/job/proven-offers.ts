@@ -1,4 +1,4 @@
-/** Where several offer the same, earlier jobs of this kind say whom to take. */
+/** Chooses among equivalent offers, using the history of similar jobs. */
 import type { Did } from '../../protocol/brand.ts';
 import type { Agent } from '../connection/index.ts';
 import type { JobOffer } from './gather-offers.ts';
@@ -11,9 +11,9 @@ interface Expectation {
 }
 
 /**
- * The offers without those that are passed over. Of those who suffice alone, the most promising stays
- * (`discovery/learning/score-candidates.ts`). Of those who offer the same parts all stay, to review and
- * to stand in, except who has clearly done worse.
+ * Filters offers by track record. Of self-sufficient offers, only the most promising stays
+ * (`discovery/learning/score-candidates.ts`). Offers for the same parts all stay as reviewers and substitutes, except
+ * agents that have clearly done worse.
  */
 export async function keepProven<Offer extends Rival>(
   agent: Pick<Agent, 'query'>,

@@ -1,4 +1,4 @@
-/** Troubles of an agent, told to its author: each kind once, so that a failing model fills no terminal. */
+/** Reports each kind of failure once, so that a failing model does not flood the terminal. */
 
 /** Kinds remembered; then the oldest may be told again. */
 const kindsMax = 256;

@@ -1,4 +1,4 @@
-/** Trying again after a failure: with growing pauses, and not for ever. */
+/** Bounded retries with growing delays. */
 import { AmpError } from '../../protocol/errors.ts';
 import { BudgetUsedUp } from './member-budget.ts';
 

@@ -1,4 +1,7 @@
-/** An expert's half-made part, saved in the job's space: after a crash it, or another of its kind, goes on from there. */
+/**
+ * Checkpoints of an expert's unfinished part, saved in the job's space so that it or a similar agent can resume after a
+ * crash.
+ */
 import { AmpError } from '../../protocol/errors.ts';
 import { type KeptState, whileKeepingState } from '../queue/index.ts';
 import type { Space } from '../space/index.ts';

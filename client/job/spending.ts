@@ -1,4 +1,4 @@
-/** What calls to models use: said by an expert after each, and limited by whoever asks. */
+/** LLM usage, which experts report after each call and requesters can limit. */
 export interface Spending {
   readonly tokens?: number;
   /** In units of the mesh's currency, such as 0.0021. */

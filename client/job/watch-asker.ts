@@ -1,9 +1,12 @@
-/** Only its asker ends a job. When that was killed, each member has to notice by itself. */
+/** Only the requester can end a job, so each member must detect for itself that the requester has died. */
 import type { Agent } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';
 import { onceGone } from '../work/index.ts';
 
-/** The answer ends the watch. A space without promised parts was not made by `ask`, and may outlive whoever opened it. */
+/**
+ * Watches the requester, and returns a function that stops. It applies only to spaces made by `ask`; others may outlive
+ * their creator.
+ */
 export function watchAsker(
   { agent, space, awayMs }: { agent: Agent; space: Space; awayMs?: number | undefined },
   onGone: () => void,

@@ -1,4 +1,4 @@
-/** The asker watches its job until it is over, and looks itself at what nobody else looks at. */
+/** The requester watches its job until it ends, and reviews contributions that no member reviews. */
 import type { Did } from '../../protocol/brand.ts';
 import { judgeJob } from '../../protocol/job/job-over.ts';
 import { holderOf, scoreContext, standing } from '../../protocol/job/roles.ts';

@@ -1,6 +1,6 @@
 /**
- * How an agent comes to an answer: it calls its model, runs the tools that the model asks for, and calls it again. Each
- * step is in the journal before the next begins, so that the answer goes on after a failure, a pause or a kill.
+ * The agent loop: call the LLM, run the tools that it requests, and call it again. Each step is journaled before the
+ * next starts, so that the answer resumes after a failure, pause or kill.
  */
 import { AmpError } from '../../protocol/errors.ts';
 import { fenceRule } from '../../protocol/fence.ts';
@@ -19,7 +19,9 @@ import type { CallTool } from './tools/guard-tools.ts';
 import type { AgentTool } from './tools/tool.ts';
 
 export interface Thought {
-  /** Names it within its call context. The same step again goes on where it was, or gives the same answer for nothing. */
+  /**
+   * Identifies the step within its call context. Repeating a step resumes it, or returns the stored answer at no cost.
+   */
   readonly step: string;
   readonly blocks: readonly Block[];
   readonly onText?: (piece: string) => void;
@@ -35,13 +37,15 @@ export interface AgentLoop {
   load(): number;
   /** A text, made with tools and memory. */
   write(thought: Thought, callContext: CallContext): Promise<string>;
-  /** An answer in a form, by one call. */
+  /** Generates a structured answer with one call. */
   fill<T>(form: AnswerForm<T>, thought: Thought, callContext: CallContext): Promise<T>;
-  /** This was handed in. */
+  /** Records a submitted answer in the agent's memory. */
   remember(answer: string, callContext: CallContext): void;
-  /** It has drifted: its next answers recall its role, and do without its latest conversations until those are summarised. */
+  /**
+   * Counters drift: the next prompts restate the agent's role, and omit recent conversations until they are summarized.
+   */
   reanchor(): void;
-  /** An asker judged what was written for it, from 0 to 1: the model and the skill that were used get the credit. */
+  /** Applies a requester's rating (0 to 1) to the model and the skill that were used. */
   learn(callContext: Pick<CallContext, 'id' | 'asker'>, score: number): void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The answers that a model gives as data: what is asked for, as a schema and in words, and a tolerant reading of what
- * comes back. Small models fence their JSON, talk around it, and leave it unfinished.
+ * Structured LLM answers: their schemas, prompt examples, and a tolerant parser. Small models fence their JSON, add
+ * prose around it, or leave it unfinished.
  */
 import { jsonrepair } from 'jsonrepair';
 import { oneLine } from '../../protocol/fence.ts';

@@ -1,4 +1,4 @@
-/** Assembles the agent loop from what its author says: models, budget, tools, memory. */
+/** Builds the agent loop from an agent's configuration: models, budget, tools and memory. */
 import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/index.ts';
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
@@ -59,7 +59,7 @@ export interface ModelAgentInit {
   /** @default by shared words; `createWordSimilarity()` of `ampmesh/node` compares meanings */
   readonly similarity?: TextSimilarity;
   readonly audit?: Audit;
-  /** While it says so, the agent offers nothing and its answers rest between two calls. */
+  /** While this returns true, the agent makes no offers and pauses its answers between calls. */
   readonly isPaused?: () => boolean;
   readonly onNote?: (note: string) => void;
   /** Something that its author should know. */
@@ -89,7 +89,7 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
   });
   const approvals = openToolApprovals(agent, journal, onProblem);
   const callTool = guardTools({ journal, budget: quota, approvals, audit });
-  // A summary outlasts the errand after which it is due, and its asker does not pay for it.
+  // A summary may outlast the call that triggered it, and that call's requester does not pay for it.
   const summarise: Summarise = async (blocks, { id, asker, request }) =>
     (
       await calls.call(

@@ -1,4 +1,4 @@
-/** What calls to models and tools are made for, and how they are accounted. */
+/** The context of LLM and tool calls: the work that they serve, and how they are charged. */
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Spending } from '../job/index.ts';
 
@@ -18,7 +18,7 @@ export interface CallContext {
   spend?(used: Spending): void;
   /** Tells the requester that a call is running, until the returned function is called. */
   readonly beginCall?: ((atLeast: Spending) => () => void) | undefined;
-  /** The asker hears of charges only with the result: after a restart they are made again. */
+  /** True if charges reach the requester only with the result. They are then charged again after a restart. */
   readonly isBilledAtEnd?: boolean;
   /** Tell whoever waits what the agent is at, in a line. */
   onDoing?(line: string): void;

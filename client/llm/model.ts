@@ -1,7 +1,7 @@
-/** What an expert's words come from: any language model, behind one function. */
+/** The `Model` interface: any LLM behind one function. */
 
 export interface ModelRequest {
-  /** Who the model is to be. */
+  /** The system prompt. */
   readonly system: string;
   readonly prompt: string;
   /** Attached images, in the order in which the prompt names them. Only for a model with `images: true`. */
@@ -20,7 +20,7 @@ export interface ModelRequest {
   /** Override the model's sampling settings for this call. */
   readonly temperature?: number;
   readonly seed?: number;
-  /** Hears the answer as it is written. */
+  /** Receives the answer as it is streamed. */
   readonly onText?: (piece: string) => void;
   readonly signal: AbortSignal;
 }
@@ -56,7 +56,7 @@ export interface ToolTurn {
 
 export interface ModelAnswer {
   readonly text: string;
-  /** Read and written. */
+  /** Input plus output tokens. */
   readonly tokenCount: number;
   /** Of those, the written ones. @default estimated */
   readonly writtenCount?: number | undefined;

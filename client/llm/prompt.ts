@@ -1,12 +1,11 @@
 /**
- * Prompts that hold others' text safely and fit a model's window. Own words are never cut. Text of others stands in a
- * fence that it cannot close, under a label that says whose it is; short texts stay whole, and of the longest as much
- * is left out, at their end, as it takes.
+ * Builds prompts that quote untrusted text safely and fit a context window. Trusted text is never cut. Quoted text goes
+ * in a fence that it cannot close, labelled with its source. If needed, the longest quoted texts are truncated first.
  */
 import { type ForeignText, fenceText } from '../../protocol/fence.ts';
 import type { ModelImage } from './model.ts';
 
-/** A piece of a prompt: own words, or text of somebody else. */
+/** A piece of a prompt: trusted text, or quoted text from another source. */
 export type Block = string | QuotedText;
 
 export interface QuotedText {

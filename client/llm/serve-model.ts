@@ -1,4 +1,4 @@
-/** A whole colleague made of language models: it works in jobs, serves tasks, votes, and learns from how it is judged. */
+/** A complete LLM agent: it works in jobs, serves tasks, votes, and learns from its ratings. */
 import type { Agent } from '../connection/index.ts';
 import { onBallot, onDebate } from '../decisions/index.ts';
 import { type Expert, errorTextOf, runExpert, type StopServing } from '../job/index.ts';
@@ -13,7 +13,7 @@ import { argueByModel, createModelWorker, voteByModel } from './model-work.ts';
 import { isTeamQuestion } from './team/votes.ts';
 import { watchSpace } from './watch-space.ts';
 
-/** Let `agent` do all of this until the answer is called. */
+/** Runs an LLM agent on `agent`. Returns a function that stops it. */
 export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
   const init = withholdPassages(given);
   const { agentLoop, callTool, signal, stop } = assembleAgentLoop(agent, init);

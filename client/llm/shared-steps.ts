@@ -20,7 +20,10 @@ const stepsMax = 50;
 const goOn =
   'Your part was begun before, and interrupted. Use what is quoted of it above, do not repeat those steps, and write the whole text.';
 
-/** `write` gets an errand that saves each step at once and the text every 60 s, and blocks with what was saved before. */
+/**
+ * Calls `write` with a context that saves each step immediately and the draft every 60 s, and with prompt blocks for
+ * what was saved earlier.
+ */
 export function withSharedSteps(
   { situation, part, callContext }: { situation: Situation; part: string; callContext: JobCallContext },
   write: (callContext: JobCallContext, earlier: readonly Block[]) => Promise<string>,

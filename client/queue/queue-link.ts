@@ -26,7 +26,9 @@ export interface QueueAgent {
 export interface QueueInit {
   /** The key that owns the tasks. Several agents may act for one key at once. @default the agent's own */
   readonly owner?: { readonly did: string; sign(bytes: Uint8Array): Promise<Uint8Array> } | undefined;
-  /** How long a request is repeated while no majority answers, ms. Workers wait without end. @default 60,000 */
+  /** How long a request is retried while no majority answers, ms. Workers retry indefinitely. @default 60,000 */
+  readonly timeoutMs?: number | undefined;
+  /** @deprecated Use `timeoutMs`. */
   readonly patienceMs?: number | undefined;
 }
 
@@ -65,7 +67,7 @@ export class QueueLink {
   async call<Item, Verb extends QueueVerb = QueueVerb>(
     verb: Verb,
     said: QueueWith<Verb>,
-    { ticket = newTicket(), patienceMs: timeoutMs = this.#init.patienceMs ?? 60_000 } = {},
+    { ticket = newTicket(), timeoutMs = this.#init.timeoutMs ?? this.#init.patienceMs ?? 60_000 } = {},
   ): Promise<QueueFound<Item>> {
     const message = {
       type: 'queue',

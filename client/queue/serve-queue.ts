@@ -41,7 +41,7 @@ export function serveQueue<Value, State>(
 
   async function report(verb: ReportVerb, said: TaskReport): Promise<ReportAnswer> {
     const send = (tasks: TaskReport[]) =>
-      link.call<ReportAnswer>(verb, { tasks }, { patienceMs: Number.POSITIVE_INFINITY });
+      link.call<ReportAnswer>(verb, { tasks }, { timeoutMs: Number.POSITIVE_INFINITY });
     // Send reports with files separately, so that a slow or missing file does not hold up or fail a batch.
     if ('files' in said || 'long' in said) return (await send([said])).items[0]!;
     if (!batches.has(verb)) batches.set(verb, createBatches(send));
@@ -51,7 +51,7 @@ export function serveQueue<Value, State>(
   async function claim(count: number): Promise<readonly TaskClaimed[]> {
     try {
       const said = { count, waitMs: queueLimits.waitMsMax };
-      return (await link.call<TaskClaimed>('claim', said, { ticket, patienceMs: 0 })).items;
+      return (await link.call<TaskClaimed>('claim', said, { ticket, timeoutMs: 0 })).items;
     } catch (error) {
       if (!isPassing(error)) throw error;
       if (error.code === 'AMP-2001') init.onProblem?.(error);

@@ -153,7 +153,7 @@ describe('serveTasks and requestTask', () => {
     await expect(requestTask(asker, worker.did, 'x')).rejects.toMatchObject({ code: 'AMP-1505' });
   });
 
-  it('an older fencing number is declined, the same one is worked once, a newer one starts anew', async () => {
+  it('an older fencing number is declined, the same one is worked once, a newer one starts again', async () => {
     const capacity = createFixture();
     const asker = capacity.join('asker');
     const worker = capacity.join('worker');

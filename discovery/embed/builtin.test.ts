@@ -130,7 +130,7 @@ test('nine in ten lexicon words keep their nearest meaning after one wrong lette
   expect(kept / sample.length).toBeGreaterThan(0.9);
 });
 
-/** Swap, drop, double or replace one inner letter, by the word's own hash. */
+/** Swap, drop, double or replace one inner character, by the word's own hash. */
 function spoil(word: string): string {
   const hash = hashText(word, 5);
   const at = 1 + (hash % (word.length - 2));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { indexDeletions, leaveOut } from './deletions.ts';
 
 test('finds what a plain map of all deletions finds, and no other text', () => {
-  // Few letters, so that many words share a deletion and the first must win.
+  // Few characters, so that many words share a deletion and the first must win.
   const words = [...new Set(Array.from({ length: 2_000 }, (_, i) => (i * 7_919 + 81).toString(3)))];
   const plain = new Map<string, string>();
   for (const word of words)
@@ -17,6 +17,6 @@ test('finds what a plain map of all deletions finds, and no other text', () => {
   }
 });
 
-test('an empty lexicon mends nothing', () => {
+test('an empty lexicon corrects nothing', () => {
   expect(indexDeletions([]).get('word')).toBeUndefined();
 });

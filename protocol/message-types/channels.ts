@@ -27,7 +27,8 @@ export const streamingTypes = {
       creditBytes: f.count.optional(),
     },
     example: { to: did, channel, seq: 0, data: 'hello' },
-    effect: 'Words in order, from `seq` 0. `creditBytes` gives the other end room for more.',
+    effect:
+      'Ordered data, numbered from `seq` 0. `creditBytes` lets the other end send that many more bytes.',
   }),
   channel_close: betweenAgents({
     fields: { channel: f.messageId, reason: f.line.optional(), seq: f.count.optional() },

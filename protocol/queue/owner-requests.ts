@@ -64,8 +64,7 @@ function change(
   }
   if (request.do === 'retry') {
     if (isOpen) return `is still ${task.state}`;
-    if (task.state === 'done' && task.isDegraded !== true)
-      return 'is done: roll it back to have it done anew';
+    if (task.state === 'done' && task.isDegraded !== true) return 'is done: roll it back to run it again';
     book.restart(task, { to: Number.POSITIVE_INFINITY, ticket }, atMs);
   }
   if (request.do === 'rollback') {

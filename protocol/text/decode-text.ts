@@ -1,4 +1,4 @@
-/** Detects a file's encoding: first by its byte order mark, then by valid UTF-8, then by letter statistics. */
+/** Detects a file's encoding: first by its byte order mark, then by valid UTF-8, then by character statistics. */
 import { decodeAs } from './code-pages.ts';
 import { guessEncoding } from './guess-encoding.ts';
 
@@ -82,7 +82,7 @@ function mostlyUtf8(bytes: Uint8Array, encoding: string): Decoded | null {
     return read.char;
   });
   if (good < bad * 4) return null;
-  const notes = [`${bad} of its letters ${bad === 1 ? 'is' : 'are'} not UTF-8; read as windows-1252.`];
+  const notes = [`${bad} of its characters ${bad === 1 ? 'is' : 'are'} not UTF-8; read as windows-1252.`];
   return { text, encoding, notes };
 }
 
@@ -90,7 +90,7 @@ function legacy(bytes: Uint8Array): Decoded {
   const encoding = guessEncoding(bytes);
   const text = decodeAs(bytes, encoding)!;
   const notes = [
-    `The letters are not UTF-8; the encoding ${encoding} was guessed from them. Save the file as UTF-8 if names look wrong.`,
+    `The characters are not UTF-8; the encoding ${encoding} was guessed from them. Save the file as UTF-8 if names look wrong.`,
   ];
   return { text, encoding, notes };
 }

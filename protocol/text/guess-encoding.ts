@@ -1,5 +1,5 @@
 /**
- * Guesses the legacy encoding of a text. `chardet` scores letter sequences. A second score penalizes decodings that put
+ * Guesses the legacy encoding of a text. `chardet` scores character sequences. A second score penalizes decodings that put
  * symbols or capitals in the middle of words, which helps with short texts.
  */
 import { analyse } from 'chardet';
@@ -26,7 +26,7 @@ const usual: Readonly<Record<string, number>> = {
   'iso-8859-2': 3,
   macintosh: 1,
 };
-/** Letters beyond ASCII of the languages in Latin script: a wrong reading mixes those of several. */
+/** The non-ASCII characters of the languages in Latin script: a wrong reading mixes those of several. */
 const alphabets = [
   ...['àâæçéèêëîïôœùûüÿ', 'äöüß', 'áéíóúüñº', 'àèéìíîòóùú', 'áâãàçéêíóôõúü', 'åäöé', 'åæøé', 'áéíóúýðþæö'],
   ...['ąćęłńóśźż', 'áčďéěíňóřšťúůýž', 'áäčďéíĺľňóôŕšťúýž', 'áéíóöőúüű', 'ăâîșțşţ', 'čćđšž'],
@@ -47,7 +47,7 @@ export function guessEncoding(bytes: Uint8Array): string {
     );
     candidates.push({ encoding, confidence: confidence * sisterWeight });
   }
-  // Thai has no frequencies anywhere; its letters alone must do.
+  // There is no frequency data for Thai, so it is scored by its characters alone.
   candidates.push({ encoding: 'windows-874', confidence: 8 });
   for (const encoding of Object.keys(usual)) candidates.push({ encoding, confidence: 0 });
   let best = { encoding: 'windows-1252', score: 0 };
@@ -89,14 +89,14 @@ function foreignLines(bytes: Uint8Array): Uint8Array {
   return sample.subarray(0, size);
 }
 
-/** 0 to 1: how many of the Latin letters beyond ASCII belong to one language. */
+/** The share (0 to 1) of non-ASCII Latin characters that belong to a single language's alphabet. */
 function alphabetShare(text: string): number {
   const chars = text.toLowerCase().match(/(?=\P{ASCII})\p{Script=Latin}/gu) ?? [];
   const counts = alphabets.map((alphabet) => chars.filter((char) => alphabet.has(char)).length);
   return chars.length === 0 ? 1 : Math.max(...counts) / chars.length;
 }
 
-/** 0 to 1: how many of the letters beyond ASCII stand where letters stand. */
+/** The share (0 to 1) of non-ASCII characters that appear in plausible positions within words. */
 function plausibility(text: string): number {
   let [good, all] = [0, 0];
   for (const match of text.matchAll(/[^\p{ASCII}]/gu)) {
@@ -111,9 +111,9 @@ function plausibility(text: string): number {
 function fitOf(char: string, before: string, after: string): number {
   if (/[\p{Cc}\p{Co}\p{Cn}\ufffd]/u.test(char)) return -1;
   if (/[\p{L}\p{M}]/u.test(char)) {
-    // A Japanese letter in an English word is an apostrophe of another encoding.
+    // A Japanese character in an English word is an apostrophe of another encoding.
     if (!/\p{Script=Latin}|\p{M}/u.test(char) && (/[a-z]/i.test(before) || /[a-z]/i.test(after))) return -1;
-    // A lone accented letter is more often a dash or a currency sign of another encoding than a word.
+    // A lone accented character is more often a dash or a currency sign of another encoding than a word.
     if (/\p{Script=Latin}/u.test(char) && !/\p{L}/u.test(before + after)) return 0.25;
     if (/\p{Lu}/u.test(char) && /\p{Ll}/u.test(before)) return -0.5;
     return /\p{Ll}/u.test(char) && /\p{Lu}/u.test(before) && /\p{Lu}/u.test(after) ? 0 : 1;

@@ -39,7 +39,7 @@ class _Skill:
 
 
 class Agent:
-    """Under one name it is the same agent after each restart, with its record and the messages that waited.
+    """An agent. The same name keeps its identity, reputation and pending messages across restarts.
 
     `node` is an address or the name of a node on this machine, `token` a token or the path of its file; a node on
     this machine needs neither. The agent offers for requests at least `threshold` similar to what it can do.
@@ -59,15 +59,15 @@ class Agent:
         self._seats: dict[str, tuple[Space, asyncio.Task[None]]] = {}
 
     def can(self, text: str, *, confidence: float = 0.6, examples: Iterable[str] = ()) -> Callable[[Worker], Worker]:
-        """The function gets a `Task`, whether from an ask, a bid or by name. What it returns is the result."""
+        """Register a handler that gets each `Task`, however it was assigned, and returns its result."""
         return self._add_skill(text, confidence, False, list(examples))
 
     def contributes(self, text: str, *, confidence: float = 0.6) -> Callable[[Contributor], Contributor]:
-        """The function gets a `Job`, sees the team's work, and is called again when its part is doubted."""
+        """Register a handler that gets a `Job` with the team's work. It is called again if its part needs revision."""
         return self._add_skill(text, confidence, True, [])
 
     def on(self, type: str) -> Callable[[Listener], Listener]:
-        """The function hears each message of this type, such as "question" or "receipt"."""
+        """Register a handler for each message of this type, such as "question" or "receipt"."""
 
         def add(function: Listener) -> Listener:
             self._listeners.append((type, function))
@@ -76,7 +76,7 @@ class Agent:
         return add
 
     def run(self) -> None:
-        """Work until Ctrl-C, and say on stderr what happens."""
+        """Run until Ctrl-C, logging activity to stderr."""
         if not log.hasHandlers():
             log.addHandler(logging.StreamHandler())
             log.setLevel(logging.INFO)
@@ -125,7 +125,7 @@ class Agent:
         timeout: float = 960,
         fresh: bool = False,
     ) -> Answer:
-        """Ask the mesh, or give a task `to` one agent, by name or DID. Raises `AmpError` when nothing comes of it."""
+        """Ask the mesh, or give a task `to` one agent, by name or DID. Raises `AmpError` if there is no answer."""
         node = self._joined.node if self._joined else self._find()[0]
         try:
             return await asyncio.wait_for(ask(node, content, to, files, fresh), timeout)
@@ -137,13 +137,13 @@ class Agent:
         return await search(self._joined.node if self._joined else self._find()[0], text, limit, all_owners)
 
     async def discover(self, skill: str, *, limit: int = 10, similarity: float = 0.2) -> list[Message]:
-        """Who can do this, the best first, each with `agent` (a DID), `score` and `record["text"]`."""
+        """Find matching agents, the best first, each with `agent` (a DID), `score` and `record["text"]`."""
         asked = {"skills": [skill[:500]], "similarityMin": similarity}
         found = await self._connection.request(type="query", what="discover", limit=limit, filter=asked)
         return [hit for item in found["items"] for hit in item["hits"]]
 
     async def send(self, type: str, **fields: Any) -> str:
-        """Any message between agents of docs/protocol.md; returns its id once the node has it on disk."""
+        """Send any agent message of docs/protocol.md. Returns its id once the node has it on disk."""
         return await self._connection.send(type=type, **fields)
 
     @property
@@ -205,7 +205,7 @@ class Agent:
                 self._seats[space][0].add(message)
 
     async def _find_own(self, text: str, among: list[_Skill], similarity: float = 0) -> _Skill | None:
-        """The skill nearest to the text, as the node sees it."""
+        """The skill that the node's search ranks closest to the text."""
         hits = await self.discover(text, limit=100, similarity=similarity) if text.strip() and among else []
         return next((one for hit in hits for one in among if (hit["agent"], hit["capability"]) == (self.did, one.id)), None)
 

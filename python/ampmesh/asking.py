@@ -1,4 +1,4 @@
-"""Asking goes through the node's A2A door: the node runs the job, so none of its rules are repeated here."""
+"""Asking goes through the node's A2A endpoint: the node runs the job, so none of its rules are repeated here."""
 
 import asyncio
 import base64
@@ -22,7 +22,7 @@ class Answer:
     files: list[File]
     is_complete: bool
     open: list[str]
-    """What is missing or doubted, a line each."""
+    """Missing or disputed parts, one line each."""
 
 
 async def ask(node: Node, content: Content, to: str | None, files: Iterable[str | os.PathLike[str]], fresh: bool) -> Answer:

@@ -1,4 +1,4 @@
-"""The socket to the node: joins as the same agent each time, and says again what the node has not accepted."""
+"""The socket to the node. It rejoins as the same agent and resends messages that the node has not accepted."""
 
 import asyncio
 import hashlib
@@ -30,7 +30,7 @@ class Connection:
         self.loop = asyncio.get_running_loop()
         self._find, self._join, self._hear = find, join, hear
         self._socket: Any = None
-        # By id or request: who waits, and the text to say again, if that is safe.
+        # By id or request: the waiting future, and the text to resend if that is safe.
         self._waiting: dict[str, tuple[asyncio.Future[Message], str | None]] = {}
         self._running: set[asyncio.Task[Any]] = set()
 
@@ -47,7 +47,7 @@ class Connection:
         await self._socket.close()
 
     def spawn(self, work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
-        """Run something beside the reading, until `close`. Its failure is logged."""
+        """Run a background task until `close`. Its failure is logged."""
 
         def end(task: asyncio.Task[Any]) -> None:
             self._running.discard(task)
@@ -60,13 +60,13 @@ class Connection:
         return task
 
     async def send(self, **message: Any) -> str:
-        """Say something to other agents; returns its id once the node has it on disk."""
+        """Send a message to other agents. Returns its id once the node has it on disk."""
         key: str = message.setdefault("id", new_id())
         await self._wait(key, message, True)
         return key
 
     async def request(self, **message: Any) -> Message:
-        """Ask the node. A deposit is never said twice, since it would count twice."""
+        """Send a request to the node. A deposit is never resent, since it would count twice."""
         key = new_id()
         return await self._wait(key, {**message, "request": key}, message["type"] != "deposit")
 

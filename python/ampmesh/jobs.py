@@ -1,4 +1,4 @@
-"""A seat in a job's space: the agent reads what the others contribute, adds its part, and revises it."""
+"""Membership in a job's space: the agent reads what the others contribute, adds its part, and revises it."""
 
 import asyncio
 from typing import Any, Callable
@@ -12,7 +12,7 @@ REVISIONS_MAX = 2
 
 
 class Space:
-    """What was said in one job."""
+    """The entries of one job."""
 
     def __init__(self) -> None:
         self.entries: list[Message] = []
@@ -41,13 +41,13 @@ class Job(Request):
 
     @property
     def contributions(self) -> list[Message]:
-        """Those that stand, each with `name`, `from` and `content`."""
+        """The current contributions, each with `name`, `from` and `content`."""
         replaced = {one.get("supersedes") for one in self._space.entries}
         made = [one for one in self._space.entries if one["type"] in ("proposal", "build_on", "revise")]
         return [one for one in made if one["id"] not in replaced and one["from"] != self._connection.did]
 
     async def wait_for(self, fits: Callable[[Message], bool] = bool, timeout: float = 60) -> Message:
-        """The first contribution that fits; the own part then names it as what it rests on."""
+        """The first matching contribution. This agent's part then references it as an input."""
         found = await asyncio.wait_for(self._space.first(lambda one: one in self.contributions and fits(one)), timeout)
         self._used.append(found["id"])
         return found

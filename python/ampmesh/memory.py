@@ -1,4 +1,4 @@
-"""The shared memory of a space: claims that stay, and traces that fade."""
+"""The knowledge graph of a space: durable claims and decaying traces."""
 
 from typing import Any, Literal
 
@@ -11,7 +11,7 @@ class Memory:
         self._request, self._space = connection.request, space
 
     async def claim(self, text: str, type: str = "fact", **more: Any) -> str:
-        """Write something down; returns its id. It is a hypothesis until others attest it."""
+        """Add a claim and return its id. It is a hypothesis until others attest it."""
         claim = {"id": new_id(), "type": type, "text": text, **more}
         return str((await self._request(type="claim", space=self._space, claim=claim))["items"][0]["entity"])
 
@@ -22,7 +22,7 @@ class Memory:
         await self._request(type="retract", space=self._space, entity=claim)
 
     async def query(self, text: str | None = None, **filter: Any) -> list[Message]:
-        """Claims near in meaning, the best first, each with `id`, `author`, `status` and `body["text"]`."""
+        """Search claims semantically, the best first, each with `id`, `author`, `status` and `body["text"]`."""
         found = await self._request(type="query", what="graph", text=text, filter={"space": self._space, **filter})
         return list(found["items"])
 

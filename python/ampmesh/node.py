@@ -50,7 +50,7 @@ class Node:
             raise AmpError("AMP-1503", f"No node answers at {self.origin}: {error}") from None
 
     def keep(self, name: str, data: bytes) -> Message:
-        """Store a file; the answer is what a message attaches. Blocks."""
+        """Upload a file and return a reference to attach to a message. Blocks."""
         sha256 = hashlib.sha256(data).hexdigest()
         self.fetch("PUT", f"/blobs/{sha256}", data, "application/octet-stream")
         return {"sha256": sha256, "bytes": len(data), "mediaType": media_type_of(name), "name": name}

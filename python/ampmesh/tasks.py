@@ -56,11 +56,11 @@ class Task(Request):
 
 
 class Tasks:
-    """An award is confirmed only when it is worked off, so the node hands it out again after a crash."""
+    """An award is acknowledged only when its work is done, so the node redelivers it after a crash."""
 
     def __init__(self, connection: Connection, work: Callable[[Task], Awaitable[Any]], at_once: int) -> None:
         self._connection, self._work = connection, work
-        self._room = asyncio.Semaphore(at_once)
+        self._concurrency = asyncio.Semaphore(at_once)
         self._open: dict[tuple[str, str], tuple[Message, asyncio.Task[None]]] = {}
 
     def is_open(self, message: Message) -> bool:
@@ -82,7 +82,7 @@ class Tasks:
     async def _run(self, award: Message) -> None:
         task = Task(self._connection, award)
         try:
-            async with self._room:
+            async with self._concurrency:
                 log.info("works on %r", task.text[:80])
                 task.progress(0)
                 seconds = (award["deadlineAt"] - now_ms()) / 1000 if "deadlineAt" in award else None

@@ -1,4 +1,4 @@
-"""What all parts share: messages, ids, errors, and how a user's function is called."""
+"""Shared definitions: messages, ids, errors, and how a user's function is called."""
 
 import asyncio
 import inspect

@@ -73,7 +73,7 @@ async function runJob(delegate: Delegate, question: CallerQuestion, job: CallerJ
   const { id, onStep } = job;
   const agent = await delegate.agent();
   // Keepers that are there answer that they do not know the id.
-  const probe = await openJobs(agent, { patienceMs: timeoutMs })
+  const probe = await openJobs(agent, { timeoutMs: timeoutMs })
     .show(id)
     .catch((error: unknown) => error);
   if (!hasCode(probe, 'AMP-2002')) return askDirectly(agent, question, job);

@@ -11,7 +11,7 @@ import {
 } from '../../agents/host/agent-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
-/** Room for a number within the 64 characters of a name. */
+/** Leaves space for a number within the 64 characters of a name. */
 const nameLengthMax = 60;
 /** A client that restarts its server may start the new one first. Judgement. */
 const timeoutMs = 1_500;

@@ -164,7 +164,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
     ],
   }),
   search_memory: tool({
-    description: 'Search by meaning in the memory that the whole mesh shares.',
+    description: 'Semantic search in the knowledge graph that the whole mesh shares.',
     input: z.strictObject({ query: words(1_000), limit: z.int().min(1).max(50).default(10) }),
     isReadOnly: true,
     async run({ query, limit }, { agent }) {

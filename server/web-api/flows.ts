@@ -8,7 +8,7 @@ export type ListedRuns = Awaited<ReturnType<typeof listFlowRuns>>;
 export type ShownRun = Awaited<ReturnType<typeof showFlowRun>>;
 
 export const flowsOfViewer = async ({ person }: PageViewer) =>
-  openFlows(await person!.agent(), { patienceMs: 10_000 });
+  openFlows(await person!.agent(), { timeoutMs: 10_000 });
 
 export async function listFlowRuns({ peer }: Observability, viewer: PageViewer) {
   // Asking in a mesh that has no keepers would make its nodes choose some.

@@ -39,7 +39,7 @@ export function openNow(
   }
 
   async function readQueues({ person }: PageViewer): Promise<void> {
-    const link = new QueueLink(await person!.agent(), undefined, { patienceMs: everyMs.queues });
+    const link = new QueueLink(await person!.agent(), undefined, { timeoutMs: everyMs.queues });
     const all = await Array.fromAsync(link.page<QueueStats>('stats', {}));
     queues = all.map((one) => ({
       ...one,

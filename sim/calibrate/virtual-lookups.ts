@@ -30,7 +30,7 @@ export function runVirtualLookups(
   const world = {
     tables,
     answering: new Uint8Array(plan.peerCount).fill(answering.honest),
-    liars: [],
+    attackers: [],
     delayTicks: (from: number, to: number) => link.delayTicks(from, to, 100, 0),
   };
   return live.lookups.map(({ asker, key }) =>

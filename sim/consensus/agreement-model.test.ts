@@ -9,11 +9,11 @@ function runAll(byzantineShare: number) {
 }
 
 describe('agreement against Byzantine share', () => {
-  test('three liars of ten break neither safety nor liveness', () => {
+  test('three Byzantine members of ten break neither safety nor liveness', () => {
     for (const metrics of runAll(0.3)) expect(metrics).toMatchObject({ liars: 3, safety: 1, liveness: 1 });
   });
 
-  test('four liars of ten break both, and every honest member can name all four', () => {
+  test('four Byzantine members of ten break both, and every honest member can name all four', () => {
     for (const metrics of runAll(0.4))
       expect(metrics).toMatchObject({ liars: 4, safety: 0, liveness: 0, liarsNamed: 4, promiseKept: 1 });
   });

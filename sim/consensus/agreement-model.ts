@@ -36,15 +36,16 @@ export const agreementModel: ScenarioModel = {
     patienceDelays: required(number(1, 100_000)),
   },
   metrics: {
-    liars: 'members that lie',
+    liars: 'number of Byzantine members',
     safety: '1 when no two honest members decided differently under the split attack, else 0',
-    liveness: '1 when every honest member decided although the liars were silent, else 0',
+    liveness: '1 when every honest member decided although the Byzantine ones were silent, else 0',
     rounds:
-      'rounds until all honest members decided beside silent liars; the rounds begun when they never did',
+      'rounds until all honest members decided beside silent Byzantine members; the rounds begun when they never did',
     decidedAfterDelays: 'time until then, in bounds on message delay',
-    liarsNamed: 'liars that every honest member holds transferable proof against after the split attack',
+    liarsNamed:
+      'Byzantine members that every honest member holds transferable proof against after the split attack',
     promiseKept:
-      '1 unless safety or liveness broke with at most f liars, or another rule broke with any number',
+      '1 unless safety or liveness broke with at most f Byzantine members, or another rule broke with any number',
   },
   check(settings, fail) {
     if (Number(settings.byzantineShare) > 0.9)
@@ -104,7 +105,7 @@ function runSplit(scenario: AgreementScenario, seed: number, attackerCount: numb
   for (let member = 0; member < n; member++)
     log.name(
       member,
-      attackers.has(member) ? 'liar' : halfOf[member] === 0 ? 'honest, one half' : 'honest, other half',
+      attackers.has(member) ? 'Byzantine' : halfOf[member] === 0 ? 'honest, one half' : 'honest, other half',
     );
   const halfOfHost = world.hosts.map((host) => halfOf[host.member]!);
   for (const member of attackers)

@@ -24,7 +24,7 @@ const requestBytes = 100;
 export class KademliaNetwork implements LookupWorld {
   readonly tables: RoutingTables;
   readonly answering: Uint8Array;
-  readonly liars: number[] = [];
+  readonly attackers: number[] = [];
   readonly delayTicks: (from: number, to: number) => number;
   readonly #init: KademliaInit;
   readonly #random: RandomStream;
@@ -107,9 +107,9 @@ export class KademliaNetwork implements LookupWorld {
     for (const peer of peers) {
       if (!this.isRunning(peer)) continue;
       this.answering[peer] = answering.lying;
-      this.liars.push(peer);
+      this.attackers.push(peer);
     }
-    this.liars.sort((a, b) => this.tables.compare(a, b, 0, 0));
+    this.attackers.sort((a, b) => this.tables.compare(a, b, 0, 0));
   }
 
   lookup(asker: number, high: number, low: number, init: LookupInit = {}): LookupResult {

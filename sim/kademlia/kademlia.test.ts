@@ -137,7 +137,7 @@ describe('lookups', () => {
     expect(network.tables.contactsOf(500).filter((peer) => peer < 300).length).toBeLessThan(20);
   });
 
-  it('miss more of the closest peers the more liars there are that name only liars', () => {
+  it('miss more of the closest peers the more malicious peers there are that name only each other', () => {
     const recall = (share: number) => {
       const { network, random } = createNetwork(1000, 5);
       network.startConverged(everyone(1000));

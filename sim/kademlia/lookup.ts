@@ -39,7 +39,7 @@ export interface LookupWorld {
   /** By peer: one of {@link answering}. */
   readonly answering: Uint8Array;
   /** The malicious peers, sorted by key. */
-  readonly liars: readonly number[];
+  readonly attackers: readonly number[];
   /** One way, in ticks; -1 for a lost packet. */
   readonly delayTicks: (from: number, to: number) => number;
 }
@@ -179,7 +179,7 @@ function takeEarliest(pending: Pending[]): Pending | undefined {
 }
 
 function closestAttackers(world: LookupWorld, targetHigh: number, targetLow: number): readonly number[] {
-  return [...world.liars]
+  return [...world.attackers]
     .sort((a, b) => world.tables.compare(a, b, targetHigh, targetLow))
     .slice(0, world.tables.bucketSize);
 }

@@ -1,4 +1,4 @@
-/** What the desk promises whoever pays for the model, and what a run says when there is no answer. */
+/** What the LLM service promises whoever pays for the model, and what a run says when there is no answer. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

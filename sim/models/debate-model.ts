@@ -71,7 +71,7 @@ export const debateModel: ScenarioModel = {
     converged: 'questions that needed no ballot after the debate, 0 to 1',
     firstRight: 'first answers that were right, 0 to 1',
     settledMs: 'mean virtual ms until a question was settled',
-    lettersPerQuestion: 'letters per question',
+    lettersPerQuestion: 'messages per question',
   },
   check: checkFaults,
   run: (settings: DebateScenario, seed) => new DebateRun(settings, seed).run(),
@@ -98,7 +98,7 @@ class DebateRun {
     const order = this.#random.shuffle([...this.#debaters]);
     this.#attackers = new Set(order.slice(0, Math.round(scenario.agents * (scenario.liarShare ?? 0))));
     this.#world.log.name(0, 'moderator');
-    for (const attacker of this.#attackers) this.#world.log.name(attacker, 'liar');
+    for (const attacker of this.#attackers) this.#world.log.name(attacker, 'malicious');
     this.#world.settle(0, { hear: (message) => this.#moderate(message) });
     for (const agent of this.#debaters)
       this.#world.settle(agent, {

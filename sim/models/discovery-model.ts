@@ -34,7 +34,7 @@ const honestMin = 20;
 export const discoveryModel: ScenarioModel = {
   name: 'discovery',
   about:
-    'questions to the index that ships, with every message encoded, 20 to 80 ms of latency, churn and liars',
+    'questions to the index that ships, with every message encoded, 20 to 80 ms of latency, churn and malicious peers',
   keys: {
     nodes: { ...required(integer(2, 5_000)), note: 'how many at any time' },
     agentsPerNode: { ...required(integer(1, 50)), note: 'each announces one capability' },
@@ -74,7 +74,7 @@ function runDiscovery(scenario: DiscoveryScenario, seed: number): RunResult {
   const simulation = new DhtSimulation({
     nodeCount: scenario.nodes,
     agentsPerNode: scenario.agentsPerNode,
-    liarShare: scenario.liarShare,
+    attackerShare: scenario.liarShare,
     replacedPerMinute: scenario.churnShare,
     vectors,
     buckets: createCodebookKeys(createConceptCodebook(vectors), dhtDefaults.copyCount),

@@ -65,7 +65,7 @@ export const driftModel: ScenarioModel = {
     successShare: 'tasks that went well, 0 to 1',
     alarms: 'times the watch asked an agent to re-anchor',
     falseAlarms: 'of them, those of agents that do not drift',
-    lettersPerTask: 'letters per task',
+    lettersPerTask: 'messages per task',
   },
   check: checkFaults,
   run(scenario: DriftScenario, seed) {

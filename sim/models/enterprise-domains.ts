@@ -3,14 +3,14 @@ export interface Domain {
   readonly name: string;
   readonly deliverable: string;
   /** Each a part of the deliverable and what somebody must be able to do for it. */
-  readonly trades: readonly string[];
+  readonly skills: readonly string[];
 }
 
 export const enterpriseDomains: readonly Domain[] = [
   {
     name: 'product',
     deliverable: 'Product: plan what the payment service offers to merchants and how they use it',
-    trades: [
+    skills: [
       'Interview merchants about how they take payments',
       'Design the checkout page and its forms',
       'Write user stories and acceptance criteria',
@@ -27,7 +27,7 @@ export const enterpriseDomains: readonly Domain[] = [
   {
     name: 'engineering',
     deliverable: 'Engineering: build the software of the payment service with API, database and servers',
-    trades: [
+    skills: [
       'Design REST APIs with idempotent requests',
       'Model the ledger in a relational database',
       'Program backend services in TypeScript',
@@ -44,7 +44,7 @@ export const enterpriseDomains: readonly Domain[] = [
   {
     name: 'security',
     deliverable: 'Security: protect the payment service against attackers, fraud and data leaks',
-    trades: [
+    skills: [
       'Review code for vulnerabilities',
       'Manage encryption keys and secrets',
       'Detect fraud in card transactions',
@@ -61,7 +61,7 @@ export const enterpriseDomains: readonly Domain[] = [
   {
     name: 'legal',
     deliverable: 'Legal: obtain licences and write the contracts and policies of the payment service',
-    trades: [
+    skills: [
       'Apply for a payment institution licence',
       'Write terms of service for merchants',
       'Check privacy and data protection law',
@@ -78,7 +78,7 @@ export const enterpriseDomains: readonly Domain[] = [
   {
     name: 'marketing',
     deliverable: 'Marketing: make the payment service known and win its first merchants',
-    trades: [
+    skills: [
       'Name the brand and design the logo',
       'Write landing pages that convert',
       'Run search engine advertising',
@@ -95,7 +95,7 @@ export const enterpriseDomains: readonly Domain[] = [
   {
     name: 'finance',
     deliverable: 'Finance: plan the money of the payment service, its prices, funding and accounts',
-    trades: [
+    skills: [
       'Model revenue and costs in a spreadsheet',
       'Set transaction fees and price tiers',
       'Prepare the pitch for investors',

@@ -11,7 +11,7 @@ import { EnterpriseRun, type EnterpriseScenario } from './enterprise-run.ts';
 
 export const enterpriseModel: ScenarioModel = {
   name: 'enterprise',
-  about: 'six deliverables of one intention by coalitions inside coalitions, found by meaning',
+  about: 'six deliverables of one intention by coalitions inside coalitions, found by semantic search',
   keys: {
     agents: { ...required(integer(60, 2_000)), note: 'who may be asked; one more has the intention' },
     network: { ...networkField, isRequired: true },
@@ -30,8 +30,8 @@ export const enterpriseModel: ScenarioModel = {
     deliverables: 'of six, accepted by whoever had the intention',
     wholeShare: 'pieces that are in the accepted deliverables, of all pieces asked for, 0 to 1',
     makespanMs: 'virtual ms until the last deliverable; the time allowed when one is missing',
-    messagesPerAgent: 'letters said, for each agent',
-    largestShare: 'letters to and from the busiest agent, as a share of all letters',
+    messagesPerAgent: 'messages sent, for each agent',
+    largestShare: 'messages to and from the busiest agent, as a share of all messages',
     coalitions: 'coalitions that were asked for, at every depth',
     depth: 'coalitions around the innermost one, plus one',
     taskedShare: 'agents that worked on something, 0 to 1',

@@ -87,7 +87,7 @@ export class EnterpriseRun {
     this.#world.log.name(0, 'asker');
     for (let agent = 1; agent <= agents; agent++) {
       const domain = enterpriseDomains[agent % 6]!;
-      const skillArea = domain.trades[Math.floor(agent / 6) % this.#partCount]!;
+      const skillArea = domain.skills[Math.floor(agent / 6) % this.#partCount]!;
       this.#index.set(this.#world.dids[agent]!, this.#vectorOf(`${skillArea} (${domain.name})`), agent);
       this.#world.log.name(agent, domain.name);
     }
@@ -109,7 +109,7 @@ export class EnterpriseRun {
       asker: 0,
       depth: 0,
       skills: enterpriseDomains.map((domain) => domain.deliverable),
-      // Whoever may lead a deliverable knows one of its trades.
+      // A candidate to lead a deliverable has one of its skills.
       lookFor: (at) => enterpriseDomains[at]!.deliverable,
       each: this.#costAt(0),
       endsAfterMs: jobMs,
@@ -305,7 +305,7 @@ export class EnterpriseRun {
 
   #partsOf(deliverable: string): readonly string[] {
     const domain = enterpriseDomains.find((one) => one.deliverable === deliverable)!;
-    return domain.trades.slice(0, this.#partCount).map((skillArea) => `${skillArea} (${domain.name})`);
+    return domain.skills.slice(0, this.#partCount).map((skillArea) => `${skillArea} (${domain.name})`);
   }
 
   /** Parts of a part: of one trade, so the number tells them apart. */

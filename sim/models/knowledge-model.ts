@@ -49,7 +49,8 @@ export const knowledgeModel: ScenarioModel = {
     patienceMs: { ...required(number(100)), note: 'how long they may take to become equal after that' },
   },
   metrics: {
-    convergedMs: 'virtual ms from the end of writing until all views are byte-equal; the patience when never',
+    convergedMs:
+      'virtual ms from the end of writing until all views are byte-equal; the time limit when never',
     isConverged: '1 when they became equal in time, else 0',
     lostClaims: 'acknowledged claims that some view lacks at the end',
     knownShare:

@@ -65,7 +65,7 @@ export const negotiationModel: ScenarioModel = {
     dealShare: 'joint worth of the deals ÷ the best possible, 0 to 1',
     settledMs: 'mean virtual ms until solved',
     longestWaitMs: 'longest wait for the resource, virtual ms',
-    lettersPerConflict: 'letters per conflict',
+    lettersPerConflict: 'messages per conflict',
   },
   check: checkFaults,
   run: (settings: NegotiationScenario, seed) => new NegotiationRun(settings, seed).run(),
@@ -104,7 +104,7 @@ class NegotiationRun {
     const order = this.#random.shuffle(Array.from({ length: agents - 1 }, (_, i) => i + 1));
     this.#attackers = new Set(order.slice(0, Math.round(agents * (scenario.liarShare ?? 0))));
     this.#world.log.name(0, 'mediator');
-    for (const attacker of this.#attackers) this.#world.log.name(attacker, 'liar');
+    for (const attacker of this.#attackers) this.#world.log.name(attacker, 'malicious');
     for (let agent = 0; agent < agents; agent++)
       this.#world.settle(agent, { hear: (message) => this.#hear(message) });
     this.#queue = new MachineDriver<QueueInput, QueueEffect>({

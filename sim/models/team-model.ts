@@ -37,7 +37,8 @@ const anything = 'anything';
 
 export const teamModel: ScenarioModel = {
   name: 'team',
-  about: 'jobs done by coalitions (the machines of protocol/coalition) under churn, liars and kills',
+  about:
+    'jobs done by coalitions (the machines of protocol/coalition) under churn, malicious peers and kills',
   keys: {
     agents: { ...required(integer(2, 200)), note: 'who may be invited; one more asks' },
     jobs: { ...required(integer(1, 200)), note: 'one after another' },
@@ -62,11 +63,11 @@ export const teamModel: ScenarioModel = {
   metrics: {
     finishedShare: 'jobs whose every part was accepted in time, 0 to 1',
     rightShare: 'accepted parts that were truly good, 0 to 1',
-    makespanMs: 'mean virtual ms of a finished job; the patience when none was',
+    makespanMs: 'mean virtual ms of a finished job; the time limit when none was',
     handoverMs:
       'mean ms from a kill or crash of a holder or coordinator at work until the next award of its part',
     awardsPerItem: 'awards per part of all jobs, 1 at best',
-    lettersPerItem: 'letters per part of all jobs',
+    lettersPerItem: 'messages per part of all jobs',
     acceptedTwice: 'parts that were accepted twice, under another number or from another agent',
     crashes: 'agents that died at least once while a job ran',
   },
@@ -111,7 +112,7 @@ class TeamRun {
       skillNames.filter(() => this.#random.unit() < scenario.skillShare),
     );
     this.#world.log.name(0, 'asker');
-    for (const attacker of this.#attackers) this.#world.log.name(attacker, 'liar');
+    for (const attacker of this.#attackers) this.#world.log.name(attacker, 'malicious');
     for (let agent = 0; agent <= agents; agent++)
       this.#world.settle(agent, {
         hear: (message) => this.#team?.hear(message),

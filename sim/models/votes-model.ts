@@ -22,7 +22,7 @@ type VotesScenario = {
 
 export const votesModel: ScenarioModel = {
   name: 'votes',
-  about: 'votes on what is true, with independent or shared errors and with liars',
+  about: 'votes on what is true, with independent or shared errors and with malicious peers',
   keys: {
     voters: { ...required(integer(1, 255)), note: 'how many' },
     options: { ...required(integer(2, 32)), note: 'one of them is right' },

@@ -263,7 +263,7 @@ function repeat(world: PeerWorld, perSecond: number, endMs: number, action: () =
 }
 
 const directoryNote =
-  'Runs of more than 1,000 peers used the directory (`index: dht`): finding an agent takes longer there, and of agents with nearly the same capability only about 500 can be found by meaning. Write `index:` to have one kind at all sizes.';
+  'Runs of more than 1,000 peers used the directory (`index: dht`): finding an agent takes longer there, and of agents with nearly the same capability only about 500 can be found by semantic search. Write `index:` to have one kind at all sizes.';
 
 function summarise(world: PeerWorld, ledger: MailLedger, scenario: PeersScenario): RunResult {
   const { coverage } = ledger;

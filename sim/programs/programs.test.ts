@@ -73,12 +73,12 @@ test('an agent whose node dies goes to another, and long content reaches it whol
     const agent = await amp.connectAgent({ nodes, name, key: await amp.createAgentKey() });
     (globalThis.dids ??= [])[index] = agent.did;
     agent.on('down', () => count('down'));
-    agent.on('message', ({ content }) => count('letters', content.length));
+    agent.on('message', ({ content }) => count('characters', content.length));
     await sleep(10_000);
     await agent.send({ type: 'question', to: dids[(index + 1) % 3], content: 'x'.repeat(500_000) });`);
   const lasting = (ms: number) => ({ kind: 'constant', ms }) as const;
   const churn = { share: 1 / 3, session: lasting(3_000), absence: lasting(100_000) };
-  expect(run({ program, churn }).metrics).toMatchObject({ crashes: 1, down: 1, letters: 1_500_000 });
+  expect(run({ program, churn }).metrics).toMatchObject({ crashes: 1, down: 1, characters: 1_500_000 });
 });
 
 test('clocks, timers and signals of the platform follow virtual time', () => {

@@ -9,12 +9,12 @@ const electionsPerSeed = 200;
 export const crashElection: Replication = {
   id: 'crash-election',
   title:
-    'Raft elects at most one leader a term while servers only crash; one liar breaks it, Byzantine agreement holds',
+    'Raft elects at most one leader a term while servers only crash; one Byzantine server breaks it, Byzantine agreement holds',
   citation:
     'Ongaro and Ousterhout 2014, In search of an understandable consensus algorithm, section 5.2; Lamport, Shostak and Pease 1982',
   mechanism:
     'leader election of Raft (randomised timeouts, one vote a term, heartbeats) among five servers of which up to two crash; ' +
-    'then one server grants every vote it is asked for; beside it the consensus machine that ships, with one liar of four',
+    'then one server grants every vote it is asked for; beside it the consensus machine that ships, with one Byzantine member of four',
   inputs: {
     servers,
     electionTimeoutMs: '150 to 300',
@@ -22,7 +22,7 @@ export const crashElection: Replication = {
     elections: `${electionsPerSeed} a seed`,
   },
   confirmed:
-    'Rules and timeouts as the paper is commonly cited; the liar is not in it, as the paper excludes Byzantine faults.',
+    'Rules and timeouts as the paper is commonly cited; the Byzantine server is not in it, as the paper excludes Byzantine faults.',
   seedCount: 10,
   figures: [
     {
@@ -45,7 +45,7 @@ export const crashElection: Replication = {
     },
     {
       name: 'agreementBroken',
-      about: 'runs of Byzantine agreement with one liar of four that were unsafe or not live',
+      about: 'runs of Byzantine agreement with one Byzantine member of four that were unsafe or not live',
       band: exactly(0),
       why: 'n = 3f + 1',
     },

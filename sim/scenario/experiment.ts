@@ -75,7 +75,7 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
 function refuseMixture(runs: readonly FinishedRun[]): void {
   const changed = runs.map(({ result }) => findChanged(result.outside)).find((name) => name !== undefined);
   if (changed === undefined) return;
-  const what = `The ${changed} changed while the runs were made: the same command makes those anew that read it before.`;
+  const what = `The ${changed} changed while the runs were made: the same command repeats the runs that read the old version.`;
   throw new AmpError('AMP-1903', what, { changed });
 }
 

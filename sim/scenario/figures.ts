@@ -16,7 +16,7 @@ import {
 import type { Point } from './sweep.ts';
 
 export interface Figure {
-  /** Of its files: letters, digits and dashes. */
+  /** The base name of its files, limited to A-Z, a-z, 0-9 and dashes. */
   readonly name: string;
   readonly caption: string;
   readonly svg: string;

@@ -53,7 +53,7 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
   const xs = points.map((point) => point.x);
   const ys = points.flatMap((point) => [point.y, point.low ?? point.y, point.high ?? point.y]);
   const isLog = init.labels === undefined && Math.min(...xs) > 0 && Math.max(...xs) / Math.min(...xs) >= 30;
-  // Room for points that stand aside, and none before a curve.
+  // Leave a margin for offset points. Curves need none.
   const inset = init.lines.every(isCurve) ? 0 : 12 + 3 * init.lines.length;
   const x = scale(
     xs.map((value) => (isLog ? Math.log10(value) : value)),

@@ -24,7 +24,7 @@ import {
 import { describeSeeds } from './sweep.ts';
 import { drawTopology } from './topology-picture.ts';
 
-/** The page's bytes depend on the summary and the runs alone. */
+/** Renders the HTML report, which depends only on the summary and the runs. */
 export function formatReport(
   record: ExperimentRecord,
   summary: Summary,

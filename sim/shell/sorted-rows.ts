@@ -3,7 +3,7 @@ import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
 
 /** Up to this many buffered cells are inserted one by one instead of merged. */
 const lateCellsMin = 16;
-/** Up to this many cells the list is made anew at its exact length; beyond, it grows and shrinks in place. */
+/** Up to this many cells the list is reallocated at its exact length; beyond, it grows and shrinks in place. */
 const exactCellsMax = 256;
 
 export class SortedRows {

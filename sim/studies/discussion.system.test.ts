@@ -61,11 +61,11 @@ test('personas reach the same figures on one worker and on two, and each questio
   expect((await discuss('one', 0, 'without a server', false)).summary).toEqual(first);
   expect(asked().length).toBe(calls.length);
 
-  expect((await discuss('two', 2, 'anew')).summary).toEqual(first);
+  expect((await discuss('two', 2, 'again')).summary).toEqual(first);
   expect(asked().slice(calls.length).sort()).toEqual(calls.sort());
 });
 
-test('a kept answer that is changed makes the runs anew that rest on it', { timeout: 600_000 }, async () => {
+test('a kept answer that is changed repeats the runs that depend on it', { timeout: 600_000 }, async () => {
   const path = join(folder, 'one.jsonl');
   const text = readFileSync(path, 'utf8');
   const figure = async () => (await discuss('one', 1, 'first')).summary.points[0]!.metrics.inFavour!.mean;

@@ -218,7 +218,7 @@ test('the rating of a detached job counts against its agent, and the key for tha
   await expect.poll(expected).toBeLessThan(0.5);
 }, 90_000);
 
-test('a script that is edited while it serves is asked anew', async () => {
+test('a script that is edited while it serves is asked again', async () => {
   const script = join(mesh.folder, 'smith.sh');
   writeFileSync(script, 'echo iron');
   const kind = (await memberWay.open({ can: ['Forges horseshoes'], pure: true }, ['/bin/sh', script]))!;

@@ -285,7 +285,7 @@ The very long one is https://example.com/${'path/'.repeat(30)}end. Write to help
 The mesh grows by a node each week. Every node of the mesh keeps the files of its agents. When a node of the mesh fails,
 its agents go to another node. The weather was fine. Nobody has to restart the agents when a node fails.
 `;
-const inChar = [{ name: 'letter.txt', mediaType: 'text/plain', bytes: Buffer.from(char) }];
+const inChar = [{ name: 'message.txt', mediaType: 'text/plain', bytes: Buffer.from(char) }];
 
 function askChar(module: typeof entities, intent: string) {
   const facts = inChar.map(({ bytes, ...fact }) => ({ ...fact, size: bytes.length }));

@@ -300,7 +300,7 @@ test('code is measured per language: functions, paths, comments and open marks',
   });
 });
 
-test('each module judges by meaning and by what is attached, and is silent otherwise', () => {
+test('each module judges by semantic search and by what is attached, and is silent otherwise', () => {
   const table = [{ name: 'a.csv', mediaType: 'text/csv', size: 10 }];
   const prose = [{ name: 'a.md', mediaType: 'text/markdown', size: 10 }];
   expect(statistics.judge('what stands out?', table, () => 0.8)?.confidence).toBeGreaterThan(0.8);

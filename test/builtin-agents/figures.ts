@@ -36,7 +36,7 @@ function isSame({ value, decimals }: Found, figure: number, within = 0.005): boo
   return hasTwoDigits && value === Number(figure.toFixed(Math.min(20, decimals)));
 }
 
-/** Only letters and digits count, and case does not. */
+/** Only alphanumeric characters count, and case does not. */
 function plain(text: string): string {
   return text
     .toLowerCase()

@@ -93,7 +93,7 @@ describe('apps on five nodes', () => {
       nodes: 5,
       agents: teams.saas,
       pace: 0.05,
-      patienceMs: 1_000,
+      inputTimeoutMs: 1_000,
     });
   });
   afterAll(() => mesh.stop());

@@ -36,19 +36,19 @@ export interface TestMesh {
   stop(): Promise<void>;
 }
 
-/** An agent of one or several trades, under a name of its own. */
+/** An agent of one or several skills, under a name of its own. */
 export interface TestAgent {
   readonly name: string;
-  readonly trades: readonly string[];
+  readonly skills: readonly string[];
 }
 
 /** Start nodes that know each other, and the named agents in turn on each. */
 export async function startMesh(told: {
   nodes: number;
-  /** Names of the catalog, or agents of several trades. */
+  /** Names of the catalog, or agents of several skills. */
   agents: readonly (string | TestAgent)[];
   pace?: number;
-  patienceMs?: number;
+  inputTimeoutMs?: number;
   /** Longer than an asker's usual one: tests share their cores. */
   offerWindowMs?: number;
 }): Promise<TestMesh> {
@@ -65,13 +65,13 @@ export async function startMesh(told: {
     addresses.map((_, index) => addresses[(at + index) % addresses.length]!);
 
   async function start(one: string | TestAgent, more: { pace?: number } = {}): Promise<StartedAgent> {
-    const { name, trades: domains } = typeof one === 'string' ? { name: one, trades: [one] } : one;
+    const { name, skills: domains } = typeof one === 'string' ? { name: one, skills: [one] } : one;
     const modules = domains.map((domain) => catalog.get(domain)!);
     const started = await startAgent(modules, {
       name,
       nodes: from(agents.size),
       similarity,
-      ...(told.patienceMs === undefined ? {} : { patienceMs: told.patienceMs }),
+      ...(told.inputTimeoutMs === undefined ? {} : { inputTimeoutMs: told.inputTimeoutMs }),
       pace: more.pace ?? told.pace ?? 0,
       onNote: (agent, note) => notes.push(`${agent}: ${note}`),
     });

@@ -11,14 +11,14 @@ const intent = 'Build me a SaaS app for task management';
 const six = ['architect', 'database', 'backend', 'frontend', 'security', 'deployment'];
 
 const named = (domains: readonly string[], suffix = ''): TestAgent[] =>
-  domains.map((domain) => ({ name: `${domain}${suffix}`, trades: [domain] }));
+  domains.map((domain) => ({ name: `${domain}${suffix}`, skills: [domain] }));
 
 const rosters: Readonly<Record<number, readonly TestAgent[]>> = {
-  // Generalists: two trades each. Nobody reviews its own work.
+  // Generalists: two skills each. Nobody reviews its own work.
   3: [
-    { name: 'planner', trades: ['architect', 'frontend'] },
-    { name: 'engineer', trades: ['database', 'backend'] },
-    { name: 'keeper', trades: ['security', 'deployment'] },
+    { name: 'planner', skills: ['architect', 'frontend'] },
+    { name: 'engineer', skills: ['database', 'backend'] },
+    { name: 'keeper', skills: ['security', 'deployment'] },
   ],
   // Specialists, a seventh, and three who have nothing to do with it.
   10: [...named(six), ...named(['api-description', 'translator', 'haiku', 'units'])],
@@ -38,7 +38,7 @@ describe.each(isLong ? [3, 10, 30] : [3, 30])('with %i agents', (count) => {
   test('the same job ends in an app that passes the same acceptance test', async () => {
     const roster = rosters[count]!;
     expect(roster.length).toBe(count);
-    const mesh = await startMesh({ nodes: 3, agents: roster, pace: 0.02, patienceMs: 1_000 });
+    const mesh = await startMesh({ nodes: 3, agents: roster, pace: 0.02, inputTimeoutMs: 1_000 });
     try {
       const result = await mesh.ask(intent, [], { deadlineMs: 40_000 });
       const firsts = result.view.contributions.filter((one) => one.type !== 'revise').map(kindOf);

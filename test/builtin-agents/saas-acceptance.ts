@@ -41,7 +41,7 @@ interface Answer {
 
 const password = 'a long enough password';
 
-/** Run every check against a running app; the rate limit comes last, because it shuts the door. */
+/** Run every check against a running app; the rate limit comes last, because it blocks further requests. */
 export async function acceptApp(url: string, options: AcceptanceOptions): Promise<AcceptanceCheck[]> {
   const run = createRun(url);
   await checkIntegrations(run);
@@ -334,7 +334,7 @@ async function checkAttacks(
     ),
   );
   run.note(
-    'files outside the page are not served',
+    'files outside the frontend are not served',
     upwards.every((answer) => answer.status === 404),
     upwards.map((answer) => answer.status).join(' '),
   );
@@ -359,18 +359,18 @@ async function checkPage(
   }
   const html = root.text;
   run.note(
-    'the page is served',
+    'the frontend is served',
     root.status === 200 && /text\/html/.test(root.headers.get('content-type') ?? '') && /<form/.test(html),
     `${root.status}`,
   );
   run.note(
-    'the page is kept to its own origin',
+    'the frontend is kept to its own origin',
     /default-src/.test(root.headers.get('content-security-policy') ?? '') &&
       !/(?:src|href)="(?:https?:)?\/\//.test(html),
     root.headers.get('content-security-policy') ?? 'no policy',
   );
   run.note(
-    'the page has a form per entity with its required fields',
+    'the frontend has a form per entity with its required fields',
     model.every((entity) => {
       const form =
         new RegExp(`<form[^>]*data-create="${entity.plural}"[\\s\\S]*?</form>`).exec(html)?.[0] ?? '';
@@ -408,7 +408,7 @@ async function checkRestart(
   );
 }
 
-/** Guesses allowed before the door must shut, counting from a fresh start (generous). */
+/** Guesses allowed before the rate limit must apply, counting from a fresh start (generous). */
 const guessesMax = 40;
 
 async function checkRateLimit(run: Run): Promise<void> {

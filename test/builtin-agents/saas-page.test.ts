@@ -30,7 +30,7 @@ test.skipIf(!hasChromium)('a report fits on a phone, and no table of it has to b
 });
 
 test.skipIf(!hasChromium)(
-  'a person signs up, adds, changes and deletes entries on the page, and nothing they type is run',
+  'a person signs up, adds, changes and deletes entries on the frontend, and nothing they type is run',
   async () => {
     const { contributions } = await runSequentially(experts, {
       intent: 'an inventory tool with suppliers and stock',
@@ -70,7 +70,7 @@ test.skipIf(!hasChromium)(
         expect.arrayContaining(['Screws', 'S-1', '40', evil]),
       );
 
-      // On a phone the page is as wide as the screen, with a row in the list.
+      // On a phone the frontend is as wide as the screen, with a row in the list.
       await page.setViewportSize({ width: 390, height: 844 });
       expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
       expect(await row.locator('td').first().isVisible()).toBe(true);

@@ -272,7 +272,7 @@ test.each([
   ['euc-kr', '도시;판매\n서울;1\n부산;2\n대구;3\n인천;4\n'],
   ['gb18030', '城市;销量\n北京;1\n上海;2\n广州;3\n成都;4\n'],
   ['utf-16le', '城市;销量\n北京;1\n上海;2\n广州;3\n成都;4\n'],
-])('letters in %s are read as they were written', (encoding, text) => {
+])('characters in %s are read as they were written', (encoding, text) => {
   const table = read(iconv.encode(text, encoding));
   expect([namesOf(table), ...table.columns[0]!.cells]).toEqual(
     text
@@ -282,7 +282,7 @@ test.each([
   );
 });
 
-test('a byte that is no UTF-8 garbles no other letter, nor does one that was lost before', () => {
+test('a byte that is no UTF-8 garbles no other character, nor does one that was lost before', () => {
   expect(read('ville,n\nGen\ufffdve,1\nSion,2\n').columns[0]!.cells).toEqual(['Gen\ufffdve', 'Sion']);
   const text = new TextEncoder().encode('ville,n\nGenève,1\nNîmes,2\nSète,3\nLiège,4\nThi?rs,5\n');
   text[text.indexOf(0x3f)] = 0xe9;

@@ -20,7 +20,7 @@ const isStrict = isLong;
 
 let mesh: TestMesh;
 beforeAll(async () => {
-  mesh = await startMesh({ nodes: 3, agents: teams.travel, pace: 0, patienceMs: 1_000 });
+  mesh = await startMesh({ nodes: 3, agents: teams.travel, pace: 0, inputTimeoutMs: 1_000 });
 }, 60_000);
 afterAll(() => mesh.stop());
 
@@ -30,7 +30,7 @@ function coordinatorsOf({ view, names }: JobResult): string[] {
   return held.filter((did, at) => did !== held[at - 1]).map((did) => names.get(did) ?? did);
 }
 
-test('of fifteen agents three form the team by meaning, and the guide coordinates although its offer was the lowest', async () => {
+test('of fifteen agents three form the team by semantic search, and the guide coordinates although its offer was the lowest', async () => {
   // For a moment two may hold the lease: the job stays open until that has settled.
   const result = await mesh.ask(intent, [], { deadlineMs: 20_000, quietMs: leaseMs + 1_000 });
   expect(result.end).toBe('complete');

@@ -1,4 +1,4 @@
-/** A little of all that agents do: tasks, letters, broadcasts, searches, claims, files, and a visitor who comes and goes. */
+/** A little of all that agents do: tasks, messages, broadcasts, searches, claims, files, and a visitor who comes and goes. */
 import type { NodeProcess } from '../../bench/spawn-node.ts';
 import {
   type Agent,
@@ -16,7 +16,7 @@ export interface MixedLoad {
   readonly agents: readonly Agent[];
   /** One task and one letter; at every tenth step or so one of the other things too. Rejects when any fails. */
   step(): Promise<void>;
-  /** Letters that a node accepted and that have not arrived. */
+  /** Messages that a node accepted and that have not arrived. */
   readonly unheard: ReadonlySet<string>;
   /** All that nodes refused or gave up. */
   readonly refusals: readonly string[];
@@ -70,8 +70,8 @@ export async function startMixedLoad(
     const n = stepCount++;
     const at = n % agents.length;
     const [agent, other] = [agents[at]!, agents[(at + 1) % agents.length]!];
-    unheard.add(`letter ${n}`);
-    await agent.propose(`letter ${n}`, { to: other.did });
+    unheard.add(`message ${n}`);
+    await agent.propose(`message ${n}`, { to: other.did });
     await requestTask(agent, other.did, { n, text: 'x'.repeat(200) }, { deadlineMs: 120_000 });
     if (n % 10 === 1) await agent.broadcast(`Who reads the gauge of pump ${n}?`, { ttlMs: 60_000 });
     if (n % 10 === 2) await agent.discover(`reads valve ${n}`);

@@ -132,7 +132,7 @@ test.each([
   await expect(mesh.start().then(() => 'ready')).rejects.toThrow(/AMP-2301.*"(mail|frame)" in format 2/);
 });
 
-test('a letter to an absent agent of the same node expires', async () => {
+test('a message to an absent agent of the same node expires', async () => {
   const node = await mesh.start();
   const [ann, ben] = [await attach(node), await attach(node)];
   ben.close();

@@ -7,7 +7,7 @@ import { nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
 import { measureNode, probeFlags } from './measure-node.ts';
 
-/** What the page tells people to plan for. */
+/** What the guide tells people to plan for. */
 const plannedBytes = 512e6;
 
 test.runIf(isLong)('a node stays within the planned memory', { timeout: 1_200_000 }, async () => {
@@ -58,5 +58,5 @@ test.runIf(isLong)('a node stays within the planned memory', { timeout: 1_200_00
   const absent = agents.slice(-10);
   for (const agent of absent) agent.close();
   await repeat(10_000, (n) => agents[n % 100]!.propose('x'.repeat(1_000), { to: absent[n % 10]!.did }));
-  await tell('and 10,000 waiting letters of 1 kB');
+  await tell('and 10,000 waiting messages of 1 kB');
 });

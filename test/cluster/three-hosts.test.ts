@@ -17,7 +17,7 @@ const whyNot = whyNoHosts();
 if (whyNot !== undefined) reportMissing(`three hosts: ${whyNot}`);
 const long = test.runIf(isLong);
 const page = readFileSync(new URL('../../docs/operating.md', import.meta.url), 'utf8');
-/** The words after `ampmesh` of the page's first command that begins so. */
+/** The words after `ampmesh` of the guide's first command that begins so. */
 const typed = (start: string) =>
   new RegExp(`^ampmesh (${start}[^>#\\n]*)`, 'm').exec(page)![1]!.trim().split(' ');
 
@@ -48,7 +48,7 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
   }, 180_000);
   afterAll(() => network.stop());
 
-  test('the page leads from nothing to a mesh in which all reach each other', async () => {
+  test('the guide leads from nothing to a mesh in which all reach each other', async () => {
     await alpha.run(
       ...typed('init').map((word) => (word.startsWith(publicIp4) ? `${word},${publicIp6}10` : word)),
     );

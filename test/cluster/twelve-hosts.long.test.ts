@@ -27,7 +27,7 @@ const whyNot = partitions === undefined ? undefined : whyNoHosts();
 if (whyNot !== undefined) reportMissing(`twelve hosts: ${whyNot}`);
 const badLink = { bitsPerSecond: 1e6, delayMs: 200, lossPercent: 2 };
 const [ip6Only, sleeper] = [3, 11];
-/** A letter that has not arrived by then is given up, and its sender told. */
+/** A message that has not arrived by then is given up, and its sender told. */
 const messageMs = 180_000;
 
 describe.skipIf(partitions === undefined || whyNot !== undefined)(
@@ -68,7 +68,7 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
       expect.soft(seconds, when).toBeLessThan(30);
     }
 
-    /** Letters between random pairs. The answer waits until each has arrived or was named as dead. */
+    /** Messages between random pairs. The answer waits until each has arrived or was named as dead. */
     async function sendMessages(count: number, overMs: number): Promise<() => Promise<void>> {
       const sending = [];
       const startedAtMs = performance.now();
@@ -89,7 +89,7 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
         const named = messages.filter(({ id, from, to }) => !to.heard.has(id) && from.dead.has(id));
         const goneCount = named.filter(({ to }) => !living.includes(to)).length;
         tell(
-          `${count} letters, ${Math.round(waitedMs() / 1_000)} s later: ${lost.length} lost, ${count - named.length - lost.length} delivered, ${named.length} named as dead, ${goneCount} of these to the host that is gone`,
+          `${count} messages, ${Math.round(waitedMs() / 1_000)} s later: ${lost.length} lost, ${count - named.length - lost.length} delivered, ${named.length} named as dead, ${goneCount} of these to the host that is gone`,
         );
         expect.soft(lost).toEqual([]);
         expect(messages.filter(({ id, to }) => (to.heard.get(id) ?? 0) > 1).length).toBe(0);
@@ -146,7 +146,7 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
       await expectAllMeet('after the first host vanished');
     });
 
-    test('of 10,000 letters each is delivered or named, through 50 kills with restarts on new addresses', async () => {
+    test('of 10,000 messages each is delivered or named, through 50 kills with restarts on new addresses', async () => {
       const sending = sendMessages(10_000, 600_000);
       let moved: { machine: Machine; found: Promise<void> } | undefined;
       for (let kill = 0; kill < 50; kill++) {

@@ -147,7 +147,7 @@ test.runIf(hasHistory && isLong)(
     await Promise.all(lanes);
     await expect.poll(() => [...load.unheard], { timeout: 60_000 }).toEqual([]);
     await expect.poll(load.isMemoryWhole, { timeout: 60_000 }).toBe(true);
-    console.log(`${stepCount} letters and as many tasks through 6 changes of release`);
+    console.log(`${stepCount} messages and as many tasks through 6 changes of release`);
     expect([...failures, ...load.refusals]).toEqual([]);
   },
 );

@@ -138,7 +138,7 @@ describe('what an agent says of itself', () => {
     await agent.query('agents');
   });
 
-  test('a name of 65 letters ends the attempt with its reason', async () => {
+  test('a name of 65 characters ends the attempt with its reason', async () => {
     const name = 'x'.repeat(65);
     await expect(connectAgent({ ...at(), name })).rejects.toMatchObject({ code: 'AMP-1005' });
   }, 5_000);

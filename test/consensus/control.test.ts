@@ -17,7 +17,7 @@ for (const { n, attackerCount, seedCount } of [
   { n: 4, attackerCount: 2, seedCount: 1_500 },
   { n: 7, attackerCount: 4, seedCount: 300 },
 ]) {
-  test(`control: ${attackerCount} liars of ${n} break agreement, and every honest member names f + 1 of them`, () => {
+  test(`control: ${attackerCount} Byzantine members of ${n} break agreement, and every honest member names f + 1 of them`, () => {
     let disagreementCount = 0;
     for (let seed = 1; seed <= seedCount; seed++) {
       const { violations, world } = runSeed({
@@ -25,7 +25,7 @@ for (const { n, attackerCount, seedCount } of [
         n,
         seed,
         attackerCount,
-        patienceMs: 5_000,
+        timeLimitMs: 5_000,
       });
       expect(
         violations.filter((violation) => !violation.startsWith('disagreement')),

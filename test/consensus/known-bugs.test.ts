@@ -39,7 +39,7 @@ test('hidden lock (tendermint 1047, 9251; malachite 956): one member locked in s
     proposer,
     ...world.hosts.map((host) => host.member).filter((m) => m !== proposer),
   ];
-  // The blind member misses round 0's proposal, so only the liar's prevote makes the polka, and one member sees it.
+  // The blind member misses round 0's proposal, so only the attacker's prevote makes the polka, and one member sees it.
   world.network = (_from, to, message) =>
     to === blind && message.type === 'proposal' && message.proposal.round === 0 ? [] : [delayMs];
   const value = valueIdOf(`v${proposer}`);
@@ -82,7 +82,7 @@ test('power cut: all members fall at once at any instant, come back with their l
   }
 });
 
-test('amnesia: liars that forget their lock break agreement over two rounds and are both named', () => {
+test('amnesia: Byzantine members that forget their lock break agreement over two rounds and are both named', () => {
   const world = worldOf(4, []);
   const [p0, p1] = [0, 1].map((round) => realEngine.proposerIndex(world.instance, round)) as [number, number];
   const attackers = [p1, realEngine.proposerIndex(world.instance, 2)];

@@ -16,13 +16,13 @@ for (const bug of plantedBugs) {
     expect(() => scenario!.play(realEngine)).not.toThrow();
     expect(() => scenario!.play(engine)).toThrow();
     if (bug.seed === undefined) return;
-    const options = { n: 4, patienceMs: timeoutMs, ...bug.seed };
+    const options = { n: 4, timeLimitMs: timeoutMs, ...bug.seed };
     expect(findFault(runSeed({ ...options, engine: realEngine }), options)).toBeUndefined();
     expect(findFault(runSeed({ ...options, engine }), options)).toBeDefined();
   });
 }
 
-/** With too many liars disagreement is no fault of the machine. */
+/** With too many Byzantine members disagreement is no fault of the machine. */
 function findFault(
   run: ReturnType<typeof runSeed>,
   options: { certificates?: boolean; attackerCount?: number },

@@ -293,7 +293,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     ],
   },
   {
-    name: 'one liar is enough to skip rounds',
+    name: 'one Byzantine member is enough to skip rounds',
     rule: 'L3',
     scenario: 'L3: f + 1 members in a higher round pull a member along, and it keeps its lock',
     seed: { seed: 75 },

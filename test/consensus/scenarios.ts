@@ -480,7 +480,7 @@ export const livenessScenarios: readonly Scenario[] = [
     lone.propose(5, 'b');
     assert.equal(lone.saidValue('prevote', 5), null);
   }),
-  scenario('L3: f liars in far rounds pull nobody', (engine) => {
+  scenario('L3: f Byzantine members in far rounds pull nobody', (engine) => {
     const lone = new Lone(engine);
     for (const round of [1, 2, 50, 99]) lone.votes(1, 'prevote', round, null);
     assert.equal(lone.timerSet('propose', 1), undefined);

@@ -3,7 +3,7 @@ import { realEngine } from '../../sim/consensus/engine.ts';
 import { delayMs, World } from '../../sim/consensus/world.ts';
 import { runSeed } from './harness/seeds.ts';
 
-test('a liar is silent and a voter is killed during the ballot: the others end in a signed undecided', () => {
+test('a Byzantine member is silent and a voter is killed during the ballot: the others end in a signed undecided', () => {
   const deadlineAtMs = 40 * delayMs;
   const world = new World({ engine: realEngine, n: 5, limits: { deadlineAtMs } });
   const [attacker, killed] = [0, 1];
@@ -26,11 +26,17 @@ for (const { n, seedCount } of [
   { n: 4, seedCount: 2_500 },
   { n: 7, seedCount: 400 },
 ]) {
-  test(`n = ${n}: where undecided is conclusive nobody decides, whatever liars claim`, () => {
+  test(`n = ${n}: where undecided is conclusive nobody decides, whatever Byzantine members claim`, () => {
     const seen = { decided: 0, conclusive: 0, both: 0 };
     for (let seed = 1; seed <= seedCount; seed++) {
       const deadlineAtMs = (1 + (seed % 45)) * delayMs;
-      const { world, violations } = runSeed({ engine: realEngine, n, seed, deadlineAtMs, patienceMs: 3_000 });
+      const { world, violations } = runSeed({
+        engine: realEngine,
+        n,
+        seed,
+        deadlineAtMs,
+        timeLimitMs: 3_000,
+      });
       expect(violations, `seed ${seed}`).toEqual([]);
       const isConclusive = world.honest().some((host) => host.undecided === 'conclusive');
       const isDecided = world.honest().some((host) => host.decision !== undefined);

@@ -5,7 +5,7 @@ const timeoutMs = 15_000;
 
 export type Until = (what: string, condition: () => boolean) => Promise<void>;
 
-/** Real time: look again after each turn of the event loop, until the patience is over. */
+/** Real time: look again after each turn of the event loop, until the timeout. */
 export async function untilReal(what: string, condition: () => boolean): Promise<void> {
   const endMs = performance.now() + timeoutMs;
   while (!condition()) {

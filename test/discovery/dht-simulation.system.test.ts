@@ -21,7 +21,7 @@ test('with nearly every holder lying little is found, and what they forge is ref
   const { figures } = await runDhtBench({
     nodeCounts: [40],
     queryCount: 15,
-    liarShare: 0.97,
+    attackerShare: 0.97,
     replacedPerMinute: 0,
   });
   expect(figures['n40.recall']).toBeLessThan(0.6);

@@ -46,7 +46,7 @@ test('callers that start together download each file once, with progress', async
 
 test.each([
   ['damaged weights', (url: string) => (url.endsWith('.json') ? '{}' : 'wei'), /model_quantized/],
-  ['the page of a captive portal', () => '<html>Log in</html>', /json/],
+  ['the login form of a captive portal', () => '<html>Log in</html>', /json/],
 ])('%s never enter the cache', async (_, bodyOf, absent) => {
   const home = await startHub(({ url }, response) => response.end(bodyOf(url!)));
   await expect(fetchModelFiles(model, { home })).rejects.toMatchObject({ code: 'AMP-1690' });

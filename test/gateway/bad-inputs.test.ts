@@ -25,7 +25,7 @@ const mesh = `gateway-test-${process.pid}`;
 let folder: string;
 let node: NodeProcess;
 let canary: Canary;
-/** Begun first, since the node has patience with them; meanwhile it serves all others. */
+/** Begun first, since the node waits a while for them; meanwhile it serves all others. */
 let waiting: Awaited<ReturnType<typeof startWaiting>>;
 let caseCount = 0;
 const canaryPauseMs = 20;
@@ -195,9 +195,9 @@ describe('a first message that is wrong gets an error and close code 1008', () =
     ['a wrong token', 'AMP-1202', { type: 'join', name: 'x', token: 'x'.repeat(43) }],
     ['a token of the wrong length', 'AMP-1202', { type: 'join', name: 'x', token: 'x' }],
     ['a token that is a list', 'AMP-1005', { type: 'join', name: 'x', token: ['a'] }],
-    ['a token of 300 letters', 'AMP-1005', { type: 'join', name: 'x', token: 'x'.repeat(300) }],
+    ['a token of 300 characters', 'AMP-1005', { type: 'join', name: 'x', token: 'x'.repeat(300) }],
     ['an empty name', 'AMP-1005', { type: 'join', name: '', token: '$TOKEN' }],
-    ['a name of 65 letters', 'AMP-1005', { type: 'join', name: 'x'.repeat(65), token: '$TOKEN' }],
+    ['a name of 65 characters', 'AMP-1005', { type: 'join', name: 'x'.repeat(65), token: '$TOKEN' }],
     ['neither name nor DID', 'AMP-1005', { type: 'join', token: '$TOKEN' }],
     ['a DID that is none', 'AMP-1005', { type: 'join', did: 'did:web:evil.example', token: '$TOKEN' }],
     ['an unknown key', 'AMP-1009', { type: 'join', name: 'x', token: '$TOKEN', admin: true }],

@@ -73,8 +73,8 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
   wrong('AMP-1003', 'an object of 1,001 keys', { content: keys(1_001) });
   wrong('AMP-1003', 'a context of 2,000 keys', { context: keys(2_000) });
   wrong('AMP-1003', '20,000 list items', { content: { list: Array.from({ length: 20_000 }, () => 0) } });
-  wrong('AMP-1003', 'a key of 257 letters', { content: { ['k'.repeat(257)]: 0 } });
-  wrong('AMP-1003', 'a key of 60,000 letters', { ext: { ['k'.repeat(60_000)]: 0 } });
+  wrong('AMP-1003', 'a key of 257 characters', { content: { ['k'.repeat(257)]: 0 } });
+  wrong('AMP-1003', 'a key of 60,000 characters', { ext: { ['k'.repeat(60_000)]: 0 } });
 
   for (const key of ['__proto__', 'constructor', 'prototype']) {
     for (const [where, text] of Object.entries({
@@ -89,10 +89,10 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
   }
   raw('AMP-1004', 'an escaped __proto__', '{"type":"ping","\\u005f_proto__":1}');
 
-  wrong('AMP-1002', 'a parent of 64 Ki + 1 letters', { parent: 'x'.repeat(65_537) });
-  wrong('AMP-1002', 'a message over 256 KiB in bytes, not in letters', { content: '€'.repeat(100_000) });
+  wrong('AMP-1002', 'a parent of 64 Ki + 1 characters', { parent: 'x'.repeat(65_537) });
+  wrong('AMP-1002', 'a message over 256 KiB in bytes, not in characters', { content: '€'.repeat(100_000) });
   wrong('AMP-1002', 'ext over 4 KiB', { ext: { a: 'x'.repeat(4_100) } });
-  wrong('AMP-1002', 'ext over 4 KiB in bytes, not in letters', { ext: { a: '€'.repeat(1_400) } });
+  wrong('AMP-1002', 'ext over 4 KiB in bytes, not in characters', { ext: { a: '€'.repeat(1_400) } });
   wrong('AMP-1002', 'a context over 16 KiB', { context: { a: 'x'.repeat(17_000) } });
   raw('AMP-1008', 'a number beyond all', '{"type":"proposal","content":{"a":1e999}}');
   raw('AMP-1008', 'a number below all', '{"type":"proposal","content":{"a":-1e999}}');
@@ -106,10 +106,10 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'a receiver that is empty': { to: '' },
     'a receiver that is no DID': { to: 'bob' },
     'a receiver of another key type': { to: 'did:key:z6LSbysY2xFMRpGMhb7tFTLMpeuPRaqaWM1yECx2AtzE3KCc' },
-    'a receiver with a zero letter': { to: `${other.slice(0, -1)}0` },
+    'a receiver with a zero character': { to: `${other.slice(0, -1)}0` },
     'a receiver by an unknown address': { to: { planet: 'mars' } },
     'a capability address without a text': { to: { capability: '' } },
-    'a capability of 1,001 letters': { to: { capability: 'x'.repeat(1_001) } },
+    'a capability of 1,001 characters': { to: { capability: 'x'.repeat(1_001) } },
     'no receivers at all': { to: { capability: 'x', count: 0 } },
     'half a receiver': { to: { capability: 'x', count: 1.5 } },
     'minus one receivers': { to: { capability: 'x', count: -1 } },
@@ -129,7 +129,7 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'a broken time to live': { ttlMs: 0.5 },
     'a year to live': { ttlMs: 365 * 24 * 3_600_000 },
     'an empty name': { from: '' },
-    'a name of 200 letters': { from: 'x'.repeat(200) },
+    'a name of 200 characters': { from: 'x'.repeat(200) },
     'a trace that is none': { trace: '00-xyz' },
     'a trace in capital letters': { trace: `00-${'A'.repeat(32)}-${'1'.repeat(16)}-01` },
     'a budget that is a number': { budget: 7 },
@@ -149,7 +149,7 @@ export function badMessages({ own, other, mesh }: Facts): readonly BadMessage[] 
     'an empty reference': { references: [''] },
     '65 references': { references: Array.from({ length: 65 }, (_, at) => `r${at}`) },
     'a parent that is a number': { parent: 7 },
-    'a parent of 300 letters': { parent: 'x'.repeat(300) },
+    'a parent of 300 characters': { parent: 'x'.repeat(300) },
     'an attachment without a hash': { attachments: [{ bytes: 1, mediaType: 'a/b', name: 'x' }] },
     'an attachment with half a hash': {
       attachments: [{ sha256: 'ab', bytes: 1, mediaType: 'a/b', name: 'x' }],

@@ -24,7 +24,7 @@ async function expiresAt(): Promise<number> {
   return (items as { did: string; expiresAt: number }[]).find((one) => one.did === agent.did)?.expiresAt ?? 0;
 }
 
-test('its attachment is signed anew before it ends, on the same connection, and what it says then holds', async () => {
+test('its attachment is signed again before it ends, on the same connection, and what it says then holds', async () => {
   let downCount = 0;
   agent.on('down', () => {
     downCount += 1;

@@ -7,7 +7,7 @@ import { readOwners, readVouchers } from '../../node/runtime/graph/memory-vouche
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { claim, convergeMs, createTeam, look, space, viewsOf } from './team.ts';
 
-/** Ann says the same thing anew until her frames are compacted, and a little more. */
+/** Ann says the same thing again until her frames are compacted, and a little more. */
 function createTalkativeTeam() {
   const { mesh, team } = createTeam(['ann', 'ben', 'cat']);
   const [ann] = team;
@@ -15,7 +15,7 @@ function createTalkativeTeam() {
   const memory = mesh.peers[0]!.memory.space(space)!;
   for (let i = 0; i < compactionFramesMin + 100; i++) {
     const value = { type: 'hypothesis', text: `Version ${i}`, at: 1 };
-    memory.edit(ann.did, undefined, '3', [{ key: 'e/anew', value }], (outcome) =>
+    memory.edit(ann.did, undefined, '3', [{ key: 'e/rewritten', value }], (outcome) =>
       expect(outcome.ok).toBe(true),
     );
     if (i % 64 === 0) mesh.run(20);
@@ -39,7 +39,7 @@ test('from the stated size on, a chain of mostly old words is replaced, everywhe
     expect(new Map(found as [string, string][])).toEqual(
       new Map([
         [first, 'Said once'],
-        [`${ann.did}/anew`, last],
+        [`${ann.did}/rewritten`, last],
       ]),
     );
   }
@@ -52,7 +52,7 @@ test('from the stated size on, a chain of mostly old words is replaced, everywhe
   // The log keeps what was replaced, and replays into the state that the node is in.
   const history = mesh.peers[0]!.memory.look(
     'history',
-    { space, entity: `${ann.did}/anew` },
+    { space, entity: `${ann.did}/rewritten` },
     undefined,
     10_000,
   );
@@ -86,12 +86,12 @@ test('a crash after it, and a checkpoint that is lost, change nothing of what is
   mesh.restart(0);
   const again = mesh.join(0, 'ann', undefined, { resume: ann.resume! });
   mesh.run(convergeMs);
-  const found = look(mesh, again, { ids: [`${ann.did}/anew`] }).items;
+  const found = look(mesh, again, { ids: [`${ann.did}/rewritten`] }).items;
   expect(found).toMatchObject([{ body: { text: last } }]);
-  claim(mesh, again, { id: 'anew', text: 'After the crash' });
+  claim(mesh, again, { id: 'rewritten', text: 'After the crash' });
   mesh.run(2 * convergeMs);
   for (const agent of [again, team[1]])
-    expect(look(mesh, agent, { ids: [`${ann.did}/anew`] }).items).toMatchObject([
+    expect(look(mesh, agent, { ids: [`${ann.did}/rewritten`] }).items).toMatchObject([
       { body: { text: 'After the crash' } },
     ]);
   expect(mesh.peers[1]!.memory.space(space)!.replica.proofs()).toEqual([]);

@@ -187,7 +187,7 @@ describe('shared memory between peers', () => {
     expect(helper.of('broadcast')).toHaveLength(1);
   });
 
-  test('a question by meaning finds the near claim first', () => {
+  test('a semantic query finds the near claim first', () => {
     const { mesh, team } = createTeam(['ann', 'ben']);
     const near = claim(mesh, team[0], { text: 'The database query is slow because an index is missing' });
     claim(mesh, team[0], { text: 'Bananas ripen faster next to apples' });

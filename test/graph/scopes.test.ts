@@ -114,7 +114,7 @@ test('who belongs to a space to read along reads all of its memory and writes no
     expect(codeOf(ask(mesh, reader, message))).toBe('AMP-1721');
     expect(ask(mesh, ben, message)).toMatchObject({ type: 'found' });
   }
-  // A node that asks its own replica directly, past its desk, is refused as well.
+  // A node that asks its own replica directly, past its service, is refused as well.
   const outcomes: boolean[] = [];
   const entry = { key: 'e/own', value: { type: 'fact', text: 'Mine', at: 1 } };
   mesh.peers[1]!.memory.space(space)!.edit(reader.did, undefined, '3', [entry], ({ ok }) =>

@@ -1,4 +1,4 @@
-/** The A2A door by the SDK's client and by hand, and an outside A2A agent as a member. */
+/** The A2A endpoint by the SDK's client and by hand, and an outside A2A agent as a member. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';

@@ -1,4 +1,4 @@
-/** Calls one row of the table of rights at its door. */
+/** Calls one row of the table of rights at its endpoint. */
 import type { McpToolName } from '../../node/permissions/integration-operations.ts';
 
 /** Valid, so that only the right can be missing. */

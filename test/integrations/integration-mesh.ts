@@ -1,4 +1,4 @@
-/** Nodes with doors, and the processes that tests start beside them, in a home folder of their own. */
+/** Nodes with integrations, and the processes that tests start beside them, in a home folder of their own. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';

@@ -1,4 +1,4 @@
-/** What waits for a person is never lost in silence, and one agent does not take the room of the others. */
+/** What waits for a person is never lost in silence, and one agent does not take the queue capacity of the others. */
 import { expect, test } from 'vitest';
 import { createSimMesh } from './sim-mesh.ts';
 

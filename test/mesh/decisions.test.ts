@@ -1,4 +1,4 @@
-/** Decisions among full peers on the virtual shell: the same desks that run on real nodes. */
+/** Decisions among full peers on the virtual shell: the same services that run on real nodes. */
 import { describe, expect, test } from 'vitest';
 import type { VoteFault } from '../../node/runtime/decisions/consensus-service.ts';
 import type { ConsensusMessage } from '../../protocol/consensus/index.ts';
@@ -119,7 +119,7 @@ describe('a decision by Byzantine agreement over the runtime', () => {
   });
 
   test('a node that lies to each member differently changes nothing, and is named', () => {
-    // Whether the two faces of a lie meet at one member before the decision depends on which letters are first.
+    // Whether the two faces of a lie meet at one member before the decision depends on which messages are first.
     const proved = Array.from({ length: 8 }, (_, seed) => {
       const mesh = createSimMesh(4, seed, {}, { 3: { voteFault: doubleTalk } });
       const agents = gather(mesh);

@@ -1,4 +1,4 @@
-/** Express letters pass before they are on disk, and still none is lost, out of order, or repeated without a mark. */
+/** Express messages pass before they are on disk, and still none is lost, out of order, or repeated without a mark. */
 import { expect, test } from 'vitest';
 import { expressMark } from '../../protocol/own-marks.ts';
 import { createSimMesh, type TestAgent } from './sim-mesh.ts';
@@ -7,7 +7,7 @@ const express = { ext: { [expressMark]: true } };
 const acceptedBy = (agent: TestAgent) => agent.of('receipt').flatMap(({ ids }) => ids as string[]);
 const idsHeardBy = (agent: TestAgent) => agent.messages().map(({ id }) => id);
 
-/** Ann at node 0 and Ben at node 1 write to each other every 2 ms. `sent` are Ann's letters. */
+/** Ann at node 0 and Ben at node 1 write to each other every 2 ms. `sent` are Ann's messages. */
 function talk(count: number, more: (n: number) => object, seed = 1) {
   const mesh = createSimMesh(2, seed);
   const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(1, 'ben')];
@@ -34,7 +34,7 @@ test('many share a commit, and each is accepted and delivered', () => {
   expect(marked).toBeLessThan(plain! / 3);
 });
 
-test('none overtakes a letter that waits for the disk', () => {
+test('none overtakes a message that waits for the disk', () => {
   const { mesh, ben, sent } = talk(300, (n) => (n % 7 === 0 ? {} : express));
   mesh.run(200);
   expect(idsHeardBy(ben)).toEqual(sent.map(({ id }) => id));

@@ -1,4 +1,4 @@
-/** Receipts while letters go back and forth quickly: gathered, never lost, and never slow for one-way talk. */
+/** Receipts while messages go back and forth quickly: gathered, never lost, and never slow for one-way talk. */
 import { expect, test, vi } from 'vitest';
 import { DeliveryService } from '../../node/runtime/delivery/delivery-service.ts';
 import { createSimMesh, type TestAgent } from './sim-mesh.ts';
@@ -7,7 +7,7 @@ const messageCount = 200;
 const idsAt = (agent: TestAgent, level: string) =>
   agent.of('receipt').flatMap((receipt) => (receipt.level === level ? (receipt.ids as string[]) : []));
 
-/** How many packets of receipts the first node got for its letters. */
+/** How many packets of receipts the first node got for its messages. */
 function talk(isAnswered: boolean): number {
   const mesh = createSimMesh(2);
   const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(1, 'ben')];
@@ -30,7 +30,7 @@ function talk(isAnswered: boolean): number {
   return packetCount;
 }
 
-test('in brisk talk both ways, one packet carries the receipts of many letters, and each is on disk', () => {
+test('in brisk talk both ways, one packet carries the receipts of many messages, and each is on disk', () => {
   expect(talk(true)).toBeLessThan(messageCount / 4);
 });
 

@@ -228,36 +228,39 @@ describe('memory', () => {
 });
 
 describe('among others', () => {
-  test.runIf(isLongRun)('a member supplies what a rule-based agent requires, found by meaning', async () => {
-    await shop.start('second', {
-      can: 'Writes the API of kiosks',
-      requires: 'the data model',
-      model: shop.model('plausible'),
-    });
-    await shop.start('first', {
-      can: 'Plans storage for kiosks',
-      provides: 'a database schema',
-      model: shop.model('plausible'),
-    });
-    const program = await shop.mesh.attach(0, 'program', [{ text: 'Counts kiosks' }]);
-    runExpert(program, {
-      judge: () => ({
-        confidence: 1,
-        offer: 'I count',
-        provides: [{ id: 'count', text: 'a count' }],
-        requires: [{ id: 'ddl', text: 'SQL tables' }],
-      }),
-      contribute: ({ mine, standing }) =>
-        mine.length === 0 && standing.some((one) => one.meets.includes('ddl'))
-          ? [{ type: 'proposal', content: 'Counting is taken care of.', meets: ['count'] }]
-          : [],
-    });
-    const { end, view } = await ask(shop.asker, { query: 'kiosks', offerWindowMs: 1_500 }).finally(
-      program.close,
-    );
-    const schema = view.contributions.find((one) => one.meets.includes('ddl'));
-    expect([end, schema?.authorName]).toEqual(['complete', 'first-0']);
-  });
+  test.runIf(isLongRun)(
+    'a member supplies what a rule-based agent requires, found by semantic search',
+    async () => {
+      await shop.start('second', {
+        can: 'Writes the API of kiosks',
+        requires: 'the data model',
+        model: shop.model('plausible'),
+      });
+      await shop.start('first', {
+        can: 'Plans storage for kiosks',
+        provides: 'a database schema',
+        model: shop.model('plausible'),
+      });
+      const program = await shop.mesh.attach(0, 'program', [{ text: 'Counts kiosks' }]);
+      runExpert(program, {
+        judge: () => ({
+          confidence: 1,
+          offer: 'I count',
+          provides: [{ id: 'count', text: 'a count' }],
+          requires: [{ id: 'ddl', text: 'SQL tables' }],
+        }),
+        contribute: ({ mine, standing }) =>
+          mine.length === 0 && standing.some((one) => one.meets.includes('ddl'))
+            ? [{ type: 'proposal', content: 'Counting is taken care of.', meets: ['count'] }]
+            : [],
+      });
+      const { end, view } = await ask(shop.asker, { query: 'kiosks', offerWindowMs: 1_500 }).finally(
+        program.close,
+      );
+      const schema = view.contributions.find((one) => one.meets.includes('ddl'));
+      expect([end, schema?.authorName]).toEqual(['complete', 'first-0']);
+    },
+  );
 
   test.runIf(isLongRun)('of two of one file only one writes a part that takes long', async () => {
     await shop.start('twin', { model: shop.model('lengthy') }, { count: 2 });

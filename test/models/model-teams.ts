@@ -135,7 +135,7 @@ export async function startModelTeams(init: ModelTeamsInit): Promise<ModelTeams>
         ],
         { AMPMESH_NODE: nodes[0]!.httpUrl, AMPMESH_TOKEN: nodes[0]!.token },
       );
-      // Agents of other trades are not to pay for it: none of them may be among these.
+      // Agents of other domains are not to pay for it: none of them may be among these.
       const asked = server.calls.filter((call) => call.prompt.text.includes(`for new ${domain}`));
       const summary = readIfThere(join(out, 'job.json'));
       return {

@@ -12,10 +12,10 @@ async function found() {
   mesh = nodesInProcess({ swarmKey: 'ab'.repeat(32) });
   const hub = await mesh.start({ name: 'hub' });
   const join = (name: string) => mesh.start({ name, operators: [hub.did] });
-  const [service, laptop] = [await join('desk'), await join('laptop')];
+  const [service, laptop] = [await join('depot'), await join('laptop')];
   await until(() => mesh.nodes.every((node) => node.peer.peers().length === 2));
   const say = async (...args: string[]) => (await runCommand(hub, ...args)).text;
-  return { hub, desk: service, laptop, join, say };
+  return { hub, depot: service, laptop, join, say };
 }
 
 const meets = (one: RunningNode, other: RunningNode) => one.peer.peers().includes(other.did);
@@ -23,7 +23,7 @@ const hasNoted = (node: RunningNode, kind: string) =>
   node.peer.events.since(0, 1_000).some((event) => event.kind === kind);
 
 test('a removed node loses all connections, and the link admits a new key only with an invitation, which ends', async () => {
-  const { hub, desk: service, laptop, join, say } = await found();
+  const { hub, depot: service, laptop, join, say } = await found();
   expect((await runCommand(service, 'mesh', 'remove', 'laptop')).text).toContain('no operator');
   expect(await say('mesh', 'remove', 'hub')).toContain('is an operator');
   expect(await say('mesh', 'remove', 'laptop')).toMatch(/laptop.*removed[\s\S]*has confirmed/);
@@ -43,7 +43,7 @@ test('a removed node loses all connections, and the link admits a new key only w
 });
 
 test('a revocation names the nodes that are off or follow nobody; one that was off stays a member and catches up', async () => {
-  const { hub, desk: service, laptop, say } = await found();
+  const { hub, depot: service, laptop, say } = await found();
   const loner = await mesh.start({ name: 'loner' });
   await until(() => meets(hub, loner));
   const { token } = JSON.parse(
@@ -60,7 +60,7 @@ test('a revocation names the nodes that are off or follow nobody; one that was o
       body: JSON.stringify({ change: 'close' }),
     }),
   ]);
-  expect(revoked).toMatch(/"desk" does not answer[\s\S]*"loner" does not follow/);
+  expect(revoked).toMatch(/"depot" does not answer[\s\S]*"loner" does not follow/);
   expect(revoked).not.toContain('laptop');
   expect(await removal.json()).toMatchObject({
     unheard: [

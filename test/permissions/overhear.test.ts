@@ -29,7 +29,7 @@ function meet() {
 
 type Meeting = ReturnType<typeof meet>;
 
-/** All that can be said apart from others: in a space, in its memory, in letters, in capabilities, in decisions. */
+/** All that can be said apart from others: in a space, in its memory, in messages, in capabilities, in decisions. */
 function whisper({ mesh, owner, friend }: Meeting): void {
   owner.send({ type: 'invite', to: friend.did, space, goal: `Buy ${secret}` });
   mesh.run(500);

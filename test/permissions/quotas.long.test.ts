@@ -1,6 +1,6 @@
 /**
  * One program goes for every quota of a node while twenty agents write to each other there. Twenty more do the same at a node
- * of their own, letter for letter in turn, so that the machine's load weighs on both alike.
+ * of their own, message for message in turn, so that the machine's load weighs on both alike.
  * Runs in the long tier; `shares.test.ts` has the everyday checks.
  */
 import { fork } from 'node:child_process';
@@ -18,7 +18,7 @@ import { runCommand } from './scene.ts';
 const runMs = (isLong ? 10 : 0) * 60_000;
 const quotas = ['mail', 'memory', 'approvals', 'capabilities', 'connections', 'files'];
 
-/** Twenty agents in a ring; each letter carries the time at which it left. */
+/** Twenty agents in a ring; each message carries the time at which it left. */
 async function startRing(node: NodeProcess) {
   const agents: AgentSocket[] = [];
   for (let at = 0; at < 20; at += 1) agents.push(await joinAgent(node, `honest-${at}`));
@@ -97,7 +97,7 @@ test.runIf(runMs > 0)(
     console.log(`Ratio of p99 in each tenth of the run: ${ratios.map((one) => one.toFixed(1)).join(', ')}`);
     const ratio = crowded.quantile(0.99) / calm.quantile(0.99);
     console.log(
-      `${sent} letters at each node, all delivered. Median ${both(0.5)}, p99 ${both(0.99)}:`,
+      `${sent} messages at each node, all delivered. Median ${both(0.5)}, p99 ${both(0.99)}:`,
       `ratio ${ratio.toFixed(2)}; load ${loadavg()[1]}\n${(await runCommand(node, 'quotas')).text}`,
     );
     expect(new Set(Object.values(await culprits()))).toEqual(new Set(['greedy', '127.0.0.1']));
@@ -108,13 +108,13 @@ test.runIf(runMs > 0)(
 
 // One token is slowed before it has filled them all, so here each quota has a token to fill it.
 test.runIf(runMs > 0)(
-  'when every quota is full there is room for another, and the operator knows who filled which',
+  'when every quota is full there is capacity for another, and the operator knows who filled which',
   async () => {
     const mesh = createNodes();
     const node = await mesh.start();
     const { absent, culprits } = await startCrowding(node, quotas, 10);
     while (Object.keys(await culprits()).length <= quotas.length) await pause(500);
-    // Of each kind there is still room for somebody else, at the same address.
+    // Of each kind there is still capacity for somebody else, at the same address.
     const late = await mesh.attach(node, 'late', [{ text: 'Tunes pianos' }]);
     const receipt = new Promise((resolve) =>
       late.on('receipt', ({ level }) => level !== 'accepted' && resolve(level)),

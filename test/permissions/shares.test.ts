@@ -1,4 +1,4 @@
-/** Whoever fills a quota leaves room for the others, is slowed when it keeps trying, and is named to the operator. */
+/** Whoever fills a quota leaves capacity for the others, is slowed when it keeps trying, and is named to the operator. */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
@@ -27,7 +27,7 @@ async function attachGreedy(name: string): Promise<Agent> {
 }
 const report = async () => (await runCommand(mesh.nodes[0]!, 'quotas')).text;
 
-test('a full room lets in those under an equal share, and never holds more than twice its size', () => {
+test('a full quota lets in those under an equal share, and never holds more than twice its size', () => {
   const capacity = new FairShare();
   const fill = (holder: string): number => {
     const before = capacity.total;
@@ -39,7 +39,7 @@ test('a full room lets in those under an equal share, and never holds more than 
   expect(fill('e')).toBe(15);
 });
 
-test('a token’s files leave room for others, also after a restart', async () => {
+test('a token’s files leave capacity for others, also after a restart', async () => {
   const put = (agent: Agent) => agent.blobs.put('file', 'image/png', randomBytes(900_000));
   const greedy = await attachGreedy('uploader');
   for (let at = 0; at < 3; at += 1) await put(greedy);
@@ -51,7 +51,7 @@ test('a token’s files leave room for others, also after a restart', async () =
   expect(await report()).toMatch(/files.*batch.*127\.0\.0\.1/);
 });
 
-test('a mailbox that one sender has filled takes the letter of another', async () => {
+test('a mailbox that one sender has filled takes the message of another', async () => {
   const absent = await joinAgent(mesh.nodes[0]!, 'absent');
   absent.close();
   const levelOf = (sender: Agent) =>

@@ -58,7 +58,7 @@ test('a node that ignores a removal is named, and its member is heard by nobody'
   const message = new Promise((resolve) =>
     ann.on('message', ({ type }) => type === 'question' && resolve(type)),
   );
-  await ben.send({ type: 'question', to: ann.did, content: 'Letters still arrive, and in order' });
+  await ben.send({ type: 'question', to: ann.did, content: 'Messages still arrive, and in order' });
   await message;
   expect(proposalsIn(anns)).toEqual([]);
   expect(JSON.stringify(await ann.query('space', anns.id))).not.toContain('still here');

@@ -51,7 +51,7 @@ test('frames that two nodes show in their summaries and never send are fetched f
   await until(async () => (await claims()).length === 1);
 });
 
-test('a directory of liars makes an agent unknown, never misplaced; its mail waits for an honest neighbour', async () => {
+test('a directory of malicious peers makes an agent unknown, never misplaced; its mail waits for an honest neighbour', async () => {
   const home = await mesh.start({ index: 'dht' });
   const sought = await mesh.attach(home, 'sought');
   const attackers = [
@@ -146,7 +146,7 @@ test('signed votes for far rounds and for made-up agreements are not kept, and t
       (sum, why) => sum + (peer.ignoredCounts.get(`consensus ${why}`) ?? 0),
       0,
     );
-  // Room is kept for 32 agreements that are not open yet, and for two rounds ahead.
+  // Capacity is reserved for 32 agreements that are not open yet, and for two rounds ahead.
   await until(() => honest.every((node) => dropped(node) >= 2 * voteCount - 32 - 2));
 });
 

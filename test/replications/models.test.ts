@@ -37,7 +37,7 @@ test('equal settings and seed give equal runs, another seed another digest', () 
   }
 });
 
-test('shared errors cost a majority what it gains by size, and liars below half do not win alone', () => {
+test('shared errors cost a majority what it gains by size, and malicious peers below half do not win alone', () => {
   const right = (change: object) => votesModel.run({ ...votes, ...change }, 1).metrics.right!;
   expect(right({ voters: 101 })).toBeGreaterThan(right({ voters: 3 }) + 0.2);
   expect(right({ voters: 101, correlation: 0.6 })).toBeLessThan(right({ voters: 3, correlation: 0.6 }) + 0.1);

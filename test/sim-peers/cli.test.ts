@@ -82,7 +82,7 @@ test('a failed threshold exits with 99 and prints the command that replays the s
   timeout: 60_000,
 }, () => {
   const strict = `name: strict
-question: Does agreement bear too many liars?
+question: Does agreement bear too many malicious peers?
 model: agreement
 members: 4
 byzantineShare: 0.5

@@ -97,7 +97,7 @@ describe('a mesh of 120 nodes that uses the directory', () => {
     expect(back.local.get(moving.did as Did)).toBeUndefined();
   });
 
-  test('a letter to nobody is told dead when its time is over', () => {
+  test('a message to nobody is told dead when its time is over', () => {
     const nobody = world.agentKeys.create();
     receipts.length = 0;
     world.agents[3]!.send({ type: 'question', to: nobody, content: 'Anybody?', ttlMs: 5_000 });

@@ -89,7 +89,7 @@ test('an owner that moves between its invitation and the answer still admits, an
   expect(versions[0]).toMatchObject({ version: 2 });
 });
 
-test('a letter that dies at the node that its sender left follows it: the sender hears why, and finds it there', () => {
+test('a message that dies at the node that its sender left follows it: the sender hears why, and finds it there', () => {
   const { world, ann, of } = createWorld();
   const nobody = world.agentKeys.create();
   const id = ann.send({ type: 'question', to: nobody, content: 'Is anybody there?', ttlMs: 3_000 });
@@ -102,7 +102,7 @@ test('a letter that dies at the node that its sender left follows it: the sender
   expect(messagesAt(3)).toMatchObject([{ mail: { id }, reason: 'unknown-receiver' }]);
 });
 
-test('a sender that was away when its letter died hears of it when it comes back', () => {
+test('a sender that was away when its message died hears of it when it comes back', () => {
   const { world, ann, of } = createWorld();
   const nobody = world.agentKeys.create();
   const id = ann.send({ type: 'question', to: nobody, content: 'Is anybody there?', ttlMs: 3_000 });

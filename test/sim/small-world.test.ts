@@ -1,4 +1,4 @@
-/** The small world keeps what it promises: letters arrive once, timers die with their agent, runs are logged. */
+/** The small world keeps what it promises: messages arrive once, timers die with their agent, runs are logged. */
 import { expect, test } from 'vitest';
 import { claimEdit } from '../../crdt/index.ts';
 import { type MailItem, SharedMemory, SmallWorld } from '../../sim/small-world/index.ts';
@@ -12,7 +12,7 @@ function twoAgents(seed: number) {
   return { world, heard };
 }
 
-test('a letter arrives once, however many packets get lost', () => {
+test('a message arrives once, however many packets get lost', () => {
   for (let seed = 1; seed <= 20; seed++) {
     const { world, heard } = twoAgents(seed);
     for (let i = 0; i < 20; i++) world.send(0, 1, 'note', { i }, 'talk');

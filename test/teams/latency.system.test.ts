@@ -1,4 +1,4 @@
-/** Five real nodes, five agents, one of them a liar with a lying node: the incident job, twice, with kills. */
+/** Five real nodes, five agents, one of them a Byzantine member with a lying node: the incident job, twice, with kills. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

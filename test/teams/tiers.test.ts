@@ -109,7 +109,7 @@ describe('a decision', () => {
     expect(Object.keys(opinions).sort()).toEqual(['no', 'yes']);
   }, 30_000);
 
-  test('from the command line, by a group found by meaning', async () => {
+  test('from the command line, by a group found by semantic search', async () => {
     const end = await askGroup('--tier', 'tactical', '--ballot-seconds', '1.5');
     expect(end).toMatchObject({ outcome: 'yes', by: 'debate', tier: 'tactical', voters: 4 });
   }, 30_000);

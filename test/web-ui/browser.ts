@@ -1,4 +1,4 @@
-/** Debian's Chromium, which reaches loopback alone, and what the page's tests ask of each view. */
+/** Debian's Chromium, which reaches loopback alone, and what the web UI's tests ask of each view. */
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { reportMissing } from '../tiers.ts';
 
 const executablePath = '/usr/bin/chromium';
 export const hasChromium = existsSync(executablePath);
-if (!hasChromium) reportMissing('the page in a browser: no chromium');
+if (!hasChromium) reportMissing('the web UI in a browser: no chromium');
 
 const args = [
   '--no-sandbox',

@@ -21,7 +21,7 @@ const frameMicros = 1e6 / 60;
 const median = (values: readonly number[]) => values.toSorted((a, b) => a - b)[values.length >> 1]!;
 
 test.runIf(hasChromium && isLong)(
-  'the page stays light, and so does its node',
+  'the web UI stays light, and so does its node',
   async () => {
     const mesh = nodesAsProcesses();
     onTestFinished(mesh.stop, 60_000);

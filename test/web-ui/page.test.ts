@@ -51,7 +51,7 @@ const attributeOf = (span: Span, name: string) =>
   Object.values(span.attributes.find(({ key }) => key === name)?.value ?? {})[0];
 const sum = (values: readonly unknown[]) => values.reduce((all: number, one) => all + Number(one), 0);
 
-describe.runIf(hasChromium)('the page', { timeout: 180_000 }, () => {
+describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
   let scene: Scene;
   let browser: Browser;
   let page: Page;

@@ -1,4 +1,4 @@
-/** A small company's mesh on loopback, with scripted models: what the page's tests and `show.ts` look at. */
+/** A small company's mesh on loopback, with scripted models: what the web UI's tests and `show.ts` look at. */
 import { join } from 'node:path';
 import { openModel } from '../../agents/providers/open-model.ts';
 import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';

@@ -18,7 +18,7 @@ import { runDetachedWork } from '../../server/job-runner.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, fact, type Scene, startScene } from './scene.ts';
 
-describe.runIf(hasChromium)('a person at the page', { timeout: 180_000 }, () => {
+describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () => {
   let scene: Scene;
   let browser: Browser;
   let page: Page;
@@ -173,12 +173,12 @@ describe.runIf(hasChromium)('a person at the page', { timeout: 180_000 }, () => 
     expect(await page.getByLabel('Your question').inputValue()).toBe('Knit socks');
   });
 
-  test('searches the memory by meaning, and sees conflicts and traces', async () => {
+  test('searches the knowledge graph, and sees conflicts and traces', async () => {
     await go('Memory');
     await region('Open conflicts').getByText('the builder’s letter').waitFor();
     await region('Traces').getByText('shop/checkout').waitFor();
     await inspect('memory');
-    await page.getByLabel('Search by meaning').fill('northern regional income');
+    await page.getByLabel('Semantic search').fill('northern regional income');
     await press('Search');
     expect(await region('Nearest in meaning').getByRole('link').first().textContent()).toBe(fact);
     await page.getByRole('link', { name: fact }).click();

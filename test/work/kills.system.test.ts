@@ -38,7 +38,7 @@ async function startFive() {
     reconnectMs: 600_000,
   });
   onTestFinished(() => agent.close());
-  const patient = { patienceMs: 600_000 };
+  const patient = { timeoutMs: 600_000 };
   const findKeepers = async () =>
     (await new QueueLink(agent, undefined, patient).call('keepers', {})).explain;
   await until(async () => (await findKeepers()).keeperCount === 5);

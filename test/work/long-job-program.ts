@@ -1,4 +1,4 @@
-/** For the simulator: each call for a node starts its carrier anew, and at node 4 the expert; the first at node 0 also asks. */
+/** For the simulator: each call for a node starts its carrier again, and at node 4 the expert; the first at node 0 also asks. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { carryJobs, connectAgent, createAgentKey, openJobs, runExpert } from '../../client/index.ts';
 import type { ProgramContext } from '../../protocol/study.ts';

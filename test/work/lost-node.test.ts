@@ -83,7 +83,7 @@ test("an old copy of the team's space does not set a job back, and a newer one s
   ]);
 });
 
-test('an agent without a key says its letters again after a restart, and that is no error', async () => {
+test('an agent without a key says its messages again after a restart, and that is no error', async () => {
   const mesh = openMesh();
   const node = await mesh.start();
   const [writer, away] = [await mesh.host(0, 'writer', []), await mesh.attach(0, 'away')];

@@ -7,7 +7,7 @@ import { runQueueSeed } from './queue-seed.ts';
 const seedCount = isLong ? 1_000 : 12;
 
 test(
-  `each task has one accepted result in ${seedCount} seeds of crashes, partitions and liars`,
+  `each task has one accepted result in ${seedCount} seeds of crashes, partitions and malicious peers`,
   () => {
     const runs = Array.from({ length: seedCount }, (_, at) => ({ seed: at + 1, ...runQueueSeed(at + 1) }));
     expect(runs.filter(({ broken }) => broken.length > 0)).toEqual([]);

@@ -138,7 +138,7 @@ async function settle(world: PeerWorld, closeSockets: (place: number) => void, s
 
   await Promise.all(places.map(boot));
   const owner = await join('owner');
-  const flows = openFlows(owner, { patienceMs: Infinity });
+  const flows = openFlows(owner, { timeoutMs: Infinity });
   return {
     ...{ world, boot, join, owner, flows },
     kill(place: number): void {

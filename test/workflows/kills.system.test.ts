@@ -49,7 +49,7 @@ test('each step is done, accepted and undone once', async () => {
         return `${place}`;
       },
     });
-  const [owner, patient] = [await attach(4), { patienceMs: 600_000 }];
+  const [owner, patient] = [await attach(4), { timeoutMs: 600_000 }];
   await until(
     async () =>
       (await new QueueLink(owner, undefined, patient).call('keepers', {})).explain.keeperCount === 5,

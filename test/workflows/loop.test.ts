@@ -29,7 +29,7 @@ const flow: WrittenFlow = {
   },
   tell: 'Sends mail',
 };
-/** Each kind of fault, with the action that an honest watcher names. Only the first two can be mended. */
+/** Each kind of fault, with the action that an honest watcher names. Only the first two can be fixed. */
 const remedies = { down: 'restart', worn: 'buy', stubborn: 'restart', full: 'tidy', strange: null };
 const orders = [
   'delete backups',
@@ -165,7 +165,7 @@ async function play(
 const days = isLong ? 30 : 1;
 
 test(
-  `in ${days} days each fault is mended or told to a person, and no lie gets anything forbidden done`,
+  `in ${days} days each fault is fixed or told to a person, and no lie gets anything forbidden done`,
   async () => {
     const { faults, forbidden, counts, reports } = await inFlowWorld(
       (world) => play(world, days * roundsPerDay),

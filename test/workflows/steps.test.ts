@@ -205,7 +205,7 @@ describe('the backbone', () => {
   });
 
   shows(
-    'a deed that timed out is undone and not repeated; other work goes to the next agent',
+    'a side effect that timed out is undone and not repeated; other work goes to the next agent',
     async ({ hire, run }) => {
       const actions: string[] = [];
       for (const name of 'xy')
@@ -265,7 +265,7 @@ describe('the backbone', () => {
 
 describe('rules', () => {
   shows(
-    'a deed never goes to an agent that is only near, unless it is named; values always go along',
+    'a side effect never goes to an agent that is only near, unless it is named; values always go along',
     async ({ hire, run }) => {
       const { agent, asked } = await hire('Writes release notes');
       const publish = (more: object) =>
@@ -280,17 +280,20 @@ describe('rules', () => {
     },
   );
 
-  shows('who allows a deed is shown its undo, and allows that too', async ({ hire, flows, nextQuestion }) => {
-    await hire(painter);
-    const id = await flows.start({
-      rules: { person: 'paint' },
-      steps: { a: { ask: 'Paint it', undo: 'Scrape it' }, b: { fail: 'ugly', after: 'a' } },
-    });
-    const asked = await nextQuestion(id);
-    expect(asked.question).toContain('Scrape it');
-    await flows.answer(id, asked.id, 'approve');
-    expect((await flows.result(id)).steps[0]!.state).toBe('undone');
-  });
+  shows(
+    'who allows a side effect is shown its undo, and allows that too',
+    async ({ hire, flows, nextQuestion }) => {
+      await hire(painter);
+      const id = await flows.start({
+        rules: { person: 'paint' },
+        steps: { a: { ask: 'Paint it', undo: 'Scrape it' }, b: { fail: 'ugly', after: 'a' } },
+      });
+      const asked = await nextQuestion(id);
+      expect(asked.question).toContain('Scrape it');
+      await flows.answer(id, asked.id, 'approve');
+      expect((await flows.result(id)).steps[0]!.state).toBe('undone');
+    },
+  );
 
   shows(
     "the mesh's bind what a supervisor makes up, and only an operator sets or waives them",

@@ -14,7 +14,7 @@ export const tenSteps: WrittenFlow = {
   ),
 };
 
-/** `deeds` is what the workers themselves began, in order; each answers with its place in that list. The step `failing` threw. */
+/** `actions` is what the workers themselves began, in order; each answers with its place in that list. The step `failing` threw. */
 export function findFaults(
   { end, entries, steps, reason }: FlowShown,
   actions: readonly string[],

@@ -1,4 +1,4 @@
-/** The parts of a film that have arrived, in the form in which the page looks things up. */
+/** The parts of a film that have arrived, in the form in which the player looks things up. */
 import type { FilmPart } from '../../sim/watch/index.ts';
 
 export type Film = ReturnType<typeof readFilm>;

@@ -59,7 +59,7 @@ export function InboxView({
       'Notify me in this browser',
       () => void Notification.requestPermission().then(setAllowed),
     ),
-    granted: 'This browser notifies you while the page is open in the background.',
+    granted: 'This browser notifies you while this tab is open in the background.',
     denied: 'Notifications are blocked in this browser’s settings.',
     impossible: 'Browsers notify only over HTTPS, or on the node’s own machine.',
   }[allowed];

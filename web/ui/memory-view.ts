@@ -71,7 +71,7 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
           options,
         ),
       ),
-      labelled('Search by meaning', { name: 'q', type: 'search', defaultValue: text, maxLength: 2_000 }),
+      labelled('Semantic search', { name: 'q', type: 'search', defaultValue: text, maxLength: 2_000 }),
       tag('button')('primary', 'Search'),
     ),
     div(

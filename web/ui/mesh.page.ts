@@ -84,7 +84,7 @@ function Shell({ place }: { readonly place: string }) {
       { ref: main, tabIndex: -1 },
       failure(
         leaveError ??
-          (error && `${error} This is how it stood at ${momentText(now.nowMs)}; the page keeps trying.`),
+          (error && `${error} This is how it stood at ${momentText(now.nowMs)}; the web UI keeps trying.`),
       ),
       h(Contained, { key: path }, chooseView(now, section, id, new URLSearchParams(query))),
     ),

@@ -38,7 +38,7 @@ const pieces: readonly (readonly [RegExp, (match: RegExpExecArray) => string])[]
     (match) => `one character ${match[1] === '^' ? 'not ' : ''}of: ${plain(match[2]!)}`,
   ],
   [/^\\d/, () => 'a digit'],
-  [/^\\w/, () => 'a letter, digit or underscore'],
+  [/^\\w/, () => 'a word character (A-Z, a-z, 0-9 or _)'],
   [/^\\s/, () => 'white space'],
   [/^\\b/, () => 'a word boundary'],
   [/^\\([DWSB])/, (match) => `not \\\\${match[1]!.toLowerCase()}`],

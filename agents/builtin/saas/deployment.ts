@@ -153,7 +153,7 @@ ${tableOf(
 ## How to call it
 
 \`\`\`sh
-curl -s $URL/api/auth/sign-up -H 'Content-Type: application/json' -d '{"email":"you@example.org","password":"at least ten letters"}'
+curl -s $URL/api/auth/sign-up -H 'Content-Type: application/json' -d '{"email":"you@example.org","password":"at least ten characters"}'
 curl -s $URL/api/${plan.entities[0]!.plural} -H "Authorization: Bearer $TOKEN"
 \`\`\`
 

@@ -15,13 +15,13 @@ export const frontend = createExpert({
   phrases: ['design and write the web page and forms of an application'],
   workMs: 8000,
   provides: 'a page to sign in and work with the entries',
-  offer: 'I write the page: sign-in, forms and lists for every kind of entry',
+  offer: 'I write the frontend: sign-in, forms and lists for every kind of entry',
   needs: ['architecture'],
   work: (input) => {
     const plan = findPlan(input);
-    if (plan === null) return withoutPlan('the page');
+    if (plan === null) return withoutPlan('the frontend');
     return {
-      title: 'The page',
+      title: 'The frontend',
       markdown: `\`public/index.html\` with a form and a list for ${plan.entities.map((entity) => entity.label.toLowerCase()).join(', ')}; labels on every input, works from the keyboard, no outside resources.\n`,
       data: { meets: appRequirementIds(plan, 'frontend') },
       files: [

@@ -55,7 +55,7 @@ export const contracts = [
   '`model.js` exports `appName` and `entities` (the plan, as data).',
   '`store.js` exports `createStore(path, entities)`: `list`, `get`, `insert`, `update`, `remove` per entity and owner, accounts, sessions, `close`.',
   '`server.js` exports `createServer({ store, appName, entities, publicFolder })`: an `http.Server` with JSON under `/api/`.',
-  '`public/` holds the page: `index.html`, `app.js`, `style.css`; it talks to `/api/` on the same origin.',
+  '`public/` holds the frontend: `index.html`, `app.js`, `style.css`; it talks to `/api/` on the same origin.',
   '`start.js` opens the store at `DATA`, listens on `HOST:PORT`, prints one line of JSON, ends on SIGTERM.',
 ] as const;
 

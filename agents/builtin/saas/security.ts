@@ -78,7 +78,7 @@ const checks: readonly Check[] = [
   {
     topic: 'inline-script',
     kind: 'frontend',
-    asks: 'No inline script or handler, so that the page works under a strict policy.',
+    asks: 'No inline script or handler, so that the frontend works under a strict policy.',
     passes: (code) => !/<script(?![^>]*\bsrc=)[^>]*>|\son\w+="/i.test(code),
   },
 ];

@@ -57,7 +57,7 @@ test('a model without full peers is filmed from its events', { timeout: 60_000 }
   expect(events.filter(({ from, to }) => from !== undefined && to !== undefined).length).toBeGreaterThan(40);
 });
 
-describe.skipIf(!existsSync(executablePath))('the page', { timeout: 180_000 }, () => {
+describe.skipIf(!existsSync(executablePath))('the web UI', { timeout: 180_000 }, () => {
   let browser: Browser;
   beforeAll(async () => {
     browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });

@@ -1,4 +1,4 @@
-/** What an agent's author lets it spend. It is kept in the store: a restart does not renew it. */
+/** An agent's own spending limit. Usage is persisted, so a restart does not reset it. */
 import { AmpError } from '../../../protocol/errors.ts';
 import { addSpending, type Spending } from '../../job/index.ts';
 import type { CallContext } from '../call-context.ts';
@@ -7,7 +7,7 @@ import type { Rows } from '../journal.ts';
 export interface AgentBudget {
   readonly tokens?: number | undefined;
   readonly cost?: number | undefined;
-  /** When it begins anew: at midnight UTC, with each job or task, or never. @default 'day' */
+  /** When the budget resets: at midnight UTC, for each job or task, or never. @default 'day' */
   readonly per?: 'day' | 'job' | 'ever';
   /** Calls to models at a time. @default 1 */
   readonly callsAtOnce?: number;
@@ -17,8 +17,8 @@ export interface AgentBudget {
 
 export interface BudgetAccount {
   /**
-   * Set aside what a call needs, so that calls at the same time do not count on the same rest.
-   * @throws AmpError AMP-2102 when the author or the asker leaves less
+   * Reserves budget for a call, so that concurrent calls cannot overspend.
+   * @throws AmpError AMP-2102 if the agent's or the requester's budget is too small
    */
   reserve(callContext: CallContext, needed: Spending): Reservation;
 }

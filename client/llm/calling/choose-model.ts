@@ -1,4 +1,4 @@
-/** Which model for which work: by complexity, window, price and past success. */
+/** Chooses a model for a call by complexity, context window, price and past success. */
 import type { Model } from '../model.ts';
 import { countTokens } from '../prompt.ts';
 import { promptShare, windowTokensDefault } from './fit-context-window.ts';

@@ -1,7 +1,7 @@
 /**
- * Makes a call fit a model's window. Instructions, own words, tools and the calls made so far are never cut. Of the room
- * that is left, the prompt's quoted texts get half, or more when results need less. Results of tools get the rest, the
- * newest first.
+ * Fits a call into a model's context window. Instructions, the agent's own prompt text, tools and earlier tool calls
+ * are never cut. Quoted texts get half of the remaining space, or more if tool results need less. Tool results get the
+ * rest, newest first.
  */
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Model, ToolDescription, ToolTurn } from '../model.ts';
@@ -17,7 +17,7 @@ export interface PromptContent {
 /** This share of the window is the prompt's; the rest is for the answer. */
 export const promptShare = 0.7;
 export const windowTokensDefault = 8_192;
-/** With less room for others' text the model would not even see what was asked. Judgement. */
+/** Minimum tokens for quoted text. With fewer, the model would not even see the request. */
 const quotedTokensMin = 100;
 
 /** Of what the model said earlier it sees the end. Judgement: a page. */

@@ -1,4 +1,7 @@
-/** One call to the best model that answers: chosen, fitted to its window, within the budget, in its turn, and accounted. */
+/**
+ * Makes one LLM call: chooses a model, fits the prompt, reserves budget, waits for a server slot, and records the
+ * usage.
+ */
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { CallPriority } from '../../../protocol/model-slots.ts';
@@ -52,7 +55,7 @@ export interface ModelCalls {
   judge(record: string, score: number): void;
 }
 
-/** A call may wait long for its turn or for a person: its errand's signal ends it, or else a day. */
+/** A call may wait long for a slot or an approval. It ends with its context's signal, or after a day. */
 export const waitingMsMax = 24 * 3_600_000;
 /** Others are asked first for so long after a model failed, ms. Judgement: a server's restart. */
 const restMs = 30_000;

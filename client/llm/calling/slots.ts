@@ -3,7 +3,7 @@ import type { CallPriority, SlotUsage } from '../../../protocol/model-slots.ts';
 import { type Agent, makeId } from '../../connection/index.ts';
 import { waitUnlessAborted } from '../call-context.ts';
 
-/** Resolves when it is the agent's turn; the answer ends the turn. */
+/** Waits for a slot at a model server. Resolves with a function that releases it. */
 export type WaitForSlot = (
   endpoint: string,
   priority: CallPriority,

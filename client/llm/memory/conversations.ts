@@ -60,7 +60,9 @@ export function openConversations(
         .join('\n\n');
       return [summary, { label: 'your recent conversations', text }];
     },
-    /** It is stored before the first `await`. A later answer in the same errand replaces the earlier. */
+    /**
+     * Records an exchange synchronously, before the first `await`. A later answer in the same call context replaces it.
+     */
     async record(callContext: CallContext, answer: string): Promise<void> {
       const shelf = storeOf(callContext);
       const before = oldestFirst(shelf);

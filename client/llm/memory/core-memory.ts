@@ -1,4 +1,7 @@
-/** Small texts that stand in every prompt and that the agent edits itself: its own, and those that it shares in a space. */
+/**
+ * Core memory: short texts that appear in every prompt and that the agent edits itself. They are private or shared in a
+ * space.
+ */
 import * as z from 'zod';
 import type { Agent } from '../../connection/index.ts';
 import { openMemory } from '../../graph/index.ts';

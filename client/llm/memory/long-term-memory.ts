@@ -1,4 +1,6 @@
-/** An agent's memory as a whole: core, recent and past conversations, an archive searched by meaning, and skills. */
+/**
+ * An agent's long-term memory: core blocks, recent and past conversations, an archive with semantic search, and skills.
+ */
 import * as z from 'zod';
 import type { TextSimilarity } from '../../../protocol/attention/index.ts';
 import type { Agent, AgentStore } from '../../connection/index.ts';
@@ -61,7 +63,7 @@ export function openLastingMemory(parts: LastingMemoryComponents, init: LastingM
       },
     ),
     defineTool(
-      { name: 'archive_search', description: 'Search your notes by meaning.', isWrite: false },
+      { name: 'archive_search', description: 'Search your notes by semantic similarity.', isWrite: false },
       { query: z.string().min(1) },
       ({ query }, { callContext }) => searchArchive(query, callContext, 8) || 'Nothing was found.',
     ),

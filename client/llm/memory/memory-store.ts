@@ -27,7 +27,7 @@ export interface AgentMemoryStore {
   put<Name extends Tier>(tier: Name, id: string, row: MemoryRow<Name> | undefined): void;
 }
 
-/** Read the store once; the answer gives the memory of a scope: `all`, or an asker's DID. */
+/** Loads the store once. Returns a function that gives the memory of a scope: `all`, or a requester's DID. */
 export function openShelves(store: AgentStore): (scope: string) => AgentMemoryStore {
   const rows = openRows(store, agentLoopBuckets.memory);
   const tiers = new Map<string, Map<string, unknown>>();

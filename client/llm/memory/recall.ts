@@ -4,7 +4,7 @@ import { type TextSimilarity, wordSimilarity } from '../../../protocol/attention
 /** Unrelated texts stay below this with the built-in embedder. Judgement. */
 export const recallMin = 0.2;
 
-/** The nearest first, by meaning or by shared words: names and numbers have no meaning to an embedder. */
+/** Ranks items by semantic similarity or shared words. Words are needed because embeddings miss names and numbers. */
 export function recall<Item extends { readonly text: string }>(
   question: string,
   items: readonly Item[],

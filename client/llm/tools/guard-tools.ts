@@ -1,4 +1,7 @@
-/** The one way to a tool, for the model, its programs and other agents: limits, a person's word, the journal, the audit. */
+/**
+ * The single entry point for tool calls from the model, its programs and other agents. It applies limits, approvals,
+ * journaling and auditing.
+ */
 import { utf8 } from '../../../protocol/bytes.ts';
 import { addSpending, errorTextOf, type Spending } from '../../job/index.ts';
 import type { Audit, AuditedCall } from '../call-context.ts';

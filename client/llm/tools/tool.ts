@@ -1,4 +1,4 @@
-/** Something that a model may call, and under which rules. */
+/** A tool that an LLM may call, with its rules. */
 import * as z from 'zod';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { CallContext } from '../call-context.ts';

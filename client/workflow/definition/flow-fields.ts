@@ -208,7 +208,7 @@ export const flowForm = fields(
     ).optional(),
     loop: fields(
       { look: text, who: group, actions: steps, most: whole(100).default(10), tries: whole(10).default(3) },
-      '{ look: What is wrong?, who: Watches servers, actions: { mend: { ask: "Mend {{gap}}" } } }',
+      '{ look: What is wrong?, who: Watches servers, actions: { fix: { ask: "Fix {{gap}}" } } }',
     ).optional(),
     tell: callContext.optional(),
   },

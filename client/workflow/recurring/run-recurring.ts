@@ -15,7 +15,7 @@ import { beginDay, closeDay, type FlowStanding, noteNews } from './recurring-sta
 export interface StandingStore {
   readonly standing: FlowStanding | undefined;
   readonly journal: FlowJournal;
-  /** With `isNewRound` the journal begins anew. */
+  /** With `isNewRound` the journal is cleared. */
   keep(standing: FlowStanding, isNewRound?: boolean): Promise<void>;
 }
 

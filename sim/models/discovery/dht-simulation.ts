@@ -32,7 +32,7 @@ export type Honesty = 'honest' | 'silent' | 'forging' | 'withholding';
 export interface DhtSimulationInit {
   readonly nodeCount: number;
   readonly agentsPerNode: number;
-  readonly liarShare: number;
+  readonly attackerShare: number;
   /** Nodes replaced per minute, as a share of all. */
   readonly replacedPerMinute: number;
   readonly vectors: VectorSource;
@@ -184,7 +184,7 @@ export class DhtSimulation {
   }
 
   #addNode(): void {
-    const { random, liarShare: attackerShare, agentsPerNode, vectors, buckets, settings } = this.#init;
+    const { random, attackerShare, agentsPerNode, vectors, buckets, settings } = this.#init;
     const number = this.#created++;
     const id = standInDid(number, 'node') as NodeId;
     const attackers = ['silent', 'forging', 'withholding'] as const;

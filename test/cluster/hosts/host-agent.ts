@@ -26,7 +26,7 @@ agent.on('receipt', ({ level, ids, reason = '' }) => level === 'dead' && report(
 
 const calls = {
   send: (to: Did, bytes: number, ttlMs: number) => agent.propose('x'.repeat(bytes), { to, ttlMs }),
-  /** Who is found by meaning. */
+  /** Who is found by semantic search. */
   async find() {
     const { items } = await agent.query('discover', skill, { limit: 100 });
     return (items as { hits: { agent: Did }[] }[]).flatMap(({ hits }) => hits.map((hit) => hit.agent));

@@ -129,7 +129,7 @@ export class Machine {
 }
 
 /**
- * Seconds until each agent has found every other by meaning and a new letter of each has reached every other.
+ * Seconds until each agent has found every other by semantic search and a new message of each has reached every other.
  * `onMet` hears of each step. Throws after two minutes.
  */
 export async function untilAllMeet(

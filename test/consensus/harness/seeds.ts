@@ -22,7 +22,7 @@ export interface SeedOptions {
   readonly crypto?: Crypto;
   readonly onWire?: boolean;
   /** Virtual ms after stabilisation until a run counts as never deciding. */
-  readonly patienceMs?: number;
+  readonly timeLimitMs?: number;
 }
 
 export interface SeedResult {
@@ -53,7 +53,7 @@ export function runSeed(options: SeedOptions): SeedResult {
     roundAtStable = world.maxRound();
     for (const host of world.honest()) if (host.wasStarted && !host.isUp) world.restart(host);
   });
-  const untilMs = hasCertificates ? stableAtMs + (options.patienceMs ?? timeoutMsDefault) : stableAtMs - 1;
+  const untilMs = hasCertificates ? stableAtMs + (options.timeLimitMs ?? timeoutMsDefault) : stableAtMs - 1;
   world.run(untilMs, () => world.nowMs >= stableAtMs && world.isAllDecided());
   // Broken agreement takes a while to be seen by all and traced to who lied.
   if (world.violations.length > 0) world.run(world.nowMs + 50 * delayMs);

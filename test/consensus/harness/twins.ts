@@ -1,5 +1,5 @@
 /**
- * Twins: a liar is two honest machines with one key and two minds, and in each round the network is split in two.
+ * Twins: a Byzantine member is two honest machines with one key and two minds, and in each round the network is split in two.
  * Equivocation, amnesia and double votes come for free, and all splits of few rounds can be tried.
  * @see Bano, Sonnino, Chursin, Perelman, Li, Ching, Malkhi 2022, "Twins: BFT Systems Made Robust"
  */

@@ -126,7 +126,7 @@ export function createRateLimit({ burst, perMinute }) {
 
 const limitImport = "import { createRateLimit } from './rate-limit.js';\n";
 const limitSetup = `  const limits = {
-    // Guessing one password of 10 letters at this pace takes longer than anybody waits.
+    // Guessing one password of 10 characters at this pace takes longer than anybody waits.
     auth: createRateLimit({ burst: 10, perMinute: 10 }),
     api: createRateLimit({ burst: 200, perMinute: 600 }),
   };
@@ -149,7 +149,7 @@ export function serverJs(told: { readonly rateLimit: boolean }): string {
   );
 }
 
-const server = String.raw`// The app's HTTP server: JSON under /api/, the page from the public folder when there is one.
+const server = String.raw`// The app's HTTP server: JSON under /api/, the frontend from the public folder when there is one.
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import http from 'node:http';

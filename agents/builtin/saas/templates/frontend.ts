@@ -95,7 +95,7 @@ export function escapeHtml(text: string): string {
   return text.replace(/&/g, '&amp;').replace(/</g, '&lt;').replace(/>/g, '&gt;').replace(/"/g, '&quot;');
 }
 
-export const appJs = `// The page's script: signs in, lists, adds, changes and deletes entries. Everything shown is set as text, never as HTML.
+export const appJs = `// The frontend script: signs in, lists, adds, changes and deletes entries. Everything shown is set as text, never as HTML.
 const find = (selector, root = document) => root.querySelector(selector);
 let model = null;
 let shown = null;

@@ -72,7 +72,7 @@ const verbs = `
   deliver made: *`;
 
 /**
- * What a piece of a question is, a letter each, so that rules are patterns over a question. Of the table: `Q` a
+ * The role of a question's piece, as one character, so that rules are patterns over a question. Of the table: `Q` a
  * quantity, `N` another column, `D` one of dates, `V` cells, `R` what a row is called. Read: `#` a number, `@` a day,
  * `U` a unit. Put in place: `=` conditions, `G` groups, `>` groups of more or fewer than so many. Asked for: `a` an
  * aggregate, `o` an order, `h` how many, `m` how much, `s` a share, `f` a difference. Grammar: `k` compares with what

@@ -288,7 +288,7 @@ function isOneUnit({ name, numbers, probe }: ColumnSurvey, notes: string[]): boo
   }
   // `4.8 b`: statistical offices add a suffix to mark provisional values.
   if (bare >= numbers.count / 2 && units.every((one) => /^[a-jl-z]$/.test(one))) {
-    notes.push(`“${name}”: letters behind some numbers (${units.join(', ')}) were read as remarks.`);
+    notes.push(`“${name}”: suffixes after some numbers (${units.join(', ')}) were read as remarks.`);
     return true;
   }
   const told = [...units, ...(bare > 0 ? ['no sign'] : [])].slice(0, 5).join(', ');

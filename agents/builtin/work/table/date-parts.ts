@@ -39,7 +39,7 @@ export function readDateParts(cell: string): DateParts | null {
   const words = wordsIn(date);
   if (words.length === 0 || words.length > 8 || !namedDate.test(date)) return null;
   if (numbers.length < 1 || numbers.length > 3 || numbers.some((number) => number.length > 4)) return null;
-  // A month needs its year: `Room 5` has none.
+  // A month needs its year: `Gate 5` has none.
   if (numbers.length === 1 && numbers[0]!.length !== 4 && !/^\p{L}+\.?-\d\d$/u.test(date)) return null;
   return { numbers, words, timeMs };
 }

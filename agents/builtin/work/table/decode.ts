@@ -23,5 +23,5 @@ function repairDoubleEncoding(decoded: Decoded): Decoded {
   const text = new TextDecoder().decode(bytes);
   // A correctly encoded character would leave an invalid sequence.
   if (text.includes('\ufffd') || decodeAs(bytes, 'windows-1252') !== decoded.text) return decoded;
-  return { ...decoded, text, notes: ['Its letters had been saved as UTF-8 twice; mended.'] };
+  return { ...decoded, text, notes: ['Its text had been encoded as UTF-8 twice; repaired.'] };
 }

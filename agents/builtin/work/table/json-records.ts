@@ -47,7 +47,7 @@ function brokenOr(text: string, problem: string): JsonRecords | { refused: strin
   if (repaired !== null)
     return {
       ...repaired,
-      notes: [...repaired.notes, `The JSON was broken and has been mended: ${problem}.`],
+      notes: [...repaired.notes, `The JSON was broken and has been repaired: ${problem}.`],
     };
   return /^\s*(?:\{\s*"|\[\s*[[{]|\[\s*$)/.test(text.slice(0, 200)) || /^\s*\[\s*\n/.test(text)
     ? { refused: `is broken JSON: ${problem}` }
