@@ -81,10 +81,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return inviteTeam(atMs, [armTimer('end', init.endsAt)]);
   }
 
-  /**
-   * Runs an invitation round. Members that accepted or have not yet answered stay; the rest are chosen from those that
-   * have not refused.
-   */
+  /** Runs an invitation round: keeps accepted and pending members, and fills up from those that have not refused. */
   function inviteTeam(atMs: number, before: readonly AskerEffect[]): readonly AskerEffect[] {
     state.round += 1;
     const seated = seats.taken().map((seat) => seat.member.agent);
@@ -191,10 +188,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return followClaim(from, body.term, input.atMs);
   }
 
-  /**
-   * Accepts a claim to a new term. Small gaps are allowed for missed claims, but a large jump is rejected, so that a
-   * malicious member cannot exhaust the terms.
-   */
+  /** Accepts a claim to a new term, unless the jump is large: a malicious member could exhaust the terms. */
   function followClaim(from: Did, term: number, atMs: number): readonly AskerEffect[] {
     if (term > state.term + state.seats.length) return ignore('term-leap');
     state.term = term;
@@ -330,10 +324,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return [persist(), review];
   }
 
-  /**
-   * Returns an item to its holder for revision under the same fencing number. After too many returns, the coordinator
-   * reassigns it.
-   */
+  /** Returns an item for revision under the same fencing number. After too many returns it is reassigned. */
   function returnItem(item: Item, agent: Did, content: Content | undefined): readonly AskerEffect[] {
     item.judging = 0;
     const body: Review = {
@@ -409,8 +400,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
       return ignore('stale-timer');
     silentAppointments += 1;
     const lost = seats.of(leader()!);
-    // The first time, only the members' claims may have been lost. If appointed coordinators stay silent again, remove
-    // the last one.
+    // The first time, only the members' claims may have been lost. The second time, remove the silent coordinator.
     if (silentAppointments < 2 || lost?.status !== 'member') return appoint(atMs, leader());
     const settled = settleSeat(lost);
     seats.vacate(lost);
