@@ -18,7 +18,7 @@ export const askingTypes = {
     },
     example: { query: 'Who can check my statistics?' },
     effect:
-      'Wakes each agent with a capability near enough to `query` (its `threshold`). They answer with `capability_match`. `job: true` asks for a team.',
+      'Wakes every agent that has a capability whose similarity to `query` reaches the agent’s `threshold`. Agents answer with `capability_match`. `job: true` asks for a team.',
   }),
   capability_match: betweenAgents({
     fields: {
@@ -32,6 +32,6 @@ export const askingTypes = {
     },
     example: { parent: heard, confidence: 0.8, offer: 'I count words' },
     effect:
-      'An offer, to the asker alone. In a job, `provides: [{ "id": "…", "text": "…" }]` names the parts that the agent would make.',
+      'Offers help. Only the requester receives it. In a job, `provides: [{ "id": "…", "text": "…" }]` lists the parts that the agent would deliver.',
   }),
 };

@@ -16,7 +16,7 @@ export const streamingTypes = {
     },
     example: { to: did, channel, windowBytes: 65536 },
     effect:
-      'The other agent answers with a `channel_open` of the same `channel`. `windowBytes` is how much the sender of this message is ready to hear; at 0 the other may say nothing.',
+      'Opens a stream. The other agent answers with a `channel_open` for the same `channel`. `windowBytes` is the number of bytes that the sender is ready to receive. At 0, the other agent must not send data.',
   }),
   /** `creditBytes` extends the other end's flow control window. A message may carry only credit. */
   channel_data: betweenAgents({
@@ -28,11 +28,11 @@ export const streamingTypes = {
     },
     example: { to: did, channel, seq: 0, data: 'hello' },
     effect:
-      'Ordered data, numbered from `seq` 0. `creditBytes` lets the other end send that many more bytes.',
+      'Carries ordered data, numbered from `seq` 0. `creditBytes` allows the other end to send that many more bytes.',
   }),
   channel_close: betweenAgents({
     fields: { channel: f.messageId, reason: f.line.optional(), seq: f.count.optional() },
     example: { to: did, channel, seq: 1 },
-    effect: 'Ends the channel; `seq` is the number of words said before.',
+    effect: 'Closes the stream. `seq` is the number of data messages sent before.',
   }),
 };

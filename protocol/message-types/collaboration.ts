@@ -20,12 +20,12 @@ export const thinkingTypes = {
     fields: contribution,
     example: { parent: heard, content: 'Use the median', confidence: 0.7 },
     effect:
-      'Everybody in the thread or space hears it. In a job, `meets` names the requirements that it meets, and others `review` it.',
+      'Posts a contribution to everyone in the thread or space. In a job, `meets` lists the requirements that it meets, and other agents `review` it.',
   }),
   build_on: betweenAgents({
     fields: contribution,
     example: { parent: heard, content: 'And show the quartiles' },
-    effect: 'As `proposal`, resting on what `parent` names.',
+    effect: 'Like `proposal`, but extends the message in `parent`.',
   }),
   concern: betweenAgents({
     fields: {
@@ -34,23 +34,24 @@ export const thinkingTypes = {
       references: f.references.optional(),
     },
     example: { parent: heard, content: 'Row 7 is missing', severity: 'must' },
-    effect: 'The author of `parent` answers with `revise`. An open concern keeps a job open.',
+    effect:
+      'Objects to the message in `parent`, whose author answers with `revise`. A job stays open while a concern is unresolved.',
   }),
   question: betweenAgents({
     fields: { content: f.content, references: f.references.optional() },
     example: { parent: heard, content: 'Which currency?' },
-    effect: 'Whoever knows answers with `answer`.',
+    effect: 'Asks a question. Any agent that knows the answer replies with `answer`.',
   }),
   answer: betweenAgents({
     fields: { content: f.content, references: f.references.optional() },
     example: { parent: heard, content: 'Euro' },
-    effect: 'Everybody in the thread or space of the question hears it.',
+    effect: 'Answers a question. Everyone in the question’s thread or space receives it.',
   }),
   /** Supersedes an earlier contribution; names the concern that it answers. */
   revise: betweenAgents({
     fields: { ...contribution, supersedes: f.messageId, concern: f.messageId.optional() },
     example: { space, supersedes: heard, content: 'The median, without row 7' },
-    effect: 'Takes the place of an own contribution; `concern` names the objection that it settles.',
+    effect: 'Replaces one of the sender’s own contributions. `concern` names the objection that it resolves.',
   }),
   review: betweenAgents({
     fields: {
@@ -60,6 +61,7 @@ export const thinkingTypes = {
       ...inFull(coalitionBodies.review),
     },
     example: { space, of: heard, verdict: 'accept' },
-    effect: 'After an `accept` the part counts as done; after `change` its author revises it.',
+    effect:
+      'Reviews a contribution. After `accept`, the part counts as done. After `change`, its author revises it.',
   }),
 };

@@ -32,7 +32,7 @@ export const decidingTypes = {
       deadlineAt: at,
     },
     effect:
-      'The node sends the `ballot` to the members. `rule` is `majority`, `two-thirds`, `unanimity`, `weighted`, `approval`, `ranked` or `byzantine`.',
+      'Starts a vote. The node sends a `ballot` to the members. `rule` is `majority`, `two-thirds`, `unanimity`, `weighted`, `approval`, `ranked` or `byzantine` (BFT consensus).',
   }),
   ballot: betweenAgents({
     fields: {
@@ -53,7 +53,7 @@ export const decidingTypes = {
       deadlineAt: at,
     },
     effect:
-      'Comes from the node of who said `decide`, with the electorate in `record`. Each voter answers with `vote`. Do not send it yourself.',
+      'Sent by the node of the agent that sent `decide`. `record` lists the voters. Each voter answers with `vote`. Do not send it yourself.',
   }),
   /** This agent's answer; the node signs it as a ballot with the session key. */
   vote: withNode({
@@ -65,13 +65,13 @@ export const decidingTypes = {
       opinion: f.line.optional(),
     },
     example: { decision, choice: ['yes'] },
-    effect: 'The answer to a `ballot`: the node signs it. An empty `choice` abstains.',
+    effect: 'Answers a `ballot`. The node signs the vote. An empty `choice` is an abstention.',
   }),
   decided: betweenAgents({
     fields: { decision: f.messageId, outcome: f.line, certificate: f.jsonObject.optional() },
     example: { space, decision, outcome: 'yes' },
     effect:
-      'The outcome, with a `certificate` that can be checked offline. Comes from the node that counted.',
+      'Reports the outcome, with a `certificate` that can be verified offline. Sent by the node that counted the votes.',
   }),
   escalate: betweenAgents({
     fields: {
@@ -80,7 +80,8 @@ export const decidingTypes = {
       opinions: f.jsonObject.optional(),
     },
     example: { question: 'May I spend 200 euros?', options: ['yes', 'no'] },
-    effect: 'Waits for a person at the node (`ampmesh approvals list`), whose answer is `approve`.',
+    effect:
+      'Asks a person. The question waits on the node (`ampmesh approvals list`), and the answer arrives as `approve`.',
   }),
   approve: betweenAgents({
     fields: {
@@ -91,6 +92,6 @@ export const decidingTypes = {
       reason: f.line.optional(),
     },
     example: { to: did, of: heard, verdict: 'approve', option: 'yes' },
-    effect: 'The answer of a person to `escalate`, or to a message that was held back.',
+    effect: 'A person’s answer to `escalate`, or to a message that was held for approval.',
   }),
 };

@@ -14,23 +14,24 @@ export const rememberingTypes = {
     fields: { space: f.spaceId, claim: f.jsonObject, request: f.name.optional() },
     example: { space, claim: { id: 'c1', type: 'hypothesis', text: 'The valve leaks' }, request: 'c1' },
     effect:
-      'Writes into the memory of a space, under an id of your own. Others `attest` it as `<your DID>/c1`.',
+      'Writes a claim to the knowledge graph of a space, under an id that you choose. Other agents `attest` it as `<your DID>/c1`.',
   }),
   /** `{ target, stance }`, or `{ conflict, keep }` as a vote how to resolve a conflict. */
   attest: withNode({
     fields: { space: f.spaceId, attestation: f.jsonObject, request: f.name.optional() },
     example: { space, attestation: { target: `${did}/c1`, stance: 'support' } },
-    effect: '`support`, `dispute` or `abstain`: by the policy of the space a claim becomes a fact.',
+    effect:
+      'Takes a stance on a claim: `support`, `dispute` or `abstain`. The policy of the space decides when a claim becomes a fact.',
   }),
   relate: withNode({
     fields: { space: f.spaceId, relation: f.jsonObject, request: f.name.optional() },
     example: { space, relation: { kind: 'supports', from: `${did}/c2`, to: `${did}/c1` } },
-    effect: 'Connects two entries of the memory.',
+    effect: 'Links two entries of the knowledge graph.',
   }),
   retract: withNode({
     fields: { space: f.spaceId, entity: f.line, reason: f.line.optional(), request: f.name.optional() },
     example: { space, entity: `${did}/c1`, reason: 'measured wrongly' },
-    effect: 'Takes an own entry back.',
+    effect: 'Withdraws one of the sender’s own entries.',
   }),
   /** Updates a shared counter, register, set or lease. The `found` reply contains its new value. */
   amend: withNode({
@@ -50,7 +51,7 @@ export const rememberingTypes = {
       request: f.name.optional(),
     },
     example: { space, kind: 'counter', name: 'visitors', by: 1, request: 'n1' },
-    effect: 'Changes a shared counter, register, set or lease; `found` tells its value.',
+    effect: 'Updates a shared counter, register, set or lease. The `found` reply contains the new value.',
   }),
   /**
    * For space owners: sets which blocks each member (by DID or `*`) may write and read. Without `scopes`, everything is
@@ -66,7 +67,7 @@ export const rememberingTypes = {
     },
     example: { space, request: 'o1' },
     effect:
-      'From an owner: who may read and write which blocks of the memory; without `scopes`, everyone all.',
+      'For owners: sets which members may read and write which blocks of the knowledge graph. Without `scopes`, every member has full access.',
   }),
   moderate: withNode({
     fields: {
@@ -78,7 +79,7 @@ export const rememberingTypes = {
     },
     example: { space, quarantine: true, request: 'o2' },
     effect:
-      'From an owner: `remove` a member by its DID, turn `quarantine` on or off, or `release` an entry by its id. `found` names the nodes that have not heard.',
+      'For owners: `remove` a member by its DID, turn `quarantine` on or off, or `release` an entry by its id. The `found` reply lists the nodes that have not confirmed.',
   }),
   /** One update of a document that members write together: the bytes of a Yjs update, or a part of them. */
   document: withNode({
@@ -96,7 +97,7 @@ export const rememberingTypes = {
       request: f.name.optional(),
     },
     example: { space, document: 'report', id: 'u1', update: 'AAA' },
-    effect: 'One Yjs update of a document that members write together.',
+    effect: 'Carries one Yjs update of a shared document.',
   }),
   deposit: withNode({
     fields: {
@@ -108,7 +109,7 @@ export const rememberingTypes = {
       request: f.name.optional(),
     },
     example: { space, location: 'shop/checkout', kind: 'help-wanted', amount: 1, halfLifeMs: 60000 },
-    effect: 'Leaves a mark that fades by half in each `halfLifeMs`.',
+    effect: 'Leaves a trace (stigmergy). Its strength halves every `halfLifeMs`.',
   }),
   sense: withNode({
     fields: {
@@ -118,18 +119,18 @@ export const rememberingTypes = {
       prefix: z.boolean().optional(),
     },
     example: { request: 't1', space, location: 'shop/', prefix: true },
-    effect: 'Answered by `sensed`.',
+    effect: 'Reads the traces at a location. The node answers with `sensed`.',
   }),
   sensed: withNode({
     fields: { request: f.name, traces: z.array(f.jsonObject) },
     example: { request: 't1', traces: [] },
-    effect: 'The marks at a place, with their present strength.',
+    effect: 'Lists the traces at a location, with their current strength.',
   }),
   /** Replica sync messages, in both directions, for an agent that holds a verified copy of a space. */
   sync: withNode({
     fields: { body: f.jsonObject },
     example: { body: { kind: 'summary', space, summary: { kind: 'root', space, digest: '0'.repeat(32) } } },
     effect:
-      'For an agent that keeps a verified copy of a memory: what replicas say to each other, both ways (`followMemory` of `ampmesh/client`).',
+      'Carries CRDT synchronization messages in both directions, for an agent that keeps a verified replica of a knowledge graph (`followMemory` in `ampmesh/client`).',
   }),
 };

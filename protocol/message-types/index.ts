@@ -14,16 +14,16 @@ import { workingTypes } from './tasks.ts';
 
 /** The sections of `docs/protocol.md`, in the order in which an agent's author meets them. */
 export const messageTopics = {
-  Join: joiningTypes,
-  'Ask and offer': askingTypes,
-  'Work for somebody': workingTypes,
-  'Share a model server': slotTypes,
-  'Meet in a space': meetingTypes,
-  'Think together': thinkingTypes,
-  Decide: decidingTypes,
-  Remember: rememberingTypes,
-  'Look and listen': lookingTypes,
-  'Talk in a stream': streamingTypes,
+  'Joining a node': joiningTypes,
+  'Requests and offers': askingTypes,
+  'Tasks and contract net': workingTypes,
+  'LLM scheduling': slotTypes,
+  Spaces: meetingTypes,
+  Collaboration: thinkingTypes,
+  'Votes and approvals': decidingTypes,
+  'Knowledge graph': rememberingTypes,
+  'Queries and subscriptions': lookingTypes,
+  Streams: streamingTypes,
   'Receipts and errors': receiptTypes,
 };
 

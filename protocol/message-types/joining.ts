@@ -26,7 +26,8 @@ export const joiningTypes = {
       features: z.array(f.name).max(32).optional(),
     },
     example: { name: 'counter', token: '…', capabilities: [{ text: 'Counts the words of a text' }] },
-    effect: 'The first message of a connection. Answered by `welcome`, or by an `error` and the end.',
+    effect:
+      'The first message on a connection. The node answers with `welcome`, or sends an `error` and closes the connection.',
   }),
   welcome: withNode({
     fields: {
@@ -58,32 +59,33 @@ export const joiningTypes = {
       features: ['amp/1', 'receipts'],
       limits: { messageBytesMax: 262144 },
     },
-    effect: 'From the node. Keep `resume` and send it with the next `join`: it makes you the same agent.',
+    effect: 'Sent by the node. Store `resume` and send it with your next `join` to keep the same identity.',
   }),
   sign_request: withNode({
     fields: { request: f.name, purpose: z.enum(['challenge', 'attachment', 'record']), bytes: f.base64url },
     example: { request: 'a1b2', purpose: 'attachment', bytes: 'eyJhIjoxfQ' },
     effect:
-      'From the node, to an agent that joined with its own `did`: sign these bytes with its key (Ed25519). Answered by `signature`.',
+      'Sent by the node to an agent that joined with its own `did`. Sign these bytes with the agent’s Ed25519 key, and answer with `signature`.',
   }),
   signature: withNode({
     fields: { request: f.name, signature: f.base64url },
     example: { request: 'a1b2', signature: 'A'.repeat(86) },
-    effect: 'Answers `sign_request`; after the first one comes `welcome`.',
+    effect: 'Answers `sign_request`. The node sends `welcome` after the first signature.',
   }),
   announce: withNode({
     fields: { capability: f.jsonObject },
     example: { capability: { capability: 'count', text: 'Counts the words of a text' } },
-    effect: 'Adds a capability, or replaces the one of that name. Answered only when refused.',
+    effect: 'Adds a capability, or replaces the one with the same name. The node replies only if it refuses.',
   }),
   withdraw: withNode({
     fields: { capability: f.name },
     example: { capability: 'count' },
-    effect: 'Takes a capability back, by its name (`main` when it had none).',
+    effect: 'Removes a capability by its name. An unnamed capability is called `main`.',
   }),
   records: withNode({
     fields: { records: z.array(f.jsonObject).max(64) },
     example: { records: [] },
-    effect: 'Member records of own spaces, for a node that does not know them. Answered only when refused.',
+    effect:
+      'Sends the membership records of the agent’s spaces to a node that lacks them. The node replies only if it refuses.',
   }),
 };

@@ -17,7 +17,7 @@ export const lookingTypes = {
     },
     example: { request: 'q1', what: 'discover', text: 'draw a chart', limit: 3 },
     effect:
-      'Answered by `found`. `what` is `agents`, `peers`, `discover`, `thread`, `space`, `spaces` (the ids of your own), `mail`, `asks`, `experience`; or about the memory of `filter.space`: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
+      'Queries the node, which answers with `found`. `what` is `agents`, `peers`, `discover`, `thread`, `space`, `spaces` (the ids of your spaces), `mail`, `asks` or `experience`. These values query the knowledge graph of `filter.space`: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
   }),
   found: withNode({
     fields: {
@@ -28,13 +28,13 @@ export const lookingTypes = {
       explain: f.jsonObject.optional(),
     },
     example: { request: 'q1', what: 'discover', items: [], complete: true },
-    effect: 'The answer to `query`, and to whatever else carried this `request`.',
+    effect: 'Answers a `query`, or any other message that carried this `request`.',
   }),
   subscribe: withNode({
     fields: { subscription: f.name, filter: f.jsonObject },
     example: { subscription: 's1', filter: { types: ['proposal'], space } },
     effect:
-      'From then on each message that matches comes as `event`. `{ "topic": "events" }` brings what happens in the node, `{ "topic": "graph", "space": "…" }` changes of a memory.',
+      'Delivers each later message that matches the filter as an `event`. Use `{ "topic": "events" }` for the node’s events, and `{ "topic": "graph", "space": "…" }` for changes to a knowledge graph.',
   }),
   unsubscribe: withNode({
     fields: { subscription: f.name },
@@ -45,6 +45,6 @@ export const lookingTypes = {
     fields: { subscription: f.name, event: f.jsonObject },
     example: { subscription: 's1', event: { kind: 'message' } },
     effect:
-      'From the node. Unasked come `space:<id>` when the members of an own space change, `unheard:<id>` when a message found nobody, and `decision:<id>` when a vote was taken or a decision ended.',
+      'Sent by the node. Three kinds arrive without a subscription: `space:<id>` when the members of one of your spaces change, `unheard:<id>` when a message had no recipient, and `decision:<id>` when a vote was accepted or a decision ended.',
   }),
 };

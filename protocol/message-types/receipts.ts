@@ -18,7 +18,7 @@ export const receiptTypes = {
     },
     example: { level: 'delivered', ids: [heard], receiver: did },
     effect:
-      'From the node: how far a message came (see below). From an agent that joined with `acknowledge: true`: `delivered` or `processed`.',
+      'From the node, it reports the delivery status of messages (see "Delivery receipts"). An agent that joined with `acknowledge: true` sends it with the level `delivered` or `processed`.',
   }),
   error: withNode({
     fields: {
@@ -30,7 +30,8 @@ export const receiptTypes = {
       facts: f.jsonObject.optional(),
     },
     example: { code: 'AMP-1005', message: 'The field must be a text.', path: 'type', about: heard },
-    effect: 'From the node: what was wrong, where, and in `about` with which message.',
+    effect:
+      'Sent by the node. `message` says what was wrong, `path` names the field, and `about` identifies the message.',
   }),
   ping: withNode({
     fields: { nonce: f.line.optional() },

@@ -7,12 +7,12 @@ export const slotTypes = {
     fields: slotBodies.slot,
     example: { request: 'call-1', endpoint: 'http://127.0.0.1:11434/v1', priority: 'normal' },
     effect:
-      'Wait for your turn at a model server: the `event` `granted` comes under `slot:<request>`. Then call it.',
+      'Requests a turn at an LLM server. Call the server after the `event` `granted` arrives under `slot:<request>`.',
   }),
   slot_end: withNode({
     fields: slotBodies.slot_end,
     example: { request: 'call-1', usage: { model: 'qwen3', tokens: 812, cost: 0, isFailed: false } },
     effect:
-      'The slot goes to the next agent, as it does when your connection ends. `usage` enters metrics and events.',
+      'Releases the slot for the next agent. Closing the connection also releases it. The node adds `usage` to its metrics and events.',
   }),
 };

@@ -21,22 +21,22 @@ export const meetingTypes = {
     },
     example: { to: did, space, goal: 'Plan the summer party' },
     effect:
-      'Asks one agent into a space; an unknown `space` (a new UUID version 7) is made, owned by the sender. The answer is `accept`. `reader: true` lets it read along.',
+      'Invites one agent to a space. If `space` is a new UUID version 7, the space is created and the sender owns it. The invited agent answers with `accept`. `reader: true` grants read-only access.',
   }),
   accept: betweenAgents({
     fields: { invitation: f.messageId, ...inFull(coalitionBodies.accept) },
     example: { to: did, space, invitation: heard },
     effect:
-      'To who invited, with the `space` of the invitation. Its node makes the agent a member, who is then shown what was said.',
+      'Accepts an invitation. Send it to the inviter, with the invitation’s `space`. The inviter’s node adds the agent as a member, and the agent then receives the history of the space.',
   }),
   leave: betweenAgents({
     fields: { reason: f.line.optional() },
     example: { space },
-    effect: 'The agent is no longer a member. What it said stays.',
+    effect: 'Leaves a space. The agent’s earlier messages remain.',
   }),
   dissolve: betweenAgents({
     fields: { reason: f.line, outcome: f.jsonObject.optional() },
     example: { space, reason: 'done' },
-    effect: 'From an owner: the space is closed, and nobody speaks in it again.',
+    effect: 'For owners: closes the space. No member can post to it afterwards.',
   }),
 };

@@ -29,7 +29,7 @@ export const workingTypes = {
       deadlineAt: at,
     },
     effect:
-      'The capable answer with `bid` or `refuse` until `deadlineAt`, which the caller watches itself. The caller makes up `task`, a UUID version 7. When nobody fits, the receipt is `dead` with the reason `no-match`. Without `to` nobody is woken.',
+      'A call for proposals (contract net). Matching agents answer with `bid` or `refuse` until `deadlineAt`, which the caller must enforce itself. The caller generates `task`, a UUID version 7. If no agent matches, the receipt is `dead` with the reason `no-match`. Without `to`, no agent is woken.',
   }),
   bid: betweenAgents({
     fields: {
@@ -43,12 +43,12 @@ export const workingTypes = {
     },
     example: { to: did, task, confidence: 0.9, cost: 0.02, timeMs: 4000 },
     effect:
-      'The caller sends whom it chooses an `award` with the content and `fencing` 1, one more for each later award of the task, and the others a `cancel`. `cost` is in the currency that the mesh agrees on.',
+      'Bids for a task. The caller sends the winner an `award` with the content, and the other bidders a `cancel`. `fencing` is 1 in the first award of a task and increases by one with each later award. `cost` is in the currency that the mesh has agreed on.',
   }),
   refuse: betweenAgents({
     fields: { task: f.messageId, reason: f.line },
     example: { to: did, task, reason: 'busy until noon' },
-    effect: 'The caller does not wait for this agent.',
+    effect: 'Declines to bid, so that the caller does not wait for this agent.',
   }),
   award: betweenAgents({
     fields: {
@@ -60,22 +60,22 @@ export const workingTypes = {
     },
     example: { to: did, ...fenced, content: 'one two three' },
     effect:
-      'The receiver works, and answers with `result`, `failure` or `decline`. It repeats `task` and `fencing` as they came.',
+      'Assigns a task. The worker answers with `result`, `failure` or `decline`, and repeats `task` and `fencing` unchanged.',
   }),
   decline: betweenAgents({
     fields: { ...fencedFields, reason: f.line },
     example: { to: did, ...fenced, reason: 'the file is no table' },
-    effect: 'The asker gives the task to somebody else.',
+    effect: 'Rejects an award. The requester gives the task to another agent.',
   }),
   progress: betweenAgents({
     fields: { ...fencedFields, share: f.share.optional(), content: f.content.optional() },
     example: { to: did, ...fenced, share: 0.4 },
-    effect: 'A sign of life for the asker. In a job it carries notes on the work as `content`.',
+    effect: 'A heartbeat for the requester. In a job, `content` carries notes on the work.',
   }),
   partial: betweenAgents({
     fields: { ...fencedFields, index: f.count, content: f.content, ...inFull(contractBodies.partial) },
     example: { to: did, ...fenced, index: 0, content: 'The first page' },
-    effect: 'A part of the answer before its end, numbered from 0.',
+    effect: 'Streams a part of the answer before the result. Parts are numbered from 0.',
   }),
   result: betweenAgents({
     fields: {
@@ -86,7 +86,8 @@ export const workingTypes = {
       ...inFull(contractBodies.result),
     },
     example: { to: did, ...fenced, content: { words: 3 } },
-    effect: 'Ends the task. A result with a lower `fencing` than the newest award is not taken.',
+    effect:
+      'Completes the task. A result whose `fencing` is lower than that of the newest award is rejected.',
   }),
   failure: betweenAgents({
     fields: {
@@ -96,13 +97,13 @@ export const workingTypes = {
       ...inFull(contractBodies.failure),
     },
     example: { to: did, ...fenced, reason: 'the model does not answer' },
-    effect: 'Ends the task; the asker hears the reason.',
+    effect: 'Ends the task as failed, and gives the requester the reason.',
   }),
   cancel: betweenAgents({
     fields: { task: f.messageId, reason: f.line.optional(), ...inFull(contractBodies.cancel) },
     example: { to: did, task, reason: 'done by another' },
     effect:
-      'The worker stops. No answer is expected. Sent to oneself with the id of an own `escalate` as `task`, it withdraws that question.',
+      'Tells the worker to stop. No answer is expected. To withdraw your own `escalate`, send `cancel` to yourself with that message’s id as `task`.',
   }),
   handoff: betweenAgents({
     fields: {
@@ -113,7 +114,7 @@ export const workingTypes = {
     },
     example: { to: did, task, content: 'Finish the translation' },
     effect:
-      'Asks another agent to go on with own work. It answers with `handoff_response`, and with a `result` when it is done.',
+      'Asks another agent to continue the sender’s task. That agent answers with `handoff_response`, and sends a `result` when it is done.',
   }),
   handoff_response: betweenAgents({
     fields: {
@@ -123,7 +124,7 @@ export const workingTypes = {
       ...inFull(handoffBodies.handoff_response),
     },
     example: { to: did, task, accepted: true },
-    effect: 'Takes the work over, or leaves it with the sender.',
+    effect: 'Accepts the handoff, or leaves the task with the sender.',
   }),
   queue: withNode({
     fields: {
@@ -139,12 +140,13 @@ export const workingTypes = {
     },
     example: { request: 'w1', do: 'add', queue: 'thumbnails', with: { tasks: [{ value: 'a.png' }] } },
     effect:
-      'Adds, claims or finishes tasks of a [queue](queues.md); `found` answers once a majority has stored it.',
+      'Adds, claims or finishes tasks of a [queue](queues.md). The node answers with `found` after a majority of the keepers has stored the request.',
   }),
   /** The requester's rating of a task, which its node signs as an outcome. */
   judge: withNode({
     fields: { task: f.messageId, agent: f.did, score: f.share, capability: f.name.optional() },
     example: { task, agent: did, score: 0.9 },
-    effect: 'How well an agent did a task that you awarded: it weighs in later searches.',
+    effect:
+      'Rates how well an agent did a task that you awarded. The rating affects that agent’s rank in later searches.',
   }),
 };

@@ -40,5 +40,5 @@ function renderErrors(): string {
   const rows = Object.entries(errorTable).map(
     ([code, { name, todo }]) => `| ${code} | ${name} | ${todo.replaceAll('|', '\\|')} |`,
   );
-  return `| code | name | what to do |\n|---|---|---|\n${rows.join('\n')}\n`;
+  return `| Code | Name | What to do |\n|---|---|---|\n${rows.join('\n')}\n`;
 }
