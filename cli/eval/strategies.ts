@@ -158,7 +158,9 @@ async function startTeam(
       await staff(rolesFor(one));
       const files = await Promise.all(checkAttachments(one.attach).map((file) => upload(asker, file)));
       const result = await ask(asker, { query: one.ask, files, ...options, firstOfferMs: 30_000 });
-      return { text: composeAnswer(result).text, end: result.end };
+      // Without the list of sources and the dissent, which may contain the expected words by themselves.
+      const parts = composeAnswer(result).parts.filter(({ isInAnswer }) => isInAnswer);
+      return { text: parts.map(({ text }) => text).join('\n\n'), end: result.end };
     },
     async stop() {
       await staff([]);
