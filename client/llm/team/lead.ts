@@ -2,6 +2,7 @@
  * What the lead does: plan, have the work done, settle conflicts by vote, and write one answer. Each step first looks
  * for its result in the space, so a member that takes over the lease repeats nothing that is finished.
  */
+import { compareText } from '../../../protocol/bytes.ts';
 import { fenceRule, oneLine } from '../../../protocol/fence.ts';
 import { listGivenUp } from '../../../protocol/job/coordination.ts';
 import { listOutdated } from '../../../protocol/job/outdated.ts';
@@ -277,6 +278,8 @@ async function answerByVote(member: Member, plan: TeamPlan, signal: AbortSignal)
       { author, evidence: { by: nameOf(member, author), text: textOf(content), claim: `${author}/${id}` } },
     ];
   });
+  // The order of the bids changes from job to job, and must not influence the voters.
+  answers.sort((a, b) => compareText(a.evidence.by, b.evidence.by));
   if (answers.length === 0) throw new Error([...failures.values()][0] ?? 'nobody answered');
   const { outcome } =
     teamOf(member).verdict ?? (await holdVote(member, pollAnswers(member, answers), signal));
