@@ -52,7 +52,7 @@ export function measureFullPeers(options: FullPeersOptions = {}): BenchPart {
   const largest = directoryRuns.at(-1)!;
   const isWhole = directoryCounts.at(-1) === 10_000 && seconds === 60;
   const minutes = largest.WholeCpuSeconds! / 60;
-  // Other sizes tell the trend; the goals are of 10,000 peers and 60 virtual seconds.
+  // Other sizes only show the trend. The targets apply to 10,000 peers and 60 virtual seconds.
   goals.push(
     ...[
       atMost('10,000 full peers, 60 virtual seconds: CPU minutes', round(minutes), 30),

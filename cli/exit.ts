@@ -25,7 +25,7 @@ export function exitCodeOf(error: unknown): number {
   return error.code.startsWith('AMP-15') || error.code === 'AMP-2601' ? exitCodes.usage : exitCodes.failure;
 }
 
-/** Tell people on stderr, or programs on stdout. */
+/** Prints an error: as text on stderr, or as JSON on stdout. */
 export function reportError(error: unknown, isJson: boolean): void {
   const message = error instanceof Error ? error.message : String(error);
   if (isJson && error instanceof AmpError)

@@ -21,7 +21,7 @@ export interface NodeChoice {
   readonly token?: string | undefined;
   /** Where the token is, unless it is given itself. */
   readonly tokenFile?: string | undefined;
-  /** A program reads the output, and is not told which node was taken. */
+  /** The output is for a program, so the notice about the chosen node is omitted. */
   readonly json?: boolean | undefined;
 }
 
@@ -75,7 +75,7 @@ export function nodesOfProject(running: readonly LocalNode[], here: string): rea
     const named = [...new Set([...near, ...running])].filter(({ mesh }) => mesh === near[0]!.mesh);
     return isOneMesh(named) ? named : named.filter((node) => near.includes(node));
   }
-  // A node of the first release does not say where it belongs.
+  // Nodes of the first release do not record their project folder.
   if (existsSync(join(here, 'ampmesh.yaml')) && running.every((node) => node.folder !== undefined))
     return fail(`The node of ${join(here, 'ampmesh.yaml')} does not run, only those of other projects.`);
   if (dirname(here) !== here) return nodesOfProject(running, dirname(here));

@@ -1,4 +1,4 @@
-/** Follow the event logs of nodes, as server-sent events, until told to stop. */
+/** Follows the event logs of nodes as server-sent events, until aborted. */
 import { once } from 'node:events';
 import type { NodeAccess } from '../node/local/local-nodes.ts';
 import { request } from '../node/local/node-client.ts';
@@ -27,7 +27,7 @@ export async function followEvents(node: NodeAccess, init: FollowEventsInit): Pr
         const data = part.split('\n').find((line) => line.startsWith('data: '));
         if (data !== undefined) init.onEvent(JSON.parse(data.slice(6)) as MeshEvent);
       }
-      // Nobody reads what was printed: read no more either, and the node keeps the rest on its disk.
+      // Backpressure: stop reading while stdout is full. The node keeps the remaining events on disk.
       if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain', { signal: init.signal });
     }
   } catch (error) {

@@ -1,4 +1,4 @@
-/** What messages said in full: event logs keep the beginning only, the nodes' threads and spaces all of it. */
+/** Fetches full message texts from the nodes' threads and spaces, because event logs store only an excerpt. */
 import { readableText } from '../client/index.ts';
 import type { NodeAccess } from '../node/local/local-nodes.ts';
 import { readView } from '../node/local/node-client.ts';

@@ -8,7 +8,7 @@ export interface NodeLog {
   readonly isForPeople: boolean;
   info(facts: object, message: string): void;
   fatal(facts: object, message: string): void;
-  /** One line for an event of the mesh; what agents said stays at debug. */
+  /** Logs one line for a mesh event. Agent messages are logged at debug level. */
   event(event: MeshEvent): void;
   setLevel(level: string): void;
 }
@@ -23,7 +23,7 @@ const quietKinds = new Set([
   'model-call',
   'outcome',
   'blob-fetched',
-  // Neighbours come and go as `peer-up` and `peer-down`; these say the same of their beacons.
+  // These duplicate `peer-up` and `peer-down`, based on beacons.
   'node-up',
   'node-down',
   'nodes-up',

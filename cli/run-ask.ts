@@ -61,9 +61,9 @@ export interface AskOutcome extends Delivery {
 }
 
 /**
- * Ask, wait for the end of the job and write down what came of it.
- * @throws AmpError AMP-1502 for files that cannot be sent, before anything is asked; AMP-1406 when nobody can help;
- * Error when the signal came before anybody took the job.
+ * Submits a request, waits for the job to end and writes its result.
+ * @throws AmpError AMP-1502 for files that cannot be sent, before the request is submitted; AMP-1406 when no agent can
+ * help; Error when the signal aborts before any agent took the job.
  */
 export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
   const attached = checkAttachments([...init.attach, ...(init.made ?? [])]);
@@ -129,7 +129,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
   }
 }
 
-/** Rejects when the signal comes while nobody has taken the job: there is nothing to wait for. */
+/** Rejects if the signal aborts before any agent has taken the job, because there is no partial result to wait for. */
 function endBefore(opened: Promise<void>, signal: AbortSignal | undefined): Promise<never> {
   return new Promise((_, reject) => {
     let isOpen = false;
@@ -159,7 +159,7 @@ function sayConnection(agent: Agent, attached: readonly AttachedFile[], timeline
   agent.on('error', (error) => timeline.say('asker', error.message));
 }
 
-/** Tell when one of them ends. */
+/** Adds a line to the timeline when a node stops responding. */
 function watchNodes(nodes: readonly NodeAccess[], signal: AbortSignal, timeline: Timeline): void {
   const onEnd = (node: NodeAccess): void => {
     if (!signal.aborted) timeline.say(node.name, 'does not answer any more');

@@ -25,7 +25,7 @@ class Shown {
 export type { Shown };
 export type Line = string | Shown;
 
-/** Where a wrapped line goes on: it looks like no line of its own. */
+/** Prefix of a wrapped line's continuation, so that it cannot be mistaken for a new line. */
 const goesOn = '    ↪ ';
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the colours that commands set themselves.
 const colours = /(\u001b\[[\d;]*m)/;

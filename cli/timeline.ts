@@ -14,7 +14,7 @@ export interface TimelineInit {
   readonly columns?: number | undefined;
   /** Only what belongs to this thread or space. */
   readonly isAboutJob?: (event: MeshEvent) => boolean;
-  /** All that a message said, to be shown below its line. */
+  /** Returns a message's full text, which is shown below its line. */
   readonly textOf?: (message: string) => string | undefined;
 }
 
@@ -148,7 +148,7 @@ export function createTimeline(init: TimelineInit): Timeline {
     if (text !== undefined && text !== '') init.write(block(text, `${' '.repeat(11)}│ `));
   }
 
-  /** Of what is said about the work: who holds the lease to coordinate, and what it closed. */
+  /** Shows status notes about coordination: who holds the lease, and which requirements it closed. */
   function showNote(event: MeshEvent, name: string): void {
     const said = String(event.excerpt ?? '');
     const space = String(event.space);

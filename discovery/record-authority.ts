@@ -10,7 +10,7 @@ export interface AuthorityContext {
   readonly keys: Pick<Keys, 'verify'>;
 }
 
-/** What a record says about who signed it. */
+/** The fields of a record that identify its signer. */
 export interface SignedBy {
   readonly agent: string;
   /** The node that the record names; an attachment to another node gives no right. Absent: any node. */

@@ -35,7 +35,7 @@ export interface AgentStanding {
   givenTo?(agent: Did): number;
   /** The searcher's last tasks at this agent all failed, a short while ago. */
   isBreakerOpen?(agent: Did): boolean;
-  /** Raw and calibrated, for agents that said how sure they are. */
+  /** An agent's stated confidence, raw and calibrated. `undefined` if it stated none. */
   confidenceOf(agent: Did, capability: string): { raw: number; calibrated: number } | undefined;
 }
 
@@ -67,7 +67,7 @@ export interface Searchable {
   loadOf(held: HeldRecord): number | undefined;
 }
 
-/** Search every skill of the query. A query that asks for nothing answers with no skills and says so. */
+/** Searches for each skill of the query. An empty query returns no skills, with a reason. */
 export function searchRecords(
   searchable: Searchable,
   request: SearchRequest,

@@ -1,10 +1,10 @@
 /**
- * A node in a program of one's own, and what programs in Node need beside it.
+ * Runs a node inside a Node.js program, and provides Node-only helpers for agents.
  *
  * @example
- * const store = fromStore(openSqliteStore({ file: 'agent.sqlite' })); // what an agent must not forget
- * const similarity = createSimilarity();
- * similarity('book a flight', 'Finds cheap airfares'); // 0 to 1
+ *   const store = fromStore(openSqliteStore({ file: 'agent.sqlite' })); // durable agent state
+ *   const similarity = createSimilarity();
+ *   similarity('book a flight', 'Finds cheap airfares'); // 0 to 1
  */
 export { createSimilarity } from '../discovery/embed/index.ts';
 export { openSynonyms } from './adapters/embedders/open-synonyms.ts';

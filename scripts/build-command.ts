@@ -9,7 +9,7 @@ import { bundlePage } from '../web/bundle-page.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
-/** What is started as a process or worker of its own. */
+/** Entry points that run as separate processes or workers. */
 const programs = [
   'cli/main.ts',
   'cli/demo/byzantine-node.ts',

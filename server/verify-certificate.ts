@@ -23,7 +23,7 @@ export type VerifiedCertificate =
   | { readonly type: 'result'; readonly text: string }
   | { readonly type: 'ballots'; readonly ballots: BallotCertificate; readonly text: string };
 
-/** Verify the JSON text of a certificate file. `text` of the answer says in a few lines what it proves. */
+/** Verifies the JSON text of a certificate file. The result's `text` summarises what the certificate proves. */
 export function verifyCertificateFile(
   json: string,
   keys: Pick<Keys, 'verify' | 'hash'>,
@@ -137,7 +137,7 @@ function describeBallots({ decision, ballots, equivocations, outcome }: BallotCe
   ]);
 }
 
-/** What a certificate quotes stays in its line, so that it cannot write a verdict of its own. */
+/** Keeps each quoted value on one line, so that a certificate cannot forge a verdict line. */
 export function inLines(lines: readonly string[]): string {
   return lines.map((line) => printableLine(line, lineCharsMax)).join('\n');
 }

@@ -45,7 +45,7 @@ async function runFor(
   const line = JSON.stringify({ id, from, text, content, files, out, deadlineAt, isResumed, revise, known });
   const printed = await runCommand(command, { line, signal, out, outName: 'the folder `out`' }).catch(
     (error: unknown) => {
-      // The code by which test suites say "skipped".
+      // Exit code 77 conventionally means "skipped".
       throw error instanceof Error && /^it ended with exit code 77\b/.test(error.message)
         ? new Error(notItsDomain)
         : error;

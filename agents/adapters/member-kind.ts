@@ -87,7 +87,7 @@ async function doTask(worker: OutsideWorker, work: Work, seat: AgentSeat): Promi
     if (attachments.length === 0) return content;
     work.note({ attachments });
     const said = content || `Made ${attachments.map(({ name }) => name).join(', ')}.`;
-    // The result of work that was bid for has no attachments of its own.
+    // The result of a contract-net task has no attachments field, so the files go into its content.
     if (work.skills.length === 0) return said;
     return { ...(typeof said === 'string' ? { text: said } : said), files: attachments };
   } catch (error) {

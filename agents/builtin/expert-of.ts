@@ -19,7 +19,7 @@ import type { Concern, Similarity, WorkedPart, WorkInput, WorkModule } from './w
 
 export interface ModuleExpertInit {
   readonly similarity: Similarity;
-  /** Looks into files whose names do not tell what they are. @default judges by name alone */
+  /** Inspects the contents of files whose names do not reveal their type. @default judges by name alone */
   readonly look?: Look;
   /** Times the module's declared `workMs`; 0 works as fast as it computes. @default 1 */
   readonly pace?: number;
@@ -141,7 +141,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     const made = module.work(await inputOf(situation, memory, ground.used));
     const fingerprint = fingerprintOf(made);
     const mine = mineOf(situation);
-    // What was to be said and did not get through is said again.
+    // Publish the contribution again if the earlier attempt did not reach the space.
     const wasSaid = fingerprint === memory.said.fingerprint && mine?.id !== memory.said.instead;
     if (wasSaid && mine?.meets.includes(module.kind) === true) {
       if (!knowsAll(situation, mine, ground.used))
@@ -335,7 +335,7 @@ async function judge(module: WorkModule, intent: Intent, init: ModuleExpertInit)
   };
 }
 
-/** An open concern that says the same about the same contribution. */
+/** Whether an open concern with the same text already exists about the same contribution. */
 function wasRaised(concern: Concern, { view }: Situation): boolean {
   return view.concerns.some(
     (one) =>

@@ -73,7 +73,7 @@ async function readAttachment(
   const { name, mediaType, sha256 } = file;
   const isLarge = file.bytes > tableBytesMax || /\.parquet$/i.test(name);
   if (!isLarge) return { name, mediaType, bytes: await situation.read(file) };
-  // The question may say how the table is meant.
+  // The goal is part of the key, because the question may contain format hints.
   const key = `${sha256} ${situation.view.goal}`;
   const attachment = large.get(key) ?? readLarge(file, situation);
   large.set(key, attachment);

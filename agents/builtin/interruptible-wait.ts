@@ -18,7 +18,7 @@ export function think(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** True when somebody said something in a space within `ms`, false when all stayed quiet. */
+/** Resolves to true if a space message arrives within `ms`, and to false otherwise. */
 export function awaitNews(situation: Pick<Situation, 'agent' | 'signal'>, ms: number): Promise<boolean> {
   const news = Promise.withResolvers<boolean>();
   const ending = situation.agent.on('message', (message) => {

@@ -8,7 +8,7 @@ import { markdownCharsMax } from './work/work.ts';
 /** Files carried along (a message holds 64). */
 const filesMax = 60;
 
-/** The parts as they stand, the one that answers the question first, each with its author, and by name what nobody made. */
+/** Concatenates the current parts with their authors, most relevant first, and lists the unmet requirements. */
 export function bringTogether(made: readonly Contribution[], view: JobView): Action {
   const parts = rankParts(view.goal, made, []).map(({ part }) => part);
   const missing = view.requirements.filter((one) => one.state === 'open').map((one) => one.id);

@@ -104,7 +104,10 @@ export function createDomainSimilarity(): Similarity {
   return (left, right) => Math.max(byLexicon(left, right), byTable(left, right));
 }
 
-/** The whole program of an example agent: start, say so in one line of JSON, end on a signal or when no node is left. */
+/**
+ * The main function of an example agent. Starts it, prints one line of JSON, and exits on a signal or when no node is
+ * left.
+ */
 export async function runAgents(...modules: readonly WorkModule[]): Promise<void> {
   const { values } = parseArgs({
     allowPositionals: true,

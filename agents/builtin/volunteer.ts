@@ -22,7 +22,7 @@ export function fitnessOf(
   { view }: Pick<Situation, 'view'>,
   similarity: Similarity,
 ): number | undefined {
-  // Its own part it makes anyhow.
+  // The agent contributes this kind anyway, so it need not volunteer.
   if (open.kind === 'gap' && open.id === module.kind) return undefined;
   if (open.kind === 'concern' && doubtedOf(open.concern, module, view.contributions) !== undefined)
     return sameDomainFitness;
@@ -47,7 +47,7 @@ export async function takeOpenWork(
   if (open.kind === 'gap') {
     const made = module.work({ ...input, intent: `${open.requirement.text}. ${input.intent}` });
     if (made.data.answered === false) return [];
-    // Under a kind of its own: it is not what this agent usually makes.
+    // Use the gap's id as the kind, because this is not the agent's usual output.
     const body = await sayContribution({ ...made, kind: open.id }, keep);
     return [{ ...body, type: 'proposal', meets: [open.id], references }];
   }

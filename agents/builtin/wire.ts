@@ -34,7 +34,7 @@ export async function sayContribution(
   };
 }
 
-/** The kind that a contribution says it is; its text is nobody's kind. */
+/** The `kind` field of a contribution. Empty for plain text. */
 export function kindOf(contribution: Pick<JobContribution, 'content'>): string {
   return typeof contribution.content === 'string' ? '' : String(contribution.content.kind ?? '');
 }

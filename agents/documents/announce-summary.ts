@@ -14,7 +14,7 @@ import { sampleSize, summarise } from './summarise.ts';
 export const summaryKinds = ['words', 'vectors', 'none'] as const;
 export type SummaryKind = (typeof summaryKinds)[number];
 
-/** Enough of a passage to tell its topic. */
+/** Characters of a passage that are enough to identify its topic. */
 const wordVectorChars = 500;
 /** Names of the records that nodes hold. */
 const announcedBucket = 'documents-announced';

@@ -8,7 +8,7 @@ export function createShareKind(name: string, knowledge: Knowledge): AgentKind {
   return {
     name,
     capabilities: [],
-    // It hears every request, since its documents decide whether it can help.
+    // Receive every request, because only a search of the documents shows whether the agent can help.
     threshold: 0,
     serve(seat) {
       const { source, stop } = serveFolder(seat, knowledge);

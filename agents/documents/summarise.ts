@@ -36,7 +36,7 @@ export async function summarise(passages: readonly Sampled[]): Promise<readonly 
     centroids = clusters.map((members) => sumDirection(members.map((at) => points[at]!)));
     await yieldTurn();
   }
-  // Numbers and codes are the most sensitive words, and say least about a topic.
+  // Omit numbers and codes: they are the most sensitive terms and the least informative about a topic.
   const terms = passages.map(({ text }) =>
     [...listTerms(text)]
       .filter(([term, weight]) => weight >= 0.5 && /^\D{3,24}$/.test(term))

@@ -7,7 +7,7 @@ import type { Agent, AgentStore, CapabilityAnnouncement } from '../../client/con
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 
 export interface AgentKind {
-  /** Agents are called `<name>-<number>`, unless `--name` says otherwise. */
+  /** Agents are named `<name>-<number>`, unless `--name` overrides it. */
   readonly name: string;
   readonly capabilities: readonly CapabilityAnnouncement[];
   /** Least similarity at which a broadcast wakes the agent. @default the node's */

@@ -1,4 +1,4 @@
-/** Agents of one behaviour on real nodes, from joining until they are told to stop. */
+/** Runs agents with one behaviour on real nodes until they are stopped. */
 import { type RunningBehaviour, runBehaviour } from '../../client/connection/index.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import type { BehaviourFactory, Heard, Said } from '../../protocol/behaviour.ts';

@@ -1,4 +1,4 @@
-/** Agents of one kind on real nodes, from joining until they are told to stop. */
+/** Runs agents of one kind on real nodes until they are stopped. */
 import { connectAgent, fromStore } from '../../client/connection/index.ts';
 import { followAddress, type NodeAccess } from '../../node/local/local-nodes.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';

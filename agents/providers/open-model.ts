@@ -10,7 +10,7 @@ import { suggest } from '../../protocol/suggest.ts';
 import { type ModelChoice, providerUrls } from '../yaml/agent-fields.ts';
 import { watchContextWindow } from './context-window.ts';
 
-/** What a server says about a refusal, in one line of the author's terminal. */
+/** Maximum length of a server's error message, so that it fits on one terminal line. */
 const reasonLengthMax = 300;
 /** Timeout for the server's first response, ms. It is generous because the machine may be busy. */
 const greetingMs = 30_000;
@@ -252,7 +252,7 @@ export async function findTrouble(
   if (provider !== 'openai') return undefined;
   const askedAtMs = Date.now();
   const served = await listServedModels(url, key, headers);
-  // Connecting alone gives up after ten seconds; a closed port says so at once.
+  // A connection attempt times out after ten seconds, whereas a closed port fails at once.
   if (served === undefined && Date.now() - askedAtMs >= 10_000)
     return `the model server at ${url} did not answer in time: it, or this machine, may be busy.`;
   if (served === undefined)

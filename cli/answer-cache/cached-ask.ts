@@ -17,7 +17,7 @@ import { openAnswerFiles } from './answer-files.ts';
 
 export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared' | 'ageMsMax'>;
 
-/** Only a job's asker may rate it, and each `ampmesh ask` has a key of its own: so the key is kept. */
+/** Only a job's requester may rate it, and each `ampmesh ask` uses a new key, so the key is stored with the job. */
 export interface AskedJob {
   readonly mesh: string;
   readonly key: string;

@@ -1,4 +1,4 @@
-/** `answer.md`: the answer, then what stayed open, who contributed what, and what else was said. */
+/** `answer.md`: the answer, then open issues, each agent's contribution, and the remaining parts. */
 import {
   type AnswerPart,
   type JobAnswer,
@@ -42,7 +42,7 @@ export function writeAnswerPage(
 }
 
 function describePart(result: JobResult, part: AnswerPart, files: readonly string[]): string {
-  // Who looked at its form only has not said that it is good.
+  // List only real reviewers. A form-only check is not an approval.
   const reviewers = part.contribution.judgedBy.flatMap((did) => result.names.get(did) ?? []);
   const facts = [
     ...(reviewers.length === 0 ? [] : [`accepted by ${[...new Set(reviewers)].join(', ')}`]),

@@ -21,7 +21,7 @@ export function parseBudget(said: string): Spending {
   return Object.fromEntries(limits);
 }
 
-/** A line like "Spent: 9 calls, 4,100 tokens (writer 7 calls, …)"; none when no agent said that it spent something. */
+/** A line like "Spent: 9 calls, 4,100 tokens (writer 7 calls, …)". Empty if no agent reported usage. */
 export function describeSpending({ spent, names }: Pick<JobResult, 'spent' | 'names'>): readonly string[] {
   const spenders = spent?.by.filter((one) => describeAmounts(one) !== '') ?? [];
   if (spent === undefined || spenders.length === 0) return [];

@@ -3,20 +3,20 @@ import { lstat, mkdir, readFile, rename } from 'node:fs/promises';
 import { dirname, isAbsolute, join, normalize } from 'node:path';
 import * as z from 'zod';
 
-/** What `job.json` says of itself; one of an older release does not list its files. */
+/** The fields read from `job.json`. Older releases do not list the written files. */
 const jobFile = z.object({
   job: z.string(),
   intent: z.string(),
   written: z.array(z.string()).optional(),
 });
 
-/** Move an earlier result to `earlier/<when it was written>`; the answer says where it is, if there was one. */
+/** Moves an earlier result to `earlier/<its timestamp>`. Returns the new location, or `undefined` if there was none. */
 export async function keepEarlier(out: string): Promise<string | undefined> {
   const summary = join(out, 'job.json');
   const info = await lstat(summary).catch(ignoreMissing);
   if (info === undefined || !info.isFile()) return undefined;
   const job = readJob(await readFile(summary, 'utf8'));
-  // Somebody's own file of that name.
+  // The file is the user's and not an ampmesh result.
   if (job === undefined) return undefined;
   const name = info.mtime.toISOString().slice(0, 19).replaceAll(':', '.');
   const folder = await makeFolder(join(out, 'earlier', name));

@@ -34,7 +34,7 @@ function decode(path: string): string {
   try {
     return decodeURI(path);
   } catch (error) {
-    // A name may hold a percent sign of its own.
+    // A file name may contain a literal percent sign.
     if (error instanceof URIError) return path;
     throw error;
   }

@@ -33,7 +33,7 @@ export function askSpace(
   });
 }
 
-/** The end of an id tells entities apart; the whole is in `--json`. */
+/** Shortens an entity id to its distinguishing end. `--json` has the full id. */
 export function shortEntity(id: unknown): string {
   const [author = '', ...rest] = String(id).split('/');
   return `${author.slice(-6)}/${rest.join('/').slice(-13)}`;

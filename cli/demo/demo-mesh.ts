@@ -38,7 +38,7 @@ export interface DemoMeshInit {
   /** Example agents to start along with the nodes, in one process: they load while the first node does. */
   readonly agents?: readonly string[];
   readonly onNode?: (name: string) => void;
-  /** A process ended although nobody asked it to. */
+  /** Called when a process exits unexpectedly. */
   readonly onEnd?: (name: string) => void;
   /** Another program than `ampmesh node` for the node with this number, from 1. */
   readonly programOf?: (number: number) => string | undefined;
@@ -56,7 +56,7 @@ const manyAgents = fileURLToPath(
 );
 /** As the first line of `ampmesh.js` has it: V8 takes these only when a process starts. */
 const nodeFlags = ['--max-semi-space-size=4', '--v8-pool-size=1'];
-/** A machine that is busy with other things may take minutes; whoever hangs longer will not come up. */
+/** Startup can take minutes on a busy machine. A process that takes longer than this is considered hung. */
 const startTimeoutMs = 300_000;
 
 export async function startDemoMesh(init: DemoMeshInit): Promise<DemoMesh> {
@@ -71,7 +71,7 @@ export async function startDemoMesh(init: DemoMeshInit): Promise<DemoMesh> {
     });
   };
 
-  /** They load at once, and join when they are told where the nodes are. */
+  /** Starts the agents' process at once. The agents join when they receive the node addresses on stdin. */
   function loadAgents(names: readonly string[]): LoadedAgents {
     const child = spawn(process.execPath, [manyAgents, '--quiet', '--pace', String(init.pace), ...names], {
       stdio: ['pipe', 'pipe', 'pipe'],
@@ -185,7 +185,7 @@ function readReady(line: string): Ready | undefined {
   return entry.msg === 'ready' ? entry : undefined;
 }
 
-/** The first line that says what is awaited; what the process printed is in the error when it ends before. */
+/** Resolves with the first line that `read` accepts. If the process exits first, the error includes its output. */
 function firstLine<T>(
   name: string,
   child: ChildProcess,

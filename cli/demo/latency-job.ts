@@ -111,7 +111,7 @@ export async function startLatencyJob({ folder, say }: LatencyJobInit): Promise<
       monitoring.hear((fact) => {
         facts.push(fact);
         say(describeFact(fact));
-        // A person and whoever kills look on; neither is part of the team.
+        // The demo kills the worker from outside; it is not a team member.
         if (fact.stage === 'awarded' && fact.fencing === 1)
           kill(agents.get(fact.to as IncidentRole)!.process, `the ${fact.to} agent, at work`);
         onFact(fact);

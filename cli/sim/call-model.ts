@@ -5,7 +5,7 @@ import { readModelKey } from '../../agents/yaml/read-agent-file.ts';
 import type { Model } from '../../client/llm/index.ts';
 import type { CallModel } from '../../sim/llm/index.ts';
 
-/** As in an agent's file, where nothing else is said. */
+/** The same defaults as in an agent file. */
 const silence = 120;
 const window = 8_192;
 

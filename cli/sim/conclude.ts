@@ -1,4 +1,4 @@
-/** What `ampmesh sim` says at the end of an experiment: figures, thresholds, and how to look at what went wrong. */
+/** The summary that `ampmesh sim` prints after an experiment: metrics, thresholds, and how to inspect failures. */
 
 import { join } from 'node:path';
 import { answerStudyQuestion } from '../../sim/scenario/answer.ts';
@@ -19,7 +19,7 @@ import {
 import { exitCodes } from '../exit.ts';
 import { block, json, note, print, shellWord } from '../screen.ts';
 
-/** Of many that went wrong, the first say enough. */
+/** Maximum number of failures shown. */
 const shownMax = 5;
 
 /** A failed threshold names its seeds and how to look at one. */

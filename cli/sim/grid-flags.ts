@@ -3,7 +3,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { ScenarioFile } from '../../sim/scenario/scenario-file.ts';
 import { type Point, parseValues } from '../../sim/scenario/sweep.ts';
 
-/** For options that may be said again. */
+/** Collects the values of a repeatable option. */
 export function collect(value: string, previous: readonly string[]): readonly string[] {
   return [...previous, value];
 }

@@ -1,4 +1,4 @@
-/** A scenario with agents of one's own on real nodes of this machine: the same file, real time, real sockets. */
+/** Runs a scenario with user-written agents on real local nodes, in real time and over real sockets. */
 
 import { runBehaviourAgents } from '../../agents/host/run-agents.ts';
 import type { Behaviour, BehaviourContext, ThinkingContext } from '../../protocol/behaviour.ts';
@@ -48,7 +48,7 @@ export function checkLiveAgents(scenario: PeersScenario): string {
   return behaviour;
 }
 
-/** What the agents counted and measured in one run, which takes the time that the scenario says. */
+/** Runs the scenario once, for its full duration in real time, and returns the agents' counts and measurements. */
 export async function runLiveAgents(
   scenario: PeersScenario,
   { seed, service, progress, signal }: LiveAgentsInit,
@@ -61,7 +61,7 @@ export async function runLiveAgents(
   const mesh = await startLinkedMesh({ seed, nodeCount: peers, link: network });
   try {
     const totalMs = phases.bootMs + lastJoinMs + phases.runMs + phases.settleMs;
-    // Joining takes longer than in a simulation: nobody begins before all are there.
+    // Joining takes longer than in simulation, so no agent starts until all have joined.
     const begun = Promise.withResolvers<void>();
     const end = new AbortController();
     let missing = peers;

@@ -1,4 +1,7 @@
-/** `ampmesh sim run --live`: a scenario on real nodes, seed after seed; agents of one's own beside their simulation. */
+/**
+ * `ampmesh sim run --live`: runs a scenario on real nodes, one seed at a time. User-written agents are compared with
+ * their simulation.
+ */
 
 import { AmpError } from '../../protocol/errors.ts';
 import { SimModelService } from '../../sim/llm/index.ts';
@@ -40,7 +43,7 @@ export async function runLive(scenario: string, { point, seeds, isJson }: RunLiv
 
 type Figures = Readonly<Record<string, number>>;
 
-/** Agents of one's own on real nodes, then the same seeds simulated. */
+/** Runs user-written agents on real nodes, then simulates the same seeds. */
 async function runBoth(
   file: ScenarioFile,
   {

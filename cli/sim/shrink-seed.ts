@@ -49,7 +49,7 @@ export function shrinkSeed(
   return { failure: failureOf(settings)!.text, settings };
 }
 
-/** Keys that say how large a world is. */
+/** Settings that hold the size of a simulation. */
 const sizeKeys = ['peers', 'members'];
 
 function findFailure(

@@ -1,4 +1,4 @@
-/** A flow or its rules as YAML: each mistake is told with file, line and column. */
+/** Reads a workflow or its rules from YAML. Each error is reported with file, line and column. */
 import { statSync } from 'node:fs';
 import { readSaved } from '../../agents/yaml/read-agent-file.ts';
 import { FlowMistakes, flowNameForm, type WrittenFlow } from '../../client/workflow/index.ts';

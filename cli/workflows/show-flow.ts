@@ -35,7 +35,7 @@ export function describeFlowState({ end, questions, standing, task, entries }: F
   return `rests${standing.nextAt ? ` until ${showMoment(standing.nextAt)}` : ''}${left > 0 ? `; left to a person: ${left}` : ''}`;
 }
 
-/** Its flow's name, and the values that tell it from other runs. */
+/** The workflow's name and the input values that distinguish this run. */
 export function describeFlowRun({ task, order }: FlowShown): string {
   const values = Object.entries(order.set ?? {}).map(
     ([name, value]) => `${name}=${printableLine(outputText(value), 30)}`,

@@ -20,7 +20,7 @@ export async function describeEdit(agent: Agent, makers: readonly Maker[]): Prom
   if (makers.length === 0) return undefined;
   const now = await agent.listAgents(makers.map(({ did }) => did as Did));
   const editions = new Map(now.flatMap(readMaker).map(({ did, edition }) => [did, edition]));
-  // An older node tells no versions: there only the capabilities are compared.
+  // Older nodes report no agent versions, so only capabilities are compared for them.
   const edited = makers.find(({ did, edition }) => !edition.startsWith(editions.get(did) ?? ''));
   if (edited !== undefined) return `${edited.name} has been edited`;
   const away = makers.filter(({ did }) => !now.some((one) => one.did === did && one.isOnline));

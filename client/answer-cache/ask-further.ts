@@ -8,7 +8,10 @@ import type { RecallInit } from './find-earlier.ts';
 /** Number of agents tried after the first job, and their minimum similarity. It is small because a user is waiting. */
 const further = { countMax: 2, similarityMin: 0.1 } as const;
 
-/** `makers` answered a similar question. @throws AmpError what the first job threw, when nobody else answers. */
+/**
+ * `makers` are the agents that answered a similar question. @throws AmpError the first job's error, if no other agent
+ * answers.
+ */
 export async function askFurther(
   agent: Agent,
   init: RecallInit,

@@ -28,7 +28,7 @@ export interface RecalledResult extends JobResult {
   readonly remembered?: Remembered;
   /** Why an earlier answer was not taken, or why this one is not kept. */
   readonly notRemembered?: string;
-  /** What `onSimilar` was told. */
+  /** The answers that were passed to `onSimilar`. */
   readonly similar?: readonly SimilarAnswer[];
 }
 

@@ -24,7 +24,7 @@ export interface BeliefResult {
   readonly probability: number;
   /** The gap between the highest and lowest estimate. Estimates may settle without agreeing. */
   readonly spread: number;
-  /** Whether the last round moved nobody by 0.01 or more. */
+  /** Whether every agent's belief changed by less than 0.01 in the last round. */
   readonly isSettled: boolean;
   readonly rounds: readonly (readonly Opinion[])[];
   /** Agents that failed to answer and were not asked again. Their last estimate still counts. */

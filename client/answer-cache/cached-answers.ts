@@ -28,13 +28,13 @@ export interface Remembered {
   readonly restsOn: readonly GivenClaim[];
   /** Newer claims that may be relevant, but are not similar enough to the question to invalidate the answer. */
   readonly claimedSince?: readonly GivenClaim[];
-  /** The job that worked it out, when a detached job with an id of its own gives it again. */
+  /** The job that produced the answer, if a different detached job returns it again. */
   readonly job?: string;
   /** Its claim, when it is shared. */
   readonly entity?: string;
   /** The agent that shared the answer, if it is not from the requester's own store. */
   readonly sharedBy?: string;
-  /** What the sharer calls itself, and which agents it says made the answer. Neither is proven. */
+  /** The sharer's name and the answer's authors, as the sharer reports them. Neither is verified. */
   readonly sharerName?: string | undefined;
   readonly madeBy?: readonly string[];
 }

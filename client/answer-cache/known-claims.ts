@@ -11,7 +11,7 @@ import type { Known, Memory } from '../graph/index.ts';
 export interface GivenClaim {
   readonly id: string;
   readonly text: string;
-  /** `fact`, or `hypothesis`: somebody says so, and nobody has disputed it. */
+  /** `fact`, or `hypothesis` (claimed by an agent and not disputed). */
   readonly status: string;
 }
 

@@ -19,12 +19,12 @@ export interface JobFacts {
     readonly id: string;
     readonly text: string;
     readonly why: string;
-    /** What kept whoever had promised it. */
+    /** Why the agent that promised it did not deliver. */
     readonly reason?: string;
   }[];
   readonly openConcerns: readonly string[];
   readonly outdated: readonly string[];
-  /** Attached files that nobody could read. */
+  /** Attached files that no agent could read. */
   readonly unread?: readonly { readonly name: string }[];
   /** Why some agents could not offer, such as "writer: the model answered 500". */
   readonly troubles?: readonly string[];
@@ -33,17 +33,17 @@ export interface JobFacts {
 
 export interface AnswerPart {
   readonly contribution: Contribution;
-  /** Display name of who said it. */
+  /** The author's display name. */
   readonly by: string;
   readonly title: string;
   /** All of it as Markdown. */
   readonly text: string;
-  /** Whether the answer holds it; else it was left to whoever brought it together, or answers something else. */
+  /** Whether the answer includes this part. False if another part integrates it, or if it is off topic. */
   readonly isInAnswer: boolean;
 }
 
 export interface JobAnswer {
-  /** Markdown; empty when nobody contributed. */
+  /** Markdown. Empty if no agent contributed. */
   readonly text: string;
   /** Every contribution that stands, the most fitting first. */
   readonly parts: readonly AnswerPart[];
@@ -54,7 +54,7 @@ export interface JobAnswer {
 export interface ComposeInit {
   /** Where the reader finds the certificate of the team's vote. */
   readonly certificateLink?: string | undefined;
-  /** Change what a contribution says before it goes into the answer, links for example. */
+  /** Transforms a contribution's text, for example its links, before it goes into the answer. */
   readonly rewrite?: (text: string, contribution: Contribution) => string;
 }
 
@@ -147,7 +147,7 @@ function listFitting(ranked: readonly RankedPart[]): readonly Contribution[] {
   return ranked.filter(({ score }) => score >= best * fittingShare).map(({ part }) => part);
 }
 
-/** What another part says word for word already is not said again. */
+/** Drops parts whose text another part already contains verbatim. */
 function withoutRepeated(
   chosen: readonly Contribution[],
   texts: ReadonlyMap<string, string>,

@@ -9,12 +9,12 @@ type Fields = Readonly<Record<string, unknown>>;
 const listedMax = 100;
 const columnsMax = 12;
 const depthMax = 4;
-/** From this length on a string is a text of its own, not a value in a list. */
+/** Strings of at least this length are rendered as paragraphs and not as list values. */
 const longText = 160;
 const encodedBytes = /^(?:data:[^,]{1,99},)?[\w+/=-]{160}/;
-/** Under these names agents say in their own words what the rest bears out. */
+/** Fields that hold an agent's prose answer. Other fields are supporting data. */
 const proseKeys: readonly string[] = ['answer', 'text', 'summary'];
-/** What names a contribution rather than says something. */
+/** Fields that label a contribution and are not part of its content. */
 const naming = new Set(['kind', 'title', 'type']);
 
 export function readableTitle(content: string | Fields): string {
@@ -123,7 +123,7 @@ function cellOf(value: unknown): string {
   return escapeMarkdown(String(value));
 }
 
-/** Six significant digits, whole numbers whole: what a calculation left behind the seventh says nothing. */
+/** Formats a number with six significant digits, to hide floating-point noise. Integers are not rounded. */
 function figure(value: number): string {
   if (Number.isInteger(value)) return String(value);
   return String(Math.abs(value) >= 100_000 ? Math.round(value * 100) / 100 : Number(value.toPrecision(6)));

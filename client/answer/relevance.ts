@@ -4,7 +4,7 @@ import type { Did } from '../../protocol/brand.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import { readableText } from './readable.ts';
 
-/** What an offer says of how well its author fits the question. */
+/** The fields of an offer that indicate how well its author fits the question. */
 export interface OfferFacts {
   readonly agent: Did;
   readonly confidence: number;
@@ -29,10 +29,10 @@ const unofferedConfidence = 0.5;
 const base = 0.25;
 /** From here on an offer names one of the things that a question lists. Judgement. */
 const wishedMin = 0.3;
-/** Of a long text the beginning tells what it is about. */
+/** Characters of a long text that are used to score its relevance. */
 const charsRead = 20_000;
 
-/** The most fitting first; equals in the order in which they were said. */
+/** Ranks parts by relevance, best first. Ties keep their original order. */
 export function rankParts(
   goal: string,
   parts: readonly Contribution[],

@@ -323,7 +323,7 @@ export function toError(message: Record<string, unknown>): AmpError {
   });
 }
 
-/** A WebSocket does not say why its handshake failed, but an HTTPS request to the same port does. */
+/** A WebSocket does not report why its handshake failed, but an HTTPS request to the same port does. */
 function probeCertificate(socketUrl: string): Promise<AmpError | undefined> {
   const url = new URL('/livez', socketUrl.replace(/^ws/, 'http'));
   return fetch(url, { signal: AbortSignal.timeout(joinTimeoutMs) }).then(

@@ -22,7 +22,7 @@ export interface RunBehaviourInit extends Omit<AgentInit, 'key' | 'capabilities'
   readonly count?: (figure: string, amount: number) => void;
   /** Called when the behaviour sets a measurement. */
   readonly measure?: (figure: string, value: number) => void;
-  /** Default nobody. */
+  /** Defaults to no neighbours. */
   readonly neighbours?: () => readonly Did[];
   /** Observers of sent and received messages, excluding alarms. */
   readonly said?: (message: Said & { readonly id: string }) => void;
@@ -42,7 +42,7 @@ export interface RunningBehaviour {
 /** Longest delay that the platform's timers take, ms. */
 const timerMsMax = 2 ** 31 - 1;
 
-/** Attach an agent that does what the behaviour says. @throws AmpError AMP-1503 when no node answers, AMP-1202, AMP-1205 */
+/** Attaches an agent that runs the behaviour. @throws AmpError AMP-1503 when no node answers, AMP-1202, AMP-1205 */
 export async function runBehaviour(init: RunBehaviourInit): Promise<RunningBehaviour> {
   const { behaviour, index, agentCount } = init;
   const timers = new Set<ReturnType<typeof setTimeout>>();

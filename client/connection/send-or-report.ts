@@ -3,8 +3,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { Agent, Saying } from './agent-types.ts';
 
 /**
- * Send, and tell the agent's `error` listeners of a failure, naming task and message (AMP-1408 with `task`, `type`,
- * `to` and `reason`). False when it failed; never throws.
+ * Sends a message and reports a failure to the agent's `error` listeners (AMP-1408 with `task`, `type`, `to` and
+ * `reason`). Returns false on failure and never throws.
  */
 export async function sendOrReport(agent: Pick<Agent, 'send' | 'report'>, saying: Saying): Promise<boolean> {
   try {

@@ -96,7 +96,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   function step(input: DebateInput): void {
     const effects = machine.step(input);
     if (effects.some((effect) => effect.type === 'ignored')) return;
-    // On disk before anybody is asked for more, or told how it ended.
+    // Persist the input before any resulting message is sent.
     store?.save(debateBucket, `${id}/${String(inputCount).padStart(6, '0')}`, JSON.stringify(input));
     applyInput(input);
     for (const effect of effects) perform(effect);

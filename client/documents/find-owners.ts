@@ -8,7 +8,7 @@ export interface Owner {
   readonly agent: Did;
   /** Of the query and the nearest part of the owner's summary, 0 to 1. */
   readonly similarity: number;
-  /** False for an owner that announces no summary: only a search can tell what it has. */
+  /** False if the owner announces no summary, so only a search can reveal its contents. */
   readonly hasSummary: boolean;
 }
 

@@ -9,7 +9,7 @@ const mark = 'amp/1/search';
 export const queryCharsMax = 2_000;
 /** Searches that an owner has accepted and not yet answered. */
 const waitingMax = 64;
-/** Nobody waits longer for a reply, so the mailbox need not keep it. */
+/** No requester waits longer for a reply, so the mailbox need not store it longer. */
 const replyTtlMs = 60_000;
 
 const requestSchema = z.object({

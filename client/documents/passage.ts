@@ -1,4 +1,4 @@
-/** Passages of documents, and the index in which an agent keeps its own. */
+/** Document passages, and an agent's local passage index. */
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { oneLine } from '../../protocol/fence.ts';

@@ -10,7 +10,7 @@ import { type Passage, passagesMax, relevantScoreMin } from './passage.ts';
 export interface SearchInit {
   /** Passages to return, at most 50. @default 10 */
   readonly limit?: number | undefined;
-  /** Ask every owner, whatever its summary says. @default false */
+  /** Query every owner, regardless of its summary. @default false */
   readonly all?: boolean | undefined;
   /** How long to wait for each owner. @default 5,000 */
   readonly timeoutMs?: number | undefined;
@@ -38,7 +38,7 @@ const promising = { similarity: 0.28, shareOfBest: 0.8 };
 /** Without a passage of this score the search widens. */
 const goodScore = 0.48;
 const firstRoundMax = 8;
-/** Owners that one search contacts, unless it is told to ask all. */
+/** Maximum owners that one search contacts, unless `all` is set. */
 const askedMax = 64;
 
 /**

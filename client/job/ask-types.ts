@@ -69,7 +69,7 @@ export interface AskInit {
   /** Something beside the job itself failed: an invitation to a latecomer, a search for one. */
   readonly onProblem?: (problem: unknown) => void;
   readonly signal?: AbortSignal;
-  /** Neither joins an equal ask of somebody else, nor lets anybody join. @default false */
+  /** Disables request coalescing: this request neither joins an equal job nor can be joined. @default false */
   readonly isPrivate?: boolean;
   /** A watcher of the mesh reads along. @default unless the ask is private or for chosen agents */
   readonly isWatched?: boolean;
@@ -83,7 +83,7 @@ export interface JobResult {
   readonly openConcerns: readonly string[];
   /** Parts that rest on what was revised since; none in a job that was not cut short, unless an author fell silent. */
   readonly outdated: readonly string[];
-  /** Attached files that nobody who offered can read. */
+  /** Attached files that no offering agent can read. */
   readonly unread?: readonly FileReference[];
   /** Why some agents could not offer, such as "writer: the model answered 500". */
   readonly troubles?: readonly string[];
@@ -100,7 +100,7 @@ export interface JobResult {
   readonly spent?: JobSpending;
   /** No member used a tool, private memory or an earlier conversation, so the answer may be cached. */
   readonly isCacheable?: boolean;
-  /** Set when this asker read along in an equal job of somebody else. */
+  /** Set if this request was coalesced with another agent's equal job, which it followed as a reader. */
   readonly joined?: JoinedJob;
 }
 

@@ -65,8 +65,8 @@ export interface JobHooks {
 }
 
 /**
- * Run a job to its end; `undefined` when it gave way to an equal one.
- * @throws AmpError AMP-1406 when nobody offers.
+ * Runs a job to its end. Returns `undefined` if it yielded to an equal job.
+ * @throws AmpError AMP-1406 when no agent offers.
  */
 export async function runJob(
   agent: Agent,
@@ -131,7 +131,9 @@ export async function runJob(
       spent: budget.spent,
       spentOutside: budget.spentOutside,
     });
-    /** Somebody offered after the goal was stated: it is invited, and what it adds is added to the goal. */
+    /**
+     * Handles an offer that arrives after the goal was posted: invites the agent and adds its requirements to the goal.
+     */
     const takeLateOffer = async (offer: JobOffer): Promise<void> => {
       asked.add(offer.agent);
       if (!chooseOffers([...first, offer]).includes(offer) || isOutbid(offer, first)) return;
@@ -276,7 +278,7 @@ export function mergeRequirements(
   return [...merged.values()].slice(0, 64);
 }
 
-/** Who offered to meet what: the team waits for who promised, and for nobody else. */
+/** Maps each requirement to the agents that offered to meet it. The team waits only for these agents. */
 function providersOf(offers: readonly JobOffer[]): ReadonlyMap<string, readonly Did[]> {
   const providers = new Map<string, Did[]>();
   for (const { agent, provides } of offers)

@@ -134,7 +134,7 @@ export function createVolunteer(components: VolunteerComponents, init: Volunteer
     look();
   }
 
-  /** Ours is what the witnesses consented to and what is still open; the rest is somebody else's. */
+  /** Takes the work that this agent has claimed and that is still open. Releases the rest and retries it later. */
   function settle(open: readonly OpenWork[], held: ReadonlySet<string>): void {
     if (isStopped) return;
     const mine = open.filter((one) => held.has(one.id) && isStillOpen(one));

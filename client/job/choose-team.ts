@@ -149,7 +149,7 @@ export async function briefTeam(space: Space, brief: TeamBrief): Promise<void> {
   await space.post({ type: 'progress', task: space.id, fencing: 0, content: { team: { brief } } });
 }
 
-/** The user's earlier requests: a follow-up such as "Make it shorter" says nothing about the skills that it needs. */
+/** The user's earlier requests. A follow-up such as "Make it shorter" does not reveal the skills that it needs. */
 export function earlierRequests({ conversation = [] }: AskInit): string {
   const requests = conversation.filter(({ role }) => role === 'user').map(({ text }) => text);
   return requests.join(' ').slice(0, 800).toWellFormed();

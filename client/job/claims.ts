@@ -42,7 +42,9 @@ interface Waiting {
   readonly done: PromiseWithResolvers<ReadonlySet<string>>;
 }
 
-/** Every member runs this, with or without claims of its own: it is a witness of the others'. */
+/**
+ * Runs the claim protocol. Every member runs it, even without claims, because it witnesses the other members' claims.
+ */
 export function followClaims({ agent, space, onProblem }: ClaimsComponents): Claims {
   const self = agent.did;
   const waiting = new Map<string, Waiting>();
@@ -129,7 +131,7 @@ export function followClaims({ agent, space, onProblem }: ClaimsComponents): Cla
     if (message.to !== undefined || said === undefined) return;
     if (typeof released === 'string')
       return step({ type: 'release-heard', agent: from as Did, claim: released, about: said.about, atMs });
-    // The lease to coordinate and plain announcements exclude nobody.
+    // The coordinator lease and plain announcements are not exclusive.
     if (said.isClaim !== true || typeof said.forMs !== 'number' || !(said.forMs > 0)) return;
     const facts = {
       claim: message.id,

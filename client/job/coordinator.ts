@@ -36,7 +36,7 @@ const goneMs = 3_000;
  * slowly.
  */
 const slownessFactor = 10;
-/** How often whoever coordinates looks who is there, ms. */
+/** Interval at which the coordinator checks which members are online, in ms. */
 const presenceMs = 1_000;
 const agentsMax = 1_000;
 
@@ -103,7 +103,7 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
     const timeoutMs = goneMs + slownessFactor * answerMs;
     const away = [...awaySinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= timeoutMs);
     const gone = new Set(away.map(([did]) => did));
-    // The asker asked; it does not coordinate its own answer.
+    // The requester is never a candidate for coordinator.
     const members = space.members().filter((did) => did !== view.asker);
     return { view, self: agent.did, members, gone, nowMs };
   }
@@ -117,10 +117,10 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
     if (askedAtMs < presenceAtMs) return;
     const filter = { agents: [...space.members()] };
     const found = await agent.askNode({ type: 'query', what: 'agents', filter, limit: agentsMax });
-    // An agent is away since the first answer that says so, not since the question.
+    // Absence is measured from the first response that reports it, not from the query.
     const nowMs = Date.now();
     presenceAtMs = nowMs + presenceMs;
-    // One quick answer does not say that a busy machine has calmed down.
+    // Decay slowly, because one fast response does not show that the host is no longer busy.
     answerMs = Math.max(answerMs / 2, nowMs - askedAtMs);
     const all = found.items as readonly { readonly did: Did; readonly isOnline?: boolean }[];
     const there = new Set(all.filter((one) => one.isOnline === true).map((one) => one.did));

@@ -21,11 +21,16 @@ import { describeResult } from './watch-job.ts';
 
 /** Who reads along in one job; more ask by themselves. Judgement: so that a space stays one of direct sends. */
 const readersMax = 16;
-/** How long the first asker may take to say that one can join, ms: beyond it, it is gone. */
+/**
+ * How long the first requester may take to confirm that its job can be joined, in ms. After that it is presumed gone.
+ */
 const answerMs = 2_000;
-/** How long it may say nothing before its space comes, ms: it may still wait for offers, and says so at a third of it. */
+/**
+ * Idle timeout while waiting for the invitation to the space, in ms. A requester that still awaits offers sends a
+ * heartbeat every third of this.
+ */
 const spaceMs = 15_000;
-/** What was said before a reader came may arrive after the end is known, ms. */
+/** Grace period after the job ends, in ms, because earlier entries may reach a reader late. */
 const settleMs = 200;
 const settleMsMax = 3_000;
 /** A request is not run again with less than this time left, ms. */
@@ -53,9 +58,8 @@ const sharedAsks = new WeakMap<Agent, Map<string, SharedAsk>>();
 const ownJobs = new WeakMap<Agent, Map<string, OwnJob>>();
 
 /**
- * Run a job to its end, or share one that runs. Within one agent an ask that brings a `signal` of its own is not
- * merged.
- * @throws AmpError AMP-1406 when nobody offers.
+ * Runs a job to its end, or shares an equal running job. Within one agent, a request with a `signal` is not coalesced.
+ * @throws AmpError AMP-1406 when no agent offers.
  */
 export function ask(agent: Agent, init: AskInit): Promise<JobResult> {
   // An equal job that runs already may lack the privacy, review or agents that this ask wants.
@@ -89,7 +93,7 @@ export function ask(agent: Agent, init: AskInit): Promise<JobResult> {
   return shared.result;
 }
 
-/** Who asks late hears first what was said before. */
+/** Adds a caller to a running request and replays the earlier offers and the space to it. */
 function shareAsk(shared: SharedAsk, init: AskInit): Promise<JobResult> {
   for (const offer of shared.offers) init.onOffer?.(offer);
   if (shared.space !== undefined) init.onSpace?.(shared.space);
@@ -181,11 +185,11 @@ async function runOwn(
   } finally {
     clearInterval(waiting);
     own.delete(id);
-    // This job got no space: tell the askers that wanted to join it to ask by themselves.
+    // This job never got a space, so notify the waiting requesters that they must run the request themselves.
     if (job.space === undefined)
       for (const reader of job.readers)
         void answer(agent, id, reader, { equalAsk: 'over' }).catch(init.onProblem);
-    // So that nobody tries to join what is over.
+    // Cancel the broadcast, so that no requester tries to join a finished job.
     if (agent.isUp) await agent.send({ type: 'cancel', task: id, thread: id }).catch(init.onProblem);
   }
 }
@@ -206,7 +210,7 @@ function serveReaders(agent: Agent): Map<string, OwnJob> {
         ? admit(agent, asked.thread, job, asked.from)
         : answer(agent, asked.thread, asked.from, { equalAsk: 'over' })
     )
-      // The other side asks by itself when it hears nothing.
+      // If the reply is lost, the other requester times out and runs the request itself.
       .catch(() => undefined);
   });
   return own;
@@ -300,7 +304,7 @@ async function joinJob(
     let place: Awaited<typeof invited.promise>;
     for (let untilMs = 0; place === undefined; ) {
       const nextMs = Math.min(heardAtMs + spaceMs, endAtMs);
-      // Nothing was heard since: the first asker is gone, or its job is over.
+      // No heartbeat arrived: the first requester is gone, or its job is over.
       if (nextMs <= untilMs) return undefined;
       untilMs = nextMs;
       place = await within(invited.promise, untilMs - Date.now());
@@ -339,7 +343,7 @@ async function readToEnd(
   const done = Promise.withResolvers<ReadEnd>();
   let settled: ReturnType<typeof setTimeout> | undefined;
   let dissolvedAtMs: number | undefined;
-  /** The end may overtake what was said before it: the last word is looked at once all is quiet. */
+  /** The `dissolve` may overtake earlier entries, so the result is read only after a quiet period. */
   const look = (): void => {
     const dissolve = space.entries().findLast((entry) => entry.type === 'dissolve');
     if (dissolve === undefined && !space.isClosed) return;

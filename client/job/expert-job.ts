@@ -22,7 +22,7 @@ import { errorTextOf } from './retry.ts';
 
 /** Without a majority for so long, one's own work begins anyhow, ms. Judgement: several round trips of a wide network. */
 const ownWorkTimeoutMs = 400;
-/** At least this long between two looks at what nobody judged, ms. */
+/** Minimum interval between checks for unreviewed contributions, in ms. */
 const settleMs = 30;
 const reasonLengthMax = 500;
 /** Bringing parts together that takes longer is announced, ms: less than the quiet in which a job ends. Judgement. */
@@ -43,7 +43,7 @@ export interface JobRun {
   readonly provides: readonly (readonly string[])[];
   /** Something failed: for the agent's author. */
   readonly onTrouble: (trouble: string) => void;
-  /** What the invitation said of a job that was running already. */
+  /** The invitation's digest, if the job was already running. */
   readonly digest: ContextDigest | undefined;
   readonly onEnd: () => void;
 }
@@ -68,7 +68,7 @@ export function workOnJob(run: JobRun): () => void {
   const inbox = openInbox(agent, { ...init.inbox, space: space.id });
   let toldDropped = 0;
   inbox.onChange(() => {
-    // Told when it doubles, so that a flood of changes is no flood of notes.
+    // Report only when the count doubles, so that a flood of changes does not cause a flood of notes.
     if (inbox.droppedCount < Math.max(1, 2 * toldDropped)) return;
     toldDropped = inbox.droppedCount;
     note(`did not look at ${toldDropped} changes: others concern it more`);
@@ -79,7 +79,7 @@ export function workOnJob(run: JobRun): () => void {
     announce: (about, forMs) => sayOfWork({ intention: { about: [...about], forMs } }),
     onProblem,
   });
-  /** How often doing what nobody does failed. */
+  /** Failed attempts per item of unassigned work. */
   const failedTakes = new Map<string, number>();
   /** For each objection, the number of experts that had no answer to it. */
   const passed = new Map<string, number>();
@@ -96,7 +96,7 @@ export function workOnJob(run: JobRun): () => void {
     async integrate(parts) {
       const expert = experts.find((one, at) => one.integrate !== undefined && !loops[at]!.isOver);
       if (expert === undefined) return;
-      // The job would be complete without it: that it is still to come is said at once.
+      // Announce the pending integration, because the job would otherwise count as complete.
       const end = heartbeat.begin(() => [integrate], quickIntegrationMs);
       try {
         await post(await callOnce((now) => expert.integrate?.(parts, now) ?? []), expert);
@@ -165,7 +165,7 @@ export function workOnJob(run: JobRun): () => void {
     for (const loop of loops) loop.schedule();
   }
 
-  /** A newcomer acts once it has heard all that its invitation told of, never on half a job. */
+  /** Whether all entries listed in the invitation have arrived. A late joiner does not act on a partial log. */
   function catchUp(): boolean {
     if (isCaughtUp) return true;
     const known = new Set(space.entries().map((entry) => entry.id));
@@ -202,7 +202,7 @@ export function workOnJob(run: JobRun): () => void {
     }
   }
 
-  /** Ask an expert beside its own looks. */
+  /** Calls an expert once, outside its loop. */
   function callOnce<T>(call: (now: Situation) => T | Promise<T>): Promise<T> {
     return callExpert(call, { signal: job.signal, lookAgainIn: () => undefined });
   }
@@ -218,7 +218,7 @@ export function workOnJob(run: JobRun): () => void {
     return open.map((one) => one.id).filter((id) => run.provides[at]?.includes(id));
   }
 
-  /** Said once for each thing. */
+  /** Reports that this agent abandons these requirements, once per requirement. */
   async function giveUp(about: readonly string[], { text, isOutOfBudget }: StopReason): Promise<void> {
     const { gaveUps } = space.view();
     const told = new Set(gaveUps.filter((one) => one.agent === agent.did).flatMap((one) => one.about));
@@ -278,7 +278,7 @@ export function workOnJob(run: JobRun): () => void {
     };
   }
 
-  /** Said when it changed only. */
+  /** Reports what this agent is blocked on, if that has changed. */
   async function sayBlocked(about: readonly string[], on: readonly string[]): Promise<void> {
     const { blocked } = space.view();
     const known = blocked.find((one) => one.agent === agent.did && one.about.join(' ') === about.join(' '));
@@ -315,7 +315,7 @@ export function workOnJob(run: JobRun): () => void {
     try {
       const made = await makeOpen(open);
       const isChecked = init.volunteer?.isRedundancyChecked ?? true;
-      // Work may take longer than a claim lasts: it is said only by whoever holds one then.
+      // The claim may have expired during the work, so confirm it before publishing.
       if (isChecked && made.length > 0 && !(await claims.claim([open.id])).has(open.id))
         throw new Error(`another took ${open.id} over before it was done`);
       await post(made, fittest(open)?.expert);
@@ -366,7 +366,7 @@ export function workOnJob(run: JobRun): () => void {
     );
   }
 
-  /** What nobody judged and nobody is about to judge. */
+  /** Contributions that no member has reviewed or is reviewing. */
   function unreviewed(): readonly Contribution[] {
     const view = space.view();
     const underReview = new Set(
@@ -421,7 +421,7 @@ export function workOnJob(run: JobRun): () => void {
     }
   }
 
-  /** Another's standing contribution meets all that this one would: saying it again helps nobody. */
+  /** Whether other members' current contributions already meet every requirement that this action would meet. */
   function isTaken(action: Action): boolean {
     const isFirst = action.type === 'proposal' || action.type === 'build_on';
     if (!isFirst || action.meets === undefined || action.meets.length === 0) return false;
@@ -461,7 +461,7 @@ export function workOnJob(run: JobRun): () => void {
   return end;
 }
 
-/** The members without the asker: it asked, and does not coordinate its own answer. */
+/** The members without the requester, which never coordinates. */
 function teamOf(space: Space): readonly Did[] {
   const { asker } = space.view();
   return space.members().filter((did) => did !== asker);

@@ -58,7 +58,10 @@ export interface ExpertLoop {
 
 /** Changes that come together are looked at together. */
 const settleMs = 30;
-/** A review that takes longer is announced, so that nobody accepts meanwhile for want of a reviewer, ms. Judgement. */
+/**
+ * A review that takes longer than this (ms) is announced, so that no member accepts the contribution as unreviewed
+ * meanwhile.
+ */
 const quickReviewMs = 100;
 /** After so many failed reviews they are left to others. Judgement: one's own part needs the other tries. */
 const failedReviewsMax = 2;
@@ -136,7 +139,10 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
     pause = undefined;
   }
 
-  /** Pause, and say meanwhile that one is still at it; after the last try its part is given up by name. */
+  /**
+   * Backs off after a failure and sends heartbeats meanwhile. After the last attempt, reports the expert's part as
+   * abandoned.
+   */
   async function fail(error: unknown): Promise<void> {
     pause?.end();
     pause = undefined;
@@ -250,7 +256,7 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
     if (one.supersededBy !== undefined || one.author === self || one.fault !== undefined) return false;
     if (components.reviewed.has(one.id) || judged.has(one.id)) return false;
     const view = space.view();
-    // It has said what must change; it looks again once that was answered.
+    // After requesting a change, the expert reviews again only once the author has responded.
     return !isDoubtedBy(view, one.id, self) && countRounds(view, one.id, self) <= roundsMax;
   }
 
@@ -275,7 +281,10 @@ export function createExpertLoop(components: ExpertLoopComponents): ExpertLoop {
     return listOutdated(view).flatMap(({ contribution }) => (mine.has(contribution) ? [contribution] : []));
   }
 
-  /** Changes whenever there may be something new to say: what others are about to do is no news. */
+  /**
+   * A key that changes whenever the expert may have something new to contribute. Other members' intentions do not
+   * count.
+   */
   function describeState(): string {
     const { entryCount, intentions } = space.view();
     return `${entryCount - intentions.length} ${space.members().length}`;

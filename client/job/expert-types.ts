@@ -31,11 +31,14 @@ export interface Offer {
   readonly offer: string;
   /** Parts of the deliverable that this expert would make. */
   readonly provides: readonly Requirement[];
-  /** Parts that somebody else would have to make. */
+  /** Parts that the job needs from other agents. */
   readonly requires?: readonly Requirement[];
-  /** Attached files that it would work on; none when it needs none. Without it the asker is told nothing. */
+  /**
+   * The attached files that the agent would use; empty if it needs none. If omitted, the requester is not warned about
+   * unread files.
+   */
   readonly reads?: readonly FileReference[];
-  /** This part alone is the whole answer: nobody else needs to join. */
+  /** This part is the whole answer, so no other agent needs to join. */
   readonly suffices?: boolean;
   /** Of an LLM agent: it bids for a place in a team with a lead, instead of promising a part. */
   readonly bid?: OwnBid;
@@ -102,7 +105,7 @@ export interface Situation {
   keep(name: string, mediaType: string, bytes: Uint8Array): Promise<FileReference>;
 }
 
-/** An expert's place in one job, for an expert that schedules its own work. */
+/** An expert's handle on one job, for an expert that schedules its work itself. */
 export interface Seat {
   readonly agent: Agent;
   readonly space: Space;
@@ -139,7 +142,7 @@ export interface Expert {
   volunteers?(open: OpenWork, situation: Situation): number | undefined;
   /** Do what one volunteered for: fill the gap, or mediate in the concern. Asked of one volunteer only. */
   take?(open: OpenWork, situation: Situation): readonly Action[] | Promise<readonly Action[]>;
-  /** Bring these parts together, when nobody else did. Asked of whoever coordinates. */
+  /** Combines the parts if no member has done so. Called on the coordinator. */
   integrate?(
     parts: readonly Contribution[],
     situation: Situation,
@@ -163,7 +166,10 @@ export interface ExpertInit extends CallsInit {
    * @default a line on stderr, unless `onNote` is set
    */
   readonly onProblem?: (problem: string) => void;
-  /** How long a contribution may stand unreviewed before whoever has most context looks at it, ms. @default 400 */
+  /**
+   * How long a contribution may stay unreviewed before the member with the highest context score checks it, in ms.
+   * @default 400
+   */
   readonly reviewGraceMs?: number;
   /** How much of what happens is kept for the expert to take. */
   readonly inbox?: Omit<InboxInit, 'space'>;

@@ -38,7 +38,7 @@ export function runExpert(
 ): StopServing {
   const experts: readonly Expert[] = 'judge' in expert ? [expert] : expert;
   const jobs = new Map<string, () => void>();
-  /** When each ask was heard last, integer Unix ms; forgotten after `repeatedMs`, or when its team forms. */
+  /** When each request was last received, in Unix ms. Removed after `repeatedMs`, or when its team forms. */
   const heardAsks = new Map<string, { readonly atMs: number; readonly ask: string }>();
   const note = init.onNote ?? (() => undefined);
   const calls = createCalls(init);
@@ -197,7 +197,7 @@ function mergeOffers(offers: readonly (Offer | undefined)[]): Offer | undefined 
   };
 }
 
-/** What an invitation into a running job says of it. */
+/** The context digest in an invitation to a running job. */
 function digestOf(message: DeliveredOf<'invite'>): ContextDigest | undefined {
   const digest = message.context?.digest as ContextDigest | undefined;
   return Array.isArray(digest?.entries) ? digest : undefined;

@@ -18,7 +18,7 @@ export interface JobOffer {
   readonly offer: string;
   readonly provides: readonly Requirement[];
   readonly requires: readonly Requirement[];
-  /** Which attached files it is about, when it says so. */
+  /** The attached files that the offer covers, if it lists them. */
   readonly reads?: readonly string[] | undefined;
   /** It named no parts, as agents do that know no spaces: it gets its part as a task. */
   readonly isPlain?: boolean;
@@ -47,11 +47,11 @@ export interface GatherInit {
   readonly firstOfferMs?: number;
   readonly deadlineAtMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** An agent was started for this ask, and has not heard it. */
+  /** Resends the request for an agent that was started for it and missed the broadcast. */
   readonly askAgain?: () => void;
   readonly onOffer: (offer: JobOffer) => void;
   readonly onJudging?: (name: string, doing?: string) => void;
-  /** What judging cost an agent, as it says. */
+  /** Reports the usage that an agent declared for evaluating the request. */
   readonly onSpent: (agent: Did, spent: Spending) => void;
 }
 
@@ -64,21 +64,21 @@ export interface Offers {
   listTroubles(): readonly string[];
   /** Forgets a bid that was not shortlisted. */
   drop(agent: Did): void;
-  /** Whether somebody says that it is still judging. */
+  /** Whether any agent reports that it is still evaluating the request. */
   isAnybodyJudging(): boolean;
-  /** Whether the answer is to wait for somebody who is still judging, although others have offered. */
+  /** Whether the answer should wait for an agent that is still evaluating, although others have offered. */
   isAnybodyAwaited(): boolean;
   /**
-   * Resolves when it is time to bring those together who offered, if anybody did.
-   * @throws AmpError why the agent can hear of nobody any more
+   * Resolves when it is time to form the team from the offers, if there are any.
+   * @throws AmpError the reason why the agent can no longer receive offers
    */
   untilReady(): Promise<void>;
   stop(): void;
 }
 
-/** No agent says that it judges for longer than this without saying so again, ms. */
+/** Maximum time that one "still evaluating" notice is valid, in ms. */
 const judgingMsMax = 60_000;
-/** How long those who offered wait for others who say that they are judging, ms. Judgement: a few calls to a model. */
+/** How long to wait after an offer for agents that are still evaluating, in ms: enough for a few LLM calls. */
 const timeoutMs = 30_000;
 /** At most this share of the time that is left: those who offered have work to do. Judgement. */
 const waitShare = 0.25;
@@ -114,7 +114,7 @@ export function gatherOffers(agent: Agent, init: GatherInit): Offers {
     wake();
   }
 
-  /** `{ judging: { forMs } }`; 0 says that there will be no offer, and perhaps why. */
+  /** Handles `{ judging: { forMs } }`. `forMs: 0` means that no offer will come, optionally with a reason. */
   function hearJudging(from: Did, { content }: DeliveredOf<'progress'>): void {
     const said =
       typeof content === 'object' ? (content.judging as Record<string, unknown> | undefined) : undefined;
@@ -166,14 +166,14 @@ export function gatherOffers(agent: Agent, init: GatherInit): Offers {
     return isWhole() ? 0 : fromMs + Math.min(timeoutMs, (init.deadlineAtMs - fromMs) * waitShare);
   }
 
-  /** When to go on, if nothing more is heard, integer Unix ms. */
+  /** When to proceed if no further message arrives, in Unix ms. */
   function readyAtMs(): number {
     const judgedAtMs = Math.max(0, ...judging.values());
     if (firstAtMs === undefined) return Math.max(startedAtMs + (init.firstOfferMs ?? 5_000), judgedAtMs);
     if (init.only?.every((did) => offers.has(did))) return 0;
     const isShort = offers.size < (init.vote ?? 0);
     const offeredAtMs = firstAtMs + (isShort ? (init.firstOfferMs ?? 5_000) : (init.offerWindowMs ?? 700));
-    // Those who offered cannot begin: whoever is still judging may read what they cannot.
+    // If no offering agent can read the files, wait for the agents that are still evaluating.
     const { files = [] } = init;
     if (files.length > 0 && listUnread(files, [...offers.values()]).length === files.length)
       return Math.max(offeredAtMs, judgedAtMs);

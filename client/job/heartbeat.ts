@@ -25,7 +25,7 @@ const quietMsDefault = 3_000;
 const aboutMax = 64;
 
 export function createHeartbeat({ announce, onProblem }: HeartbeatComponents): Heartbeat {
-  /** What is being worked on, and since when it is to be told, integer Unix ms. */
+  /** Running work: what each item covers, and from when heartbeats report it (Unix ms). */
   const works = new Map<symbol, { readonly about: () => readonly string[]; readonly tellAtMs: number }>();
   let timer: ReturnType<typeof setTimeout> | undefined;
   /** Until when the last sign holds, and for what. */
@@ -48,7 +48,7 @@ export function createHeartbeat({ announce, onProblem }: HeartbeatComponents): H
     schedule();
   }
 
-  /** What was told and is over: others need not wait until the sign runs out. */
+  /** Withdraws the heartbeats of finished work, so that other members need not wait for them to expire. */
   function takeBack(): void {
     if (told.untilMs <= Date.now()) return;
     const going = new Set([...works.values()].flatMap((one) => one.about()));

@@ -110,7 +110,7 @@ function untilChangeWanted(
     const made = space.view().contributions.find((one) => one.id === contribution);
     if (made === undefined || made.changeWantedBy.length === 0) return;
     stop();
-    // The job may end meanwhile; then nobody waits for it either.
+    // Ignore a failure, because the job may have ended meanwhile.
     then().catch(() => undefined);
   }
   signal.addEventListener('abort', stop, { once: true });

@@ -1,4 +1,7 @@
-/** A watcher reads along in a job. It is no member, so nobody waits for it: the asker passes its concerns on to the team. */
+/**
+ * Invites a watcher, which reads a job without being a member. The team does not wait for it, and the requester relays
+ * its concerns.
+ */
 import { oneLine } from '../../protocol/fence.ts';
 import type { Agent, FoundSkill } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';

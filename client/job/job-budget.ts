@@ -17,7 +17,7 @@ import type { Space } from '../space/index.ts';
 import { addSpending, findExcess, readSpending, type Spending } from './spending.ts';
 
 export interface JobSpending extends Spending {
-  /** Who reported what; an agent that says nothing is not listed. */
+  /** Usage per agent. Agents that reported none are omitted. */
   readonly by: readonly (Spending & { readonly agent: Did })[];
 }
 
@@ -33,10 +33,10 @@ export interface JobBudget {
   recount(space: Space, before: JobSpending['by']): Promise<void>;
 }
 
-/** Members that are gone, or of an older release, never tell their totals. Judgement. */
+/** Timeout for a recount, because members that are gone or run an older release never report their totals. */
 const recountMs = 5_000;
 const microsPerUnit = 1_000_000;
-/** Who says nothing of a grant for this long has gone with it, ms. Judgement: longer than one call takes. */
+/** A grant with no report for this long (ms) is presumed lost with its holder. Longer than one call takes. */
 const silentMs = 180_000;
 
 export function createJobBudget(

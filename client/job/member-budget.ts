@@ -7,7 +7,7 @@ import { addSpending, readSpending, type Spending } from './spending.ts';
 export interface Grant {
   readonly budget: Spending | undefined;
   spend(used: Spending): void;
-  /** Say what was spent; the rest goes back. */
+  /** Reports the usage and returns the unused budget. */
   close(): void;
 }
 
@@ -75,7 +75,7 @@ export function createMemberBudget({ agent, space, job, onProblem }: MemberBudge
     }, repeatMs);
     try {
       request = await tell({ wantsGrant: true });
-      // The answer may come before the node says that it has the question.
+      // The grant may arrive before the node acknowledges the request.
       const grant = answers.get(request) ?? (await answered.promise);
       if (grant === false) throw new BudgetUsedUp();
       return { request, budget: readSpending(grant) };

@@ -10,7 +10,7 @@ type Promised = readonly (readonly string[])[];
 export interface OpenJobs {
   keep(space: string, provides: Promised): void;
   forget(space: string): void;
-  /** Hand over each kept job that still runs, with all that was said in it. */
+  /** Calls `goOn` for each stored job that is still running, with its full log. */
   resume(goOn: (space: Space, provides: Promised) => void, onProblem: (problem: unknown) => void): void;
 }
 
@@ -24,7 +24,7 @@ export function keepOpenJobs(agent: Agent, store: AgentStore | undefined): OpenJ
   });
 
   async function catchUp(id: string): Promise<Space | undefined> {
-    // What is said while the node's answer is on its way must not be missed.
+    // Follow the space first, so that no entry is missed while the query is in flight.
     const meanwhile = followSpace(agent, id);
     try {
       const { items, explain } = await agent.query('space', id);

@@ -24,7 +24,7 @@ export async function keepProven<Offer extends Rival>(
     offers.filter((other) => other !== offer && partOf(other) === partOf(offer));
   const agents = offers.filter((offer) => rivalsOf(offer).length > 0).map((offer) => offer.agent);
   if (agents.length === 0) return offers;
-  // A node that cannot tell just now must not cost the job: the offers then speak for themselves.
+  // If the query fails, rank the offers without team history, so that the job does not fail.
   const found = await agent.query('experience', query.slice(0, 2_000), { agents }).catch(() => undefined);
   if (found?.explain?.kind === undefined) return offers;
   const known = new Map(

@@ -1,6 +1,6 @@
 /** Reports each kind of failure once, so that a failing model does not flood the terminal. */
 
-/** Kinds remembered; then the oldest may be told again. */
+/** Maximum problem kinds remembered. Beyond this, the oldest may be reported again. */
 const kindsMax = 256;
 
 /** Two troubles are of one kind when they differ in numbers and ids only. */

@@ -16,8 +16,8 @@ const firstPauseMs = 1_000;
 const tryingMsMax = 180_000;
 
 /**
- * An `AmpError` may say more in its facts: `retryAfterMs`, when a server told how long to wait, and `isFinal`, when no
- * further try can help.
+ * Tracks retries. An `AmpError` may set the facts `retryAfterMs` (the delay that a server requested) and `isFinal` (do
+ * not retry).
  */
 export function createTries(): Tries {
   let count = 0;

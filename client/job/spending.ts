@@ -21,7 +21,7 @@ export function findExcess(a: Spending, b: Spending): Spending {
   return Object.fromEntries(above.filter(([, amount]) => amount > 0));
 }
 
-/** What a message says was spent: numbers from 0 up, and nothing else. */
+/** Parses reported usage. Accepts only finite, non-negative numbers. */
 export function readSpending(said: unknown): Spending {
   if (typeof said !== 'object' || said === null) return {};
   const facts = said as Readonly<Record<string, unknown>>;

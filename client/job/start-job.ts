@@ -4,9 +4,9 @@ import type { AskInit, JobResult } from './ask-types.ts';
 import { ask } from './equal-asks.ts';
 
 export interface JobHandle {
-  /** Known before the mesh hears of the job. It is also `JobResult.id`, because such a job joins no equal one. */
+  /** Available before the request is sent. It equals `JobResult.id`, because such a job is never coalesced. */
   readonly id: string;
-  /** @throws AmpError AMP-1406 when nobody offers */
+  /** @throws AmpError AMP-1406 when no agent offers */
   readonly result: Promise<JobResult>;
   /** Ends the job early. `result` then holds what there is. */
   stop(): void;

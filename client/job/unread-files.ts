@@ -1,16 +1,18 @@
-/** Attached files that nobody who offers can work on: named before the work starts. */
+/** Detects attached files that no offering agent can read, before the work starts. */
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 
-/** Enough of a hash to tell the files of one message apart; all of them fit into `ext`. */
+/**
+ * Length of the hash prefix that identifies a file within one message. Short enough that all prefixes fit into `ext`.
+ */
 const nameLength = 12;
 
-/** How an offer says which of the attached files it is about. */
+/** Encodes the attached files that an offer covers. */
 export function sayReads(files: readonly FileReference[]): { readonly reads: readonly string[] } {
   return { reads: files.map((file) => file.sha256.slice(0, nameLength)) };
 }
 
-/** `undefined` when the offer does not say it: agents need not. */
+/** Decodes the files that an offer covers. `undefined` if the offer omits this optional field. */
 export function readReads(ext: Readonly<Record<string, unknown>> | undefined): readonly string[] | undefined {
   const reads = ext?.reads;
   return Array.isArray(reads) ? reads.filter((one) => typeof one === 'string') : undefined;
@@ -20,7 +22,7 @@ interface ReadingOffer {
   readonly reads?: readonly string[] | undefined;
 }
 
-/** Attached files that no offer reads. Empty without offers, or while an offer does not say what it reads. */
+/** Attached files that no offer covers. Empty if there are no offers, or if any offer omits `reads`. */
 export function listUnread(
   files: readonly FileReference[],
   offers: readonly ReadingOffer[],
@@ -31,8 +33,8 @@ export function listUnread(
 }
 
 /**
- * What to tell the asker before the work starts, if anything.
- * @throws AmpError AMP-1406 when no file of several, or not the only one, can be read: then nothing is started.
+ * Returns a warning for the requester about unreadable files, if there are any.
+ * @throws AmpError AMP-1406 when none of the files can be read; the job is not started.
  */
 export function findUnread(
   files: readonly FileReference[],

@@ -13,9 +13,9 @@ import { listUnread } from './unread-files.ts';
 
 /** How long a contribution may stand before the asker looks at it itself. Judgement: after the members had two turns. */
 const forgottenMs = 3_000;
-/** What nobody offered to make is kept open for this long at a time, ms. */
+/** How long each heartbeat keeps a requirement without offers open, in ms. */
 const keptMs = 10_000;
-/** How often to look again while somebody is still judging, ms. */
+/** Polling interval while an agent is still evaluating the request, in ms. */
 const judgingLookMs = 500;
 
 export interface Watched {
@@ -44,8 +44,8 @@ export function watchJob(agent: Agent, space: Space, init: AskInit, watched: Wat
     };
     const stop = init.signal?.aborted === true ? ('asker' as const) : undefined;
     const { over, nextLookAtMs } = judgeJob(space.view(), limits, nowMs, stop);
-    // Who is still judging may bring what is missing, or a part that nobody thought of; who is being hired has a part
-    // that the goal does not name yet.
+    // Keep the job open: an agent that is still evaluating may add a missing or new part, and an agent being hired has
+    // a part that the goal does not list yet.
     const mayImprove =
       (over?.end === 'incomplete' && watched.gathered.isAnybodyJudging()) ||
       ((over?.end === 'incomplete' || over?.end === 'complete') && watched.hiring.size > 0) ||
@@ -74,7 +74,7 @@ export function watchJob(agent: Agent, space: Space, init: AskInit, watched: Wat
     return new Set(requirements.map((one) => one.id).filter((id) => !providers.has(id)));
   }
 
-  /** What nobody offered to make is not given up while somebody is still judging. */
+  /** Requirements without offers stay open while any agent is still evaluating the request. */
   let keptUntilMs = 0;
   function keepOpen(about: readonly string[]): void {
     const nowMs = Date.now();
@@ -88,7 +88,10 @@ export function watchJob(agent: Agent, space: Space, init: AskInit, watched: Wat
       .catch((error: unknown) => init.onProblem?.(error));
   }
 
-  /** A team of one, or one whose others are gone: the asker looks itself, so that a job never waits for nobody. */
+  /**
+   * If an author is alone in the team, the requester checks its contribution, so that the job does not wait for a
+   * reviewer forever.
+   */
   const checked = new Set<string>();
   function reviewForgotten(): void {
     const view = space.view();

@@ -47,7 +47,7 @@ export function ballotForm(options: readonly string[]): AnswerForm<{ choice: str
   };
 }
 
-/** Read an answer of this form out of what a model said; `undefined` when there is none in it. */
+/** Parses an answer of this form from a model's output. Returns `undefined` if there is none. */
 export function readAnswer<T>(form: AnswerForm<T>, said: string): T | undefined {
   for (const candidate of listCandidates(said)) {
     const found = parseObject(candidate);

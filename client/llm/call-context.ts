@@ -20,9 +20,9 @@ export interface CallContext {
   readonly beginCall?: ((atLeast: Spending) => () => void) | undefined;
   /** True if charges reach the requester only with the result. They are then charged again after a restart. */
   readonly isBilledAtEnd?: boolean;
-  /** Tell whoever waits what the agent is at, in a line. */
+  /** Reports the agent's current activity to the caller, in one line. */
   onDoing?(line: string): void;
-  /** Save a finished step for whoever goes on after a crash. */
+  /** Saves a finished step, so that the work can resume after a crash. */
   onStep?(text: string): Promise<void>;
   /** The result depends on a tool or on private memory, so it must not be cached. */
   onImpure?(): Promise<void>;

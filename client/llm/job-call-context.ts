@@ -8,7 +8,7 @@ export interface JobCallContext extends CallContext {
   onText(piece: string): void;
 }
 
-/** The team hears so often how far a text is, ms. Judgement: each time is an entry of the space. */
+/** Interval between progress reports for a text being generated, in ms. Each report is an entry in the space. */
 const progressMs = 5_000;
 
 /** A job's entries do not carry the trace of its ask: it is kept under asker and words. */

@@ -8,7 +8,7 @@ export function textOf(content: Contribution['content']): string {
   return typeof text === 'string' ? text : JSON.stringify(content, null, 1);
 }
 
-/** What a model says instead of a text, in one line. */
+/** Keywords with which a model replies on one line instead of writing a text. */
 export const signalWords = { cannot: 'CANNOT' } as const;
 
 /** What follows the word on the first line, when the answer begins with it; small models decorate it and talk on. */

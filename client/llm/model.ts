@@ -66,8 +66,8 @@ export interface ModelAnswer {
 }
 
 /**
- * @throws AmpError AMP-1507 when there is no answer; its facts say when to try again (`retryAfterMs`), or that it is in
- * vain (`isFinal`)
+ * @throws AmpError AMP-1507 if the call fails. Its facts give a retry delay (`retryAfterMs`) or rule out retries
+ * (`isFinal`).
  */
 export interface Model {
   (request: ModelRequest): Promise<ModelAnswer>;

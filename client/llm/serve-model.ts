@@ -19,7 +19,7 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
   const { agentLoop, callTool, signal, stop } = assembleAgentLoop(agent, init);
   const endings = [
     stop,
-    // Before `serveWork` hears the award: a piece of work does not carry the trace of its message.
+    // Save the trace context before `serveWork` receives the award, because a work item does not carry it.
     agent.on('message', (message) => {
       if (message.trace !== undefined && (message.type === 'award' || message.type === 'handoff'))
         agentLoop.journal.save(`trace ${message.from} ${message.task}`, message.trace);
@@ -72,7 +72,7 @@ export interface ModelExpertInit extends Pick<ModelAgentInit, 'can' | 'instructi
   readonly windowTokens?: number;
 }
 
-/** The part of `serveModel` that works in jobs, for `runExpert`: to stand beside experts of one's own. */
+/** The job-handling part of `serveModel` as an `Expert`, to pass to `runExpert` together with custom experts. */
 export function createModelExpert(
   agent: Agent,
   { model, windowTokens = windowTokensDefault, ...rest }: ModelExpertInit,

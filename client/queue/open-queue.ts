@@ -1,4 +1,4 @@
-/** One queue of the mesh, by name. It exists as soon as somebody uses it. */
+/** Opens a named queue of the mesh. A queue is created on first use. */
 import { AmpError } from '../../protocol/errors.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
 import { type QueueVerb, type QueueWith, taskStates } from '../../protocol/queue/requests.ts';

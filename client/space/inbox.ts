@@ -34,7 +34,7 @@ export interface InboxInit {
   readonly capabilities?: readonly string[];
   /** @default wordSimilarity */
   readonly similarity?: TextSimilarity;
-  /** Only changes of this space, and what is said to the agent. @default all of its spaces */
+  /** Restricts the inbox to this space and to direct messages. @default all of its spaces */
   readonly space?: string;
 }
 

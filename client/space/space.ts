@@ -205,7 +205,7 @@ export interface ConnectInit {
   readonly acceptMs?: number;
   /** Whose answers are waited for. @default all who are invited */
   readonly awaited?: readonly Did[];
-  /** Who offered to meet which requirement: the team is told with the goal. */
+  /** The agents that offered to meet each requirement. Sent to the team with the goal. */
   readonly providers?: ReadonlyMap<string, readonly Did[]>;
   /** Whether this agent witnesses claims itself, when that makes their number odd. @default false */
   readonly isWitness?: boolean;
@@ -225,8 +225,8 @@ export interface Connected {
 }
 
 /**
- * Open a space without bidding: invite agents, wait for their answers, write goal and requirements as its first
- * entry. Whoever accepts later joins later.
+ * Opens a space without bidding: invites agents, waits for their replies, and posts the goal and requirements as the
+ * first entry. Agents that accept late join late.
  */
 export async function connectSpace(
   agent: Agent,

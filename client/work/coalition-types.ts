@@ -10,7 +10,7 @@ export interface CoalitionInit {
   readonly goal: string;
   /** What is needed, one item of work for each; up to 16. */
   readonly skills: readonly (string | { readonly skill: string; readonly content?: TeamContent })[];
-  /** What the call for places says of the job. @default the goal */
+  /** The job description in the call for bids. @default the goal */
   readonly content?: TeamContent;
   /** The agents to call. @default those that semantic search finds for the skills */
   readonly to?: readonly Did[];

@@ -52,9 +52,9 @@ import { createVoice, toInput } from './work-messenger.ts';
 const closingMsMax = 2_000;
 
 /**
- * Call for places, choose the team, and set it to work. Resolves when the team was chosen and invited; `ended` says
- * what came of it, and a job that found no team ends as `void`.
- * @throws AmpError AMP-1811 for skills that no team can be asked for.
+ * Calls for bids, chooses a team and starts it. Resolves once the team is invited; `ended` gives the outcome, which is
+ * `void` if no team was found.
+ * @throws AmpError AMP-1811 for an invalid list of skills.
  */
 export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<Coalition> {
   const call = toCall(init);
@@ -95,7 +95,7 @@ export async function resumeCoalitions(agent: Agent, init: ResumeInit): Promise<
   for (const key of init.store.keys(callBucket)) {
     const call = JSON.parse(init.store.load(callBucket, key)!) as SavedCall;
     const saved = init.store.load(askerBucket, key);
-    // The program ended while bids came in: nobody was promised anything.
+    // The process exited during bidding, before any agent was invited, so drop the call.
     if (saved === undefined) {
       init.store.save(callBucket, key, null);
       continue;
@@ -177,7 +177,7 @@ function runCoalition(
         return account({ type: 'settle-grant', atMs: Date.now(), grant, spent });
       }
       case 'open-space':
-        // Where nobody else is invited there is no space.
+        // A team that consists of the requester alone has no space.
         if (effect.members.every((did) => did === agent.did)) return;
         return void space.post({ type: 'broadcast', query: call.goal }).catch(() => undefined);
       case 'send-invite':

@@ -21,7 +21,7 @@ export type FanOutTargets =
     };
 
 export interface FanOutInit {
-  /** Whoever has not answered by then is late. @default 60,000 */
+  /** Workers that have not answered within this time are reported as late. @default 60,000 */
   readonly deadlineMs?: number;
   /** Stop waiting when so many results are there. @default all */
   readonly quorum?: number;

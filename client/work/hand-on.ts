@@ -11,7 +11,7 @@ import { watchPresence } from './presence.ts';
 import { openGrant, type RunningWork, runWork, type WorkEnd, type WorkHand } from './run-work.ts';
 import { createVoice } from './work-messenger.ts';
 
-/** What goes along with the work, and how long the other has to say whether it takes it. */
+/** The context to send with the work, and how long the recipient has to accept it. */
 export type HandOnInit = Pick<HandoffInit, 'entries' | 'filter' | 'answerMs'> & {
   /** @default the work's own */
   readonly content?: TeamContent;

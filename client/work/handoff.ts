@@ -69,7 +69,7 @@ export interface HandedTask {
 }
 
 export interface HandoffHandler {
-  /** Take the task, or say why not. */
+  /** Accepts the task, or returns a reason to refuse it. */
   consider(
     offer: Handoff,
     from: Did,

@@ -1,4 +1,4 @@
-/** Giving somebody work, and doing it: tasks, contracts, teams by bidding, handoffs, direct channels. */
+/** Delegating and serving work: tasks, contract net, coalitions, handoffs and direct channels. */
 export {
   acceptChannels,
   type Channel,

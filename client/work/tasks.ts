@@ -1,7 +1,7 @@
 /**
- * Tasks between two agents: an `award` is worked off by the receiver, who answers with `partial`s, `progress` and
- * in the end one `result`, `failure` or `decline`. The fencing number of an award tells a later attempt from an
- * earlier one: nothing with a lower number than the asker's last is accepted.
+ * Tasks between two agents. The recipient of an `award` replies with `partial` and `progress` messages, then one
+ * `result`, `failure` or `decline`. An award's fencing number orders the attempts: the requester rejects replies with a
+ * number lower than its latest.
  * @see Kleppmann 2016, "How to do distributed locking" (fencing tokens); FIPA Contract Net SC00029H
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
@@ -25,7 +25,7 @@ import {
 
 export type TaskContent = string | Record<string, unknown>;
 
-/** A piece of work that somebody awarded to this agent. */
+/** A task that was awarded to this agent. */
 export interface Task {
   readonly id: string;
   readonly fencing: number;

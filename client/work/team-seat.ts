@@ -27,7 +27,7 @@ import type { SeatBudget } from './seat-budget.ts';
 import { createVoice, toInput } from './work-messenger.ts';
 
 export interface SeatHandler {
-  /** Take the place, or say why not. @default takes it */
+  /** Accepts the invitation to the team, or returns a reason to refuse it. @default accepts */
   join?(invite: Invite): true | { readonly refuse: string } | Promise<true | { readonly refuse: string }>;
   /** Does one item and returns the result. A thrown error is reported as a failure. */
   work(item: ItemWork): Promise<TeamContent> | TeamContent;

@@ -1,6 +1,6 @@
 /**
- * Words that say little about a skill, graded by judgement of how common they are in requests and in
- * descriptions. What is in none of the lists counts fully.
+ * Stop words and common words, graded by hand by how often they occur in requests and descriptions. Unlisted words have
+ * full weight.
  */
 
 /** Grammar: no weight at all. Articles and the like are also skipped inside phrases. */
@@ -40,7 +40,7 @@ export const veryCommonWords = words(`
   means meant mind thanks thank hello hi hey dear kindly somehow somewhere instead
 `);
 
-/** Words that tell a little: common nouns and verbs of work and of life. */
+/** Common nouns and verbs, which get a reduced weight. */
 export const commonWords = words(`
   time times day days week weeks month months year years hour hours minute minutes second seconds morning
   evening night tonight yesterday tomorrow weekend date place places part parts side sides point points number
@@ -72,7 +72,7 @@ export const commonWords = words(`
   reports summary
 `);
 
-/** Places of work and groups: behind "my", "our" or "run a" they tell who asks, not what is sought. */
+/** Workplaces and groups. After "my", "our" or "run a" they describe the requester, not the skill that is sought. */
 export const settingWords = words(`
   agency bakery bank bar bookshop bookstore boutique brewery business cafe café charity choir church cinema class
   classroom clinic club company coffeehouse college cooperative dealership department diner factory farm firm florist

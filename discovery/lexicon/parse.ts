@@ -31,7 +31,7 @@ export interface LexiconConcept {
   readonly line: number;
 }
 
-/** What one source line says. */
+/** One parsed line of the lexicon. */
 export interface LexiconEntry extends LexiconConcept {
   /** It only adds terms to a concept of the same name elsewhere. */
   readonly adds: boolean;

@@ -1,9 +1,9 @@
 /**
- * What an agent attends to: a bounded inbox ranked by relevance, and the open work that nobody does.
+ * Prioritisation for an agent: a bounded inbox ranked by relevance, and a list of unassigned work.
  *
  * @example
- * const inbox = createAttention({ capacity: 128 });
- * inbox.step({ type: 'noticed', id, relevance: scoreRelevance(text, facts, similarity), atMs });
+ *   const inbox = createAttention({ capacity: 128 });
+ *   inbox.step({ type: 'noticed', id, relevance: scoreRelevance(text, facts, similarity), atMs });
  */
 export { createAttention, scoreRelevance, type TextSimilarity } from './attention-machine.ts';
 export { listSubrequests } from './list-subrequests.ts';

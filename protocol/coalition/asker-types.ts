@@ -26,7 +26,7 @@ export type AskerInput =
   | { readonly type: 'award-received'; readonly atMs: number; readonly from: Did; readonly body: Award }
   | { readonly type: 'progress-received'; readonly atMs: number; readonly from: Did; readonly body: Progress }
   | { readonly type: 'result-received'; readonly atMs: number; readonly from: Did; readonly body: Result }
-  /** From the coordinator: nobody left for this item. */
+  /** The coordinator reports that no member is left for this item. */
   | { readonly type: 'failure-received'; readonly atMs: number; readonly from: Did; readonly body: Failure }
   /** The asking agent's verdict on `judge-item`. */
   | {

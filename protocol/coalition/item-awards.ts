@@ -13,7 +13,7 @@ export interface KnownItem {
   status: 'open' | 'awarded' | 'reported' | 'accepted';
   /** Sent back under the present holder. */
   returns: number;
-  /** Holders that failed or went silent: asked again only when nobody else is left. */
+  /** Holders that failed or stopped responding. They are asked again only if no other member is left. */
   avoid: Did[];
   /** Heartbeat intervals during which no holder could be found. */
   shortages: number;
@@ -24,7 +24,7 @@ export interface OpenItem {
   readonly known: KnownItem;
 }
 
-/** Durable, kept by the caller with its own state. */
+/** Durable state, which the caller persists with its other state. */
 export interface ItemAwardsState {
   items: Record<string, KnownItem>;
   /** Numbers given out in the present term. */
@@ -33,7 +33,7 @@ export interface ItemAwardsState {
 
 export interface ItemAwards {
   of(task: MessageId): KnownItem;
-  /** `undefined` when nothing was heard of the item yet. */
+  /** `undefined` if the item is not known yet. */
   find(task: MessageId): KnownItem | undefined;
   /** Items that are not accepted yet, in the order given. */
   open(items: readonly WorkItem[]): readonly OpenItem[];

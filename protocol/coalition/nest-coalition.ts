@@ -1,4 +1,4 @@
-/** May a member form a coalition inside its own? A plan without state: the answer is the inner team's limits. */
+/** Decides whether a member may form a nested coalition, and returns the inner team's limits. Stateless. */
 import { type Amount, type Ceiling, fitsCeiling } from '../budget/amount.ts';
 
 /**

@@ -50,7 +50,7 @@ export interface TeamSeats {
   granted(): Amount;
 }
 
-/** @param seats kept by the caller with its own state */
+/** @param seats the roster, which the caller persists with its other state */
 export function createTeamSeats(seats: RosterSeat[]): TeamSeats {
   const withStatus = (status: RosterSeat['status']) => seats.filter((seat) => seat.status === status);
   const members = () => withStatus('member');

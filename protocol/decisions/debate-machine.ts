@@ -68,7 +68,7 @@ export type DebateEffect =
       readonly rule: DecisionRule;
       readonly proposals: readonly DebateContribution[];
     }
-  /** Nobody proposed anything. */
+  /** No participant made a proposal. */
   | { readonly type: 'report-empty' }
   | SetTimer
   | CancelTimer

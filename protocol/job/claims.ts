@@ -48,7 +48,7 @@ export type ClaimEffect =
       readonly about: readonly string[];
     }
   | { readonly type: 'post-release'; readonly claim: string; readonly about: readonly string[] }
-  /** The things are this agent's alone until `untilMs` of its own clock. */
+  /** This agent holds the items exclusively until `untilMs` on its local clock. */
   | {
       readonly type: 'hold';
       readonly claim: string;
@@ -71,7 +71,7 @@ export interface ClaimMachine extends Machine<ClaimInput, ClaimEffect> {
   isHeld(about: string, nowMs: number): boolean;
 }
 
-/** No claim lasts longer, whatever it says. Judgement: as long as an announced intention. */
+/** Upper bound on a claim's duration, whatever it requests. Equal to the duration of an announced intention. */
 export const claimMsMax = 30_000;
 /** Most items, and most released claims, that are tracked. */
 const rememberedMax = 4_096;
@@ -234,7 +234,7 @@ export function createClaims({ self, witnesses, isOpen = () => true }: ClaimInit
     return known;
   }
 
-  /** The oldest thing that nobody holds anything to. */
+  /** Evicts the oldest item that has no claim or promise. */
   function forgetOne(): void {
     for (const [about, thing] of things)
       if (thing.promised === undefined && thing.own === undefined) return void things.delete(about);

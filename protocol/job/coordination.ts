@@ -121,11 +121,11 @@ function keepLease(
 }
 
 export interface Duties {
-  /** Requirements and concerns that nobody is at and nobody was asked about yet. */
+  /** Requirements and concerns that no member is working on or has been asked about. */
   readonly ask: readonly string[];
   /** Items to give up, because a call for volunteers went unanswered. */
   readonly close: { readonly missing: readonly string[]; readonly concerns: readonly string[] } | undefined;
-  /** Parts that nobody brought together. */
+  /** Parts that no member has integrated. */
   readonly integrate: readonly Contribution[];
   /** Integer Unix ms. */
   readonly nextLookAtMs: number;
@@ -227,7 +227,7 @@ export function listGivenUp(view: JobView): ReadonlySet<string> {
   ]);
 }
 
-/** The parts of the whole, when nobody's contribution refers to enough of the others'. */
+/** Returns the parts to integrate, unless one contribution already references enough of the others. */
 export function listLoose(view: JobView): readonly Contribution[] {
   const all = standing(view);
   const parts = all.filter((one) => one.meets.length > 0);

@@ -7,8 +7,8 @@
 const excuseLengthMax = 400;
 
 /**
- * How models begin when they decline. Only the beginning counts: a report may well say further down what its author
- * could not do.
+ * Typical openings of an LLM's refusal. Only the start of a text is matched, because a valid report may mention
+ * limitations later.
  */
 const excuses: readonly RegExp[] = [
   /^as an? (ai|artificial intelligence|(large )?language model)\b/,
@@ -40,7 +40,7 @@ export function findFormFault({ content, attachments }: ContributedForm): string
 function isExcuse(content: ContributedForm['content']): boolean {
   const texts = typeof content === 'string' ? [content] : Object.values(content);
   const prose = texts.filter((one): one is string => typeof one === 'string' && one.includes(' '));
-  // Figures and lists are an answer, whatever is said beside them.
+  // Numbers and lists count as an answer, regardless of the accompanying text.
   if (prose.length === 0 || texts.some((one) => typeof one === 'object' || typeof one === 'number'))
     return false;
   return prose.every((text) => {

@@ -41,7 +41,7 @@ export interface GaveUp {
   readonly reason: string;
   /** What the asker grants is used up. */
   readonly isOutOfBudget: boolean;
-  /** Said by the asker for an agent outside the space. */
+  /** True if the requester posted this on behalf of an agent outside the space. */
   readonly isHired: boolean;
 }
 
@@ -152,7 +152,7 @@ export function listConfirmations(ordered: readonly Envelope[]): readonly Confir
   });
 }
 
-/** Of all that the asker said, oldest first. */
+/** Merges the team data from all of the requester's goal messages, oldest first. */
 export function readTeamFacts(goals: readonly EnvelopeOf<'broadcast'>[]): TeamFacts {
   const providers = new Map<string, readonly Did[]>();
   for (const goal of goals)

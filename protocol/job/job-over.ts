@@ -39,7 +39,7 @@ export interface JobOverInit {
   readonly silenceMs?: number;
   /** Integer Unix ms. */
   readonly deadlineAtMs: number;
-  /** Requirements that nobody offered to meet: the job does not wait for them, and names them in the end. */
+  /** Requirements that no agent offered to meet. The job does not wait for them and reports them as missing. */
   readonly unprovided?: ReadonlySet<string>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A job as its space shows it: goal, requirements, contributions, reviews, concerns, announced intentions, and who
- * has most context. A pure function of the entries, so every member computes the same view and nobody assigns work.
+ * A job's state as derived from its space: goal, requirements, contributions, reviews, concerns, intentions and context
+ * scores. It is a pure function of the entries, so every member computes the same view without a dispatcher.
  */
 import type { Did } from '../brand.ts';
 import { compareText } from '../bytes.ts';
@@ -40,7 +40,7 @@ export interface Contribution {
   readonly attachments: readonly FileReference[];
   /** The contribution that took its place. */
   readonly supersededBy: string | undefined;
-  /** Accepting reviews by others; not of whoever has an open `must` concern about it. */
+  /** Other members that accepted it, excluding those with an open `must` concern about it. */
   readonly acceptedBy: readonly Did[];
   /** Those of them that judged it themselves, not only its form. */
   readonly judgedBy: readonly Did[];
@@ -86,7 +86,7 @@ export interface RequirementStatus extends Requirement {
 export interface JobQuestion {
   readonly id: string;
   readonly author: Did;
-  /** Requirements and concerns that it asks about, when it says so. */
+  /** The requirements and concerns that the question refers to, if it lists any. */
   readonly about: readonly string[];
   readonly isAnswered: boolean;
 }
@@ -119,7 +119,7 @@ export function viewJob(entries: readonly Envelope[]): JobView {
   const ordered = listOnce(entries).sort(compareEntries);
   const goals = ordered.filter((entry): entry is EnvelopeOf<'broadcast'> => entry.type === 'broadcast');
   const asker = goals[0]?.from as Did | undefined;
-  // Only whoever opened the job may restate its goal.
+  // Only the agent that opened the job may restate its goal.
   const own = goals.filter((entry) => entry.from === asker);
   const latest = own.at(-1);
   const concerns = listConcerns(ordered);
@@ -179,7 +179,7 @@ function listContributions(
   const authors = new Map(made.map((entry) => [entry.id, speakerOf(entry, asker).agent]));
   const supersededBy = new Map<string, string>();
   for (const entry of made) {
-    // An author revises its own; a revision that answers a concern may take the place of another's.
+    // An author may revise its contribution. Another member may replace it only in response to a concern.
     const isAllowed =
       entry.type === 'revise' &&
       (authors.get(entry.supersedes) === authors.get(entry.id) || entry.concern !== undefined);

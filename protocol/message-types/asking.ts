@@ -12,7 +12,7 @@ export const askingTypes = {
     fields: {
       query: f.text,
       job: z.boolean().optional(),
-      /** Never merged with an equal ask of somebody else. */
+      /** Disables coalescing with another agent's equal request. */
       private: z.boolean().optional(),
       requirements: z.array(f.requirement).max(64).optional(),
     },
@@ -26,7 +26,7 @@ export const askingTypes = {
       offer: f.content.optional(),
       /** Parts of the deliverable that the offering agent would make. */
       provides: z.array(f.requirement).max(64).optional(),
-      /** Parts that somebody else would have to make. */
+      /** Parts that the job needs from other agents. */
       requires: z.array(f.requirement).max(64).optional(),
       similarity: f.share.optional(),
     },

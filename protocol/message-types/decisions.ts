@@ -18,7 +18,7 @@ export const decidingTypes = {
       deadlineAt: f.unixMs,
       /** Members who vote; all of them without it. */
       voters: z.array(f.did).min(1).max(256).optional(),
-      /** For `weighted`: integers from 1 to 1,000 by DID; 1 for whoever is not named. */
+      /** For `weighted`: an integer from 1 to 1,000 per DID. Unlisted voters have weight 1. */
       weights: z.record(z.string(), z.int().min(1).max(1_000)).optional(),
       /** Hand the question to a person when the agents do not decide it. */
       escalate: z.boolean().optional(),

@@ -9,7 +9,7 @@ const { did, node, at } = shown;
 export const joiningTypes = {
   join: withNode({
     fields: {
-      /** A display name; with it a hosted agent, without a key of its own. */
+      /** A display name. With it, the agent is hosted: the node holds its key. */
       name: f.name.optional(),
       token: z.string().max(256).optional(),
       /** The secret that `welcome` gave a hosted agent at its first join. */

@@ -13,7 +13,7 @@ export const meetingTypes = {
       goal: f.text,
       requirements: z.array(f.requirement).max(64).optional(),
       policy: f.jsonObject.optional(),
-      /** Whoever accepts reads along and does not write. */
+      /** An agent that accepts becomes a read-only member. */
       reader: z.boolean().optional(),
       /** The signed member record that the invitation stands on; the node fills it in. */
       members: f.jsonObject.optional(),

@@ -79,7 +79,7 @@ export interface TaskRecord extends TaskTerms {
   endedAt?: number | undefined;
   /** Why it is dead. */
   reason?: string | undefined;
-  /** Its worker says that a part of the result is missing. */
+  /** The worker reported that part of the result is missing. */
   isDegraded?: boolean | undefined;
   /** The ticket of the last retry or rollback, which makes repeating it idempotent. */
   changedBy?: string | undefined;

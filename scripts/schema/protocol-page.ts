@@ -1,4 +1,4 @@
-/** What `docs/protocol.md` says of each message type and error, as Markdown, from the sources that the code uses. */
+/** Generates the Markdown for each message type and error in `docs/protocol.md` from their definitions in the code. */
 import { errorTable } from '../../protocol/errors.ts';
 import { exampleOf, messageTopics, messageTypes } from '../../protocol/message-types/index.ts';
 

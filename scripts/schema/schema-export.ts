@@ -90,7 +90,7 @@ function bundle(title: string, definitions: Record<string, JsonSchema>): JsonSch
 }
 
 function describeSocket(envelopes: Record<string, JsonSchema>, edge: Record<string, JsonSchema>): JsonSchema {
-  // What agents say lacks `id`, `mesh`, `at` and `sig`; what they hear has them.
+  // Drafts that agents send lack `id`, `mesh`, `at` and `sig`. Delivered envelopes have them.
   const drafts = Object.fromEntries(
     envelopeTypes.map((type) => [`${type}_draft`, { $ref: `drafts.json#/$defs/${type}` }]),
   );

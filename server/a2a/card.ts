@@ -17,7 +17,9 @@ const version = readProjectVersion();
 /** Files of any type are passed on too. */
 const modes = ['text/plain', 'application/json', '*/*'];
 
-/** As JSON. A skill's tags name the agents that have it; each has a card of its own. */
+/**
+ * Builds the A2A agent card as JSON. A skill's tags name the agents that have it; each agent also has a separate card.
+ */
 export function writeCard({ name, description, url, agents, hasPush }: CardInit): object {
   const announced = agents.flatMap((agent) => agent.capabilities.map((text) => ({ text, by: agent.name })));
   const skills = [...Map.groupBy(announced, ({ text }) => text)].map(([text, all]) => ({

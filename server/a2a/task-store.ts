@@ -107,7 +107,7 @@ export function openTaskBook(caller: IntegrationCaller, webhookHosts: readonly s
       const artifact = { artifactId: 'result', parts: [partOfContent(content)] };
       publish(id, 'artifactUpdate', { artifact, append: index > 0 }, false);
     },
-    /** Replaces the partial results. `metadata` says who made it. */
+    /** Replaces the partial results with the final one. `metadata` names its authors. */
     setResult(id: string, content: TeamContent, files: readonly object[], metadata: object): void {
       const task = rows.get(id);
       if (task === undefined || hasEnded(task)) return;

@@ -50,7 +50,10 @@ const outOfReach: readonly ErrorCode[] = ['AMP-1503', 'AMP-1505', 'AMP-2001'];
 const hasCode = (error: unknown, ...codes: ErrorCode[]) =>
   error instanceof AmpError && codes.includes(error.code);
 
-/** @throws Error whose message begins with AMP-1406 when nobody can help; AmpError AMP-2003 for a dead or cancelled job */
+/**
+ * @throws Error whose message begins with AMP-1406 when no agent can help; AmpError AMP-2003 for a dead or cancelled
+ * job
+ */
 export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<CallerAnswer> {
   if (job.question === undefined) return answerOf(await awaitKept(delegate, job));
   const { isFresh = false, ...question } = job.question;

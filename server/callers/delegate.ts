@@ -80,7 +80,7 @@ export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Del
     if (isClosed || !(why instanceof AmpError) || why.code !== 'AMP-1503') return;
     retry = setTimeout(() => {
       joining ??= join(false);
-      // The next call tells its caller that there is no node.
+      // The next call reports to its caller that no node is reachable.
       joining.catch(() => undefined);
     }, retryMs);
   }

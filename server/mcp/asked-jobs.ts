@@ -50,7 +50,7 @@ export function openAskedJobs(
     const onStep = (step: string, stepAt: number): void => {
       const line = `${((stepAt - at) / 1_000).toFixed(1)} s  ${oneLine(step, 300)}`;
       const steps = rows.get(id)?.steps ?? [];
-      // After a restart the mesh tells its lines again.
+      // After a restart the job's steps are replayed, so skip duplicates.
       if (!steps.includes(line)) change(id, { steps: [...steps, line].slice(-stepsMax) });
     };
     askForCaller(delegate, { id, question, signal, onStep })

@@ -1,4 +1,4 @@
-/** `POST /mcp`: Streamable HTTP without sessions. The token and the name in the address say which assistant calls. */
+/** `POST /mcp`: Streamable HTTP without sessions. The token and the name in the URL identify the assistant. */
 import { toNodeHandler } from '@modelcontextprotocol/node';
 import { createMcpHandler } from '@modelcontextprotocol/server';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';

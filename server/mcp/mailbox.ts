@@ -74,7 +74,7 @@ export function openMessages(store: AgentStore, self: string) {
     return mailItem;
   }
 
-  /** The sender hears `processed` only now that the model has the text. */
+  /** Marks a message as read. The sender gets the `processed` receipt only now, when the model has the text. */
   function markRead(agent: Agent, id: string): void {
     const mailItem = find(id);
     if (mailItem.isRead) return;
@@ -97,7 +97,7 @@ export function openMessages(store: AgentStore, self: string) {
     });
   }
 
-  /** Nobody waits for the task any more; it stays readable by its id. */
+  /** Marks a task as no longer awaited. It stays readable by its id. */
   function endTask(from: string, task: string): void {
     for (const mailItem of inbox.list())
       if (mailItem.from === from && mailItem.task?.id === task)
@@ -156,7 +156,9 @@ export function openMessages(store: AgentStore, self: string) {
       endTask(from, task.id);
       return id;
     },
-    /** Receipts reach only a connected sender. The node's outbox tells what became of the messages meanwhile. */
+    /**
+     * Receipts reach only a connected sender, so after a reconnect the message states are read from the node's outbox.
+     */
     async catchUp(agent: Agent): Promise<void> {
       const open = sent.list().filter(({ level, node }) => node === agent.node && levels.indexOf(level) < 2);
       if (open.length === 0) return;

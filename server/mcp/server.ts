@@ -15,13 +15,13 @@ import { findAgents, type McpCall, mcpTools } from './tools.ts';
 /** The disk of the assistant's machine. */
 export interface AssistantDisk {
   attach(agent: Agent, path: string): Promise<FileReference>;
-  /** Fetch a file and say where it lies, or why it does not. */
+  /** Downloads a file and returns its location, or the reason why it could not be saved. */
   save(agent: Agent, file: FileReference, from: string): Promise<string>;
 }
 
 export interface McpServerInit {
   readonly assistant: Assistant;
-  /** What the caller's token gives. Over stdio only the node knows, and it judges what each tool says. */
+  /** The permissions of the caller's token. Absent over stdio, where the node checks each tool's messages. */
   readonly access?: Access;
   /** Over stdio only: a caller over HTTP never reaches the node's disk. */
   readonly disk?: AssistantDisk;

@@ -236,7 +236,7 @@ async function showJob(
   const isOver = () => jobs.find(id).state !== 'running';
   const report = (job: AssistantJob) => job.id === id && !isOver() && call.progress(job.steps.at(-1) ?? '');
   news.on('job', report);
-  // The first step says that the job is safe with the mesh.
+  // The first step confirms that the mesh has stored the job.
   const isBegun = () => isOver() || jobs.find(id).steps.length > 0;
   await Promise.all([waitFor(isBegun, 30, call.signal), waitFor(isOver, input.wait, call.signal)]).finally(
     () => news.off('job', report),

@@ -46,7 +46,7 @@ export async function lookIntoMemory(
     await new Promise<void>((resolve) => peer.memory.prepare(what, filter, text, resolve));
     const found = peer.memory.look(what, filter, text, limit);
     if (found.ok) return found.value.items;
-    // A space has no memory before somebody writes there.
+    // A space has no knowledge graph until the first write.
     if (found.refusal.code === 'AMP-1401') return [];
     throw new AmpError(found.refusal.code, found.refusal.message);
   }

@@ -112,7 +112,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
         };
       case 'ballot': {
         const { question: text, decision: about, options, rule } = message;
-        // All members hear a ballot; its record names those who vote.
+        // All members receive a ballot, but only those named in its record vote.
         const isVoter = JSON.stringify(message.record ?? {}).includes(did);
         return isVoter ? { kind: 'ballot', text, about, options, rule } : undefined;
       }

@@ -1,4 +1,4 @@
-/** Who talks to whom at this node, and how much. Counted only while somebody looks. */
+/** Counts messages between pairs of agents at this node, only while a viewer is connected. */
 import type { Observability } from '../../node/observability/index.ts';
 
 export type Traffic = ReturnType<typeof watchTraffic>;

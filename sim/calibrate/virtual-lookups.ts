@@ -23,7 +23,7 @@ export function runVirtualLookups(
   const link = linkPopulation(plan);
   const tables = new RoutingTables({ peerCount: plan.peerCount });
   for (const [peer, place] of live.places.entries()) tables.setKey(peer, ...readWords(place));
-  // A node knows whom it is connected to, in no order that the model could tell.
+  // A node knows its connected peers. The model cannot know their order, so it shuffles them.
   const random = RandomStream.fromSeed(plan.seed).split('calibrate', 'contacts');
   for (let peer = 0; peer < plan.peerCount; peer++)
     for (const edge of random.shuffle([...graph.edgesOf(peer)])) tables.add(peer, graph.neighbourAt(edge));

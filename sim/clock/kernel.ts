@@ -6,7 +6,7 @@ import { RunDigest } from './digest.ts';
 import { EventScheduler } from './scheduler.ts';
 import { ticksPerMs } from './ticks.ts';
 
-/** Where virtual time begins unless told otherwise: 2026-01-01T00:00:00Z, so that dates look like dates. */
+/** The default start of virtual time: 2026-01-01T00:00:00Z, so that timestamps are realistic. */
 const simEpochMs = 1_767_225_600_000;
 
 /** A timer object. The kernel stores its slot and generation in it, so cancelling needs no closure. */
@@ -67,7 +67,7 @@ export class SimKernel {
     return this.scheduler.eventCount;
   }
 
-  /** Let a model take its own kinds of events. Asked in the order of registration. */
+  /** Registers a handler for a model's event kinds. Handlers are tried in registration order. */
   register(handler: KernelHandler): void {
     this.#handlers.push(handler);
   }

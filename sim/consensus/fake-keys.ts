@@ -1,6 +1,6 @@
 /**
- * Keys for thousands of runs: a signature is a keyed hash that only the holder of the secret can make, and the
- * harness hands secrets to nobody but their owners. A record that was checked once is not hashed again.
+ * Fast fake keys for thousands of runs. A signature is a keyed hash, and the harness gives each secret only to its
+ * owner. Verification results are cached.
  */
 import type { Did, Sha256 } from '../../protocol/brand.ts';
 import type { SignedRecord } from '../../protocol/consensus/certificate.ts';
@@ -46,7 +46,7 @@ export function ownerOf(record: Unsigned): string {
   return record.record === 'vote-proposal' ? record.proposer : record.member;
 }
 
-/** FNV-1a in two lanes: enough to tell records apart, far from cryptography. */
+/** FNV-1a in two lanes: enough to distinguish records, but not cryptographic. */
 function hashText(secret: string, bytes: Uint8Array): string {
   let a = 0x811c9dc5;
   let b = 0x01000193;

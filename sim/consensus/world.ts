@@ -171,7 +171,7 @@ export class World {
     this.#kernel.schedule(Math.max(dueAtMs, this.nowMs), call);
   }
 
-  /** Run until the clock passes `untilMs`, `isDone` says so after an instant, or nothing is left to happen. */
+  /** Runs until the clock passes `untilMs`, `isDone` returns true after an instant, or no events are left. */
   run(untilMs: number, isDone: () => boolean = () => false): void {
     while (this.#kernel.step(untilMs)) {
       this.#kernel.runFor(0);

@@ -1,6 +1,6 @@
 /**
- * Kademlia's key space, 64 bits of it: enough to tell a million peers apart, small enough for typed arrays.
- * A key is two unsigned words, high and low.
+ * A 64-bit Kademlia key space: enough for a million peers, and small enough for typed arrays. A key is two unsigned
+ * 32-bit words, high and low.
  */
 
 /** Length of the common prefix of two keys, 0 to 64. */

@@ -101,7 +101,9 @@ export interface MemberVoice {
   readonly decided: (decision: string, file: unknown) => void;
 }
 
-/** The agent of every member: it joins where it is invited, votes at once for the same, and hears the outcome. */
+/**
+ * The behaviour of every member: it accepts invitations, votes at once for the same option, and reports the outcome.
+ */
 export function answerAsMember(
   message: Readonly<Record<string, unknown>> & { readonly type: string },
   { send, decided }: MemberVoice,

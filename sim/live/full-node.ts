@@ -29,7 +29,7 @@ export interface FullNode {
   stop(): Promise<void>;
 }
 
-/** A node that listens and has dialled nobody yet; what it dials is delayed as the links say. */
+/** Starts a node that listens but has not dialled yet. Its connections get the scenario's link delays. */
 export async function startLinkedNode(
   init: LinkDelays & { readonly folder: string; readonly voteFault?: VoteFault },
 ): Promise<RunningNode> {

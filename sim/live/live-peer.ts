@@ -83,7 +83,7 @@ export async function createLivePeer(init: LivePeerInit): Promise<LivePeer> {
       meshId: init.meshId,
       topics: [topic],
       listen: ['/ip4/127.0.0.1/tcp/0'],
-      // The graph is the scenario's: the node looks for nobody by itself.
+      // The scenario defines the graph, so the node must not dial peers by itself.
       connectionsWanted: 0,
       dialTimeoutMs,
       mayConnect: init.mayConnect,

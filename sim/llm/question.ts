@@ -10,7 +10,7 @@ export interface SimModelSettings {
   readonly name: string;
   /** Where to read the API key: `env:NAME` or `file:PATH`. */
   readonly key?: string;
-  /** Above 0 each seed of an experiment gets answers of its own. Default 0. */
+  /** Above 0, each seed of an experiment gets separate responses. Default 0. */
   readonly temperature?: number;
   /** Virtual time until the agent receives the response. Default 2,000. */
   readonly answerMs?: number;

@@ -22,7 +22,7 @@ export class Bargain {
   constructor(init: SimBargainInit) {
     this.#init = init;
     const { random, world, waitMs } = init;
-    // Each side has its own taste in three issues of three options.
+    // Each side has random preferences over three issues with three options each.
     this.#worths = init.sides.map(() =>
       [0, 1, 2].map(() =>
         (random.unit() < 0.5 ? [0, 0.5, 1] : [1, 0.5, 0]).map((worth) => worth * (0.2 + random.unit())),

@@ -208,7 +208,9 @@ class DebateRun {
       this.#service!.give({ type: 'contribution-received', contribution });
   }
 
-  /** A debater proposes its answer, criticises the most supported other one, and revises by what it heard. */
+  /**
+   * A debater proposes its answer, criticises the most supported other answer, and revises based on the contributions.
+   */
   #answer(agent: number, { phase, round, contributions }: Asked): void {
     const world = this.#world;
     const question = this.#question;
@@ -219,7 +221,7 @@ class DebateRun {
       if (phase === 'revise') this.#revise(agent, contributions);
       const own = this.#answers[agent]!;
       const text = `${question} ${own}`;
-      // It stands behind whoever proposed its answer first.
+      // It supports the first agent that proposed the same answer.
       const behind = proposals.find((one) => answerOf(one) === own)?.author;
       const other = proposals.find((one) => answerOf(one) !== own)?.author ?? behind;
       const of = phase === 'critique' ? other : phase === 'revise' ? behind : undefined;

@@ -2,7 +2,7 @@
 export interface Domain {
   readonly name: string;
   readonly deliverable: string;
-  /** Each a part of the deliverable and what somebody must be able to do for it. */
+  /** The parts of the deliverable, each described by the skill that it needs. */
   readonly skills: readonly string[];
 }
 

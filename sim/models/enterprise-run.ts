@@ -65,7 +65,7 @@ export class EnterpriseRun {
   readonly #known = new Set<number>();
   /** Parts of a whole, at each level. */
   readonly #partCount: number;
-  /** Levels of teams below whoever leads a deliverable: the last one makes the pieces. */
+  /** Levels of nested teams below a deliverable's leader. The lowest level does the work. */
   readonly #levels: number;
   readonly #accepted: string[] = [];
   #jobCount = 0;
@@ -181,7 +181,7 @@ export class EnterpriseRun {
         this.#leads.set(asker, this.#leads.get(asker)! - 1);
         const attempt = (asked.attempt ?? 1) + 1;
         const endsAfterMs = team.endsAtMs - this.#world.nowMs - leaseMs;
-        // Nobody was free: call again a little later, for who is free then.
+        // No agent was free, so retry a little later.
         if (kind === 'void' && attempt <= callsMax && endsAfterMs > leaseMs)
           this.#world.after(asker, leaseMs / 3, () => this.#ask({ ...asked, attempt, endsAfterMs }));
         else asked.onEnd(kind === 'result', contents);
@@ -308,7 +308,7 @@ export class EnterpriseRun {
     return domain.skills.slice(0, this.#partCount).map((skillArea) => `${skillArea} (${domain.name})`);
   }
 
-  /** Parts of a part: of one trade, so the number tells them apart. */
+  /** Splits a part into pieces. They need the same skill, so they differ only by number. */
   #piecesOf(part: string): readonly string[] {
     return Array.from({ length: this.#partCount }, (_, i) => `${part} #${i + 1}`);
   }

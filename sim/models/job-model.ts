@@ -148,7 +148,7 @@ class JobRun {
       this.#crew.occupy(0, this.#random.exponential(this.#scenario.handleMs), () => this.#finish(part!));
   }
 
-  /** Do a part oneself, then tell whoever waits for it. */
+  /** Does a part locally, then sends the result to the agent that waits for it. */
   #do(agent: number, part: JobPart): void {
     this.#begun.add(part.number);
     this.#crew.occupy(agent, this.#crew.durationOf(agent, part), () => {
@@ -251,7 +251,7 @@ class JobRun {
     for (let module = 0; module < moduleCount; module++) {
       const agent = module % agents;
       const own = parts.filter((part) => part.module === module);
-      // Whoever has no module waits; whoever has several plans once.
+      // An agent without a module stays idle. An agent with several modules plans only once.
       const todo = module < agents ? [parts[0]!, ...own] : own;
       const isUsual = this.#random.unit() < conventionShare;
       const convention = isUsual ? 0 : 1 + this.#random.below(conventionCount - 1);

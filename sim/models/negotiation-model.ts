@@ -194,7 +194,7 @@ class NegotiationRun {
     world.send(agent, 0, 'opinion', { number, opinion }, thread);
   }
 
-  /** An honest agent is about as sure as it is good; its reputation says so too. */
+  /** An honest agent's confidence and reputation both roughly match its competence. */
   #opinionOf(agent: number, truth: string, isAttacker: boolean): ConflictOpinion {
     const { competence } = this.#scenario;
     const wrong = options.filter((option) => option !== truth);

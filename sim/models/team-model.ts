@@ -303,7 +303,7 @@ class TeamRun {
       if (victim < 0 || (kill !== 'asker' && open.length === 0)) return;
       this.#kill(victim);
       this.#victims.add(victim);
-      // An asker has to come back: nobody else may accept.
+      // A killed requester must restart, because no other agent may accept results.
       const awayMs = kill === 'asker' ? 4 * leaseMs : this.#timeoutMs();
       world.kernel.schedule(world.nowMs + awayMs, () => world.restart(victim));
     });

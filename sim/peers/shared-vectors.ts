@@ -1,4 +1,4 @@
-/** One embedder for all peers of a world: a text is embedded and quantised once, whoever asks. */
+/** One embedder shared by all simulated peers, so that each text is embedded and quantised only once. */
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import { createBuiltinVectorSource } from '../../node/runtime/discovery/index.ts';
 

@@ -39,7 +39,7 @@ export class EventLoop {
     return new this.Promise((resolve) => resolve(compute()));
   }
 
-  /** @throws AmpError AMP-1907 when the callback throws, or a promise is rejected that nobody awaits */
+  /** @throws AmpError AMP-1907 when the callback throws, or on an unhandled rejection */
   run(program: number, callback: () => void): void {
     this.current = program;
     this.#module.perform(program, () => {

@@ -29,7 +29,7 @@ export interface Replication {
   readonly citation: string;
   /** Describes what is simulated, and which parts are production code. */
   readonly mechanism: string;
-  /** Taken from the source, or chosen where it is silent: each says which. */
+  /** The inputs, each marked as taken from the source or chosen here. */
   readonly inputs: Readonly<Record<string, string | number>>;
   /** States which inputs were checked in the original source and which come from secondary sources. */
   readonly confirmed: string;

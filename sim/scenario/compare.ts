@@ -40,7 +40,7 @@ export interface Comparison {
   readonly p: number;
   /** The minimum detectable effect at 80 % power. */
   readonly couldSee: number;
-  /** `p` is below 0.05, and there are pairs enough to say so. */
+  /** `p` is below 0.05, and there are enough pairs for a conclusion. */
   readonly isClear: boolean;
   readonly verdict: string;
 }

@@ -27,7 +27,7 @@ export interface ExperimentInit extends Omit<RunnerInit, 'store' | 'failed'> {
   readonly seeds?: string;
   /** The code fingerprint of the runs. @default that of the current code */
   readonly code?: string;
-  /** What the manifest says beside the experiment itself and its wall time: version, machine, command. */
+  /** Extra fields for the manifest: version, host and command. */
   readonly manifest?: Readonly<Record<string, unknown>>;
 }
 

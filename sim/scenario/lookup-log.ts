@@ -5,7 +5,7 @@ import type { RunResult, Topology } from './model.ts';
 
 /** Lookups whose steps are events: about forty steps each. */
 const tracedMax = 20;
-/** Lookups of the picture: a handful can be told apart. */
+/** Number of lookups drawn in the diagram. More would be unreadable. */
 const drawnLookups = 3;
 
 export class LookupLog {

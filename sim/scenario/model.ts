@@ -67,7 +67,7 @@ export interface TopologyNode {
   readonly name: string;
   /** One of few words: it has a colour. */
   readonly kind: string;
-  /** What there is to say of this one alone. */
+  /** A note that applies only to this item. */
   readonly note?: string;
   /** Distance from a center, in rings; all on one circle when left out. */
   readonly ring?: number;
@@ -75,7 +75,7 @@ export interface TopologyNode {
 
 export interface SeriesPoint {
   readonly metric: string;
-  /** Virtual ms, or what the model's axis says. */
+  /** Virtual ms, or the unit of the model's axis. */
   readonly at: number;
   readonly value: number;
 }
@@ -85,7 +85,7 @@ export interface ScenarioModel {
   /** What it models, one sentence, for `sim list`. */
   readonly about: string;
   readonly keys: Readonly<Record<string, Field>>;
-  /** Metric name to what it means, with its unit. One that says yes or no begins with "1 when" or "1 unless". */
+  /** Maps each metric to its description and unit. A binary metric's description begins with "1 when" or "1 unless". */
   readonly metrics: Readonly<Record<string, string>>;
   /** Keys that enable user-defined agents, whose metrics are allowed in addition to {@link metrics}. */
   readonly ownMetricsKeys?: readonly string[];

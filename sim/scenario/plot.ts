@@ -44,7 +44,7 @@ const bandsMax = 3;
 const charWidth = 6.6;
 const rowHeight = 18;
 const legendLeft = 12;
-/** Okabe and Ito 2008: told apart by colour-blind readers. */
+/** A palette that colour-blind readers can distinguish (Okabe and Ito 2008). */
 export const colours = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#56b4e9', '#e69f00', '#555555'];
 
 export function drawPlot(given: PlotInit, width = widths.wide): string {
@@ -101,7 +101,7 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
   ].join('\n');
 }
 
-/** The same as a file of its own, for a paper. */
+/** Wraps a plot as a standalone SVG file. */
 export function toSvgFile(plot: string): string {
   const style = 'text{font:12px Helvetica,Arial,sans-serif}.grid{stroke:#ddd}';
   const head = `<svg xmlns="http://www.w3.org/2000/svg" width="${widths.wide}"`;
@@ -267,7 +267,7 @@ interface Look {
   readonly mark: Mark;
 }
 
-/** Told apart in print without colours. */
+/** Marker shapes that distinguish lines in greyscale print. */
 const marks = ['circle', 'square', 'diamond', 'triangle'] as const;
 type Mark = (typeof marks)[number];
 

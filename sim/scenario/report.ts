@@ -182,7 +182,7 @@ function formatConversations(runs: readonly FinishedRun[]): string {
   ].join('\n');
 }
 
-/** A page of a thousand links helps nobody; the rest is in the folder. */
+/** Maximum runs linked from the report. The others are in the folder. */
 const runsListedMax = 100;
 
 function formatRuns(runs: readonly FinishedRun[]): string {

@@ -84,7 +84,7 @@ export function runFileOf({ key }: Pick<RunTask, 'key'>): string {
   return `${key.slice(0, 32)}.json`;
 }
 
-/** Within `runs/`: what happened in it, for models that say so. */
+/** The name of a run's event log within `runs/`, for models that record events. */
 export function eventsFileOf({ key }: RunTask): string {
   return `${key.slice(0, 32)}.events.jsonl`;
 }

@@ -67,7 +67,7 @@ export function runTask(task: RunTask, models: readonly ScenarioModel[]): Finish
   return { task, result: runModel(model, task.settings, task.seed, task.program) };
 }
 
-/** A run whose digest covers its figures, whatever the model takes into its own. */
+/** Runs a model and extends its digest to cover the metrics, whatever the model's digest includes. */
 export function runModel(
   model: ScenarioModel,
   settings: Readonly<Record<string, unknown>>,

@@ -72,7 +72,7 @@ export class RunThread {
   }
 
   #start(): Worker {
-    // The last thread may have left its own in the middle of a call.
+    // Use a new pulse, because the previous thread may have left the old one in the middle of a call.
     this.#pulse = createPulse();
     const file = import.meta.url.endsWith('.ts') ? './run-worker.ts' : './run-worker.js';
     const line = this.#service?.openLine();

@@ -33,7 +33,7 @@ export interface ScenarioAbout {
   readonly metrics: readonly string[];
   /** Axis titles for parameters, with units. Older results have none. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
-  /** What metrics mean, with their unit; one that says yes or no begins with "1 when" or "1 unless". */
+  /** Each metric's description and unit. A binary metric's description begins with "1 when" or "1 unless". */
   readonly meanings: Readonly<Record<string, string>>;
 }
 

@@ -115,7 +115,7 @@ export function differenceOf([left, right]: readonly [number, number]): number {
   return Math.abs(right - left) <= 1e-12 * Math.abs(left) ? 0 : right - left;
 }
 
-/** Right minus left, with Student's interval; one pair alone tells nothing. */
+/** The mean of right minus left, with Student's interval. With one pair the interval is unbounded. */
 export function comparePairs(pairs: readonly (readonly [number, number])[]): SampleComparison {
   const differences = pairs.map(differenceOf);
   const { mean: difference, interval: found } = describe(differences);

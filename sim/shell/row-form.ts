@@ -12,7 +12,7 @@ export interface RowForm {
   read(kept: StoreValue): StoreValue;
 }
 
-/** Bytes are copied in and out, as a real disk does: nobody changes a stored value by changing an array. */
+/** Copies bytes on write and read, as a real disk does, so that mutating an array cannot change a stored value. */
 export const plainRows: RowForm = { keepKey: (key) => key, keep: copyValue, read: copyValue };
 
 function copyValue(value: StoreValue): StoreValue {

@@ -8,7 +8,7 @@ export interface SimRng extends Rng {
   below(bound: number): number;
   /** True with the given probability, 0 to 1. */
   chance(probability: number): boolean;
-  /** A generator of its own, given by this one's seed and `name` alone, however much was drawn before. */
+  /** Derives an independent generator from this one's seed and `name`, regardless of earlier draws. */
   split(name: string): SimRng;
 }
 

@@ -99,7 +99,7 @@ export class MemoryAgent {
       this.#perform(effect);
   }
 
-  /** Take in what another replica said. */
+  /** Applies a packet from another replica. */
   applyPacket(from: NodeId, packet: Packet): void {
     switch (packet.type) {
       case 'publish-frame':

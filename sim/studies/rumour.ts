@@ -1,4 +1,4 @@
-// The rumour of `ampmesh sim new`, told to agents by their address, and an observer that times it.
+// The rumour of `ampmesh sim new`, forwarded by direct message, with an observer that times its spread.
 import type { BehaviourContext, Heard, ObserverContext } from 'ampmesh/client';
 
 export const settings = { tells: 3 };

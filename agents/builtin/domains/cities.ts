@@ -130,7 +130,7 @@ export function citiesIn(text: string): City[] {
   return cities.filter((city) => place(city) >= 0).sort((a, b) => place(a) - place(b));
 }
 
-/** Nights a sentence asks for; three when it does not say. */
+/** The number of nights in a request, from 1 to 28. Defaults to three. */
 export function nightsIn(text: string): number {
   const told = /(\d{1,2})[ -]?(night|day|week)s?/i.exec(text);
   if (told === null) return 3;

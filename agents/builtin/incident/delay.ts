@@ -1,6 +1,6 @@
 /** Wait for work that takes its time. */
 
-/** Resolves after `ms`; rejects at once when the signal says that the work is not wanted any more. */
+/** Resolves after `ms`. Rejects at once when the signal aborts. */
 export function toPromise(ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {

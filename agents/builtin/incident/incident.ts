@@ -66,7 +66,7 @@ export interface IncidentFinding {
   readonly jump: Jump | undefined;
 }
 
-/** What one role finds in its own metric: sure where it changed for good, unconcerned where it did not. */
+/** One role's finding from its metric: high confidence after a lasting rise, low confidence otherwise. */
 export function look(role: IncidentRole, incident: Incident): IncidentFinding {
   const metric = metricOf[role];
   const jump = findJump(incident, metric);
@@ -114,7 +114,7 @@ export function repair<T extends ServiceConfig>(config: T): T {
   return { ...config, cache: { ...config.cache, ttl_seconds: config.previous.cache.ttl_seconds } };
 }
 
-/** Whether a repaired configuration takes back what the log says was changed. */
+/** Whether the configuration reverts the change that the log records. */
 export function isRepaired(config: ServiceConfig, { log }: Incident): boolean {
   const change = log
     .map((line) => /"cache\.ttl_seconds" (\d+) -> (\d+)/.exec(line))

@@ -17,7 +17,7 @@ export interface FiguresTold {
   readonly width: number;
   /** As read from a sample of the rows. */
   readonly columns: readonly Column[];
-  /** Cells that stand for "no value", as the asker says. */
+  /** Cell values that the requester declared to mean "missing". */
   readonly missing: readonly string[];
 }
 
@@ -30,7 +30,9 @@ export interface Figures {
 
 type Ask = (sql: string) => Promise<Readonly<Record<string, number | number[] | string | null>>[]>;
 
-/** Up to so many different texts are counted one by one; above, the sample tells the most frequent (time). */
+/**
+ * Maximum distinct values that are counted exactly. Above this, the most frequent come from the sample, to save time.
+ */
 const countedMax = 20_000;
 
 /** Read the file once into typed columns, then ask for each column's figures. */
@@ -179,7 +181,7 @@ async function findFarValues(
   if (told.count < valuesMin || range === 0) return null;
   const beyond = (fence: number): string =>
     `(${name} < ${q1 - fence * range} OR ${name} > ${q3 + fence * range})`;
-  // A threshold only: the sample tells it well enough.
+  // This is only a threshold, so an estimate from the sample is enough.
   const mad = medianDeviation(sortedOf(column.values!));
   const far = `(${beyond(farFence)} AND 0.6745 * abs(${name} - ${median}) > ${modifiedZMin * mad})`;
   const [counted] =

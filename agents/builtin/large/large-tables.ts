@@ -28,7 +28,7 @@ export interface LargeTableTold {
   /** The bytes of the file, from the start. */
   readonly stream: () => Promise<AsyncIterable<Uint8Array>>;
   readonly signal: AbortSignal;
-  /** What the asker says of the table. */
+  /** The requester's format hints for the table. */
   readonly corrections?: Corrections;
 }
 

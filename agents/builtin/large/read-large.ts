@@ -1,7 +1,7 @@
 /**
- * The program that reads one table too large to hold, in a process of its own so that its memory ends with it:
- * `node read-large.ts FILE NAME OUT` writes a `TableReading` to OUT. A sample of the rows, read like any other table,
- * decides how the file is written; DuckDB then computes exact figures of all rows.
+ * A child process that reads one table too large for memory, so that its memory is freed on exit.
+ * `node read-large.ts FILE NAME OUT` writes a `TableReading` to OUT. The file's format is inferred from a sample of the
+ * rows. DuckDB then computes exact statistics over all rows.
  */
 import { createReadStream, createWriteStream, writeFileSync } from 'node:fs';
 import { open, readFile, stat } from 'node:fs/promises';
@@ -19,7 +19,7 @@ import { buildTable, readTable, type TableReading, tableBytesMax } from '../work
 import { computeFigures } from './figures.ts';
 import { literal } from './sql-forms.ts';
 
-/** What tells how the file is written: lines above the table, its header, its first rows. */
+/** How much of the file's start is used to infer its format: preamble, header and first rows. */
 const headBytes = 256 * 1024;
 const headRows = 100;
 /** Pieces read evenly over the file, each of some rows: twenty thousand in all (judgement: what every agent can hold). */

@@ -1,4 +1,4 @@
-/** How DuckDB reads a cell as the column's form says: the same decision as for a table that is held, in SQL. */
+/** SQL expressions that make DuckDB parse a column's cells in the same way as the in-memory table reader. */
 import type { Column } from '../work/table/column.ts';
 import type { DateForm } from '../work/table/dates.ts';
 

@@ -1,11 +1,11 @@
-/** Puts the parts together: one command that starts the app, a container file, and a README that says what is missing. */
+/** Assembles the app: a start script, a Dockerfile, and a README that lists missing parts. */
 import { plain, tableOf } from '../work/markdown.ts';
 import { textFile, type WorkInput } from '../work/work.ts';
 import { appRequirementIds } from './architecture.ts';
 import { collectFiles, createExpert, findPlan, newestOf, script, withoutPlan } from './expert.ts';
 import type { AppPlan } from './plan.ts';
 
-/** Without these the app cannot start; without the others it starts and says what it lacks. */
+/** Files that the app needs in order to start. If others are missing, it starts and reports them. */
 const essential = ['model.js', 'store.js', 'server.js'];
 
 export const deployment = createExpert({
@@ -60,7 +60,7 @@ function integrate(input: WorkInput): ReturnType<Parameters<typeof createExpert>
   };
 }
 
-/** Kinds that the plan asks for and nobody has contributed, or whose review is still open. */
+/** Kinds that the plan requires and that have no contribution yet, or whose review is still open. */
 export function missingKinds(input: Pick<WorkInput, 'contributions'>, plan: AppPlan): string[] {
   const parts = newestOf(input.contributions);
   const wanted = [...new Set(plan.requirements.map((requirement) => requirement.kind))].filter(

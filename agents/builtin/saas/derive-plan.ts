@@ -198,7 +198,7 @@ function relate(names: readonly string[]): AppEntity[] {
   });
 }
 
-/** A thing nobody described: it has a name, a state and remarks, and what its own name suggests. */
+/** Default fields for an entity that is not in the lexicon: name, status, notes, and fields guessed from its name. */
 function fieldsOfUnknown(name: string): AppField[] {
   const text = (field: string, type: FieldType = 'text', required = false): AppField => ({
     name: field,

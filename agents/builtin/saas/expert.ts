@@ -96,7 +96,7 @@ export function findPlan(input: Pick<WorkInput, 'contributions'>): AppPlan | nul
   return input.contributions.reduceRight<AppPlan | null>((found, each) => found ?? readPlan(each.data), null);
 }
 
-/** Said by an expert that was asked before there is a plan. */
+/** The reply of an expert that is called before a plan exists. */
 export function withoutPlan(domain: string): ExpertWork {
   return {
     title: `${domain}: waiting`,

@@ -95,7 +95,7 @@ hive+beehive: name! location queen_year:integer
 harvest+yield: harvested_on:date! kilograms:number!
 `;
 
-/** Domains by the words that people use for them: which things such an app keeps when nothing more is said. */
+/** App domains by their common names, each with its default entities. */
 export const domains = `
 task management+project management+to-do list+kanban: task project
 inventory+stock keeping+stock control+warehouse management: stock_item supplier

@@ -59,7 +59,7 @@ export const contracts = [
   '`start.js` opens the store at `DATA`, listens on `HOST:PORT`, prints one line of JSON, ends on SIGTERM.',
 ] as const;
 
-/** Read a plan out of somebody's contribution; `null` when it holds none. */
+/** Extracts the plan from a contribution's data. Returns `null` if it has no valid plan. */
 export function readPlan(data: Readonly<Record<string, unknown>>): AppPlan | null {
   const plan = data.plan as AppPlan | undefined;
   if (

@@ -1,4 +1,4 @@
-/** Reads the code that others contributed against a list of what goes wrong in web apps, and says what it misses. */
+/** Checks contributed code against a list of common web app weaknesses and reports the missing protections. */
 import { plain, tableOf } from '../work/markdown.ts';
 import { type Concern, type HeardContribution, textFile } from '../work/work.ts';
 import { appRequirementIds } from './architecture.ts';

@@ -8,7 +8,7 @@ import { countOf, type Table } from './table/table.ts';
 import { type TablePart, workOnTables } from './table-work.ts';
 import { textFile, type WorkModule } from './work.ts';
 
-/** Rows written; a table with more is cut, and the text says so (keeps a result's file near 10 MB). */
+/** Maximum rows written, which keeps the output near 10 MB. The result reports any truncation. */
 const rowsMax = 100_000;
 
 export const convert: WorkModule = {

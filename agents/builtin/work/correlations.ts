@@ -24,7 +24,7 @@ const pMax = 0.01;
 const pairsShown = 12;
 /** Sorting is the costly part of ranks; more rows change the third digit at most (measured). */
 export const rankRowsMax = 20_000;
-/** Fewer common rows say nothing (judgement). */
+/** Minimum number of rows with both values for a meaningful correlation. A heuristic. */
 const rowsMin = 8;
 
 export const correlations: WorkModule = {

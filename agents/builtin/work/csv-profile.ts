@@ -151,7 +151,7 @@ interface Gap {
   readonly share: number;
 }
 
-/** More columns with gaps than these are told in one sentence (judgement). */
+/** If more columns than this have missing values, they are summarised in one sentence. */
 const gapsMax = 3;
 
 function missingFindings(table: Table, gaps: readonly Gap[]): Finding[] {

@@ -1,4 +1,4 @@
-/** What kind of file an attachment is: by its name where that tells, else by how its first lines look. */
+/** Detects an attachment's file type from its name or, failing that, from its first lines. */
 import { decodeText } from './table/decode.ts';
 import { parseRecords, sniffDialect } from './table/dialect.ts';
 import { countFilled, usualWidth } from './table/frame.ts';
@@ -6,7 +6,7 @@ import { countFilled, usualWidth } from './table/frame.ts';
 /** `other`: an image, a document, an archive: nothing that any agent here can read. */
 export type FileForm = 'table' | 'prose' | 'code' | 'other';
 
-/** First bytes of a file that tell its form (judgement: some hundred lines). */
+/** Bytes inspected to detect a file's type: a few hundred lines. */
 export const headBytes = 16 * 1024;
 
 const extensions: Readonly<Record<FileForm, RegExp>> = {
@@ -23,7 +23,7 @@ const mediaTypes: Readonly<Partial<Record<FileForm, RegExp>>> = {
   other: /^(?:image|audio|video|font)\//,
 };
 
-/** By name and media type; `undefined` where neither tells: `notes.txt`, `export`, `data.dat`. */
+/** The file type by name and media type. `undefined` if both are inconclusive: `notes.txt`, `export`, `data.dat`. */
 export function formByName(file: {
   readonly name: string;
   readonly mediaType: string;

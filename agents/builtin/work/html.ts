@@ -78,7 +78,7 @@ function list(tag: 'ol' | 'ul', lines: readonly string[], mark: RegExp): string 
 function table(lines: readonly string[]): string {
   const right = cellsOf(lines[1]!).map((cell) => cell.endsWith(':'));
   const heads = cellsOf(lines[0]!);
-  // On a phone each row is a list of its own, and names its columns.
+  // On a narrow screen each row is shown as a list, so each cell carries its column name.
   const nameOf = (index: number): string => escapeHtml(unescapeMarkdown(heads[index] ?? ''));
   const row = (line: string, tag: 'th' | 'td'): string =>
     `<tr>${cellsOf(line)

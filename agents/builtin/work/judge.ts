@@ -73,7 +73,7 @@ export function judgeDomain(
   };
 }
 
-/** A file that holds rows and columns, or may: its name does not tell and nobody has looked. */
+/** Whether a file is a table, or is of a type that is not yet known. */
 export function isTabular(fact: AttachmentFact): boolean {
   return ['table', undefined].includes(formIn(fact));
 }

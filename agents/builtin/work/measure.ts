@@ -1,6 +1,6 @@
 /**
- * The arithmetic of the data agents: compensated sums, two-pass moments, type-7 quantiles, robust spread,
- * correlation, rank tests. Everything takes plain or typed arrays without NaN unless it says otherwise.
+ * Numerics for the data agents: compensated sums, two-pass moments, type-7 quantiles, robust spread, correlation and
+ * rank tests. Unless stated otherwise, inputs are plain or typed arrays without NaN.
  */
 import { chiSquaredTail, normalTail } from './probability.ts';
 

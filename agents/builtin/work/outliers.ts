@@ -167,7 +167,7 @@ function correctedColumns(contribution: HeardContribution): Set<string> {
   );
 }
 
-/** A mean that a handful of values make is a concern to whoever published it. */
+/** Raises a concern about a published mean that a few outliers dominate. */
 function reviewMeans(contribution: HeardContribution, input: WorkInput): Concern | null {
   if (contribution.kind !== 'statistics') return null;
   const corrected = correctedColumns(contribution);

@@ -60,7 +60,7 @@ const domain = {
   fits: (fact: AttachmentFact) => isTabular(fact) || isProse(fact) || isCode(fact),
 };
 
-/** The report of what is there so far; says plainly when nothing is. */
+/** Builds the report from the contributions so far. If there are none, the report states that. */
 export function composeReport(input: WorkInput): ReturnType<typeof finish> {
   const sources = orderSources(input.contributions.filter((contribution) => contribution.kind !== 'report'));
   const numbered = new Map(sources.map((source, index) => [source.id, index + 1] as const));
@@ -112,7 +112,10 @@ export function composeReport(input: WorkInput): ReturnType<typeof finish> {
   });
 }
 
-/** "Write a report on our expenses for my boss" is about the expenses; any other request is its own title. */
+/**
+ * Derives the title: "Write a report on our expenses for my boss" gives "Report on our expenses". Other requests are
+ * used verbatim.
+ */
 function titleOf(intent: string): string {
   const topic = /\breport (?:on|about) (.+?)(?= for (?:my|our|the) | with |[,;?!]|\.?$|\. )/i.exec(
     intent,
@@ -125,7 +128,7 @@ function withoutTags(markdown: string): string {
   return markdown.replace(/<(?=[a-z/!?])/gi, '&lt;');
 }
 
-/** Charts first, then in the order heard; of one author's kind only the newest, which is the revision. */
+/** Orders sources with charts first, then by arrival. Keeps only the newest revision per author and kind. */
 function orderSources(contributions: readonly HeardContribution[]): HeardContribution[] {
   const newest = new Map(contributions.map((each) => [`${each.from}\u0000${each.kind}`, each] as const));
   const list = contributions.filter((each) => newest.get(`${each.from}\u0000${each.kind}`) === each);

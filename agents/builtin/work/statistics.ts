@@ -99,7 +99,7 @@ function describeTable(table: Table, flagged: ReadonlyMap<string, ReadonlySet<nu
   };
 }
 
-/** The mean of all rows but those that others flagged, which are among the outliers that they heard of. */
+/** Recomputes a column's mean without the outlier rows that other agents flagged. */
 function withoutRows(
   all: ColumnStatistics,
   column: Column,
@@ -112,7 +112,7 @@ function withoutRows(
   return { ...all, meanWithoutFlagged: sum / (all.count - left.length) };
 }
 
-/** |skewness| from which mean and median tell different stories (judgement; 1 is the usual "highly skewed"). */
+/** Minimum |skewness| that is reported. 1 is the usual threshold for "highly skewed". */
 const skewNotable = 1;
 
 function shapeFindings(each: ColumnStatistics): Finding[] {

@@ -18,7 +18,7 @@ import {
 export interface TablePart {
   readonly markdown: string;
   readonly findings: readonly Finding[];
-  /** With `isEmpty` where there is nothing that a report would tell. */
+  /** Includes `isEmpty` if there is nothing to report. */
   readonly data: Readonly<Record<string, unknown>>;
   readonly files?: readonly OutputFile[];
 }
@@ -118,7 +118,7 @@ const readings = new Map<string, TableReading>();
 const readingsMax = 16;
 const smallBytesMax = 512 * 1024;
 
-/** Read an attached table with what the question says of it. */
+/** Parses an attached table, applying the question's format hints. */
 export function readOnce(file: GivenFile, question: string): TableReading {
   if (file.reading !== undefined) return file.reading;
   const told = readCorrections(question);

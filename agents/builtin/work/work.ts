@@ -14,13 +14,13 @@ export type JsonValue =
   | readonly JsonValue[]
   | { readonly [key: string]: JsonValue };
 
-/** What a message says about a file before anybody has fetched its bytes. */
+/** A file's metadata from a message, available before its bytes are fetched. */
 export interface AttachmentFact {
   readonly name: string;
   readonly mediaType: string;
   /** Size of the file, in bytes. */
   readonly size: number;
-  /** What its first bytes show; only where somebody has looked. */
+  /** The file type detected from its first bytes. Set only if the file was inspected. */
   readonly form?: FileForm;
   /** Its first bytes, for modules that look inside. */
   readonly head?: Uint8Array;
@@ -35,7 +35,7 @@ export interface GivenFile {
   readonly reading?: TableReading;
 }
 
-/** One thing worth telling the asker; `weight` (0–1) says how much it stands out by the module's own rule. */
+/** One result to report to the requester. `weight` (0–1) is its importance by the module's measure. */
 export interface Finding {
   readonly text: string;
   readonly weight: number;
@@ -59,7 +59,7 @@ export interface WorkedPart {
   readonly files: readonly OutputFile[];
 }
 
-/** A contribution as others see it: with the message it came in and the display name of who said it. */
+/** A received contribution, with its message id and its author's display name. */
 export interface HeardContribution extends WorkedPart {
   readonly id: string;
   readonly from: string;
@@ -68,7 +68,7 @@ export interface HeardContribution extends WorkedPart {
 export interface WorkInput {
   readonly intent: string;
   readonly attachments: readonly GivenFile[];
-  /** What others have contributed so far, in the order heard; empty is normal. */
+  /** Other agents' contributions so far, in order of arrival. Often empty. */
   readonly contributions: readonly HeardContribution[];
   /** Concerns others raised about this module's earlier contribution. */
   readonly concerns: readonly Concern[];
@@ -111,7 +111,7 @@ export interface WorkModule {
   readonly heeds?: readonly string[];
   /** What a good result contains because of it, in a phrase; the capability when left out. */
   readonly provides?: string;
-  /** Kinds that the whole needs and that others would have to make; named when nobody does. */
+  /** Kinds that the job needs from other agents. They are reported as missing if none contributes them. */
   readonly wants?: readonly string[];
   /** For integrators: posts an early draft that meets no requirement, then the full part once its inputs exist. */
   readonly drafts?: boolean;
@@ -123,13 +123,13 @@ export interface WorkModule {
   readonly answersAll?: boolean;
   /** Judges by the first bytes of the files, not by their names alone. */
   readonly looksInside?: boolean;
-  /** Reads the files of what others contributed, not only what they say. */
+  /** Whether the module also reads the files attached to other agents' contributions. */
   readonly readsFiles?: boolean;
   judge(intent: string, attachments: readonly AttachmentFact[], similarity: Similarity): Judgement | null;
   work(input: WorkInput): WorkedPart;
   /** The option that the module votes for in a group decision. `undefined` abstains. */
   votes?(question: string, options: readonly string[]): string | undefined;
-  /** What this module, from its own look at the input, doubts about another's contribution. */
+  /** Checks another agent's contribution against the input, and returns a concern if it finds a problem. */
   review?(contribution: HeardContribution, input: WorkInput): Concern | null;
 }
 

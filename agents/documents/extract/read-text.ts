@@ -1,7 +1,7 @@
 /** Plain text, source code, Markdown and tables. Blocks keep their line numbers. */
 import type { TextBlock } from './extracted.ts';
 
-/** A longer line is a paragraph of its own: word processors save text without blank lines. */
+/** A longer line is treated as a paragraph, because word processors save text without blank lines. */
 const wrappedCharsMax = 200;
 /** Rows of a table are grouped up to this size, and each group repeats the header. */
 const rowGroupChars = 600;

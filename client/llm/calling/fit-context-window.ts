@@ -20,7 +20,7 @@ export const windowTokensDefault = 8_192;
 /** Minimum tokens for quoted text. With fewer, the model would not even see the request. */
 const quotedTokensMin = 100;
 
-/** Of what the model said earlier it sees the end. Judgement: a page. */
+/** The model sees only the last 2,000 characters of its earlier output, about one page. */
 const endOf = (text: string) => text.slice(-2_000).toWellFormed();
 const resultOf = (tool: string, text: string) => ({ label: `result of the tool ${tool}`, text });
 

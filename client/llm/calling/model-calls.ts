@@ -51,7 +51,7 @@ export interface ModelCalls {
     wanted: WantedCall,
     callContext: CallContext,
   ): Promise<ModelAnswer & { readonly record: string; readonly canGoOn: boolean }>;
-  /** Somebody judged work that came of a call, from 0 to 1. */
+  /** Records a review score, from 0 to 1, for the work that a call produced. */
   judge(record: string, score: number): void;
 }
 
@@ -205,7 +205,10 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
   };
 }
 
-/** Where the budget leaves less than a model may write, it is told so. Servers refuse a limit beyond their window. */
+/**
+ * Sets an output token limit if the budget allows less than the model could write. Servers reject a limit beyond their
+ * context window.
+ */
 function limitAnswer(
   model: ModelOption,
   readCount: number,

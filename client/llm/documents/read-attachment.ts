@@ -77,7 +77,7 @@ export async function readAttachment(
   return { file, block: text === '' ? undefined : { label, text }, unread, excerpts };
 }
 
-/** Tells the model, so that it does not guess at the content. */
+/** A note for the model that a file is unreadable, so that it does not guess the content. */
 export const describeUnread = ({ name }: FileReference) =>
   `(The attached file ${oneLine(name, 100)} could not be read.)`;
 

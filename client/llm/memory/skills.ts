@@ -1,6 +1,6 @@
 /**
- * What an agent learned to do: when, how, with which tools. A shared skill is a claim in the commons; whoever used it
- * supports or disputes it, as its own work was judged.
+ * An agent's learned procedures: when each applies, its steps and its tools. A shared skill is a claim in the commons.
+ * An agent that used it supports or disputes it, depending on how its work was reviewed.
  */
 import * as z from 'zod';
 import type { TextSimilarity } from '../../../protocol/attention/index.ts';
@@ -75,7 +75,10 @@ export function openSkills({ agent, storeOf, usage, similarity, isShared, onProb
 
   return {
     tools: [save],
-    /** The one that fits best, weighed by its outcomes: with one in the prompt, the next outcome is its own. */
+    /**
+     * Picks the best-matching skill, weighted by past outcomes. Only one goes into the prompt, so the next outcome can
+     * be attributed to it.
+     */
     async choose(
       callContext: CallContext,
     ): Promise<{ readonly id: string; readonly block: QuotedText } | undefined> {

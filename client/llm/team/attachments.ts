@@ -35,7 +35,7 @@ export function fitsWindow({ init }: Member, blocks: readonly Block[]): Promise<
   return fitsContextWindow(init, blocks);
 }
 
-/** A file that cannot be read gives a string that says so. */
+/** Reads the job's attachments. An unreadable file yields a note that states this. */
 export async function readAttachments(member: Member): Promise<readonly Block[]> {
   return (await openAttachments(member)).map(({ block, file }) => block ?? describeUnread(file));
 }

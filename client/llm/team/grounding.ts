@@ -8,8 +8,8 @@ import { readAttachments } from './attachments.ts';
 import { type Member, teamOf } from './member.ts';
 
 /**
- * True when the lead is there to answer from documents, nobody's documents have anything, and nobody fits the request
- * otherwise. An LLM could then only guess.
+ * True if the lead answers only from documents, no document matches, and no member fits the request otherwise. An LLM
+ * could then only guess.
  */
 export function isNotFound(member: Member, evidence: readonly Evidence[]): boolean {
   const { bids, conversation, vote } = teamOf(member);

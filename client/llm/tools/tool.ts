@@ -17,7 +17,7 @@ export interface AgentTool extends ToolDescription {
     | undefined;
   /** Other agents that may call it: all, or these DIDs. */
   readonly sharedWith?: boolean | readonly string[];
-  /** What it throws is told to the model. */
+  /** Runs the tool. A thrown error is returned to the model as the result. */
   run(input: Readonly<Record<string, unknown>>, use: ToolUse): ToolResult | Promise<ToolResult>;
 }
 

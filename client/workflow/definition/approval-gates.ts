@@ -42,7 +42,10 @@ export function findApprovalGates({ steps }: Pick<Flow, 'steps'>): ReadonlyMap<s
   return gates;
 }
 
-/** "approve is not hold" is also true when nobody answered, so a side effect must say `is not approved` or `is ""`. */
+/**
+ * "approve is not hold" is also true if the approval timed out, so a side effect must test `is not approved` or `is
+ * ""`.
+ */
 function handlesRefusal(condition: string, approval: string, step: FlowStep): boolean {
   const { path, test, wanted = '' } = readCondition(condition) ?? {};
   if (path === approval && test === 'is') return plainAnswer(wanted) === '';

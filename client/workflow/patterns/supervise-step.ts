@@ -1,4 +1,7 @@
-/** A supervisor gives out the parts of a goal, reviews what comes back, and writes the whole. A member may lead a team of its own. */
+/**
+ * A supervisor assigns the parts of a goal, reviews the results and writes the final answer. A member may lead a
+ * sub-team.
+ */
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { FlowStep } from '../definition/flow-fields.ts';

@@ -63,7 +63,7 @@ interface EntryFacts {
     /** The hashes of the task's files that the worker could not read. */
     unread?: readonly string[] | undefined;
   };
-  /** `silent`: nobody knows whether the work was done. */
+  /** `silent`: it is unknown whether the work was done. */
   failed: {
     reason: string;
     how: 'failed' | 'declined' | 'silent' | 'budget';

@@ -44,7 +44,7 @@ export interface StepRun extends FlowRun {
   /** For an undo: the rule under which a person approved the original action. */
   readonly allowed?: string | undefined;
   readonly scope: FlowScope;
-  /** Names of the scope that go along with a task only when `with` says so. */
+  /** Variables in scope that are sent with a task only if `with` lists them. */
   readonly withheld?: readonly string[];
   /** Ends when no further task of the step is to begin. */
   readonly signal: AbortSignal;

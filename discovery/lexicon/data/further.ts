@@ -1,4 +1,4 @@
-/** Smaller fields, each with its own trade words and the way laymen ask for it. */
+/** Smaller fields, each with its technical terms and lay phrasings. */
 export const further = `
 waste-management < environment: waste collection, garbage, rubbish, trash, bin*0.5, bins*0.5, landfill,
   recycling plant, sorting waste, hazardous waste, scrap metal, composting plant, garbage truck,

@@ -20,7 +20,7 @@ export interface SentenceEmbedderInit extends Omit<ModelFilesInit, 'home'> {
   readonly kind?: SentenceModelKind;
   /** Nodes and agents that name the same folder share one process. @default $AMPMESH_HOME */
   readonly home?: string;
-  /** The process ends when nobody asked it for so long. @default 120,000 */
+  /** The process exits after this long without a request. @default 120,000 */
   readonly idleMs?: number;
 }
 

@@ -312,7 +312,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
 
   start(): void {
     this.#load();
-    // The first beacon tells of what agents announce while the node starts.
+    // Start at the end of the turn, so that the first beacon includes capabilities announced during startup.
     this.#core.turn.beforeCommit(() => this.step({ type: 'start', atMs: this.#core.clock.nowMs() }));
     this.#announceOwnInDht();
     if (this.choice === 'dht') this.dht?.watchSize();
@@ -341,7 +341,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     return this.audience.mayNodeSee(node, held);
   }
 
-  /** Tasks that a local agent takes on at once, if it says so. */
+  /** A local agent's concurrency limit, if it announced one. */
   capacityOf(agent: Did): number | undefined {
     return this.#own.offers.capacityOf(agent);
   }

@@ -224,7 +224,7 @@ export class DhtService implements TimerOwner {
     this.#step({ type: 'load-changed', attached, atMs: this.#core.clock.nowMs() });
   }
 
-  /** What the beacons tell of the mesh, where they reach everybody. */
+  /** Updates the mesh's size from beacons. Used where beacons reach every node. */
   setMesh({ nodes, recordCount }: { readonly nodes: readonly NodeId[]; readonly recordCount: number }): void {
     const facts = { nodes, nodeCount: nodes.length, recordCount };
     this.#step({ type: 'mesh-size', ...facts, atMs: this.#core.clock.nowMs() });

@@ -44,7 +44,7 @@ export class LocalOffers {
     return [...this.#offers.keys()];
   }
 
-  /** Tasks that an agent takes on at once, if it says so. */
+  /** An agent's concurrency limit, if it announced one. */
   capacityOf(agent: Did): number | undefined {
     return Math.max(0, ...this.#offersOf(agent).map(({ record }) => record.capacity ?? 0)) || undefined;
   }

@@ -89,7 +89,9 @@ export class RecordAudience {
     this.#core.turn.afterCommit(() => this.#indexes.send(node, { kind: 'records', records, isLast: true }));
   }
 
-  /** Where an audience is: its agents as their own attachments say, its spaces as their members say. */
+  /**
+   * The nodes that host an audience: each agent's node from its attachment, and each space's nodes from its membership.
+   */
   #nodesOf(audience: readonly string[]): ReadonlySet<NodeId> {
     const nodes = audience.flatMap((entry): readonly (NodeId | undefined)[] =>
       isDid(entry)

@@ -126,7 +126,7 @@ export class MessageRouter {
     };
     const min = to.min ?? this.#init.wakeThreshold ?? wakeThresholdDefault;
     this.#parts.capabilities.find({ ...query, similarityMin: min }, agent.did, undefined, (answer) => {
-      // A threshold that somebody chose holds as it is; the default one is calibrated for each capability.
+      // An explicit threshold is used as given. The default threshold is calibrated per capability.
       const isDefault = to.min === undefined && min === wakeThresholdDefault;
       const hits = answer.skills.flatMap((skill) => skill.hits).filter((hit) => hit.isFit || !isDefault);
       const receivers = answer.agents

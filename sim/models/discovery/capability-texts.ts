@@ -3,7 +3,7 @@
  * and agents differ in tools, customers and style.
  */
 
-/** Task as agents offer it, and the same need as somebody else would put it. */
+/** A capability as an agent describes it, and a paraphrased request for it. */
 type Task = readonly [offers: string, asks: string];
 
 const fields: Readonly<Record<string, readonly Task[]>> = {

@@ -9,7 +9,7 @@ export interface HoldUp {
   readonly agent: string;
   /** Follows the agent's name. */
   readonly why: string;
-  /** What it last said that it does. */
+  /** The agent's last reported activity. */
   readonly doing?: string | undefined;
   readonly sinceMs: number;
   /** Who cannot begin before it is done. */
@@ -22,7 +22,7 @@ export function findHoldUps(view: JobView, entries: readonly Envelope[], nowMs: 
   const required = view.requirements.filter(({ id, state }) => state === 'open' && !givenUp.has(id));
   const running = (view.team?.plan?.tasks ?? []).filter(({ id }) => holderOf(view, id, nowMs) !== undefined);
   const parts = [...required.filter(({ id }) => id !== teamAnswer.id), ...running];
-  // The lead holds the job up only when it waits for nobody.
+  // The lead counts as a blocker only if it is not waiting for another agent.
   const open = parts.length > 0 ? parts : required;
   const blocked = view.blocked.filter(({ on }) => open.some(({ id }) => on.includes(id)));
   const free = open.filter(({ id }) => !blocked.some(({ about }) => about.includes(id)));

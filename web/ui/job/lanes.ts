@@ -1,4 +1,7 @@
-/** A lane for each agent, with its steps and lines to what they build on. The list of steps says the same in words. */
+/**
+ * Draws one lane per agent, with its steps and lines to the steps that they build on. The step list is the text
+ * equivalent.
+ */
 
 import { momentText, shortly } from '../parts/format.ts';
 import { tag } from '../parts/tags.ts';

@@ -35,7 +35,10 @@ function splitSentences(pieces: Pieces): readonly Pieces[] {
   return clauses;
 }
 
-/** "… and how much?", "… and who was it?" ask for what is told of the first anyhow. */
+/**
+ * Merges follow-ups such as "… and how much?" or "… and who was it?" into the previous clause, which answers them
+ * anyway.
+ */
 function joinEchoes(clauses: readonly Pieces[]): readonly Pieces[] {
   const joined: Pieces[] = [];
   for (const clause of clauses) {
@@ -66,7 +69,7 @@ function shareParts(own: Clause, other: Clause | undefined, said: Pieces = []): 
   if (other === undefined || (!isBare && !said.some(isPronoun))) return clause;
   const hasOwn = clause.conditions.length > 0 || clause.base.length > 0;
   const { base, listed } = hasOwn ? clause : other;
-  // "How many of them", "and how many in May": of those that were just told of.
+  // "How many of them" and "and how many in May" inherit the previous clause's conditions.
   const isOfThem = !hasOwn || /\b(?:of (?:them|those|these)|how (?:many|much) in)\b/i.test(clauseText(said));
   const isFree = ({ column }: Condition): boolean => clause.conditions.every((one) => one.column !== column);
   const conditions = [...(isOfThem ? other.conditions.filter(isFree) : []), ...clause.conditions];
@@ -156,7 +159,7 @@ function splitConditions(pieces: Pieces) {
     conditions: isAll ? conditions : conditions.filter((one) => !base.includes(one)),
     /** Of a share: those of the whole. */
     base: isAll ? [] : base,
-    /** Names of one column that are told apart: "for tables and for chairs". */
+    /** Values of one column that are reported separately: "for tables and for chairs". */
     listed,
   };
 }
@@ -170,7 +173,7 @@ function mergeConditions(conditions: readonly Condition[]) {
     const at = merged.findIndex((one) => one.column === column && one.isNot === isNot);
     const cellsOf = ({ test }: Condition): string => (test.type === 'cells' ? test.cells.join('\n') : '');
     const opposite = merged.findIndex((one) => one.column === column && cellsOf(one) === cellsOf(condition));
-    // "Smokers and non-smokers" are all, told apart.
+    // "Smokers and non-smokers" means all rows, grouped by that column.
     if (merged[opposite]?.isNot === !isNot && cellsOf(condition) !== '') {
       merged.splice(opposite, 1);
       listed = { column };

@@ -191,10 +191,10 @@ export function findHinted(hints: readonly string[], columns: readonly NamedColu
     if (dates !== undefined) return { named: dates, isTurned: false };
     const asked = questionWords(hint);
     const found = findColumns(asked, columns).find(({ named, fit }) => {
-      // `vacation_days_left` does not tell how long something takes.
+      // Match only the first or last word of a name: `vacation_days_left` is not a duration.
       const isHead = [named.words[0]!, named.words.at(-1)!].some((word) => closeness(asked[0]!, word) > 0);
       const isTold = named.isQuantity || hint === 'year' || (/^[-@]/.test(hint) && !named.isKey);
-      // What "sold best" did so in pieces, unless the table itself tells its revenue.
+      // "Sold best" refers to quantity, unless the table has a revenue column.
       const isOwn = !named.isProduct || hints[0] === 'revenue' || !hints.includes('*');
       return fit >= 0.6 && isHead && isTold && isOwn;
     });
@@ -225,7 +225,9 @@ export function findPeople(columns: readonly NamedColumn[]): NamedColumn | undef
     .find((named) => named !== undefined);
 }
 
-/** What a person would call a row: its name, its number as an invoice, else the text that tells most rows apart. */
+/**
+ * The column that best labels a row: a name, an id such as an invoice number, or else the most distinctive text column.
+ */
 export function nameOfRows(columns: readonly NamedColumn[], noun = ''): NamedColumn | undefined {
   const [asked] = questionWords(noun);
   const all = columns.filter((one) => /text|category/.test(one.column.type));
@@ -234,7 +236,7 @@ export function nameOfRows(columns: readonly NamedColumn[], noun = ''): NamedCol
     all.find((one) => one.words.some((word) => word.stem === asked?.stem));
   if (known !== undefined) return known;
   const texts = all.filter((one) => !one.isNumbering);
-  // A table of months is told by them.
+  // Without a text column, rows are labelled by their date.
   if (texts.length === 0) return columns.find((one) => one.column.type === 'date');
   // "SKU1001" is no name.
   const names = texts.filter(({ column }) => column.top.some(({ text }) => !/^\S*\d\S*$/.test(text)));

@@ -77,7 +77,7 @@ function readFigures(text: string): readonly [Day, number] | undefined {
   const [year = 0, month = 0, last] = text.split('-').map(Number);
   if (text[4] === '-' && last === undefined) return [{ year, month }, 1];
   const [one, other] = [readDate(text, 'day-first'), readDate(text, 'month-first')];
-  // 03/04/2025 may be two days: nobody guesses here.
+  // 03/04/2025 is ambiguous, so do not guess.
   if (one !== other && !Number.isNaN(one) && !Number.isNaN(other)) return undefined;
   const date = new Date(Number.isNaN(one) ? other : one);
   if (Number.isNaN(date.getTime())) return undefined;

@@ -7,10 +7,10 @@ export const owing = /^(?:owe[sd]?|owing|outstanding|unpaid)(?: (?:us|me))?(?: m
 
 const balance = /\b(?:balance|owed|owing|outstanding|arrears|due)\b/i;
 const payment = /\b(?:paid|settled|payment date)\b/i;
-/** Cancelled and refunded invoices are not paid either, and nobody owes them. */
+/** Status values that mean money is owed. Cancelled and refunded invoices are unpaid too, but not owed. */
 const open = /^(?:open|overdue|unpaid|not paid|due|past due|outstanding|pending|sent|late|reminded)$/i;
 
-/** What these words mean in this table; nothing when it does not tell who has paid. */
+/** Maps words about debt to this table's columns. Returns `undefined` if the table does not record payment. */
 export function readDebt(text: string, columns: readonly NamedColumn[]): Reading | undefined {
   if (!owing.test(text)) return undefined;
   const named = columns.find((one) => one.isQuantity && balance.test(nameOf(one)));

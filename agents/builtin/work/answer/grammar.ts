@@ -159,7 +159,7 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
       const [last, next] = [all[at - 1], all[at + 1]];
       // "Blue chairs", but "passengers survived".
       if (next?.tag === '=' && !/s$|^(?:people|children)$/.test(piece!.text)) return undefined;
-      // "Paid late", "did Tom cancel": these say something of the rows, and do not name them.
+      // In "paid late" or "did Tom cancel", the word is a predicate and not a noun for the rows.
       const isPredicate =
         '=G'.includes(last?.tag ?? '-') && all[at - 2]?.tag === 'i' && all[at - 3]?.tag !== 'w';
       if (isPredicate && !/s$/.test(piece!.text)) return undefined;
@@ -199,7 +199,7 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
     const type = value!.day === undefined ? 'number' : 'date';
     const pick = (piece?: Piece) => pickColumn(piece?.columns ?? [], (one) => one.column.type === type);
     const side = [before, after].find((piece) => pick(piece) !== undefined);
-    // "Older than" says it, else "people over 60" and "who earn more than 3000" do without.
+    // "Older than" implies the column. In "people over 60" or "who earn more than 3000", the previous word does.
     const said = all.slice(0, all.indexOf(how ?? value!)).findLast((piece) => !'pib'.includes(piece.tag));
     const hints = how?.sign?.hints ?? (unit === undefined ? hintsOf(said) : []);
     const hinted = side !== undefined || type === 'date' ? undefined : findHinted(hints, columns);
@@ -237,7 +237,7 @@ function rulesFor({ columns, span }: TableWords): readonly Rule[] {
   }
 
   function placeGroup(_matched: Pieces, all: Pieces, { by, column, second }: Parts): Pieces | undefined {
-    // "Average revenue per order" where each row is one; "the best by revenue" says what is compared.
+    // "Average revenue per order" needs no grouping if each row is an order. "The best by revenue" names the measure.
     if (column!.tag === 'R') return [];
     if (by!.tag === 'y' && column!.tag === 'Q' && all.some((piece) => piece.tag === 'o')) return [column!];
     const [group, and] = [groupOf(column!, columns), second && groupOf(second, columns)];
@@ -287,7 +287,9 @@ function conditionOf({ column }: Pick<NamedColumn, 'column'>, tests: readonly Te
   return { tag: '=', text: column.name, conditions: tests.map((test) => ({ column, test, isNot })) };
 }
 
-/** Of a cell that two columns have, the column that the word before it names, or that nobody spoke of. */
+/**
+ * Resolves a value that occurs in two columns: picks the column named by the previous word, or the one not yet used.
+ */
 function placeCells(piece: Piece, all: Pieces, isNot: boolean): Pieces | undefined {
   const { cells = [], text } = piece;
   const taken = all.flatMap((one) => one.conditions ?? []).map((one) => one.column);

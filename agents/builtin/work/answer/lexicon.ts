@@ -32,10 +32,10 @@ export const states = 'population pop inhabitants residents gdp headcount member
 export const people =
   'customer employee person player student patient member passenger driver author artist athlete winner user seller rep manager runner participant victim rider reader respondent name';
 
-/** Whoever is meant. */
+/** Generic words for a person. */
 export const anybody = 'people person anyone anybody';
 
-/** Columns that tell how high something is, so that adding them up means nothing; all others add up. */
+/** Names of columns that hold levels, whose sum is meaningless. All other numeric columns can be summed. */
 export const levels =
   'price rate temperature temp ppm bpm capita percap life age height weight mass length width depth speed power horsepower score mark rating grade percent percentage pct ratio average avg mean median per elevation altitude magnitude humidity pressure density mpg acceleration index rank level position satisfaction yield latitude longitude expectancy fertility size area wind open close high low';
 
@@ -62,7 +62,7 @@ const adjectives = `
   wet rainy / dry: rain precipitation rainfall humidity +; windy: wind; deadly: deaths killed casualties`;
 const irregular = ['good better best', 'bad worse worst', 'far farther farthest', 'further further furthest'];
 
-/** What people do with what a table lists, and the columns that tell how much of it. */
+/** Verbs in questions, each with the names of the columns that measure it. */
 const verbs = `
   earn earns earned: salary revenue earnings income sales amount total; sell sells sold selling buy buys
   bought order ordered placed purchased: *; pay pays paid spend spends spent: spending spend paid amount total
@@ -165,7 +165,7 @@ const fillers =
 /** Where these words speak of the file itself. */
 const fileWords = 'table data dataset file list spreadsheet sheet column columns field csv document';
 
-/** Who says these wants something else than a figure. */
+/** Words that show that a request wants something other than a single value. */
 const others =
   'chart charts plot graph draw diagram histogram trend trends outlier outliers anomaly anomalies forecast predict prediction convert export clean report profile unusual odd strange summary summarise summarize analyse analyze analysis describe insight insights visualise visualize why explain translate write';
 
@@ -198,7 +198,7 @@ function grade(word: string, isLow: boolean, hints: readonly string[]): void {
   const [over, under] = isLow ? [below, above] : [above, below];
   const [more = '', extreme = ''] = gradesOf(word);
   put([`more ${word}`, `most ${word}`], { ...up, hints });
-  // Nobody says "expensiver".
+  // Only short adjectives have "-er" and "-est" forms.
   if (word.length < 8) put([more, extreme], { ...up, hints });
   put([`less ${word}`, `least ${word}`], { ...down, hints });
   put([`${more} than`, `more ${word} than`], { tag: 'k', ...over, hints });

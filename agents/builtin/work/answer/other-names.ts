@@ -1,6 +1,5 @@
 /**
- * Other words for what cells hold: "women" for `F`, "Sundays" for `Sun`, and as Unicode's names of languages and
- * regions tell "Italian" for Italy.
+ * Synonyms for cell values: "women" for `F`, "Sundays" for `Sun`, and "Italian" for Italy (from `Intl.DisplayNames`).
  */
 import { weekdays } from './lexicon.ts';
 

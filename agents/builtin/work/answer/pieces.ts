@@ -49,10 +49,10 @@ export function wordsOfTable(table: Pick<Table, 'name' | 'columns'>) {
   const isKnown = head === undefined || amounts.has(head.stem) || keys.includes(head.stem);
   return {
     columns,
-    /** Whom the rows tell of. */
+    /** The people that the rows describe. */
     persons,
     cells,
-    /** The first and the last moment that it tells of. */
+    /** The table's earliest and latest timestamp. */
     span: times.length === 0 ? undefined : ([times[0]!, times.at(-1)!] as const),
     /** "Flights" for flights.csv, where the number of a flight is in many rows. */
     fileNoun: isKnown || cells.find([head]).fit > 0.9 ? undefined : head,
@@ -60,7 +60,7 @@ export function wordsOfTable(table: Pick<Table, 'name' | 'columns'>) {
   };
 }
 
-/** Words of a question that are read, and of one piece (judgement: nobody asks for one figure in more). */
+/** Maximum words parsed per question and per token. Questions about a single value are rarely longer. */
 const questionWordsMax = 60;
 const pieceWordsMax = 6;
 

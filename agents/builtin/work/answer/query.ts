@@ -31,7 +31,7 @@ export interface Day {
 export type Compare = 'equal' | 'above' | 'below' | 'from' | 'upto';
 
 export type Test =
-  /** `said` is how the question names them. */
+  /** `said` is the question's wording for these values. */
   | { readonly type: 'cells'; readonly cells: readonly string[]; readonly said: string }
   | { readonly type: 'number'; readonly compare: Compare; readonly value: number }
   /** Any of several days only where they are equal to it. */
@@ -61,7 +61,7 @@ export interface Query {
   readonly rank?: number | undefined;
   /** The result as a part of what the rows that meet these conditions give. */
   readonly shareOf?: readonly Condition[] | undefined;
-  /** What is told of single rows; the best name there is when nothing is asked for. */
+  /** The columns to show for single rows. Defaults to the best label column. */
   readonly labels?: readonly Column[] | undefined;
   /** The groups' results taken together: "the average number of orders per day". */
   readonly over?: 'mean' | undefined;
@@ -71,7 +71,7 @@ export interface Query {
   readonly change?: AskedPeriod;
   /** As the question names it. */
   readonly unit?: string | undefined;
-  /** How people call a row, where the question says so: "orders". */
+  /** The question's noun for a row, such as "orders". */
   readonly rowNoun?: string | undefined;
 }
 

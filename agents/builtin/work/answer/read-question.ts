@@ -69,7 +69,9 @@ function queriesOf(clause: Clause): Understanding {
   return { queries, warning: leftOut.length === 0 ? undefined : warning };
 }
 
-/** A population is that of the last year, unless another is named or all are told apart. */
+/**
+ * Restricts a stock quantity such as population to the latest year, unless the question names a year or groups by it.
+ */
 function atLast({ columns, subjects }: Clause, query: Query): Query {
   const { conditions, group, measure, shareOf } = query;
   const isState = columns.some((one) => one.isState && one.column === measure);
@@ -182,7 +184,7 @@ function aggregatesOf({ operators }: Clause): readonly Aggregate[] {
 
 const extremeOf = (order?: 'most' | 'least'): Aggregate => (order === 'most' ? 'max' : 'min');
 
-/** Of more customers or receipts than these nobody wants each one's average (judgement). */
+/** Maximum number of groups, such as customers, for which listing each average is useful. A heuristic. */
 const listedMax = 25;
 
 /** "Open or overdue" are taken together. */
@@ -200,7 +202,7 @@ function nameOf({ columns }: Clause, grouping: Grouping | undefined): NamedColum
   return columns.find((one) => one.column === grouping?.column);
 }
 
-/** Each row has its own. */
+/** Whether the grouping column is unique, so that each group is one row. */
 function isRow(clause: Clause, grouping: Grouping): boolean {
   return grouping.period === undefined && nameOf(clause, grouping)?.isKey === true;
 }
@@ -310,7 +312,7 @@ function readOrder(clause: Clause, piece: Piece): Part | string {
   const subjects = isName ? [{ column: clause.measures[0]!.column }] : clause.subjects;
   const measures = isName ? [] : clause.measures;
   const hinted = measures.length > 0 && !isTold ? undefined : findHinted(hints, columns);
-  // Each month has a row for each year: "the busiest" is not told by the number of rows.
+  // If all groups have equally many rows, "the busiest" cannot mean the row count. Use a quantity column.
   const even = isCount && subjects.some(isEven) ? usualQuantity(columns) : undefined;
   const implied = isName ? undefined : (measureOf(clause) ?? piecesOf(clause, next) ?? even);
   const compared = hinted?.named ?? measures[0] ?? implied;

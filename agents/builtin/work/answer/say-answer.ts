@@ -148,7 +148,7 @@ function sayWhat(query: Query, { aggregate, kind, entries, matched }: QueryOutco
     return `correlation of ${whole} with ${plain(query.other.name)}`;
   if (query.change !== undefined) return `change of ${whole} from the first to the last ${query.change}`;
   if (query.shareOf !== undefined) return `share of ${aggregate === 'sum' ? 'total ' : ''}${whole}`;
-  // Where each group is one row, its value is no total; "largest" is said by the sentence.
+  // Omit the aggregate's name if each group is one row, or if the sentence already has "largest" or "smallest".
   const isOne = kind === 'groups' && /^(?:sum|mean|min|max)$/.test(aggregate) && entries?.length === matched;
   const isSaid = query.order !== undefined && /^(?:min|max)$/.test(aggregate);
   return isOne || isSaid ? whole : `${aggregateNames[aggregate]} ${whole}`.trim();

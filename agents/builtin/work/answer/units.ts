@@ -50,7 +50,7 @@ export function convertTo(value: number, from: string, to: string): number | und
   return below === undefined ? undefined : above / below;
 }
 
-/** What a column is measured in, as its name or its cells tell: `weight_kg`, `Price (€)`, `12 km`. */
+/** A column's unit, taken from its name or cells: `weight_kg`, `Price (€)`, `12 km`. */
 export function unitOfColumn(column: Pick<Column, 'name' | 'type' | 'cells'>): string | undefined {
   if (column.type !== 'number') return undefined;
   const inBrackets = /[([]\s*([^)\]]+?)\s*[)\]]\s*$/.exec(column.name)?.[1];

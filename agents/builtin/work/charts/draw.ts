@@ -2,7 +2,7 @@
 import { deviation, mean, quantile, sortedOf } from '../measure.ts';
 import { type Axis, escapeXml, n, nameAxis, numberAxis, palette, renderPlot } from './svg.ts';
 
-/** Points drawn in a scatter; more are thinned evenly, and the description says so. */
+/** Maximum points in a scatter plot. Larger sets are sampled evenly, which the description states. */
 export const pointsMax = 1500;
 const binsMax = 40;
 

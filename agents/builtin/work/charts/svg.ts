@@ -140,7 +140,7 @@ const axisChars = 95;
 /** Named places at 0, 1, 2 …; at most `shown` of them get a label, evenly spread. */
 export function nameAxis(label: string, names: readonly string[], shown = 12): Axis {
   const days = names.map((name) => name.replace(/^week of /, ''));
-  // Half a date says nothing: fewer of them, each whole.
+  // A truncated date is useless, so show fewer labels in full.
   const isDates = days.every((day) => /^\d{4}(?:-\d\d){2}/.test(day));
   const fitting = isDates ? Math.min(shown, Math.floor(axisChars / (days[0]!.length + 1))) : shown;
   const stride = Math.max(1, Math.ceil(names.length / fitting));

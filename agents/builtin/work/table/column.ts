@@ -32,7 +32,7 @@ export interface Column {
   /** The most frequent cells, most frequent first, at most 12. */
   readonly top: readonly { readonly text: string; readonly count: number }[];
   readonly notes: readonly string[];
-  /** How the typed cells are written; for whoever reads the rest of the file. */
+  /** The format of the typed cells, for parsing the rest of a large file. */
   readonly form?: ColumnForm;
   /** Figures of all rows, where only a sample of them is held. */
   readonly whole?: WholeFigures;
@@ -155,7 +155,7 @@ export function typeColumn(survey: ColumnSurvey, evidence: FileEvidence): Column
   return { ...base, type: repeats ? 'category' : 'text', ...untyped };
 }
 
-/** Cells that mean "no value" become empty; the words that might also be a value are told. */
+/** Empties cells that mean "missing", and adds a note for words that might be real values. */
 function clearMissing(
   { name, cells, probe, missingWords, ownWord }: ColumnSurvey,
   told: { isTyped: boolean; evidence: FileEvidence; notes: string[] },

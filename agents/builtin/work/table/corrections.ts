@@ -22,7 +22,7 @@ const meansNothing = new RegExp(`${word} means nothing\\b`, 'gi');
 const isValue = new RegExp(`${word} is a value\\b`, 'gi');
 const isDate = /([^?!;:"“”]+)["”]? is a date\b/gi;
 
-/** Said in the question, among other things. */
+/** Extracts format hints, such as "day first", from a question. */
 export function readCorrections(question: string): Corrections {
   const order = /\b(day|month|year)[ -]first\b/i.exec(question)?.[1]?.toLowerCase();
   const mark = /\bdecimal (point|comma)s?\b/i.exec(question)?.[1]?.toLowerCase();

@@ -72,7 +72,7 @@ function dayOf([year, month, day]: Day, firstYear: number): number {
   return Date.UTC(y, m - 1, d);
 }
 
-/** The moment a cell names in this form, in Unix ms (UTC unless the cell says otherwise), or NaN. */
+/** Parses a cell in this date format to Unix ms (UTC unless the cell has a zone). Returns NaN on failure. */
 export function readDateAs(cell: string, form: DateForm): number {
   const iso = isoDate.exec(cell);
   if (iso !== null)
@@ -98,7 +98,7 @@ export interface DateSurvey {
   readonly unclear: string | undefined;
 }
 
-/** Find the form that makes most cells a date. `told` is what other columns of the file prove. */
+/** Finds the format that parses the most cells as dates. `told` is the day order proven by other columns. */
 export function surveyDates(cells: readonly string[], told?: DayOrder): DateSurvey | null {
   const parts = cells.map(readDateParts).filter((one) => one !== null);
   if (parts.length === 0 || parts.length < cells.length * 0.5) return null;
@@ -134,7 +134,7 @@ export function surveyDates(cells: readonly string[], told?: DayOrder): DateSurv
 
 /** As POSIX has it: 69 is in this century, 70 in the last. */
 const usualFirstYear = 1970;
-/** Tables tell of what was, or soon will be (judgement). */
+/** The latest plausible year in a table. A heuristic. */
 const latestYear = 2045;
 
 /** `62` beside `41` and `13` is 1962: the years of a column lie together, and none of them far ahead. */
@@ -201,7 +201,7 @@ function areSorted(moments: readonly number[]): boolean {
   return [1, -1].some((sign) => read.every((at, row) => row === 0 || (at - read[row - 1]!) * sign >= 0));
 }
 
-/** Between the tenth and the ninetieth of a hundred, so that one odd date says nothing. */
+/** The span from the 10th to the 90th percentile, which ignores single odd dates. */
 function spanOf(moments: readonly number[]): number {
   const sorted = Float64Array.from(moments).sort();
   const edge = Math.floor(sorted.length / 10);

@@ -14,7 +14,7 @@ export interface Dialect {
 }
 
 const delimiters: readonly Delimiter[] = ['\t', ';', '|', ','];
-/** Text looked at (judgement: enough rows to tell, a few milliseconds). */
+/** Characters sampled to detect the dialect: enough rows, at a cost of a few milliseconds. */
 const sampleChars = 32 * 1024;
 const sampleRecords = 100;
 /** A record longer than this is an unclosed quote, not a record (judgement). */

@@ -44,7 +44,7 @@ function signOfNone(values: readonly number[]): number | undefined {
 /** `1.2M`, `<0.5`, `1:23:45` */
 const amount = /^[<>~≈≤≥]?\s?(?:\d+(?:,\d{3})*(?:[.,]\d+)?|\d{1,3}(?::\d\d){1,2}(?:[.,]\d+)?)\s?[kKMB+]?$/;
 
-/** Why a column of texts is no column of numbers although most of its cells tell an amount. */
+/** Notes that explain why a column is typed as text although most of its cells are amounts. */
 export function amountsIn(name: string, probe: readonly string[]): readonly string[] {
   const amounts = probe.filter((cell) => amount.test(cell.trim()) || isNumber(cell));
   const odd = probe.find((cell) => !isNumber(cell));

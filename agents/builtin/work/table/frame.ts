@@ -129,7 +129,7 @@ function skipAbove(
   while (first < records.length && isComment(records[first]!)) first += 1;
   if (first === records.length) return 0;
   if (width <= 1) return first;
-  // Two settings above a table of two columns look like names; a blank line tells.
+  // Key-value lines above a two-column table look like a header. A blank line after them shows that they are not.
   const isSure =
     width > 2 || records.slice(first, first + aboveMax).every((record) => countFilled(record) > 0);
   const second = nextFilled(records, first + 1);
@@ -139,7 +139,7 @@ function skipAbove(
   if (kinds.some((kind) => kind !== 'text')) {
     let rows = 0;
     for (let at = first; at <= limit && rows < 3; at += 1) {
-      // Two settings above a table of two columns look like rows; a blank line tells them apart.
+      // Key-value lines above a two-column table look like rows. A blank line separates them from the table.
       const isApart = rows === 0 || countFilled(records[at - 1]!) === 0;
       if (isApart && isNamesRow(records, { at, kinds })) return at;
       if (isFullRow(records[at]!, kinds)) rows += 1;

@@ -1,6 +1,6 @@
 /** Recognizes numbers that encode dates: spreadsheet serial days, Unix seconds or milliseconds, and years. */
 const dayMs = 86_400_000;
-/** Tables tell of these years (judgement). */
+/** The range of years in which a number is plausible as a timestamp. A heuristic. */
 const [firstMs, lastMs] = [Date.UTC(2000), Date.UTC(2050)];
 /** Of what is called a date; people are born before. */
 const [earliestMs, earliestBirthMs] = [Date.UTC(1990), Date.UTC(1920)];
@@ -18,7 +18,7 @@ const momentUnits: readonly MomentUnit[] = [
   { ms: 1000, zero: 0 },
   { ms: 1, zero: 0 },
 ];
-/** R and Python count days from 1970 too; only a name tells these from other numbers. */
+/** Days since 1970, as R and Python write them. Only the column name distinguishes these from other numbers. */
 const daysSince1970: MomentUnit = { ms: dayMs, zero: 0 };
 
 export function momentIn({ ms, zero }: MomentUnit, value: number): number {
@@ -30,7 +30,7 @@ const dayName =
   /(?:^|[\s_.-])(?:dates?|datetime|timestamp|day|when|at|on|born|birth(?:day|date)|created|updated|datum|geburtstag|geboren|fecha|jour|giorno|dato|dia)(?:$|[\s_.-])/i;
 const timeName = /(?:^|[\s_.-])(?:ts|time|zeit|hora|heure)(?:$|[\s_.-])/i;
 
-/** The unit of numbers that are moments, as the name of their column says, or the asker. */
+/** The unit of a numeric timestamp column. The column name or a hint from the requester must mark it as a date. */
 export function momentUnitOf(
   name: string,
   probe: readonly string[],

@@ -41,7 +41,7 @@ export function languagesOf(words: ReadonlySet<string>): readonly string[] {
     .map(({ language }) => language);
 }
 
-/** A whole name says more than how one begins. */
+/** Scores a word as a month name. A full name scores higher than a prefix. */
 function likeness(word: string, months: readonly string[]): number {
   if (months.includes(word)) return 3;
   return months.some((month) => month.startsWith(word.slice(0, 3))) ? 1 : 0;

@@ -113,7 +113,7 @@ export function toAsciiDigits(text: string): string {
 /** The value in the given notation, or NaN. */
 export function valueIn(parts: NumberParts, mark: DecimalMark): number {
   const { body, exponent } = parts;
-  // Nobody groups the digits of a number with a power of ten.
+  // Numbers with an exponent have no digit grouping.
   const isRead = exponent === '' ? notations[mark].test(body) : /^\d*[.,]?\d*$/.test(body);
   if (!isRead) return Number.NaN;
   const isPoint = exponent === '' ? mark === 'point' : body.includes('.');
@@ -174,7 +174,7 @@ export function surveyNumbers(cells: readonly string[]): NumberSurvey {
     if (Number.isNaN(comma)) seen.point += 1;
     else if (Number.isNaN(point)) seen.comma += 1;
     else if (point !== comma && isCurrency(parts.unit) && /^\d{2}/.test(parts.body))
-      // Nobody writes `$65.548` with three decimals; a litre of fuel may cost `$1.459`.
+      // Prices such as `$65.548` do not have three decimals, though a litre of fuel may cost `$1.459`.
       seen[parts.body.includes(',') ? 'point' : 'comma'] += 1;
     else if (point !== comma) {
       unclear ??= { cell: cell.trim(), separator: /[.,]/.exec(parts.body)![0] };

@@ -15,7 +15,7 @@ export function sheetLibrary(): typeof import('@e965/xlsx') {
   return require('@e965/xlsx');
 }
 
-/** Rows of one sheet taken (a table is cut to fewer later, and says so). */
+/** Maximum rows read from one sheet. The table is truncated further later, with a note. */
 const rowsMax = 1_000_040;
 
 /** Web applications call a page with a table `export.xls`; older offices write spreadsheets as XML. */
@@ -31,7 +31,7 @@ export function readSheets(file: Uint8Array | string): Sheet | { readonly refuse
   try {
     book = sheetLibrary().read(file, {
       type: isText ? 'string' : 'array',
-      // How the cells of a page are written is for the whole column to tell.
+      // Keep cells raw, because their format is inferred from the whole column.
       raw: true,
       dense: true,
       cellFormula: false,

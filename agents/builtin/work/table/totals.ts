@@ -4,7 +4,7 @@
  */
 import type { Column } from './column.ts';
 
-/** A total whose sum is another one (rounded, or of a longer table) is told by its name alone. */
+/** Labels that identify a total row even if its value is not the column's sum (rounded, or from a longer table). */
 const totalWord = /^(?:(?:grand |sub-?)?total|sum|summe|gesamt|insgesamt|totaux|totale)(?:\s+\d{4})?\s*:?$/i;
 
 interface Sums {

@@ -138,7 +138,7 @@ function namesOf(text: string): Map<string, number> {
 /** Longer lists come as a file too. */
 const listCharsMax = 12_000;
 
-/** All of these kinds, each whole, on a line of its own. */
+/** Lists all entities of these kinds in full, one per line. */
 function listKinds(text: string, kinds: readonly EntityKind[]): TextPart {
   const found = extractEntities(text, Number.POSITIVE_INFINITY).filter((one) => kinds.includes(one.kind));
   const lists = kinds.map((kind) => {

@@ -11,7 +11,7 @@ export interface QualityIssue {
   readonly excerpt: string;
 }
 
-/** Words from which a sentence is long (plain-language guides say 25 to 40; the generous end). */
+/** Word count from which a sentence is flagged as long. Plain-language guides give 25 to 40. */
 const longSentenceWords = 40;
 const issuesMax = 80;
 const fillers =
