@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 
 export function addNodeFlags(command: Command, token = 'its token'): Command {
   return command
-    .option('--node <name|url>', 'node to ask (AMPMESH_NODE)')
+    .option('--node <name|url>', 'node to connect to (AMPMESH_NODE)')
     .option('--token <token>', `${token} (AMPMESH_TOKEN)`)
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
-    .option('--json', 'one line of JSON');
+    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--json', 'print JSON');
 }

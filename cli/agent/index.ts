@@ -14,36 +14,36 @@ export function addCareCommands(agent: Command): void {
 
   add(
     'new [name...]',
-    'write the file of an agent with a model; asks for what is not given',
+    'write an agent file for an LLM; prompts for missing values',
     'new',
     'new writer --can "Writes requirements" --url http://127.0.0.1:11434 --model qwen3',
   )
-    .option('--can <text>', 'what it can do; one for each name', collect, [])
+    .option('--can <text>', "the agent's capability; give one for each name", collect, [])
     .option('--url <url>', 'the model server (AMPMESH_MODEL_URLS, OLLAMA_HOST, OPENAI_BASE_URL)')
-    .option('--model <name>', 'the model there')
-    .option('--key <place>', 'where its key is: env:NAME or file:PATH')
+    .option('--model <name>', 'for a CrewAI or Claude Code file: the model name')
+    .option('--key <place>', 'source of the API key: env:NAME or file:PATH')
     .action(async (names, flags) => (await import('./new-agent.ts')).writeNewAgents(names, flags));
-  add('pause <name>', 'let its answers rest after the call that runs', 'pause writer').action((name) =>
+  add('pause <name>', 'pause an agent after its current call', 'pause writer').action((name) =>
     setPaused(name, true),
   );
-  add('resume <name>', 'let a paused agent go on', 'resume writer').action((name) => setPaused(name, false));
-  add('audit <name>', 'its calls of models and tools, verified', 'audit writer-0')
-    .option('--json', 'all calls, a line of JSON each')
+  add('resume <name>', 'resume a paused agent', 'resume writer').action((name) => setPaused(name, false));
+  add('audit <name>', "verify and print an agent's audit log of LLM and tool calls", 'audit writer-0')
+    .option('--json', 'print one line of JSON for each call')
     .action(async (name, flags) => (await import('./show-audit.ts')).showAudit(name, flags));
-  add('usage <name>', 'its tokens, cost, time and errors', 'usage writer --by work')
+  add('usage <name>', "show an agent's tokens, cost, time and errors", 'usage writer --by work')
     .addOption(
-      new Option('--by <what>', 'model or tool, job or task, asker, day')
+      new Option('--by <what>', 'group by model or tool, job or task, asker, or day')
         .choices(['name', 'work', 'asker', 'day'])
         .default('name'),
     )
-    .option('--json', 'one line of JSON')
+    .option('--json', 'print JSON')
     .action(async (name, flags) => (await import('./show-audit.ts')).showUsage(name, flags));
   add('export <name>', 'write a stopped agent and its memory into one file', 'export writer --with-key')
-    .option('--out <file>', 'where to (default: <name>.agent.json)')
-    .option('--with-key', 'with its identity and its audit')
+    .option('--out <file>', 'output file (default: <name>.agent.json)')
+    .option('--with-key', "include the agent's private key and audit log")
     .action(async (name, flags) => (await import('./move-agent.ts')).exportAgent(name, flags));
-  add('import <file>', 'make an exported agent one of this machine', 'import writer-0.agent.json')
-    .option('--name <name>', 'under another name')
+  add('import <file>', 'import an exported agent', 'import writer-0.agent.json')
+    .option('--name <name>', 'import it under this name')
     .action(async (file, flags) => (await import('./move-agent.ts')).importAgent(file, flags));
 }
 

@@ -6,14 +6,14 @@ import { note } from '../screen.ts';
 export function addServeFolderCommand(agent: Command): void {
   agent
     .command('serve <folder>')
-    .summary("start and stop the folder's agents as they are needed")
+    .summary('autoscale the agents in a folder: start and stop them on demand')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh agent serve ./agents      on each machine; see docs/autoscaling.md\n',
     )
     .option('--node <name|url>', "this machine's node (AMPMESH_NODE)")
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
     .action(async (folder: string, flags: NodeChoice) => {
       const stop = new AbortController();
       for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stop.abort());

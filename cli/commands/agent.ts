@@ -46,7 +46,7 @@ const quoteMax = 60;
 export function addAgentCommand(program: Command): void {
   const agent = program
     .command('agent')
-    .summary('run agents of your own on real nodes')
+    .summary('create, run and manage agents')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh agent new\n  ampmesh agent run writer.yaml\n  ampmesh agent run my-swarm.ts --count 4\n',
@@ -57,7 +57,7 @@ export function addAgentCommand(program: Command): void {
       '[file...]',
       'agents with a model (YAML, a CrewAI agents.yaml or a Claude Code subagent file; see docs/agents.md), or a behaviour as `ampmesh sim new` writes it',
     )
-    .summary('run agents from a file: with a language model, or the behaviour of a simulation')
+    .summary('run an agent from an agent file, a command, a coding agent or a simulator behaviour')
     .addHelpText(
       'before',
       `Examples:
@@ -70,19 +70,19 @@ export function addAgentCommand(program: Command): void {
   ampmesh agent run my-swarm.ts --count 2 --for 30 --json | jq .figures
 `,
     )
-    .option('--node <name|url>', 'node to join; several with commas, in turn (AMPMESH_NODE)')
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with its token (AMPMESH_TOKEN_FILE)')
+    .option('--node <name|url>', 'nodes to join, separated by commas; agents are spread across them (AMPMESH_NODE)')
+    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
     .option('--name <name>', "agents are called <name>-<number> (default: the file's name)")
     .option('--count <n>', 'how many agents to run here', '1')
-    .option('--first <n>', 'number of the first agent here (default: 0, or the first that does not run yet)')
-    .option('--of <n>', 'how many agents there are on all machines (default: those here)')
+    .option('--first <n>', 'number of the first agent (default: the lowest unused number)')
+    .option('--of <n>', 'total number of agents on all machines (default: --count)')
     .option('--set <name=value>', 'a setting of the behaviour, or a CrewAI placeholder (repeat)', collect, [])
     .option('--url <url>', 'for a CrewAI or Claude Code file: the model server')
-    .option('--model <name>', 'the model there')
-    .option('--key <place>', 'where its key is: env:NAME or file:PATH')
+    .option('--model <name>', 'for a CrewAI or Claude Code file: the model name')
+    .option('--key <place>', 'source of the API key: env:NAME or file:PATH')
     .option('--for <time>', 'stop after this time, like 30s or 2h (default: at Ctrl-C)')
-    .option('--json', 'one line of JSON at the end instead of the timeline')
+    .option('--json', 'print the result as JSON instead of a timeline')
     .action(runCommand);
   for (const way of ways) way.addFlags(run);
   addCareCommands(agent);

@@ -26,7 +26,7 @@ const quoted = '  │ ';
 export function addApprovalsCommand(program: Command): void {
   const approvals = program
     .command('approvals')
-    .summary('questions that wait for a person')
+    .summary('list and answer approval requests')
     .addHelpText(
       'before',
       `Examples:
@@ -36,15 +36,15 @@ export function addApprovalsCommand(program: Command): void {
   ampmesh approvals deny 01890a5d --reason "not on a Friday"
 `,
     );
-  addNodeFlags(approvals.command('list', { isDefault: true }).summary('what waits'))
-    .option('--all', 'answered ones too')
+  addNodeFlags(approvals.command('list', { isDefault: true }).summary('list pending requests'))
+    .option('--all', 'include answered requests')
     .action(list);
-  addNodeFlags(approvals.command('show <id>').summary('one question, its options and opinions')).action(show);
+  addNodeFlags(approvals.command('show <id>').summary("show a request with its options and the agents' opinions")).action(show);
   for (const verdict of ['approve', 'deny'] as const) {
     const command = addNodeFlags(approvals.command(`${verdict} <id>`).summary(`${verdict} it`));
     command.option('--reason <text>', 'why');
     if (verdict === 'approve')
-      command.option('--option <text>', 'the option chosen, where there is a choice');
+      command.option('--option <text>', 'the option to choose, if the request has several');
     command.action((id: string, flags: ApprovalFlags) => answer(id, verdict, flags));
   }
 }

@@ -50,7 +50,7 @@ interface AskFlags {
 export function addAskCommand(program: Command): void {
   program
     .command('ask [intent]')
-    .summary('send an intent into the mesh and get an answer')
+    .summary('ask the agents of the mesh and print their answer')
     .showHelpAfterError('(attach your file with --attach FILE; add --help for examples)')
     .addHelpText(
       'before',
@@ -68,37 +68,37 @@ The answer goes to stdout; with its files, and who said what, it lies in the fol
 Exit codes: 0 complete; 1 something is missing or could not be read, or an agent that might have helped failed; 4 the time was up; 6 the answer is a question to you: reply with --continue; 130 stopped with Ctrl-C. What there is comes all the same.
 `,
     )
-    .option('--attach <file...>', 'files that the intent is about')
-    .option('--out <folder>', 'where the answer and its files go', 'ampmesh-out')
-    .option('--node <name|url>', 'node to go through; several with commas (AMPMESH_NODE)')
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .option('--attach <file...>', 'files to attach to the request')
+    .option('--out <folder>', 'folder for the answer and its files', 'ampmesh-out')
+    .option('--node <name|url>', 'nodes to connect to, separated by commas (AMPMESH_NODE)')
+    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
     .option(
       '--timeout <time>',
-      'when to stop with what there is; a job ends by itself when nobody is at work any more (default: 1h; a day with --detach)',
+      'stop after this time and return the partial answer (default: 1h, or 1d with --detach)',
     )
-    .option('--detach', 'leave the job to the mesh and print its id; see ampmesh jobs')
-    .option('--priority <number>', 'of a detached job: higher ones begin first')
-    .option('--agent <name>', 'ask only this agent; several with commas (see ampmesh agents)')
+    .option('--detach', 'run the job in the background on the mesh and print its id (see ampmesh jobs)')
+    .option('--priority <number>', 'priority of a detached job; higher values start first')
+    .option('--agent <name>', 'ask only these agents, separated by commas (see ampmesh agents)')
     .option(...needsFlag)
-    .option('--review', 'each part must be judged by another agent of the trade')
+    .option('--review', 'require another agent with the same skill to review each part')
     .option('--continue', 'reply to, or follow up on, the last answer in the --out folder')
     .option('--vote <count>', 'this many LLM agents answer independently and vote')
     .option('--byzantine', 'count votes by BFT consensus, with one voter for each node')
-    .addOption(new Option('--each <item>', 'do it for every item of the attached files').choices(itemKinds))
-    .option('--budget <limits>', 'what models may use: tokens=200000,cost=0.50,calls=40, or some of them')
-    .option('--fresh', 'work it out anew, although the same was answered before')
+    .addOption(new Option('--each <item>', 'run the request once for each item in the attached files').choices(itemKinds))
+    .option('--budget <limits>', 'LLM budget; any of tokens=200000,cost=0.50,calls=40')
+    .option('--fresh', 'ignore cached answers')
     .option(
       '--max-age <time>',
-      'how old a cached answer may be, like 2h; never from an earlier day (AMPMESH_MAX_AGE)',
+      'maximum age of a cached answer, such as 2h; answers from earlier days are never used (AMPMESH_MAX_AGE)',
     )
     .option(
       '--same-as <question>',
-      'it asks the same as this earlier question: take its answer, now and later',
+      'treat the request as equal to this earlier question and reuse its answer, now and in future',
     )
     .option('--as-me', 'ask under your own DID, for owners of documents that share with it')
-    .option('--share', 'write question and answer into the commons, for everybody in the mesh')
-    .option('--json', 'one line of JSON at the end instead of the timeline')
+    .option('--share', 'publish the question and the answer in the mesh-wide knowledge graph (the commons)')
+    .option('--json', 'print the result as JSON instead of a timeline')
     .action(runCommand);
 }
 

@@ -21,7 +21,7 @@ export function addBenchCommand(program: Command): void {
   program
     .command('bench')
     .argument('<name>', names.join(', '))
-    .summary('measure this machine, and whether the goals are met')
+    .summary('run a benchmark on this machine')
     .addHelpText(
       'before',
       `Examples:
@@ -47,7 +47,7 @@ export function addBenchCommand(program: Command): void {
       'give agents the requests in examples.jsonl of that folder, or in this file (discovery)',
     )
     .option('--agent <file>', 'with --data: measure ask, with this agent for every owner (documents)')
-    .option('--json', 'one line of JSON, last')
+    .option('--json', 'print the result as JSON on the last line')
     .action(runBench);
 }
 

@@ -15,9 +15,9 @@ const fileBytesMax = 1024 * 1024;
 export function addCertificateCommand(program: Command): void {
   program
     .command('certificate')
-    .summary('check the outcome of a decision, or of a team')
+    .summary('verify the certificate of a decision or a coalition')
     .command('verify <file>')
-    .summary('check every signature and count again, offline')
+    .summary('check every signature and recount the votes, offline')
     .addHelpText(
       'before',
       `Examples:
@@ -28,7 +28,7 @@ export function addCertificateCommand(program: Command): void {
 Exit codes: 0 it is good; 1 it is not; 2 the file cannot be read.
 `,
     )
-    .option('--json', 'one line of JSON')
+    .option('--json', 'print JSON')
     .action(verify);
 }
 

@@ -6,9 +6,9 @@ import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../operat
 import { json, print, table } from '../screen.ts';
 
 export function addConfigCommand(program: Command): void {
-  const config = program.command('config').summary('look at the settings, or have a node read them again');
+  const config = program.command('config').summary('show or reload the settings');
   withOperatorFlags(config.command('reload'))
-    .summary('have a running node read its file of settings again')
+    .summary('reload the configuration file of a running node')
     .addHelpText('before', 'Examples:\n  ampmesh config reload\n')
     .action(async (flags: OperatorFlags) => {
       const done = await callAsOperator<Record<'applied' | 'needRestart', string[]>>(flags, 'POST /upkeep', {
@@ -22,14 +22,14 @@ export function addConfigCommand(program: Command): void {
     });
   config
     .command('show')
-    .summary('every setting and its value')
+    .summary('list every setting with its value')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh config show --origin\n  ampmesh config show --config ampmesh.yaml --json\n',
     )
     .option('--config <file>', 'YAML file with settings (AMPMESH_CONFIG)')
-    .option('--origin', 'where each value came from')
-    .option('--json', 'one line of JSON')
+    .option('--origin', 'also show the source of each value')
+    .option('--json', 'print JSON')
     .action(async (flags: { config?: string; origin?: boolean; json?: boolean }) => {
       const { values, origins } = await settleNode({
         flags: {},

@@ -35,7 +35,7 @@ interface AskFlags extends NodeChoice {
 export function addDecideAskCommand(decisions: Command): void {
   decisions
     .command('ask <question>')
-    .summary('let a group decide: ballots, debate, and in the end a person')
+    .summary('let agents vote; an undecided vote goes to a debate and then to a person')
     .addHelpText(
       'before',
       `Examples:
@@ -44,18 +44,18 @@ export function addDecideAskCommand(decisions: Command): void {
     … then, in another terminal: ampmesh approvals
 `,
     )
-    .requiredOption('--option <text...>', 'what may be chosen; two or more')
-    .requiredOption('--who <text>', 'what those who decide can do: they are found by meaning')
-    .option('--count <number>', 'how many of them', '5')
+    .requiredOption('--option <text...>', 'an option to vote on; give two or more')
+    .requiredOption('--who <text>', 'capability of the voters, matched by semantic search')
+    .option('--count <number>', 'number of voters', '5')
     .option('--quorum <number>', 'how many of those asked must join (default: more than half)')
     .option('--tier <tier>', 'operational, tactical or strategic', 'operational')
     .option('--byzantine', 'count by BFT consensus, with one voter for each node; the most votes win')
     .option('--ballot-seconds <seconds>', 'time for each ballot', '10')
     .option('--phase-seconds <seconds>', 'time for each phase of a debate', '30')
     .option('--certificate <file>', 'write the certificate of the last ballot to a file')
-    .option('--node <name|url>', 'node to go through (AMPMESH_NODE)')
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .option('--node <name|url>', 'node to connect to (AMPMESH_NODE)')
+    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
     .option('--json', 'one line of JSON at the end')
     .action((question: string, _flags: unknown, command: Command) =>
       runCommand(question, {

@@ -18,7 +18,7 @@ interface DecisionFlags extends NodeChoice {
 export function addDecideCommand(program: Command): void {
   const decisions = program
     .command('decisions [id]')
-    .summary('decisions that a node took part in')
+    .summary("list a node's decisions, or start a vote")
     .addHelpText(
       'before',
       `Examples:

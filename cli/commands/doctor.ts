@@ -35,12 +35,12 @@ const peersMs = 60_000;
 
 export function addDoctorCommand(program: Command): void {
   withOperatorFlags(program.command('doctor'))
-    .summary('check a node: clock, addresses, ports, peers and their releases, disk; and what to do')
+    .summary("check a node's clock, network, peers and disk, and suggest fixes")
     .addHelpText(
       'before',
       'Examples:\n  ampmesh doctor           ends with 1 when there is a fault\n  ampmesh doctor --json\n',
     )
-    .option('--peers <count>', 'wait up to a minute for so many other nodes; fewer are a fault')
+    .option('--peers <count>', 'fail unless this many other nodes connect within a minute')
     .action(async (flags: OperatorFlags & { readonly peers?: string }) => {
       const peerCount = Number(flags.peers ?? 0);
       if (!Number.isInteger(peerCount) || peerCount < 0)

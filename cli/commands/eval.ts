@@ -55,7 +55,7 @@ Each is compared with the first.
     .option('--record <file>', 'save LLM calls there, and reuse those that it holds')
     .option('--replay <file>', 'take all LLM calls from a recording')
     .option('--out <folder>', 'where answers.jsonl and eval.svg go', 'ampmesh-eval')
-    .option('--json', 'one line of JSON')
+    .option('--json', 'print JSON')
     .action(evaluate);
 }
 

@@ -49,7 +49,7 @@ const several = (one: string, all: readonly string[] = []) => [...all, one];
 export function addFlowCommand(program: Command): void {
   const parent = program
     .command('flow')
-    .summary('fixed ways of working, from a file: pipelines, reviews, discussions, loops')
+    .summary('run workflows defined in YAML')
     .addHelpText('before', examples);
   const withValues = (usage: string, summary: string) =>
     addPersonCommand(parent, usage, summary).option(
@@ -57,7 +57,7 @@ export function addFlowCommand(program: Command): void {
       'a value for {{name}}; may be repeated',
       several,
     );
-  const out = ['--out <folder>', "write each step's output, files and certificates there"] as const;
+  const out = ['--out <folder>', "folder for each step's output, files and certificates"] as const;
   const aboutRun = (usage: string, summary: string, act: (about: AboutRun) => unknown) =>
     addPersonCommand(parent, usage, summary).action(function (this: Command) {
       const [[run, word], flags] = [this.args, this.opts()];
@@ -74,45 +74,45 @@ export function addFlowCommand(program: Command): void {
       });
     });
 
-  withValues('run <file>', 'start it on the mesh, and follow it')
-    .option('--attach <file>', 'a file for its steps; may be repeated', several)
-    .option('--detach', 'print its id and return')
-    .option('--id <id>', 'start it once, however often this is said')
+  withValues('run <file>', 'start a workflow and follow its progress')
+    .option('--attach <file>', 'a file to attach to the steps; may be repeated', several)
+    .option('--detach', "print the run's id and exit")
+    .option('--id <id>', 'idempotency key: repeating the command does not start a second run')
     .option(...out)
     .action(runFlowFile);
-  withValues('check <file>', 'find its mistakes; run nothing').action(checkFlowFile);
-  addPersonCommand(parent, 'list', 'your runs').action((flags: FlowFlags) =>
+  withValues('check <file>', 'validate a workflow file without running it').action(checkFlowFile);
+  addPersonCommand(parent, 'list', 'list your runs').action((flags: FlowFlags) =>
     asPerson(flags, (agent, init) => list(openFlows(agent, init), flags)),
   );
-  aboutRun('show <run> [step]', 'its steps, or one of them in full', ({ shown, word, flags }) => {
+  aboutRun('show <run> [step]', 'show the steps of a run, or one step in full', ({ shown, word, flags }) => {
     if (word !== undefined) return printFlowStep(shown, word, flags.json === true);
     return flags.json === true ? print(json(shown)) : printFlow(shown);
   });
-  aboutRun('follow <run>', 'what happens, then its result', (about) => follow(about, about.shown.id))
+  aboutRun('follow <run>', "print a run's events and then its result", (about) => follow(about, about.shown.id))
     .alias('result')
     .option(...out);
-  aboutRun('approve <run> [question]', 'let it go on', (about) => answer(about, 'approve'))
-    .option('--option <text>', 'the option chosen')
+  aboutRun('approve <run> [question]', 'approve a step that waits for a person', (about) => answer(about, 'approve'))
+    .option('--option <text>', 'the option to choose')
     .option('--reason <text>', 'why');
-  aboutRun('deny <run> [question]', 'refuse: the step fails', (about) => answer(about, 'deny')).option(
+  aboutRun('deny <run> [question]', 'deny a step that waits for a person; the step fails', (about) => answer(about, 'deny')).option(
     '--reason <text>',
     'why',
   );
-  aboutRun('cancel <run>', 'stop it, and undo what was done', async ({ flows, shown: { id }, flags }) => {
+  aboutRun('cancel <run>', 'cancel a run and run its undo steps', async ({ flows, shown: { id }, flags }) => {
     await flows.cancel(id);
     print(flags.json === true ? json({ id }) : `${id} stops; steps that have an undo are undone.`);
     note(command('ampmesh', 'flow', 'follow', id));
   });
-  aboutRun('retry <run>', 'run a failed one again, with the steps that still stand', async (about) => {
+  aboutRun('retry <run>', 'retry a failed run and reuse its completed steps', async (about) => {
     const id = await about.flows.retry(about.shown.id, readSetFlags(about.flags.set));
     note(`It goes on as the run ${id}.`);
     await follow(about, id);
   })
-    .option('--set <name=value>', 'correct a value; steps that name it are done anew', several)
+    .option('--set <name=value>', 'change a value; steps that use it run again', several)
     .option(...out);
   aboutRun(
     'wake <run> [event]',
-    'have a flow with "on" run a round now',
+    'trigger a recurring workflow now',
     async ({ flows, shown: { id, order }, word, flags }) => {
       if (order.flow.on === undefined) throw new AmpError('AMP-1502', `${id} has no "on": it runs once.`);
       await flows.wake(id, word);
@@ -122,24 +122,24 @@ export function addFlowCommand(program: Command): void {
   addPersonCommand(
     parent,
     'rules [file]',
-    'the rules for all flows of the mesh; with a file, an operator signs and sets them',
+    'show the policy for all workflows, or set it from a file (operator only)',
   ).action(showOrSetRules);
   parent
     .command('suggest <goal>')
-    .summary('the fitting pattern, why, and its price')
-    .option('--json', 'one line of JSON')
+    .summary('suggest a workflow pattern for a goal and estimate its cost')
+    .option('--json', 'print JSON')
     .action(printSuggestion);
-  withValues('plan <goal>', 'write a flow for a goal: from one that worked, else by a model')
-    .option('--must <condition>', 'such as "person before publish"; may be repeated', several)
-    .option('--by <who>', 'what the planning agent can do', 'Plans work in steps')
-    .option('--save <file>', 'where the flow goes', 'plan.yaml')
-    .option('--fresh', 'take no earlier flow')
-    .option('--run', 'run it at once')
+  withValues('plan <goal>', 'write a workflow for a goal, from an earlier successful plan or with an LLM')
+    .option('--must <condition>', 'a constraint, such as "person before publish"; may be repeated', several)
+    .option('--by <who>', 'capability of the agent that plans', 'Plans work in steps')
+    .option('--save <file>', 'file to write the workflow to', 'plan.yaml')
+    .option('--fresh', 'do not reuse an earlier plan')
+    .option('--run', 'run the workflow after planning')
     .action(planFlowFile);
   parent
     .command('plans')
-    .summary('flows that reached a goal, with their record')
-    .option('--json', 'JSON, one line for each')
+    .summary('list earlier plans and their success rates')
+    .option('--json', 'print one line of JSON for each item')
     .action(printPlans);
 }
 

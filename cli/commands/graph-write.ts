@@ -35,7 +35,7 @@ export function addGraphWriting(graph: Command): void {
   };
   add(
     'claim <text>',
-    'say what is so; teams are told of it when it bears on their question',
+    'add a claim; later jobs receive it when it is relevant',
     async (agent, flags, text) => {
       if (text.trim() === '')
         throw new AmpError('AMP-1502', 'Say what is so: ampmesh graph claim "The shop opens at 9"');
@@ -47,21 +47,21 @@ export function addGraphWriting(graph: Command): void {
       const { id } = await findEntity(agent, flags, said);
       await openMemory(agent, flags.space).attest(id, { stance, evidence: flags.evidence ?? [] });
       await showStanding(agent, flags, id);
-    }).option('--evidence <source...>', 'what you go by');
+    }).option('--evidence <source...>', 'your evidence');
   add(
     'retract <entity>',
-    'take a claim of yours back; answers that rest on it are worked out anew',
+    'retract your claim; cached answers that depend on it are invalidated',
     async (agent, flags, said) => {
       const { id } = await findEntity(agent, flags, said);
       await openMemory(agent, flags.space).retract(id);
       await showStanding(agent, flags, id);
     },
   );
-  add('settle <entity>', 'agents say how likely a claim is, hear each other and revise', settle).option(
+  add('settle <entity>', 'let agents estimate how likely a claim is, over several rounds', settle).option(
     '--among <name...>',
-    'these agents; without it, up to five whose trade it is',
+    'ask these agents (default: up to five with matching skills)',
   );
-  add('news', 'what others said to your claims', async (agent, flags) => {
+  add('news', 'list the responses to your claims', async (agent, flags) => {
     const lines = await openAwareness(agent, flags.space).news();
     if (flags.json === true) print(json(lines));
     else print(...(lines.length === 0 ? ['none'] : lines));

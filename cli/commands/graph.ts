@@ -28,7 +28,7 @@ interface QueryFlags extends MemoryFlags {
 export function addGraphCommand(program: Command): void {
   const graph = program
     .command('graph')
-    .summary('what a space knows, and where it comes from')
+    .summary('query and edit the knowledge graph')
     .addHelpText(
       'before',
       `Examples:
@@ -42,25 +42,25 @@ export function addGraphCommand(program: Command): void {
   ampmesh graph export --space <id> --format graphml > space.graphml
 `,
     );
-  addMemoryFlags(graph.command('query [text]').summary('entities by filter, or near in meaning'))
+  addMemoryFlags(graph.command('query [text]').summary('list entities by filter or by semantic search'))
     .option('--type <type>', 'fact, hypothesis, question, goal, need, solution, gap, …')
     .option('--status <status>', 'hypothesis, fact, disputed, contested, retracted, open, closed')
-    .option('--subject <subject>', 'of the claim')
-    .option('--limit <count>', 'how many', '50')
+    .option('--subject <subject>', 'subject of the claim')
+    .option('--limit <count>', 'maximum number of results', '50')
     .action(query);
-  addMemoryFlags(graph.command('known <problem>').summary('solved problems near in meaning'))
-    .option('--min <similarity>', 'least similarity, 0 to 1', '0.8')
+  addMemoryFlags(graph.command('known <problem>').summary('find similar problems that were solved'))
+    .option('--min <similarity>', 'minimum similarity, 0 to 1', '0.8')
     .action(showKnown);
-  addMemoryFlags(graph.command('open').summary('open questions, needs, goals, requirements and gaps')).action(
+  addMemoryFlags(graph.command('open').summary('list open questions, needs, goals, requirements and gaps')).action(
     showOpen,
   );
-  addMemoryFlags(graph.command('show <entity>').summary('one entity with its voices and conflicts')).action(
+  addMemoryFlags(graph.command('show <entity>').summary('show an entity with its attestations and conflicts')).action(
     show,
   );
   addMemoryFlags(
-    graph.command('history [entity]').summary('what was written when, by whom, in which frame'),
+    graph.command('history [entity]').summary('list the edits with time, author and frame'),
   ).action(history);
-  addMemoryFlags(graph.command('export').summary('the whole graph'))
+  addMemoryFlags(graph.command('export').summary('export the whole graph'))
     .option('--format <format>', formats.join(', '), 'json')
     .action(exportGraph);
   addGraphWriting(graph);

@@ -29,7 +29,7 @@ interface InitFlags {
 export function addInitCommand(program: Command): void {
   program
     .command('init')
-    .summary('write a configuration, an identity and a join link')
+    .summary('create a mesh: write a configuration file, a node key and a join link')
     .addHelpText(
       'before',
       `Examples:
@@ -41,14 +41,14 @@ export function addInitCommand(program: Command): void {
     )
     .option('--mesh <name>', 'name of the mesh', 'default')
     .option('--name <name>', 'display name of this node', 'node')
-    .option('--dir <folder>', 'where the configuration and the data go', '.')
-    .option('--closed', 'make a swarm key: only who has the link can join')
+    .option('--dir <folder>', 'folder for the configuration and the data', '.')
+    .option('--closed', 'generate a swarm key, so that a node needs the join link to connect')
     .option(
       '--address <ip>',
-      'address or name by which other machines reach this one, several with commas; loopback without it',
+      'addresses or host names of this machine, separated by commas (default: loopback)',
     )
-    .option('--port <count>', 'port for other nodes', '4001')
-    .option('--json', 'one line of JSON')
+    .option('--port <count>', 'port for connections from other nodes', '4001')
+    .option('--json', 'print JSON')
     .action(runInit);
 }
 

@@ -29,7 +29,7 @@ export function addLookCommands(program: Command): void {
   addLook(
     program,
     'status',
-    'what a node is doing',
+    "show a node's status",
     '  ampmesh status\n  ampmesh status --json | jq .mail',
   ).action(async (flags: NodeChoice) => {
     const status = await readView<{ problems?: Problem[] }>(firstNode(flags), '/status');
@@ -42,7 +42,7 @@ export function addLookCommands(program: Command): void {
   addLook(
     program,
     'peers',
-    'nodes that a node is connected to',
+    'list the nodes that a node is connected to',
     '  ampmesh peers\n  ampmesh peers --node n1 --json',
   ).action(async (flags: NodeChoice) => {
     const peers = await readView<{ node: string; name?: string; address: string; direction: string }[]>(
@@ -58,7 +58,7 @@ export function addLookCommands(program: Command): void {
   addLook(
     program,
     'agents',
-    'agents known in the mesh',
+    'list the agents in the mesh',
     '  ampmesh agents\n  ampmesh agents --json | jq ".[].name"',
   ).action(async (flags: NodeChoice) => {
     const agents = await readView<
@@ -79,10 +79,10 @@ export function addLookCommands(program: Command): void {
   addLook(
     program,
     'mail',
-    'messages on their way, and dead letters',
+    'list pending messages and dead letters',
     '  ampmesh mail\n  ampmesh mail --resend <id>',
   )
-    .option('--resend <id>', 'try a dead letter again')
+    .option('--resend <id>', 'resend a dead letter')
     .option('--page <number>', `which ${mailPageLength} to show; JSON has all unless a page is named`)
     .action(async (flags: NodeChoice & { readonly resend?: string; readonly page?: string }) => {
       const node = firstNode(flags);
@@ -116,23 +116,23 @@ export function addLookCommands(program: Command): void {
   addLook(
     program,
     'events',
-    'what happened, as a timeline',
+    'print a timeline of events',
     '  ampmesh events\n  ampmesh events -f\n  ampmesh events --job <id> --shares',
   )
-    .option('-f, --follow', 'go on with what happens now')
-    .option('--job <id>', 'only one job: its message id, or its space')
-    .option('--full', 'all that was said, not only its beginning')
-    .option('--shares', "who said how much of it: each agent's share of messages")
+    .option('-f, --follow', 'keep printing new events')
+    .option('--job <id>', 'show only this job, by message id or space id')
+    .option('--full', 'do not shorten messages')
+    .option('--shares', "show each agent's share of the messages")
     .action(showEvents);
   addLook(
     program,
     'discover <text>',
-    'find agents by meaning',
+    'find agents by semantic search',
     '  ampmesh discover "book travel to NYC"\n  ampmesh discover "tune a slow query" --explain',
   )
     .option('--explain', 'show each factor of the rank')
-    .option('--limit <count>', 'how many', '10')
-    .option('--via <index>', 'gossip or dht; the node decides when nothing is said')
+    .option('--limit <count>', 'maximum number of results', '10')
+    .option('--via <index>', "gossip or dht (default: the node's index setting)")
     .option(...needsFlag)
     .action(discover);
 }

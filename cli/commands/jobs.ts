@@ -26,7 +26,7 @@ interface JobsFlags extends PersonFlags {
 export function addJobsCommand(program: Command): void {
   const parent = program
     .command('jobs')
-    .summary('jobs that live on the mesh: list, show, follow, result, cancel, retry, rollback')
+    .summary('manage detached jobs')
     .addHelpText(
       'before',
       `Examples:
@@ -47,27 +47,27 @@ Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them 
     addPersonCommand(parent, `${usage} <id>`, summary).action((id: string, flags: JobsFlags) =>
       asPerson(flags, (agent, init) => act(openJobs(agent, init), id, flags, agent)),
     );
-  addPersonCommand(parent, 'list', 'your jobs').action((flags: JobsFlags) =>
+  addPersonCommand(parent, 'list', 'list your jobs').action((flags: JobsFlags) =>
     asPerson(flags, async (agent, init) => printTasks(await openJobs(agent, init).list(), flags)),
   );
-  add('show', 'its state, attempts and checkpoints', async (jobs, id, flags) =>
+  add('show', "show a job's state, attempts and checkpoints", async (jobs, id, flags) =>
     printJob(await jobs.show(id), flags),
   );
-  add('follow', 'what happens, until it ends', follow);
+  add('follow', "print a job's events until it ends", follow);
   add('result', 'wait for the answer and its files', fetchResult).option(
     '--out <folder>',
-    'where they go',
+    'folder for the answer and its files',
     'ampmesh-out',
   );
-  add('cancel', 'end it', async (jobs, id, flags) => printTasks([await jobs.cancel(id)], flags));
-  add('retry', 'go on with a dead, cancelled or degraded job', async (jobs, id, flags) =>
+  add('cancel', 'cancel a job', async (jobs, id, flags) => printTasks([await jobs.cancel(id)], flags));
+  add('retry', 'resume a failed, cancelled or degraded job', async (jobs, id, flags) =>
     printTasks([await jobs.retry(id)], flags),
   );
-  add('rollback', 'go back to a checkpoint, and on from there', async (jobs, id, flags) => {
+  add('rollback', 'resume a job from an earlier checkpoint', async (jobs, id, flags) => {
     printJob(await jobs.rollback(id, readWhole('--to', flags.to)!), flags);
     if (flags.json !== true)
       note('The job now runs again from there.', command('ampmesh', 'jobs', 'follow', id));
-  }).requiredOption('--to <number>', 'the checkpoint; 0 is the beginning');
+  }).requiredOption('--to <number>', 'checkpoint number; 0 restarts from the beginning');
 }
 
 function printJob(job: TaskShown, flags: JobsFlags): void {

@@ -43,7 +43,7 @@ interface LogFlags {
 export function addLogCommand(program: Command): void {
   const log = program
     .command('log')
-    .summary("check and replay a stopped node's memory, offline")
+    .summary('verify or replay the knowledge graph of a stopped node')
     .addHelpText(
       'before',
       `Examples:
@@ -54,14 +54,14 @@ Exit codes: 0 all is well; 1 something does not verify; 2 the folder holds no no
 `,
     );
   for (const [name, summary, run] of [
-    ['verify', 'every row, chain and signature', verifyLog],
-    ['replay', 'the same state, however the frames are ordered', replayLog],
+    ['verify', 'verify every row, hash chain and signature', verifyLog],
+    ['replay', 'check that replaying the frames in any order gives the same state', replayLog],
   ] as const) {
     log
       .command(name)
       .summary(summary)
-      .requiredOption('--data <folder>', "the node's folder; the node must not run")
-      .option('--json', 'one line of JSON')
+      .requiredOption('--data <folder>', 'data folder of a stopped node')
+      .option('--json', 'print JSON')
       .action((flags: LogFlags) => withLog(flags, run));
   }
 }

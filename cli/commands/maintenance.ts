@@ -23,13 +23,13 @@ export function addMaintenanceCommands(program: Command): void {
     program.command(name).summary(summary).addHelpText('before', `Examples:\n${examples}\n`);
   add(
     'link',
-    'print the link by which other machines join through this one',
+    'print a join link for other machines',
     '  ampmesh link > lab.link\n  ampmesh node --join lab.link      on the other machine',
   )
-    .option('--node <name|url>', 'a node of this machine (AMPMESH_NODE)')
+    .option('--node <name|url>', 'a node on this machine (AMPMESH_NODE)')
     .action(printLink);
   withOperatorFlags(
-    add('backup <folder>', 'copy a running node into a new folder', '  ampmesh backup /backups/monday'),
+    add('backup <folder>', 'back up a running node into a new folder', '  ampmesh backup /backups/monday'),
   )
     .option(
       '--agents',
@@ -38,16 +38,16 @@ export function addMaintenanceCommands(program: Command): void {
     .action(backUp);
   add(
     'restore <folder>',
-    'make a data folder of a backup',
+    'restore a data folder from a backup',
     '  ampmesh restore /backups/monday\n  ampmesh restore /backups/monday --data ./node',
   )
-    .option('--data <folder>', 'an empty or new folder; without it, where the data was')
-    .option('--json', 'one line of JSON')
+    .option('--data <folder>', 'an empty or new folder (default: the original location)')
+    .option('--json', 'print JSON')
     .action(restore);
   withOperatorFlags(
     add(
       'compact',
-      'give unused disk back; the node pauses meanwhile',
+      'reclaim unused disk space; the node pauses while this runs',
       '  ampmesh compact\n  ampmesh compact --history',
     ),
   )
@@ -59,7 +59,7 @@ export function addMaintenanceCommands(program: Command): void {
   withOperatorFlags(
     add(
       'forget <agent>',
-      'remove an absent agent from its node, and free its name',
+      'remove an offline agent from its node and free its name',
       '  ampmesh forget python-counter',
     ),
   ).action(async (agent: string, flags: OperatorFlags) => {

@@ -19,17 +19,17 @@ Where no node runs, one is started and stays. More: docs/assistants.md
     )
     .showHelpAfterError('("mcp install" adds it to your assistants, "mcp install --undo" takes it out)')
     .option('--name <name>', "the assistant's name in the mesh (default: folder@machine)")
-    .option('--node <name|url>', 'node to join; several with commas (AMPMESH_NODE)')
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
+    .option('--node <name|url>', 'nodes to join, separated by commas (AMPMESH_NODE)')
+    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
     .option('--files <folder>', 'the only folder whose files may be attached (default: the current one)')
     .action(async (flags: McpFlags) => (await import('../mcp/stdio.ts')).serveAssistant(flags));
   mcp
     .command('install')
-    .summary("write the entry into the assistants' settings")
+    .summary('add ampmesh to the MCP settings of your assistants')
     .argument('[assistant...]', 'claude, cursor, vscode, codex, gemini (default: all that have settings)')
     .option('--yes', 'write without asking')
-    .option('--undo', 'take the entry out again')
+    .option('--undo', 'remove the entry')
     .option('--home <folder>', 'where to look (default: your home folder)')
     .configureHelp({ showGlobalOptions: true })
     .action(async (named: string[], _flags, install: Command) => {

@@ -15,7 +15,7 @@ import { readEnd } from './token.ts';
 export function addMeshCommand(program: Command): void {
   const mesh = program
     .command('mesh')
-    .summary('which nodes belong to the mesh: members, remove, invite, operators')
+    .summary('manage the member nodes and the operators')
     .addHelpText(
       'before',
       `Examples, at an operator node, such as the one that "ampmesh init" made:
@@ -26,16 +26,16 @@ export function addMeshCommand(program: Command): void {
     );
   const add = (name: string, summary: string) =>
     withOperatorFlags(mesh.command(name, { isDefault: name === 'members' }).summary(summary));
-  add('members', 'all nodes known here, and whether they answer').action(async (flags: OperatorFlags) => {
+  add('members', 'list the known nodes and whether they are reachable').action(async (flags: OperatorFlags) => {
     const members = await callAsOperator<MeshMembers>(flags, 'GET /members');
     if (flags.json === true) print(json(members));
     else printMembers(members);
   });
-  add('remove <node>', 'shut a node out, and close the mesh').action((node: string, flags: OperatorFlags) =>
+  add('remove <node>', 'remove a node; new nodes then need an invitation').action((node: string, flags: OperatorFlags) =>
     change(flags, { change: 'remove', node }),
   );
-  add('invite <node>', 'let a node in; it needs the join link too')
-    .option('--until <when>', 'when it has to go: a date, or a time from now as 12h or 30d; closes the mesh')
+  add('invite <node>', 'invite a node; it also needs the join link')
+    .option('--until <when>', 'end of the membership: a date, or a duration such as 12h or 30d; also closes the mesh')
     .action((node: string, flags: OperatorFlags & { readonly until?: string }) =>
       change(flags, {
         change: 'invite',
@@ -44,10 +44,10 @@ export function addMeshCommand(program: Command): void {
       }),
     );
   addOperatorCommands(mesh);
-  add('close', 'present members stay; others need an invitation').action((flags: OperatorFlags) =>
+  add('close', 'require an invitation for new nodes').action((flags: OperatorFlags) =>
     change(flags, { change: 'close' }),
   );
-  add('open', 'the join link admits new nodes again, whoever holds it').action((flags: OperatorFlags) =>
+  add('open', 'admit any node that has the join link').action((flags: OperatorFlags) =>
     change(flags, { change: 'open' }),
   );
 }

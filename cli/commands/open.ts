@@ -6,7 +6,7 @@ import { json, note, print } from '../screen.ts';
 
 export function addOpenCommand(program: Command): void {
   withOperatorFlags(program.command('open'))
-    .summary("print a link to the node's page: see the mesh, ask, approve")
+    .summary("print a sign-in link for the node's web UI")
     .option('--as <name>', 'your name in the mesh (default: the token\'s name, or "person")')
     .addHelpText(
       'before',

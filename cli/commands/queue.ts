@@ -49,7 +49,7 @@ const progressMs = 5_000;
 export function addQueueCommand(program: Command): void {
   const parent = program
     .command('queue')
-    .summary('queues of tasks that the mesh keeps: add, serve, list, dead letters')
+    .summary('manage durable task queues')
     .addHelpText(
       'before',
       `Examples:
@@ -67,52 +67,52 @@ export function addQueueCommand(program: Command): void {
       const flags = this.opts<QueueFlags>();
       return asPerson(flags, (agent, init) => act({ agent, queue: agent.queue(name, init), id, flags }));
     });
-  addPersonCommand(parent, 'list', 'all queues').action(listQueues);
-  addPersonCommand(parent, 'add <queue> [values...]', 'one task for each value')
-    .option('--from <file>', 'one value in each line; - for stdin')
-    .option('--files', 'the values are paths: each task carries its file, so workers need no shared disk')
-    .option('--parse', 'the values are JSON, not text')
-    .option('--attach <file...>', 'files that go with each task')
-    .option('--id <id>', 'added once, however often it is said; the name of a schedule')
-    .option('--priority <number>', 'higher ones begin first; -1000 to 1000')
-    .option('--delay <time>', 'begin no earlier: 30s, 5m, 2h')
-    .option('--key <key>', 'tasks of one key run in order')
-    .option('--limit <count>', 'how many of that key at once (default: 1)')
-    .option('--tries <count>', "(default: the queue's)")
-    .option('--timeout <time>', 'an attempt fails after so long')
-    .option('--cron <pattern>', 'add it at these times: "0 6 * * MON"')
-    .option('--timezone <zone>', 'of the pattern', Intl.DateTimeFormat().resolvedOptions().timeZone)
+  addPersonCommand(parent, 'list', 'list all queues').action(listQueues);
+  addPersonCommand(parent, 'add <queue> [values...]', 'add one task for each value')
+    .option('--from <file>', 'read one value per line from this file; - reads stdin')
+    .option('--files', 'treat the values as paths and attach each file, so that workers need no shared disk')
+    .option('--parse', 'parse the values as JSON')
+    .option('--attach <file...>', 'files to attach to every task')
+    .option('--id <id>', 'idempotency key; with --cron, the name of the schedule')
+    .option('--priority <number>', 'higher values start first; -1000 to 1000')
+    .option('--delay <time>', 'wait this long before the first attempt, such as 30s, 5m or 2h')
+    .option('--key <key>', 'tasks with the same key run in order')
+    .option('--limit <count>', 'concurrency limit for that key (default: 1)')
+    .option('--tries <count>', "maximum attempts (default: the queue's setting)")
+    .option('--timeout <time>', 'time limit for each attempt')
+    .option('--cron <pattern>', 'add the task on a schedule, such as "0 6 * * MON"')
+    .option('--timezone <zone>', 'time zone of the schedule', Intl.DateTimeFormat().resolvedOptions().timeZone)
     .addOption(
       new Option(
         '--overlap <policy>',
-        'with --cron, while the previous task has not ended (default: allow)',
+        'with --cron: what to do while the previous task is still running (default: allow)',
       ).choices(scheduleOverlaps),
     )
-    .option('--wait', 'print the results instead of the ids')
-    .option('--out <folder>', 'with --wait: where files of results go', 'ampmesh-out')
+    .option('--wait', 'wait for the tasks and print their results instead of their ids')
+    .option('--out <folder>', 'with --wait: folder for result files', 'ampmesh-out')
     .action(addTasks);
   addPersonCommand(parent, 'serve <queue> <program...>', 'run a program for each task')
     .description(
       'The value comes on stdin, and in place of a word {}. What the program prints is the result; an exit code other than 0 fails the attempt. Put -- before the program.',
     )
-    .option('--concurrency <count>', 'tasks at once (default: 1)')
+    .option('--concurrency <count>', 'number of tasks to run in parallel (default: 1)')
     .option('--checkpoint <time>', 'how often the file $TASK_STATE is saved (default: 60s)')
     .action(serveCommand);
-  add('tasks <queue>', 'its tasks', listTasks).addOption(
-    new Option('--state <state>', 'only these').choices(taskStates),
+  add('tasks <queue>', 'list the tasks of a queue', listTasks).addOption(
+    new Option('--state <state>', 'list only tasks in this state').choices(taskStates),
   );
-  add('show <queue> <id>', 'a task with each attempt and its error', async ({ queue, id, flags }) =>
+  add('show <queue> <id>', 'show a task with its attempts and errors', async ({ queue, id, flags }) =>
     printTask(await queue.show(id), flags),
   );
-  add('result <queue> [id]', 'wait for one result; without an id, all that there are', printResults)
-    .option('--wait', 'without an id: first wait until no task is open')
-    .option('--out <folder>', 'where files go: a folder for each task, named after its value', 'ampmesh-out');
-  add('cancel <queue> [id]', 'end a task, or dismiss a dead one', (asked) =>
+  add('result <queue> [id]', "wait for a task's result; without an id, print all available results", printResults)
+    .option('--wait', 'without an id: wait for all tasks to end first')
+    .option('--out <folder>', 'folder for result files, with one subfolder for each task', 'ampmesh-out');
+  add('cancel <queue> [id]', 'cancel a task or dismiss a dead letter', (asked) =>
     asked.flags.all === true
       ? clearTasks(asked, ['waiting', 'working'], 'cancelled')
       : changeTasks(asked, asked.queue.cancel),
   )
-    .option('--dead', 'all dead letters')
+    .option('--dead', 'apply to all dead letters')
     .addOption(
       new Option('--all', "all your waiting and working tasks; with --operator, everybody's").conflicts(
         'dead',
@@ -120,7 +120,7 @@ export function addQueueCommand(program: Command): void {
     );
   add('purge <queue>', "delete your ended tasks and their results; with --operator, everybody's", (asked) =>
     clearTasks(asked, asked.flags.state === undefined ? endedStates : [asked.flags.state], 'deleted'),
-  ).addOption(new Option('--state <state>', 'only these').choices(endedStates));
+  ).addOption(new Option('--state <state>', 'list only tasks in this state').choices(endedStates));
   addPersonCommand(
     parent,
     'delete <queue>',
@@ -133,21 +133,21 @@ export function addQueueCommand(program: Command): void {
       print(flags.json === true ? json({ deleted: name }) : `Deleted ${name}.`);
     }),
   );
-  add('retry <queue> [id]', 'send a task again', retry).option('--dead', 'all dead letters');
-  add('rollback <queue> <id>', 'go back to a checkpoint', async ({ queue, id, flags }) =>
+  add('retry <queue> [id]', 'retry a task', retry).option('--dead', 'apply to all dead letters');
+  add('rollback <queue> <id>', 'resume a task from an earlier checkpoint', async ({ queue, id, flags }) =>
     printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
-  ).requiredOption('--to <number>', 'the checkpoint; 0 is the beginning');
-  add('unschedule <queue> <id>', 'end a schedule', async ({ queue, id }) => {
+  ).requiredOption('--to <number>', 'checkpoint number; 0 restarts from the beginning');
+  add('unschedule <queue> <id>', 'remove a schedule', async ({ queue, id }) => {
     if (!(await queue.unschedule(id))) throw new AmpError('AMP-1502', `${queue.name} has no schedule ${id}.`);
   });
-  add('set <queue>', 'show or change its settings', configure)
-    .option('--lease <time>', "when a silent worker's task returns (30s)")
-    .option('--tries <count>', 'before a task is a dead letter (3)')
-    .option('--pause <time>', 'after the first failure; it doubles (1s)')
-    .option('--keep <time>', 'how long ended tasks stay (7d)')
-    .option('--concurrency <count>', 'tasks at work over all workers (0: any number)')
-    .option('--paused', 'let no task begin')
-    .option('--no-paused', 'go on');
+  add('set <queue>', 'show or change the settings of a queue', configure)
+    .option('--lease <time>', 'requeue a task if its worker sends no heartbeat for this long (default: 30s)')
+    .option('--tries <count>', 'attempts before a task becomes a dead letter (default: 3)')
+    .option('--pause <time>', 'delay before the first retry; doubles after each failure (default: 1s)')
+    .option('--keep <time>', 'retention time of ended tasks (default: 7d)')
+    .option('--concurrency <count>', 'concurrency limit across all workers (default: 0, unlimited)')
+    .option('--paused', 'pause the queue')
+    .option('--no-paused', 'resume the queue');
   addKeepersCommand(parent);
 }
 

@@ -6,7 +6,7 @@ import { json, note, print, table } from '../screen.ts';
 
 export function addQuotasCommand(program: Command): void {
   withOperatorFlags(program.command('quotas'))
-    .summary('who ran into which quota since the node started')
+    .summary('list the quota violations since the node started')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh quotas      the most refused first; docs/trust.md lists the quotas\n',

@@ -12,7 +12,7 @@ import { json, note, print } from '../screen.ts';
 
 export function addRateCommands(program: Command): void {
   addNodeFlags(
-    program.command('rate <score>').summary('say how good the last answer was; later teams are chosen by it'),
+    program.command('rate <score>').summary('rate the last answer; ratings affect which agents are chosen later'),
   )
     .addHelpText(
       'before',
@@ -22,12 +22,12 @@ export function addRateCommands(program: Command): void {
   ampmesh rate 0.7 --job <id>
 `,
     )
-    .option('--job <id>', 'an earlier job instead of the last; its id is in job.json')
+    .option('--job <id>', 'rate this job instead of the last one; job.json holds its id')
     .action(rate);
   addNodeFlags(
     program
       .command('trial <first> <second>')
-      .summary('give two agents the same jobs, and say which does better'),
+      .summary('compare two agents on the same jobs'),
   )
     .addHelpText(
       'before',
@@ -38,7 +38,7 @@ cases.yaml is a list; expect and avoid are words that a good answer has, or has 
   - { ask: "Which region sells most?", attach: sales.csv, expect: North, avoid: [South, sorry] }
 `,
     )
-    .requiredOption('--cases <file>', 'the jobs, in YAML or JSON')
+    .requiredOption('--cases <file>', 'YAML or JSON file with the jobs')
     .action(runTrial);
 }
 

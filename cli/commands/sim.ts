@@ -37,7 +37,7 @@ interface RunFlags {
 export function addSimCommand(program: Command): void {
   const sim = program
     .command('sim')
-    .summary('experiments on virtual time')
+    .summary('run experiments in the simulator')
     .addHelpText(
       'before',
       `Examples:
@@ -60,8 +60,8 @@ export function addSimCommand(program: Command): void {
 function addList(sim: Command): void {
   sim
     .command('list')
-    .summary('the built-in scenarios and the question that each answers')
-    .option('--json', 'one line of JSON')
+    .summary('list the built-in scenarios')
+    .option('--json', 'print JSON')
     .action((flags: { json?: boolean }) => {
       const files = listScenarios();
       if (flags.json === true)
@@ -90,8 +90,8 @@ function addRuns(sim: Command): void {
   ampmesh sim sweep gossip-churn --shard 1/3 --out shard-1     one of three machines; then: ampmesh sim merge
 `;
   for (const [name, summary, isSweep] of [
-    ['run', 'run a scenario at one point of its parameters', false],
-    ['sweep', "run a scenario over its grid, or over one's own", true],
+    ['run', 'run a scenario with one set of parameters', false],
+    ['sweep', 'run a scenario over a grid of parameters', true],
   ] as const) {
     const command = sim
       .command(name)
@@ -101,12 +101,12 @@ function addRuns(sim: Command): void {
       .option('--set <key=values>', 'a parameter: 3, or 1,2,3, or 0..0.4 step 0.1 (repeat)', collect, [])
       .option('--seeds <seeds>', '1..30, or 1,2,7')
       .option('-j, --jobs <count>', 'worker threads', String(availableParallelism()))
-      .option('--out <folder>', 'where results go; what is finished there is kept')
-      .option('--shard <i/n>', 'only every n-th run, from the i-th')
+      .option('--out <folder>', 'results folder; finished runs in it are reused')
+      .option('--shard <i/n>', 'run only shard i of n')
       .option('--json', 'the summary as one line of JSON')
       .action((scenario: string, flags: RunFlags) => runScenario(scenario, flags, isSweep));
     if (!isSweep)
-      command.option('--live', 'on real nodes of this machine: a gossip scenario, or agents of your own');
+      command.option('--live', 'use real nodes on this machine; for gossip scenarios and your own agents');
   }
 }
 

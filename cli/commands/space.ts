@@ -7,7 +7,7 @@ import { block, json, print, table } from '../screen.ts';
 export function addSpaceCommand(program: Command): void {
   const space = program
     .command('space')
-    .summary('spaces of a node: list, show, remove a member, quarantine')
+    .summary('inspect and moderate spaces')
     .addHelpText(
       'before',
       `Examples, at the node of the space's owner:
@@ -20,18 +20,18 @@ export function addSpaceCommand(program: Command): void {
     );
   const add = (name: string, summary: string) =>
     withOperatorFlags(space.command(name, { isDefault: name === 'list' }).summary(summary));
-  add('list', 'all that agents of this node are in').action(list);
-  add('show <space>', 'members, and what waits in quarantine').action(show);
-  add('remove <space> <member>', 'by its name, its DID, or the end of it').action(
+  add('list', "list the spaces of this node's agents").action(list);
+  add('show <space>', "show a space's members and quarantined entries").action(show);
+  add('remove <space> <member>', 'remove a member by name, DID or DID suffix').action(
     (id: string, remove: string, flags: OperatorFlags) =>
       change(id, flags, { remove }, `${remove} is removed.`),
   );
-  add('quarantine <space>', 'turn it on or off; off releases all')
+  add('quarantine <space>', 'turn quarantine on or off; off releases all entries')
     .addArgument(new Argument('<state>').choices(['on', 'off']))
     .action((id: string, state: string, flags: OperatorFlags) =>
       change(id, flags, { quarantine: state === 'on' }, `Quarantine is ${state}.`),
     );
-  add('release <space> <entry>', 'let the members have one entry').action(
+  add('release <space> <entry>', 'release one quarantined entry').action(
     (id: string, release: string, flags: OperatorFlags) =>
       change(id, flags, { release }, 'The entry is released.'),
   );

@@ -22,7 +22,7 @@ interface TokenFlags extends OperatorFlags {
 export function addTokenCommand(program: Command): void {
   const token = program
     .command('token')
-    .summary('tokens with rights of their own: create, list, revoke')
+    .summary('manage access tokens')
     .addHelpText(
       'before',
       `Examples:
@@ -34,15 +34,15 @@ export function addTokenCommand(program: Command): void {
 Rights: ask, join, watch, approve, operate; docs/permissions.md says what each opens.
 `,
     );
-  withOperatorFlags(token.command('create').summary('make one, and print it'))
-    .requiredOption('--name <name>', 'what it is called in the list')
-    .requiredOption('--may <rights>', 'what it gives, separated by commas')
-    .requiredOption('--until <when>', 'its end: a date, or a time from now as 12h or 30d')
+  withOperatorFlags(token.command('create').summary('create a token and print it'))
+    .requiredOption('--name <name>', 'name of the token')
+    .requiredOption('--may <rights>', 'permissions, separated by commas')
+    .requiredOption('--until <when>', 'expiry: a date, or a duration such as 12h or 30d')
     .action(create);
-  withOperatorFlags(token.command('list', { isDefault: true }).summary('all that have not ended')).action(
+  withOperatorFlags(token.command('list', { isDefault: true }).summary('list the valid tokens')).action(
     list,
   );
-  withOperatorFlags(token.command('revoke <name>').summary('end one now')).action(revoke);
+  withOperatorFlags(token.command('revoke <name>').summary('revoke a token')).action(revoke);
 }
 
 async function create(flags: TokenFlags): Promise<void> {

@@ -15,7 +15,7 @@ interface LeaveFlags extends MemoryFlags {
 
 export function addTracesCommand(program: Command): void {
   const traces = addMemoryFlags(
-    program.command('traces [location]').summary('traces that agents left in a space'),
+    program.command('traces [location]').summary('list or leave stigmergy traces in a space'),
   )
     .addHelpText(
       'before',

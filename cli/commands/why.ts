@@ -124,19 +124,19 @@ interface WhyFlags {
 export function addWhyCommand(program: Command): void {
   program
     .command('why <message>')
-    .summary('the messages that led to a result, or the sources of a sentence of the last answer')
+    .summary('show the messages behind a result, or the sources of a sentence in the last answer')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh why 0197f6a0-…\n  ampmesh why <task, job or channel id> --json\n  ampmesh why "30 vacation days"\n',
     )
     .option(
       '--node <name|url>',
-      'nodes to ask, separated by commas (AMPMESH_NODE); all local nodes without it',
+      'nodes to query, separated by commas (AMPMESH_NODE; default: all local nodes)',
     )
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
-    .option('--out <folder>', 'where the answer lies, for a sentence', 'ampmesh-out')
-    .option('--full', 'all that each message said, not only its beginning')
+    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--out <folder>', 'folder of the answer that contains the sentence', 'ampmesh-out')
+    .option('--full', 'do not shorten messages')
     .option('--json', 'one line of JSON for each message')
     .action(showWhy);
 }

@@ -17,11 +17,11 @@ export function addPersonCommand(parent: Command, usage: string, summary: string
   return parent
     .command(usage, { isDefault: usage === 'list' })
     .summary(summary)
-    .option('--node <name|url>', 'node to go through; several with commas (AMPMESH_NODE)')
-    .option('--token <token>', 'its token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'a file with it (AMPMESH_TOKEN_FILE)')
-    .option('--operator', "with the operator's key: also what belongs to others")
-    .option('--json', 'JSON, one line for each');
+    .option('--node <name|url>', 'nodes to connect to, separated by commas (AMPMESH_NODE)')
+    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--operator', "include other users' items; needs the operator's key")
+    .option('--json', 'print one line of JSON for each item');
 }
 
 export async function asPerson(

@@ -19,7 +19,7 @@ interface KeeperFlags extends PersonFlags {
 
 export function addKeepersCommand(parent: Command): void {
   addPersonCommand(parent, 'keepers', 'list the nodes that store jobs and queues (the Raft voters)')
-    .option('--recover', "their majority is lost for good: continue from this node's copy")
+    .option('--recover', "recover from a permanently lost majority, using this node's copy")
     .option('--dry-run', 'with --recover: only show what would be kept and lost')
     .option('--yes', 'with --recover: do not ask on a terminal')
     .action(async (flags: KeeperFlags) => {

@@ -15,7 +15,7 @@ export function addAuthoring(sim: Command): void {
   sim
     .command('validate')
     .argument('<scenario>', 'a file')
-    .summary('check a scenario: every error names line and column')
+    .summary('validate a scenario file')
     .addHelpText('before', 'Examples:\n  ampmesh sim validate my-swarm.yaml\n')
     .action((path: string) => {
       const file = openScenario(path);
@@ -39,7 +39,7 @@ export function addAuthoring(sim: Command): void {
   sim
     .command('replay')
     .argument('<scenario>')
-    .summary('run a seed again and again: equal, or the first event that differs')
+    .summary('check that a seed is deterministic, or show the first event that differs')
     .addHelpText('before', 'Examples:\n  ampmesh sim replay peers-faults --seed 7\n')
     .option('--seed <seed>', 'one seed', '1')
     .option('--set <key=value>', 'a parameter (repeat)', collect, [])
@@ -57,7 +57,7 @@ export function addAuthoring(sim: Command): void {
   sim
     .command('shrink')
     .argument('<scenario>')
-    .summary('make a failing run small: fewer peers, fewer faults')
+    .summary('reduce a failing run to fewer peers and faults')
     .addHelpText('before', 'Examples:\n  ampmesh sim shrink peers-faults --seed 7\n')
     .option('--seed <seed>', 'the failing seed', '1')
     .option('--set <key=value>', 'a parameter (repeat)', collect, [])

@@ -24,7 +24,7 @@ export function addCalibrate(sim: Command): void {
   sim
     .command('calibrate')
     .argument('[scenario]', 'a gossip scenario', 'calibrate-gossip')
-    .summary('the same run on virtual time and on real nodes: how far do they lie apart?')
+    .summary('compare a simulated run with the same run on real nodes')
     .addHelpText(
       'before',
       `Examples:
@@ -33,16 +33,16 @@ export function addCalibrate(sim: Command): void {
 Leave the machine alone meanwhile: what else it does is measured too.
 `,
     )
-    .option('--nodes <count>', 'real nodes, instead of what the scenario says')
-    .option('--messages <count>', 'messages, instead of what the scenario says')
+    .option('--nodes <count>', "number of real nodes (default: the scenario's)")
+    .option('--messages <count>', "number of messages (default: the scenario's)")
     .option(
       '--decisions <count>',
       'decisions in each situation among 4 and among 7 members, 0 for none',
       '10',
     )
-    .option('--seed <seed>', 'of graph, links and publishers', '1')
+    .option('--seed <seed>', 'seed for the topology, links and publishers', '1')
     .option('--workers <count>', 'processes that host the nodes', '2')
-    .option('--json', 'one line of JSON')
+    .option('--json', 'print JSON')
     .action(calibrate);
   // The built package is one file: a worker process is the command itself. See `sim/live/worker-calls.ts`.
   sim

@@ -11,14 +11,14 @@ export function addReplicate(sim: Command): void {
   sim
     .command('replicate')
     .argument('[ids...]')
-    .summary('published results, brought forth again, with PASS or FAIL and the citation')
+    .summary('replicate published results and report PASS or FAIL')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh sim replicate --all\n  ampmesh sim replicate two-choices byzantine-third --json\n',
     )
-    .option('--all', 'every one of them')
+    .option('--all', 'run all replications')
     .option('-j, --jobs <count>', 'workers', String(availableParallelism()))
-    .option('--json', 'one line of JSON')
+    .option('--json', 'print JSON')
     .action(async (ids: readonly string[], flags: { all?: boolean; jobs: string; json?: boolean }) => {
       const { replications, runReplications } = await import('../../sim/replications/index.ts');
       if (ids.length === 0 && flags.all !== true) {

@@ -16,9 +16,9 @@ export function addResults(sim: Command): void {
   sim
     .command('merge')
     .argument('<folders...>', 'folders of the shards')
-    .summary('put shards together')
+    .summary('merge the results of several shards')
     .addHelpText('before', 'Examples:\n  ampmesh sim merge shard-1 shard-2 shard-3 --out all\n')
-    .requiredOption('--out <folder>', 'where the whole goes')
+    .requiredOption('--out <folder>', 'folder for the merged results')
     .option('--json', 'the summary as one line of JSON')
     .action((folders: string[], flags: { out: string; json?: boolean }) => {
       refuseMixture(folders);
@@ -31,7 +31,7 @@ export function addResults(sim: Command): void {
   sim
     .command('report')
     .argument('<folder>', 'of an experiment')
-    .summary('write the results of finished runs again')
+    .summary('regenerate the report of finished runs')
     .addHelpText('before', 'Examples:\n  ampmesh sim report sim-out/agreement-byzantine\n')
     .option('--json', 'the summary as one line of JSON')
     .action((folder: string, flags: { json?: boolean }) => writeAgain(folder, flags.json === true));
@@ -39,7 +39,7 @@ export function addResults(sim: Command): void {
     .command('compare')
     .argument('<left>', 'folder of an experiment')
     .argument('[right]', 'folder of another')
-    .summary('two experiments, or the levels of one sweep, paired by seed: effect, interval, verdict')
+    .summary('compare two experiments, or the levels of one sweep, paired by seed')
     .addHelpText(
       'before',
       `Examples:
@@ -48,9 +48,9 @@ export function addResults(sim: Command): void {
 Name the metric that the question is about: the more are tested together, the larger a difference must be to count.
 `,
     )
-    .option('--by <parameter>', 'with one folder: whose levels are compared')
+    .option('--by <parameter>', 'with one folder: the parameter whose levels are compared')
     .option('--metric <name>', 'only this metric')
-    .option('--json', 'one line of JSON')
+    .option('--json', 'print JSON')
     .action(compareFolders);
 }
 
