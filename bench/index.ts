@@ -36,12 +36,12 @@ function ifTiny<Options>({ size }: BenchFlags, options: Options): Partial<Option
 
 export const benches: Readonly<Record<string, Bench>> = {
   ws: {
-    about: 'messages a second between two agents of one node, against a bare signing relay',
+    about: 'messages per second between two agents of one node, against a bare signing relay',
     run: async (flags) =>
       (await import('./ws.ts')).runWsBench(ifTiny(flags, { pairCount: 1, messageCount: 300 })),
   },
   gossip: {
-    about: 'verified envelopes a second over 50 nodes, batched against one publication each',
+    about: 'verified envelopes per second over 50 nodes, batched against unbatched',
     run: async (flags) =>
       (await import('./gossip.ts')).runGossipBench(
         ifTiny(flags, { nodeCount: 10, publisherCount: 2, pairCount: 1, lightCount: 2 }),
@@ -55,12 +55,12 @@ export const benches: Readonly<Record<string, Bench>> = {
       ),
   },
   queue: {
-    about: 'tasks a second through a queue on five nodes, against BullMQ on one Redis',
+    about: 'tasks per second through a queue on five nodes, against BullMQ on one Redis',
     run: async (flags) =>
       (await import('./queue.ts')).runQueueBench(ifTiny(flags, { taskShare: 0.01, roundCount: 1 })),
   },
   discovery: {
-    about: 'how well agents are found by meaning, against BM25',
+    about: 'quality of semantic agent search, against BM25',
     run: async ({ data, progress, examples }) =>
       (await import('./discovery/discovery-layers.ts')).runLayersBench(data, progress, examples),
   },
@@ -89,11 +89,11 @@ export const benches: Readonly<Record<string, Bench>> = {
       ),
   },
   'discovery-dht': {
-    about: 'finding through the DHT in meshes of growing size, with liars',
+    about: 'DHT discovery in meshes of growing size, with malicious peers',
     run: async (flags) => (await import('./discovery/discovery-dht.ts')).runDhtBench(ifTiny(flags, tinyDht)),
   },
   'discovery-words': {
-    about: 'the same with the table of words, as nodes without the model have it',
+    about: 'DHT discovery with the built-in embedder',
     run: async (flags) =>
       (await import('./discovery/discovery-dht.ts')).runDhtBench({
         layers: 'words',
@@ -101,7 +101,7 @@ export const benches: Readonly<Record<string, Bench>> = {
       }),
   },
   'discovery-model': {
-    about: 'the same with the sentence model at each of 200 nodes',
+    about: 'DHT discovery with the embedding model on each of 200 nodes',
     run: async (flags) =>
       (await import('./discovery/discovery-dht.ts')).runDhtBench({
         layers: 'model',
@@ -114,7 +114,7 @@ export const benches: Readonly<Record<string, Bench>> = {
       }),
   },
   reputation: {
-    about: 'choosing by reputation, with liars, drift and renaming',
+    about: 'agent selection by reputation, with malicious peers, drift and renaming',
     run: async (flags) =>
       (await import('./reputation.ts')).runReputationBench(ifTiny(flags, { runCount: 1, roundCount: 4 })),
   },
@@ -135,19 +135,19 @@ export const benches: Readonly<Record<string, Bench>> = {
     run: async (flags) => (await import('./learning.ts')).runLearningBench(ifTiny(flags, { worldCount: 3 })),
   },
   experience: {
-    about: 'whether ask learns whom to take: 200 jobs in a virtual week',
+    about: 'whether ask learns to choose better agents: 200 jobs in a virtual week',
     run: async (flags) =>
       (await import('./experience.ts')).runExperienceBench(ifTiny(flags, { seedCount: 3, peerSeedCount: 1 })),
   },
   consensus: {
-    about: 'Byzantine agreements a second, against their bare signatures',
+    about: 'BFT decisions per second, against the cost of their signatures alone',
     run: async (flags) =>
       (await import('./consensus.ts')).runConsensusBench(
         ifTiny(flags, { sizes: [4], pairCount: 1, halfMs: 20 }),
       ),
   },
   sim: {
-    about: 'simulated events a second, against SimPy',
+    about: 'simulated events per second, against SimPy',
     run: async (flags) =>
       (await import('./sim.ts')).runSimBench({
         progress: flags.progress,

@@ -3,7 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { markStarting } from '../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../node/package-info.ts';
 import { suggest } from '../protocol/suggest.ts';
-import { commandModules } from './commands/index.ts';
+import { commandGroups, commandModules } from './commands/index.ts';
 import { exitCodeOf, exitCodes, reportError } from './exit.ts';
 import { note } from './screen.ts';
 
@@ -30,10 +30,10 @@ function endWithReader(error: NodeJS.ErrnoException): void {
   process.exit(exitCodes.ok);
 }
 
-/** The program with the one command that `name` calls, or with all where no command has that name. */
-async function createProgram(name: string | undefined): Promise<Command> {
+/** Returns the program with only the command `name`, or with all commands if no command has that name. */
+export async function createProgram(name: string | undefined): Promise<Command> {
   const program = new Command('ampmesh')
-    .description('A peer-to-peer mesh for AI agents: no orchestrator in the middle.')
+    .description('A peer-to-peer mesh for AI agents, with no central orchestrator.')
     .version(readProjectVersion())
     .exitOverride()
     .showHelpAfterError('(add --help for examples)')
@@ -41,13 +41,19 @@ async function createProgram(name: string | undefined): Promise<Command> {
   program.addHelpText(
     'before',
     `Examples:
-  ampmesh demo                                        nodes and agents on this machine, and two jobs
+  ampmesh demo                                        start a local mesh and run two example jobs
   ampmesh node                                        run a node on this machine
   ampmesh ask "what stands out in this data?" --attach sales.csv
 `,
   );
-  const called = commandModules.filter(({ names }) => name !== undefined && names.includes(name));
-  for (const { load } of called.length > 0 ? called : commandModules) (await load())(program);
+  // The completion script lists every command.
+  const called = commandModules.find(({ names }) => name !== 'completion' && names.includes(name ?? ''));
+  for (const [heading, modules] of Object.entries(commandGroups)) {
+    program.commandsGroup(`${heading}:`);
+    for (const module of modules)
+      if (called === undefined || called === module) (await module.load())(program);
+  }
+  program.helpCommand(true);
   for (const command of program.commands) command.exitOverride();
   program.on('command:*', ([name]: string[]) => {
     const names = program.commands.map((one) => one.name());

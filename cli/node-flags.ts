@@ -1,7 +1,7 @@
 /** The flags of every command that asks a node. */
 import type { Command } from 'commander';
 
-export function addNodeFlags(command: Command, token = 'its token'): Command {
+export function addNodeFlags(command: Command, token = 'access token'): Command {
   return command
     .option('--node <name|url>', 'node to connect to (AMPMESH_NODE)')
     .option('--token <token>', `${token} (AMPMESH_TOKEN)`)

@@ -76,7 +76,10 @@ export const errorTable = {
     todo: 'Open the page from an origin that the node allows (setting `origins`).',
   },
   'AMP-1208': { name: 'not-text', todo: 'Send text messages, one JSON object in each.' },
-  'AMP-1209': { name: 'superseded', todo: 'No action is needed: a newer connection of the same agent replaced this one.' },
+  'AMP-1209': {
+    name: 'superseded',
+    todo: 'No action is needed: a newer connection of the same agent replaced this one.',
+  },
   'AMP-1210': {
     name: 'stopping',
     todo: 'This node is shutting down. Reconnect in a moment, or connect to another node.',
@@ -134,7 +137,10 @@ export const errorTable = {
   },
   'AMP-1330': { name: 'wrong-hash', todo: 'Upload content whose SHA-256 matches the hash in the URL.' },
   'AMP-1331': { name: 'blob-too-large', todo: 'Send a smaller file, or raise the setting `blobBytesMax`.' },
-  'AMP-1332': { name: 'wrong-offset', todo: 'Send HEAD to learn how many bytes the node has, and continue from that offset.' },
+  'AMP-1332': {
+    name: 'wrong-offset',
+    todo: 'Send HEAD to learn how many bytes the node has, and continue from that offset.',
+  },
   'AMP-1333': { name: 'bad-hash', todo: 'Name a blob by 64 lower-case hexadecimal digits.' },
   'AMP-1334': { name: 'blob-not-found', todo: 'Try again when a node that stores the blob is online.' },
   'AMP-1335': {
@@ -308,8 +314,14 @@ export const errorTable = {
     name: 'foreign-vote',
     todo: 'Send votes only to the instance and roster that they name.',
   },
-  'AMP-1854': { name: 'bad-evidence', todo: 'No action is needed: the two messages do not prove misbehaviour.' },
-  'AMP-1855': { name: 'bad-ballot', todo: 'Sign one ballot per voter, in the format that the decision requires.' },
+  'AMP-1854': {
+    name: 'bad-evidence',
+    todo: 'No action is needed: the two messages do not prove misbehaviour.',
+  },
+  'AMP-1855': {
+    name: 'bad-ballot',
+    todo: 'Sign one ballot per voter, in the format that the decision requires.',
+  },
   'AMP-1856': {
     name: 'outcome-mismatch',
     todo: 'Do not act on it: a recount of the signed ballots gives a different outcome.',
@@ -368,20 +380,38 @@ export const errorTable = {
     name: 'no-result',
     todo: 'The `show` command lists each attempt with its error, and `retry` starts again.',
   },
-  'AMP-2004': { name: 'wrong-task-state', todo: 'The `show` command prints the current state and the checkpoints.' },
+  'AMP-2004': {
+    name: 'wrong-task-state',
+    todo: 'The `show` command prints the current state and the checkpoints.',
+  },
   'AMP-2005': { name: 'queues-full', todo: 'Wait until tasks have ended, or start more workers.' },
-  'AMP-2006': { name: 'bad-schedule', todo: 'Give a cron pattern such as "0 6 * * MON" and a time zone such as Europe/Berlin.' },
+  'AMP-2006': {
+    name: 'bad-schedule',
+    todo: 'Give a cron pattern such as "0 6 * * MON" and a time zone such as Europe/Berlin.',
+  },
   'AMP-2007': { name: 'keepers-busy', todo: 'Repeat the request with the same ticket.' },
-  'AMP-2008': { name: 'lease-ended', todo: 'Stop working on the task: the lease has ended, and further results of this attempt are rejected.' },
+  'AMP-2008': {
+    name: 'lease-ended',
+    todo: 'Stop working on the task: the lease has ended, and further results of this attempt are rejected.',
+  },
   'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name a fallback.' },
   'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the task tree. None of its tasks was started.' },
   'AMP-2011': {
     name: 'nothing-to-recover',
     todo: 'Run the command on a node that was a keeper, or restore a backup of one and run it there.',
   },
-  'AMP-2601': { name: 'bad-flow', todo: 'Nothing was run. docs/reference/workflow-file.md lists all fields.' },
-  'AMP-2602': { name: 'step-failed', todo: '`ampmesh flow show` lists each step with the reason why it failed.' },
-  'AMP-2603': { name: 'against-the-rules', todo: '`ampmesh flow rules` shows the workflow policy of the mesh.' },
+  'AMP-2601': {
+    name: 'bad-flow',
+    todo: 'Nothing was run. docs/reference/workflow-file.md lists all fields.',
+  },
+  'AMP-2602': {
+    name: 'step-failed',
+    todo: '`ampmesh flow show` lists each step with the reason why it failed.',
+  },
+  'AMP-2603': {
+    name: 'against-the-rules',
+    todo: '`ampmesh flow rules` shows the workflow policy of the mesh.',
+  },
   'AMP-2604': {
     name: 'no-plan',
     todo: 'Rephrase or narrow the goal, or write the workflow yourself.',

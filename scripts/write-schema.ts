@@ -1,12 +1,15 @@
-/** Writes `protocol/schema/` and the generated parts of `docs/protocol.md` and `docs/permissions.md` anew: `npm run schema`. */
+/** `npm run schema`: regenerates `protocol/schema/`, `docs/reference/` and parts of `docs/protocol.md` and `docs/permissions.md`. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fillPermissionsDoc } from '../node/permissions/permissions-doc.ts';
+import { referenceFolder, renderReference } from './reference/index.ts';
 import { fillPage } from './schema/protocol-page.ts';
 import { renderSchemas } from './schema/schema-export.ts';
 
 const folder = new URL('../protocol/schema/', import.meta.url);
 mkdirSync(folder, { recursive: true });
 for (const [name, text] of renderSchemas()) writeFileSync(new URL(name, folder), text);
+for (const [name, text] of Object.entries(await renderReference()))
+  writeFileSync(new URL(name, referenceFolder), text);
 
 for (const [name, fill] of [
   ['protocol.md', fillPage],

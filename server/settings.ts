@@ -93,13 +93,17 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     about: 'multiaddrs to advertise instead, for a node behind a port forward',
     must: beMultiaddr,
   },
-  bootstrap: { kind: 'list', fallback: [], about: 'multiaddrs of the nodes to connect to first', must: beMultiaddr },
+  bootstrap: {
+    kind: 'list',
+    fallback: [],
+    about: 'multiaddrs of the nodes to connect to first',
+    must: beMultiaddr,
+  },
   mdns: { kind: 'switch', fallback: false, about: 'find nodes of this mesh on the local network' },
   relay: {
     kind: 'switch',
     fallback: false,
-    about:
-      'relay connections for nodes behind NAT; always on if the node listens beyond loopback',
+    about: 'relay connections for nodes behind NAT; always on if the node listens beyond loopback',
   },
   stun: {
     kind: 'list',
@@ -141,14 +145,23 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: '',
     about: 'OpenTelemetry collector for traces, such as http://127.0.0.1:4318',
   },
-  otlpHeaders: { kind: 'list', fallback: [], about: 'HTTP headers for the collector, each as name=value', isSecret: true },
+  otlpHeaders: {
+    kind: 'list',
+    fallback: [],
+    about: 'HTTP headers for the collector, each as name=value',
+    isSecret: true,
+  },
   notifyUrl: {
     kind: 'text',
     fallback: '',
     about: "webhook to call when a request needs a person's approval",
     isSecret: true,
   },
-  notifyCommand: { kind: 'text', fallback: '', about: 'command that receives the same notification on standard input' },
+  notifyCommand: {
+    kind: 'text',
+    fallback: '',
+    about: 'command that receives the same notification on standard input',
+  },
   agentFolder: {
     kind: 'text',
     fallback: '',
@@ -156,7 +169,11 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     isPath: true,
   },
   blobBytesMax: { kind: 'count', fallback: 2 * 2 ** 30, about: 'size limit for one file, in bytes' },
-  blobStoreBytesMax: { kind: 'count', fallback: 8 * 2 ** 30, about: 'size limit for all files together, in bytes' },
+  blobStoreBytesMax: {
+    kind: 'count',
+    fallback: 8 * 2 ** 30,
+    about: 'size limit for all files together, in bytes',
+  },
   messagesPerSecondMax: {
     kind: 'count',
     fallback: 20_000,
@@ -220,7 +237,11 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: 'http://127.0.0.1:11434',
     about: 'base URL of an OpenAI-compatible embeddings service',
   },
-  embedderModel: { kind: 'text', fallback: '', about: 'model name for the remote or the transformers embedder' },
+  embedderModel: {
+    kind: 'text',
+    fallback: '',
+    about: 'model name for the remote or the transformers embedder',
+  },
   embedderKey: { kind: 'text', fallback: '', about: 'API key of the embeddings service', isSecret: true },
   embedderModelsFolder: {
     kind: 'text',
@@ -234,7 +255,12 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     about: 'number of events, and of messages for ampmesh why, to retain',
     must: beSome,
   },
-  keepDeadLetters: { kind: 'count', fallback: 20_000, about: 'number of dead letters to retain', must: beSome },
+  keepDeadLetters: {
+    kind: 'count',
+    fallback: 20_000,
+    about: 'number of dead letters to retain',
+    must: beSome,
+  },
   keepFilesDays: { kind: 'count', fallback: 0, about: 'days after which files are removed; 0: never' },
   keepAgentsDays: {
     kind: 'count',
@@ -327,6 +353,11 @@ function findDefaultData({ AMPMESH_HOME: home }: SettingSources['environment']):
   const usual = join(homedir(), '.ampmesh', 'node');
   if (!home) return usual;
   return existsSync(usual) && !existsSync(join(home, 'node')) ? usual : join(home, 'node');
+}
+
+/** Returns a setting's default as help and documentation show it, or '' if it is empty. */
+export function describeDefault(name: SettingName): string {
+  return name === 'data' ? '~/.ampmesh/node' : String(settings[name].fallback);
 }
 
 export function toFlag(name: string): string {

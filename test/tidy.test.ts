@@ -1,4 +1,4 @@
-/** Guards of the house: which folder may import which, and where clocks and chance may be touched. */
+/** Guards of the layer: which folder may import which, and where clocks and chance may be touched. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -55,7 +55,7 @@ const mayImport: Record<string, readonly string[]> = {
   examples: ['protocol', 'client', 'discovery'],
 };
 
-describe('imports point left', () => {
+describe('imports point one way', () => {
   test.each(Object.entries(mayImport))('%s imports only what it may', (folder, allowed) => {
     const wrong = sources
       .filter(({ path }) => path.startsWith(`${folder}/`) && !isTest(path))
@@ -81,7 +81,7 @@ describe('imports point left', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('in no circle, not even of types', () => {
+  test('there are no import cycles, not even of types', () => {
     const imports = new Map(sources.map((source) => [source.path, importsOf(source)]));
     const done = new Set<string>();
     const circles: string[] = [];
@@ -100,7 +100,7 @@ describe('imports point left', () => {
     expect(long.map(({ path }) => path)).toEqual([]);
   });
 
-  test('there is no folder for what has no name', () => {
+  test('there is no utils folder', () => {
     expect(sources.filter(({ path }) => /(^|\/)(utils?|helpers?|common|misc)\//.test(path))).toEqual([]);
   });
 });
@@ -111,7 +111,7 @@ function isException(from: string, target: string): boolean {
   return from.startsWith('sim/live/') && target.startsWith('node/');
 }
 
-/** Rooms of a house, from the ground up: each may use those before it, through their index. */
+/** Rooms of a layer, from the ground up: each may use those before it, through their index. */
 const modules: Record<string, readonly string[]> = {
   'node/runtime': [
     'core',
@@ -143,36 +143,36 @@ const modules: Record<string, readonly string[]> = {
   ],
 };
 
-describe('rooms', () => {
+describe('modules', () => {
   test.each(Object.entries(modules))(
-    'of %s use only the rooms below them, by their index',
-    (house, order) => {
+    'of %s import only lower modules, through their index',
+    (layer, order) => {
       const placeOf = (path: string): string | undefined => {
-        const inside = path.startsWith(`${house}/`) ? path.slice(house.length + 1).split('/') : [];
+        const inside = path.startsWith(`${layer}/`) ? path.slice(layer.length + 1).split('/') : [];
         return inside.length > 1 ? inside[0] : undefined;
       };
       const arrows = sources
         .filter(({ path }) => !isTest(path))
         .flatMap((source) =>
-          importsOf(source).map((target) => ({ from: source.path, target, capacity: placeOf(target) })),
+          importsOf(source).map((target) => ({ from: source.path, target, module: placeOf(target) })),
         )
-        .filter(({ from, capacity }) => capacity !== undefined && capacity !== placeOf(from));
-      expect(new Set(arrows.map(({ capacity }) => capacity))).toEqual(new Set(order));
-      const wrong = arrows.filter(({ from, target, capacity }) => {
+        .filter(({ from, module }) => module !== undefined && module !== placeOf(from));
+      expect(new Set(arrows.map(({ module }) => module))).toEqual(new Set(order));
+      const wrong = arrows.filter(({ from, target, module }) => {
         const own = placeOf(from);
-        const isBelow = own === undefined || order.indexOf(capacity!) < order.indexOf(own);
-        return !isBelow || target !== `${house}/${capacity}/index.ts`;
+        const isBelow = own === undefined || order.indexOf(module!) < order.indexOf(own);
+        return !isBelow || target !== `${layer}/${module}/index.ts`;
       });
       expect(wrong).toEqual([]);
     },
   );
 });
 
-describe('machines are deterministic', () => {
+describe('state machines are deterministic', () => {
   const banned =
     /\b(Date\.now|performance\.now|Math\.random|setTimeout|setInterval|setImmediate|queueMicrotask|crypto\.random\w*|crypto\.getRandomValues)\b/;
 
-  test('no clock, timer or chance outside the shells', () => {
+  test('no clock, timer or randomness outside the I/O shells', () => {
     const wrong = sources
       .filter(({ path }) => /^(protocol|crdt|discovery|node\/runtime)\//.test(path) && !isTest(path))
       .flatMap(({ path, text }) =>
@@ -185,7 +185,7 @@ describe('machines are deterministic', () => {
   });
 });
 
-describe('what others wrote stays text', () => {
+describe('untrusted text is escaped', () => {
   /** They speak to the process that started them. */
   const ownProcesses = [
     'bench/ws-driver.ts',
@@ -194,7 +194,7 @@ describe('what others wrote stays text', () => {
     'node/adapters/measure-transport.ts',
   ];
 
-  test('since commands print through cli/screen.ts alone', () => {
+  test('commands print only through cli/screen.ts', () => {
     const wrong = sources
       .filter(
         ({ path }) => !path.startsWith('examples/') && !path.startsWith('agents/builtin/') && !isTest(path),
@@ -228,6 +228,7 @@ describe('the manual', () => {
   const paths = [
     'README.md',
     'CONTRIBUTING.md',
+    'CHANGELOG.md',
     ...[...folders, 'docs'].flatMap((folder) => [folder, ...list(folder)]),
   ];
   /** Each path from its root, and from each folder on its way: a page may name a file of its own folder briefly. */
@@ -257,6 +258,27 @@ describe('the manual', () => {
     const source = readFileSync(join(root, 'examples/ways.ts'), 'utf8');
     expect(shown.length).toBeGreaterThan(0);
     expect(shown.filter((example) => !source.includes(example!))).toEqual([]);
+  });
+
+  test('links to headings that exist', () => {
+    const anchorsOf = (page: string) =>
+      [...readFileSync(join(root, page), 'utf8').matchAll(/^#+ (.+)$/gm)].map(([, title = '']) =>
+        title
+          .toLowerCase()
+          .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
+          .replaceAll(' ', '-'),
+      );
+    const wrong = paths
+      .filter((path) => path.endsWith('.md') && !path.startsWith('test/data/'))
+      .flatMap((page) =>
+        [...readFileSync(join(root, page), 'utf8').matchAll(/\]\(([^)#:\s]+\.md)?#([^)]+)\)/g)]
+          .filter(
+            ([, target, anchor = '']) =>
+              !anchorsOf(target ? join(dirname(page), target) : page).includes(anchor),
+          )
+          .map(([link]) => `${page}: ${link}`),
+      );
+    expect(wrong).toEqual([]);
   });
 
   test('links to pages that exist', () => {

@@ -25,12 +25,12 @@ export const memberWay: AgentWay = {
         (one, all: string[] = []) => [...all, one],
       )
       .option('--acp <command>', 'a coding agent that speaks the Agent Client Protocol')
-      .option('--repo <folder>', 'the git repository of which it gets a copy (default: the current one)')
-      .option('--a2a <url>', 'an A2A agent, by its address or that of its card')
-      .option('--a2a-token-file <file>', 'a file with the bearer token for it')
+      .option('--repo <folder>', 'git repository to copy for the coding agent (default: the current one)')
+      .option('--a2a <url>', 'URL of an A2A agent or of its agent card')
+      .option('--a2a-token-file <file>', 'file with the bearer token for the A2A agent')
       .option(
         '--threshold <share>',
-        `with these: offer for requests at least this similar, 0 to 1 (default: ${fitMin})`,
+        `with --can: bid for requests with at least this similarity, 0 to 1 (default: ${fitMin})`,
       )
       .option(
         '--pure',
@@ -39,7 +39,7 @@ export const memberWay: AgentWay = {
       .addHelpText(
         'after',
         `
-Programs that you have, as members (docs/members.md):
+Existing programs as agents (docs/members.md):
   ampmesh agent run --can "Counts the words of a text" -- ./count.sh     task on stdin as JSON, result on stdout
   ampmesh agent run --acp "my-coding-agent --acp" --can "Changes code in this repository"
   ampmesh agent run --a2a http://127.0.0.1:9000`,

@@ -61,7 +61,7 @@ export function addAgentCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples:
-  ampmesh agent run writer.yaml             an agent that thinks with the model that its file names, until Ctrl-C
+  ampmesh agent run writer.yaml             an LLM agent, until Ctrl-C
   ampmesh sim new my-swarm && ampmesh agent run my-swarm.ts --count 4
                                             four agents, on the nodes of this machine in turn, until Ctrl-C
   ampmesh agent run my-swarm.ts --node ws://10.0.0.7:7700 --token-file agent-token --first 0 --count 2 --of 4
@@ -70,7 +70,10 @@ export function addAgentCommand(program: Command): void {
   ampmesh agent run my-swarm.ts --count 2 --for 30 --json | jq .figures
 `,
     )
-    .option('--node <name|url>', 'nodes to join, separated by commas; agents are spread across them (AMPMESH_NODE)')
+    .option(
+      '--node <name|url>',
+      'nodes to join, separated by commas; agents are spread across them (AMPMESH_NODE)',
+    )
     .option('--token <token>', 'access token (AMPMESH_TOKEN)')
     .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
     .option('--name <name>', "agents are called <name>-<number> (default: the file's name)")

@@ -39,10 +39,12 @@ export function addApprovalsCommand(program: Command): void {
   addNodeFlags(approvals.command('list', { isDefault: true }).summary('list pending requests'))
     .option('--all', 'include answered requests')
     .action(list);
-  addNodeFlags(approvals.command('show <id>').summary("show a request with its options and the agents' opinions")).action(show);
+  addNodeFlags(
+    approvals.command('show <id>').summary("show a request with its options and the agents' opinions"),
+  ).action(show);
   for (const verdict of ['approve', 'deny'] as const) {
-    const command = addNodeFlags(approvals.command(`${verdict} <id>`).summary(`${verdict} it`));
-    command.option('--reason <text>', 'why');
+    const command = addNodeFlags(approvals.command(`${verdict} <id>`).summary(`${verdict} a request`));
+    command.option('--reason <text>', 'reason to record');
     if (verdict === 'approve')
       command.option('--option <text>', 'the option to choose, if the request has several');
     command.action((id: string, flags: ApprovalFlags) => answer(id, verdict, flags));

@@ -64,8 +64,8 @@ export function addAskCommand(program: Command): void {
   ampmesh ask - --attach t.csv < question.txt
   ampmesh ask "profile this table" --attach t.csv --json | jq -r .answer
 
-The answer goes to stdout; with its files, and who said what, it lies in the folder as answer.md.
-Exit codes: 0 complete; 1 something is missing or could not be read, or an agent that might have helped failed; 4 the time was up; 6 the answer is a question to you: reply with --continue; 130 stopped with Ctrl-C. What there is comes all the same.
+The answer goes to stdout. The --out folder gets answer.md, with the sources and the team, and any files.
+Exit codes: 0 complete; 1 something is missing or could not be read, or an agent that might have helped failed; 4 timed out; 6 the answer is a question to you: reply with --continue; 130 stopped with Ctrl-C. A partial answer is still printed.
 `,
     )
     .option('--attach <file...>', 'files to attach to the request')
@@ -85,7 +85,11 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--continue', 'reply to, or follow up on, the last answer in the --out folder')
     .option('--vote <count>', 'this many LLM agents answer independently and vote')
     .option('--byzantine', 'count votes by BFT consensus, with one voter for each node')
-    .addOption(new Option('--each <item>', 'run the request once for each item in the attached files').choices(itemKinds))
+    .addOption(
+      new Option('--each <item>', 'run the request once for each item in the attached files').choices(
+        itemKinds,
+      ),
+    )
     .option('--budget <limits>', 'LLM budget; any of tokens=200000,cost=0.50,calls=40')
     .option('--fresh', 'ignore cached answers')
     .option(

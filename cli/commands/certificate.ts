@@ -23,9 +23,9 @@ export function addCertificateCommand(program: Command): void {
       `Examples:
   ampmesh certificate verify diagnosis.json
   ampmesh certificate verify diagnosis.json --json | jq .outcome
-  ampmesh certificate verify team-outcome.json      # what became of a team, as its asker signed it
+  ampmesh certificate verify team-outcome.json      # a coalition's outcome, signed by its requester
 
-Exit codes: 0 it is good; 1 it is not; 2 the file cannot be read.
+Exit codes: 0 valid; 1 invalid; 2 the file cannot be read.
 `,
     )
     .option('--json', 'print JSON')

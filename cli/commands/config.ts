@@ -15,10 +15,8 @@ export function addConfigCommand(program: Command): void {
         chore: 'reload',
       });
       if (flags.json === true) return print(json(done));
-      print(
-        done.applied.length > 0 ? `In force now: ${done.applied.join(', ')}.` : 'Nothing new is in force.',
-      );
-      if (done.needRestart.length > 0) print(`Only after a restart: ${done.needRestart.join(', ')}.`);
+      print(done.applied.length > 0 ? `Applied: ${done.applied.join(', ')}.` : 'No setting was applied.');
+      if (done.needRestart.length > 0) print(`Needs a restart: ${done.needRestart.join(', ')}.`);
     });
   config
     .command('show')

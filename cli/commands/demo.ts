@@ -64,7 +64,7 @@ export function addDemoCommand(program: Command): void {
   ampmesh demo saas --once      only the SaaS job, then exit
   ampmesh demo team             owners of documents answer; with a local LLM they bid and vote
   ampmesh demo data --json      one line of JSON at the end
-  ampmesh demo latency          an incident: a team, a vote with a liar in it, a killed worker, a killed voter
+  ampmesh demo latency          an incident: a team, a vote with a Byzantine voter, a killed worker, a killed voter
 `,
     )
     .option('--once', 'exit after the jobs')

@@ -38,7 +38,7 @@ export function addDoctorCommand(program: Command): void {
     .summary("check a node's clock, network, peers and disk, and suggest fixes")
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh doctor           ends with 1 when there is a fault\n  ampmesh doctor --json\n',
+      'Examples:\n  ampmesh doctor           exits with 1 if a check fails\n  ampmesh doctor --json\n',
     )
     .option('--peers <count>', 'fail unless this many other nodes connect within a minute')
     .action(async (flags: OperatorFlags & { readonly peers?: string }) => {

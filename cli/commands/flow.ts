@@ -37,9 +37,9 @@ interface AboutRun {
 }
 
 const examples = `Examples:
-  ampmesh flow check release.yaml --set version=1.4    its mistakes, its order, and who would do what
-  ampmesh flow run release.yaml --set version=1.4      goes on without this terminal
-  ampmesh flow approve release                         a run by its id, or by its flow's name
+  ampmesh flow check release.yaml --set version=1.4    show errors, the step order and the chosen agents
+  ampmesh flow run release.yaml --set version=1.4      the run continues if you close this terminal
+  ampmesh flow approve release                         name a run by its id or its workflow's name
   ampmesh flow show release notes                      one step's input, output and cost
   ampmesh flow suggest "route tickets to the right team"
   ampmesh flow plan "publish a report on tea" --must "person before publish"
@@ -88,16 +88,19 @@ export function addFlowCommand(program: Command): void {
     if (word !== undefined) return printFlowStep(shown, word, flags.json === true);
     return flags.json === true ? print(json(shown)) : printFlow(shown);
   });
-  aboutRun('follow <run>', "print a run's events and then its result", (about) => follow(about, about.shown.id))
+  aboutRun('follow <run>', "print a run's events and then its result", (about) =>
+    follow(about, about.shown.id),
+  )
     .alias('result')
     .option(...out);
-  aboutRun('approve <run> [question]', 'approve a step that waits for a person', (about) => answer(about, 'approve'))
+  aboutRun('approve <run> [question]', 'approve a step that waits for a person', (about) =>
+    answer(about, 'approve'),
+  )
     .option('--option <text>', 'the option to choose')
-    .option('--reason <text>', 'why');
-  aboutRun('deny <run> [question]', 'deny a step that waits for a person; the step fails', (about) => answer(about, 'deny')).option(
-    '--reason <text>',
-    'why',
-  );
+    .option('--reason <text>', 'reason to record');
+  aboutRun('deny <run> [question]', 'deny a step that waits for a person; the step fails', (about) =>
+    answer(about, 'deny'),
+  ).option('--reason <text>', 'reason to record');
   aboutRun('cancel <run>', 'cancel a run and run its undo steps', async ({ flows, shown: { id }, flags }) => {
     await flows.cancel(id);
     print(flags.json === true ? json({ id }) : `${id} stops; steps that have an undo are undone.`);

@@ -51,12 +51,12 @@ export function addGraphCommand(program: Command): void {
   addMemoryFlags(graph.command('known <problem>').summary('find similar problems that were solved'))
     .option('--min <similarity>', 'minimum similarity, 0 to 1', '0.8')
     .action(showKnown);
-  addMemoryFlags(graph.command('open').summary('list open questions, needs, goals, requirements and gaps')).action(
-    showOpen,
-  );
-  addMemoryFlags(graph.command('show <entity>').summary('show an entity with its attestations and conflicts')).action(
-    show,
-  );
+  addMemoryFlags(
+    graph.command('open').summary('list open questions, needs, goals, requirements and gaps'),
+  ).action(showOpen);
+  addMemoryFlags(
+    graph.command('show <entity>').summary('show an entity with its attestations and conflicts'),
+  ).action(show);
   addMemoryFlags(
     graph.command('history [entity]').summary('list the edits with time, author and frame'),
   ).action(history);

@@ -1,57 +1,71 @@
-/** Which module holds which command. */
+/** The table of command modules. */
 import type { Command } from 'commander';
 
 export interface CommandModule {
-  /** All that it adds to the program. */
+  /** The commands that the module adds to the program. */
   readonly names: readonly string[];
   readonly load: () => Promise<(program: Command) => void>;
 }
 
-/**
- * In the order of `--help`. A command's modules are read when it is called: a node holds no simulator, and starts
- * without one.
- */
-export const commandModules: readonly CommandModule[] = [
-  { names: ['node'], load: async () => (await import('./node.ts')).addNodeCommand },
-  { names: ['init'], load: async () => (await import('./init.ts')).addInitCommand },
-  { names: ['config'], load: async () => (await import('./config.ts')).addConfigCommand },
-  { names: ['doctor'], load: async () => (await import('./doctor.ts')).addDoctorCommand },
-  {
-    names: ['link', 'backup', 'restore', 'compact', 'forget'],
-    load: async () => (await import('./maintenance.ts')).addMaintenanceCommands,
-  },
-  { names: ['open'], load: async () => (await import('./open.ts')).addOpenCommand },
-  { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
-  {
-    names: ['share', 'search', 'whoami'],
-    load: async () => (await import('./documents.ts')).addDocumentCommands,
-  },
-  { names: ['jobs'], load: async () => (await import('./jobs.ts')).addJobsCommand },
-  { names: ['queue'], load: async () => (await import('./queue.ts')).addQueueCommand },
-  { names: ['flow'], load: async () => (await import('./flow.ts')).addFlowCommand },
-  { names: ['rate', 'trial'], load: async () => (await import('./rate.ts')).addRateCommands },
-  { names: ['eval'], load: async () => (await import('./eval.ts')).addEvalCommand },
-  { names: ['demo'], load: async () => (await import('./demo.ts')).addDemoCommand },
-  {
-    names: ['status', 'peers', 'agents', 'mail', 'events', 'discover'],
-    load: async () => (await import('./inspect.ts')).addLookCommands,
-  },
-  { names: ['why'], load: async () => (await import('./why.ts')).addWhyCommand },
-  { names: ['agent'], load: async () => (await import('./agent.ts')).addAgentCommand },
-  { names: ['mcp'], load: async () => (await import('./mcp.ts')).addMcpCommand },
-  { names: ['sim'], load: async () => (await import('./sim.ts')).addSimCommand },
-  { names: ['decisions'], load: async () => (await import('./decide.ts')).addDecideCommand },
-  { names: ['approvals'], load: async () => (await import('./approvals.ts')).addApprovalsCommand },
-  {
-    names: ['certificate'],
-    load: async () => (await import('./certificate.ts')).addCertificateCommand,
-  },
-  { names: ['token'], load: async () => (await import('./token.ts')).addTokenCommand },
-  { names: ['mesh'], load: async () => (await import('./mesh.ts')).addMeshCommand },
-  { names: ['space'], load: async () => (await import('./space.ts')).addSpaceCommand },
-  { names: ['quotas'], load: async () => (await import('./quotas.ts')).addQuotasCommand },
-  { names: ['graph'], load: async () => (await import('./graph.ts')).addGraphCommand },
-  { names: ['traces'], load: async () => (await import('./traces.ts')).addTracesCommand },
-  { names: ['log'], load: async () => (await import('./log.ts')).addLogCommand },
-  { names: ['bench'], load: async () => (await import('./bench.ts')).addBenchCommand },
-];
+/** The modules by `--help` heading. Only the called command's module is loaded, so a node starts without the simulator. */
+export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> = {
+  'Ask and search': [
+    { names: ['demo'], load: async () => (await import('./demo.ts')).addDemoCommand },
+    { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
+    {
+      names: ['share', 'search', 'whoami'],
+      load: async () => (await import('./documents.ts')).addDocumentCommands,
+    },
+    { names: ['why'], load: async () => (await import('./why.ts')).addWhyCommand },
+    { names: ['rate', 'trial'], load: async () => (await import('./rate.ts')).addRateCommands },
+    { names: ['eval'], load: async () => (await import('./eval.ts')).addEvalCommand },
+    { names: ['open'], load: async () => (await import('./open.ts')).addOpenCommand },
+  ],
+  Agents: [
+    { names: ['agent'], load: async () => (await import('./agent.ts')).addAgentCommand },
+    { names: ['mcp'], load: async () => (await import('./mcp.ts')).addMcpCommand },
+  ],
+  'Background work': [
+    { names: ['jobs'], load: async () => (await import('./jobs.ts')).addJobsCommand },
+    { names: ['queue'], load: async () => (await import('./queue.ts')).addQueueCommand },
+    { names: ['flow'], load: async () => (await import('./flow.ts')).addFlowCommand },
+  ],
+  'Knowledge and decisions': [
+    { names: ['graph'], load: async () => (await import('./graph.ts')).addGraphCommand },
+    { names: ['traces'], load: async () => (await import('./traces.ts')).addTracesCommand },
+    { names: ['decisions'], load: async () => (await import('./decide.ts')).addDecideCommand },
+    { names: ['approvals'], load: async () => (await import('./approvals.ts')).addApprovalsCommand },
+    {
+      names: ['certificate'],
+      load: async () => (await import('./certificate.ts')).addCertificateCommand,
+    },
+  ],
+  'Run a node': [
+    { names: ['node'], load: async () => (await import('./node.ts')).addNodeCommand },
+    { names: ['init'], load: async () => (await import('./init.ts')).addInitCommand },
+    { names: ['config'], load: async () => (await import('./config.ts')).addConfigCommand },
+    { names: ['doctor'], load: async () => (await import('./doctor.ts')).addDoctorCommand },
+    {
+      names: ['status', 'peers', 'agents', 'mail', 'events', 'discover'],
+      load: async () => (await import('./inspect.ts')).addLookCommands,
+    },
+    {
+      names: ['link', 'backup', 'restore', 'compact', 'forget'],
+      load: async () => (await import('./maintenance.ts')).addMaintenanceCommands,
+    },
+    { names: ['log'], load: async () => (await import('./log.ts')).addLogCommand },
+  ],
+  'Access control': [
+    { names: ['token'], load: async () => (await import('./token.ts')).addTokenCommand },
+    { names: ['mesh'], load: async () => (await import('./mesh.ts')).addMeshCommand },
+    { names: ['space'], load: async () => (await import('./space.ts')).addSpaceCommand },
+    { names: ['quotas'], load: async () => (await import('./quotas.ts')).addQuotasCommand },
+  ],
+  'Research and tools': [
+    { names: ['sim'], load: async () => (await import('./sim.ts')).addSimCommand },
+    { names: ['bench'], load: async () => (await import('./bench.ts')).addBenchCommand },
+    { names: ['completion'], load: async () => (await import('./completion.ts')).addCompletionCommand },
+  ],
+};
+
+export const commandModules: readonly CommandModule[] = Object.values(commandGroups).flat();

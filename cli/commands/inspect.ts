@@ -83,7 +83,10 @@ export function addLookCommands(program: Command): void {
     '  ampmesh mail\n  ampmesh mail --resend <id>',
   )
     .option('--resend <id>', 'resend a dead letter')
-    .option('--page <number>', `which ${mailPageLength} to show; JSON has all unless a page is named`)
+    .option(
+      '--page <number>',
+      `page number, with ${mailPageLength} messages per page; --json prints all pages by default`,
+    )
     .action(async (flags: NodeChoice & { readonly resend?: string; readonly page?: string }) => {
       const node = firstNode(flags);
       if (flags.resend !== undefined)

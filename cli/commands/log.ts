@@ -50,7 +50,7 @@ export function addLogCommand(program: Command): void {
   ampmesh log verify --data ~/.ampmesh/n1
   ampmesh log replay --data ~/.ampmesh/n1 --json
 
-Exit codes: 0 all is well; 1 something does not verify; 2 the folder holds no node.
+Exit codes: 0 valid; 1 verification failed; 2 the folder holds no node.
 `,
     );
   for (const [name, summary, run] of [

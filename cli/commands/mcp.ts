@@ -14,7 +14,7 @@ export function addMcpCommand(program: Command): void {
   ampmesh mcp install --undo
   claude mcp add ampmesh -- npx ampmesh mcp    by hand; "ampmesh mcp" speaks MCP on stdin and stdout
 
-Where no node runs, one is started and stays. More: docs/assistants.md
+If no node is running, one is started and keeps running. More: docs/assistants.md
 `,
     )
     .showHelpAfterError('("mcp install" adds it to your assistants, "mcp install --undo" takes it out)')

@@ -20,22 +20,27 @@ export function addMeshCommand(program: Command): void {
       'before',
       `Examples, at an operator node, such as the one that "ampmesh init" made:
   ampmesh mesh members                       also those that ask to join
-  ampmesh mesh remove laptop                 from then on the join link alone admits nobody
-  ampmesh mesh invite 4fTq9xWz --until 30d   a node is named by its name, its DID, or the end of it
+  ampmesh mesh remove laptop                 new nodes then need an invitation
+  ampmesh mesh invite 4fTq9xWz --until 30d   name a node by name, DID or DID suffix
 `,
     );
   const add = (name: string, summary: string) =>
     withOperatorFlags(mesh.command(name, { isDefault: name === 'members' }).summary(summary));
-  add('members', 'list the known nodes and whether they are reachable').action(async (flags: OperatorFlags) => {
-    const members = await callAsOperator<MeshMembers>(flags, 'GET /members');
-    if (flags.json === true) print(json(members));
-    else printMembers(members);
-  });
-  add('remove <node>', 'remove a node; new nodes then need an invitation').action((node: string, flags: OperatorFlags) =>
-    change(flags, { change: 'remove', node }),
+  add('members', 'list the known nodes and whether they are reachable').action(
+    async (flags: OperatorFlags) => {
+      const members = await callAsOperator<MeshMembers>(flags, 'GET /members');
+      if (flags.json === true) print(json(members));
+      else printMembers(members);
+    },
+  );
+  add('remove <node>', 'remove a node; new nodes then need an invitation').action(
+    (node: string, flags: OperatorFlags) => change(flags, { change: 'remove', node }),
   );
   add('invite <node>', 'invite a node; it also needs the join link')
-    .option('--until <when>', 'end of the membership: a date, or a duration such as 12h or 30d; also closes the mesh')
+    .option(
+      '--until <when>',
+      'end of the membership: a date, or a duration such as 12h or 30d; also closes the mesh',
+    )
     .action((node: string, flags: OperatorFlags & { readonly until?: string }) =>
       change(flags, {
         change: 'invite',

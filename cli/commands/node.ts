@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import type { RunningNode } from '../../node/start-node.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
-import { type NodeSettings, settingNames, settings, toFlag } from '../../server/settings.ts';
+import { describeDefault, type NodeSettings, settingNames, settings, toFlag } from '../../server/settings.ts';
 import { createNodeLog } from '../log.ts';
 import { command as commandLine, note } from '../screen.ts';
 import { tuneCompiler } from '../tune-compiler.ts';
@@ -18,7 +18,7 @@ export function addNodeCommand(program: Command): void {
       `Examples:
   ampmesh node                              one node, on loopback
   ampmesh node --mdns --listen /ip4/0.0.0.0/tcp/4001
-                                            meet the nodes of the local network
+                                            find nodes on the local network
   ampmesh node --join lab.link              join a mesh, by the file that "ampmesh link" wrote on one of its machines;
                                             the node remembers it, and "ampmesh node" starts it again
 `,
@@ -26,13 +26,17 @@ export function addNodeCommand(program: Command): void {
     .option('--config <file>', 'YAML file with settings (AMPMESH_CONFIG)')
     .option(
       '--join <link>',
-      'join link of a mesh, a file with it, or - for standard input; flags beside it are remembered too',
+      'join link of a mesh, a file with it, or - for standard input; other flags are saved with it',
     )
-    .option('--remember', 'a joined node keeps the flags of this start for later ones');
+    .option('--remember', 'save these flags for later starts of a joined node');
   for (const name of settingNames) {
     const { kind, about } = settings[name];
     const flag = `--${toFlag(name)}`;
-    command.option(kind === 'switch' ? flag : `${flag} <${kind}>`, about);
+    const fallback = kind === 'switch' ? '' : describeDefault(name);
+    command.option(
+      kind === 'switch' ? flag : `${flag} <${kind}>`,
+      fallback === '' ? about : `${about} (default: ${fallback})`,
+    );
   }
   command.action(async (flags: Record<string, unknown>) => runNode(flags));
 }

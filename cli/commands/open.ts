@@ -12,7 +12,7 @@ export function addOpenCommand(program: Command): void {
       'before',
       `Examples:
   ampmesh open --as ada
-  ampmesh open --node http://10.0.0.5:7700 --token TOKEN     with the rights of that token
+  ampmesh open --node http://10.0.0.5:7700 --token TOKEN     with the permissions of that token
 `,
     )
     .action(async (flags: OperatorFlags & { readonly as?: string }) => {

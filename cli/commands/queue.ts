@@ -54,7 +54,7 @@ export function addQueueCommand(program: Command): void {
       'before',
       `Examples:
   ampmesh queue add thumbnails a.png b.png             prints an id for each
-  ampmesh queue serve thumbnails -- ./thumb.sh {}      on each machine that is to work
+  ampmesh queue serve thumbnails -- ./thumb.sh {}      on each worker machine
   ampmesh queue                                        backlog, rate and errors
   ampmesh queue result thumbnails ID
   ampmesh queue tasks thumbnails --state dead
@@ -81,7 +81,11 @@ export function addQueueCommand(program: Command): void {
     .option('--tries <count>', "maximum attempts (default: the queue's setting)")
     .option('--timeout <time>', 'time limit for each attempt')
     .option('--cron <pattern>', 'add the task on a schedule, such as "0 6 * * MON"')
-    .option('--timezone <zone>', 'time zone of the schedule', Intl.DateTimeFormat().resolvedOptions().timeZone)
+    .option(
+      '--timezone <zone>',
+      'time zone of the schedule',
+      Intl.DateTimeFormat().resolvedOptions().timeZone,
+    )
     .addOption(
       new Option(
         '--overlap <policy>',
@@ -104,7 +108,11 @@ export function addQueueCommand(program: Command): void {
   add('show <queue> <id>', 'show a task with its attempts and errors', async ({ queue, id, flags }) =>
     printTask(await queue.show(id), flags),
   );
-  add('result <queue> [id]', "wait for a task's result; without an id, print all available results", printResults)
+  add(
+    'result <queue> [id]',
+    "wait for a task's result; without an id, print all available results",
+    printResults,
+  )
     .option('--wait', 'without an id: wait for all tasks to end first')
     .option('--out <folder>', 'folder for result files, with one subfolder for each task', 'ampmesh-out');
   add('cancel <queue> [id]', 'cancel a task or dismiss a dead letter', (asked) =>

@@ -9,7 +9,7 @@ export function addQuotasCommand(program: Command): void {
     .summary('list the quota violations since the node started')
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh quotas      the most refused first; docs/trust.md lists the quotas\n',
+      'Examples:\n  ampmesh quotas      sorted by number of refusals; docs/trust.md lists the quotas\n',
     )
     .action(list);
 }

@@ -12,23 +12,21 @@ import { json, note, print } from '../screen.ts';
 
 export function addRateCommands(program: Command): void {
   addNodeFlags(
-    program.command('rate <score>').summary('rate the last answer; ratings affect which agents are chosen later'),
+    program
+      .command('rate <score>')
+      .summary('rate the last answer; ratings affect which agents are chosen later'),
   )
     .addHelpText(
       'before',
       `Examples:
   ampmesh rate good
-  ampmesh rate bad                 it is not given again, either
+  ampmesh rate bad                 also removes the answer from the cache
   ampmesh rate 0.7 --job <id>
 `,
     )
     .option('--job <id>', 'rate this job instead of the last one; job.json holds its id')
     .action(rate);
-  addNodeFlags(
-    program
-      .command('trial <first> <second>')
-      .summary('compare two agents on the same jobs'),
-  )
+  addNodeFlags(program.command('trial <first> <second>').summary('compare two agents on the same jobs'))
     .addHelpText(
       'before',
       `Examples:

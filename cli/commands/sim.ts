@@ -1,7 +1,7 @@
 /** `ampmesh sim`: experiments on virtual time, from a scenario file to a page with a verdict. */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { describeMachine } from '../../bench/report.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -41,8 +41,8 @@ export function addSimCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples:
-  ampmesh sim list                                    what can be asked
-  ampmesh sim sweep agreement-byzantine               how many liars can agreement bear? a page with a plot
+  ampmesh sim list                                    the built-in scenarios
+  ampmesh sim sweep agreement-byzantine               how many Byzantine voters does BFT tolerate?
   ampmesh sim run peers-faults --set loss=0.2 --seeds 1..10
   ampmesh sim new my-swarm && ampmesh sim sweep my-swarm.yaml
 `,
@@ -100,7 +100,12 @@ function addRuns(sim: Command): void {
       .addHelpText('before', examples)
       .option('--set <key=values>', 'a parameter: 3, or 1,2,3, or 0..0.4 step 0.1 (repeat)', collect, [])
       .option('--seeds <seeds>', '1..30, or 1,2,7')
-      .option('-j, --jobs <count>', 'worker threads', String(availableParallelism()))
+      .addOption(
+        new Option('-j, --jobs <count>', 'number of worker threads').default(
+          String(availableParallelism()),
+          'one per CPU core',
+        ),
+      )
       .option('--out <folder>', 'results folder; finished runs in it are reused')
       .option('--shard <i/n>', 'run only shard i of n')
       .option('--json', 'the summary as one line of JSON')

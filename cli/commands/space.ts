@@ -14,7 +14,7 @@ export function addSpaceCommand(program: Command): void {
   ampmesh space list
   ampmesh space show SPACE              its members, and what waits in quarantine
   ampmesh space remove SPACE scraper    what it wrote stays, under its name
-  ampmesh space quarantine SPACE on     keep what looks like instructions from the members
+  ampmesh space quarantine SPACE on     hold back possible prompt injection
   ampmesh space release SPACE ENTRY
 `,
     );

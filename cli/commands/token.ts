@@ -31,7 +31,7 @@ export function addTokenCommand(program: Command): void {
   ampmesh token list
   ampmesh token revoke ci                                     its connections end within seconds
 
-Rights: ask, join, watch, approve, operate; docs/permissions.md says what each opens.
+Permissions: ask, join, watch, approve, operate; docs/permissions.md describes each.
 `,
     );
   withOperatorFlags(token.command('create').summary('create a token and print it'))
@@ -39,9 +39,7 @@ Rights: ask, join, watch, approve, operate; docs/permissions.md says what each o
     .requiredOption('--may <rights>', 'permissions, separated by commas')
     .requiredOption('--until <when>', 'expiry: a date, or a duration such as 12h or 30d')
     .action(create);
-  withOperatorFlags(token.command('list', { isDefault: true }).summary('list the valid tokens')).action(
-    list,
-  );
+  withOperatorFlags(token.command('list', { isDefault: true }).summary('list the valid tokens')).action(list);
   withOperatorFlags(token.command('revoke <name>').summary('revoke a token')).action(revoke);
 }
 

@@ -30,7 +30,7 @@ export function addCalibrate(sim: Command): void {
       `Examples:
   ampmesh sim calibrate                                50 real nodes, then decisions among 4 and 7: about four minutes
   ampmesh sim calibrate --nodes 8 --messages 10 --decisions 0 --json
-Leave the machine alone meanwhile: what else it does is measured too.
+Run it on an idle machine: other load distorts the result.
 `,
     )
     .option('--nodes <count>', "number of real nodes (default: the scenario's)")

@@ -1,7 +1,7 @@
 /** `ampmesh sim replicate`. */
 
 import { availableParallelism } from 'node:os';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
 import { block, print } from '../screen.ts';
@@ -17,7 +17,12 @@ export function addReplicate(sim: Command): void {
       'Examples:\n  ampmesh sim replicate --all\n  ampmesh sim replicate two-choices byzantine-third --json\n',
     )
     .option('--all', 'run all replications')
-    .option('-j, --jobs <count>', 'workers', String(availableParallelism()))
+    .addOption(
+      new Option('-j, --jobs <count>', 'number of worker threads').default(
+        String(availableParallelism()),
+        'one per CPU core',
+      ),
+    )
     .option('--json', 'print JSON')
     .action(async (ids: readonly string[], flags: { all?: boolean; jobs: string; json?: boolean }) => {
       const { replications, runReplications } = await import('../../sim/replications/index.ts');

@@ -45,7 +45,7 @@ export function addResults(sim: Command): void {
       `Examples:
   ampmesh sim compare out/plain out/lossy --metric reach      the second minus the first
   ampmesh sim compare sim-out/opinions --by asks              each level minus the first, and interactions
-Name the metric that the question is about: the more are tested together, the larger a difference must be to count.
+Name the metric that you care about. Testing more metrics at once raises the threshold for significance.
 `,
     )
     .option('--by <parameter>', 'with one folder: the parameter whose levels are compared')

@@ -255,4 +255,5 @@ export const commands = {
   certificate: undefined,
   log: undefined,
   bench: undefined,
+  completion: undefined,
 } as const satisfies Record<string, Operation | undefined>;

@@ -1,5 +1,5 @@
 /** The command line as its users meet it: exit codes, suggestions, one line of JSON. */
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -96,6 +96,18 @@ describe('ampmesh', () => {
       expect(code, command).toBe(0);
       expect(stdout.startsWith('Examples:'), command).toBe(true);
     }
+  }, 60_000);
+
+  test('the bash completion script completes commands, subcommands and flags', async () => {
+    const { stdout: script } = await run(['completion', 'bash']);
+    const complete = (...words: string[]) =>
+      execFileSync('bash', ['-s', 'ampmesh', ...words], {
+        input: `${script}\nCOMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); _ampmesh; echo "\${COMPREPLY[*]}"`,
+        encoding: 'utf8',
+      }).trim();
+    expect(complete('que')).toBe('queue');
+    expect(complete('mesh', 'operators', 'rec')).toBe('recover');
+    expect(complete('ask', 'what is it?', '--att')).toBe('--attach');
   }, 60_000);
 
   test('init writes a private configuration that config show reads, and never shows the swarm key', async () => {

@@ -114,9 +114,7 @@ test('a reload puts a gate before an agent that stays connected, and names what 
   const ann = await mesh.attach(0, 'ann');
   await ann.propose('free', { to: ann.did });
   expect(node.peer.approvals.list()).toHaveLength(0);
-  expect((await runCommand(node, 'config', 'reload')).text).toBe(
-    'In force now: gates.\nOnly after a restart: port.\n',
-  );
+  expect((await runCommand(node, 'config', 'reload')).text).toBe('Applied: gates.\nNeeds a restart: port.\n');
   await ann.propose('held', { to: ann.did });
   expect(node.peer.approvals.list()).toHaveLength(1);
 });

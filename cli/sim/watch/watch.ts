@@ -30,18 +30,18 @@ export function addSimWatch(sim: Command): void {
   sim
     .command('watch')
     .argument('<scenario>', 'a file, or the name of a built-in scenario')
-    .summary('see one run in a page: as it happens, slowly, fast and backwards')
+    .summary('watch and replay one run in a browser')
     .addHelpText(
       'before',
       `Examples:
-  ampmesh sim watch my-swarm.yaml --set tells=2 --seed 4     the very run that a sweep made
+  ampmesh sim watch my-swarm.yaml --set tells=2 --seed 4     replay one run of a sweep
   ampmesh sim watch peers-faults --out run.html              one file that plays anywhere
 `,
     )
     .option('--seed <seed>', 'one seed', '1')
     .option('--set <key=value>', 'a parameter (repeat)', collect, [])
     .option('--port <port>', 'on 127.0.0.1; 0 takes a free one', '0')
-    .option('--out <file.html>', 'write the page with the whole run, and end')
+    .option('--out <file.html>', 'write the run as one HTML file and exit')
     .action(watch);
 }
 

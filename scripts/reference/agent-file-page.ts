@@ -1,0 +1,81 @@
+/** Generates the agent file reference page. */
+import { agentFields } from '../../agents/yaml/agent-fields.ts';
+import { type Descriptions, renderFieldTable } from './field-table.ts';
+import { renderPage } from './markdown.ts';
+
+const descriptions: Descriptions = {
+  name: 'Name in the mesh, followed by a number. The default is the file name.',
+  can: 'What the agent can do, in one sentence. Semantic search matches requests against it.',
+  examples: 'Up to 16 typical requests. They improve [discovery](../semantic-search.md).',
+  instructions: 'The system prompt.',
+  knowledge:
+    'A folder of [documents](../documents.md) to answer from. A path is short for `{ folder: PATH }`.',
+  'knowledge.folder': 'Path of the folder.',
+  'knowledge.share': 'Whether other agents get the matching passages, or only answers written from them.',
+  'knowledge.with': 'DIDs that may search the folder. By default, every member of the mesh may.',
+  'knowledge.summary': 'What the agent publishes about the topics of the folder.',
+  provides: 'The part of an answer that the agent contributes. The default is `can`.',
+  requires: 'The parts that must exist before the agent can work.',
+  watch: 'Spaces in whose knowledge graph the agent answers open questions without being asked.',
+  model:
+    'The [LLM](../agent-models.md), or `auto` for the first model of a local server. Give `model` or `models`.',
+  'model.url': 'Base URL of an OpenAI-compatible server. Required unless `provider` is set.',
+  'model.name': 'Model name on that server.',
+  'model.provider': 'The API to use, and the default `url`.',
+  'model.key': 'Source of the API key: `env:NAME` or `file:PATH`.',
+  'model.window': 'Context window, in tokens.',
+  'model.images': 'Whether the model accepts images.',
+  'model.silence': 'Idle timeout of a call, in seconds.',
+  'model.timeout': 'Total time limit of a call, in seconds.',
+  'model.price': 'Price per million tokens: `{ in: 0.15, out: 0.60 }`.',
+  'model.upTo': 'Highest request complexity, from 1 to 10, that the model should handle.',
+  'model.temperature': 'Sampling temperature.',
+  'model.maxTokens': 'Maximum number of tokens in one answer.',
+  'model.seed': 'Sampling seed.',
+  'model.headers': 'Extra HTTP headers. A value may be `env:NAME` or `file:PATH`.',
+  'model.providerOptions': 'Extra options for the provider.',
+  'model.fallback': 'Models to try when this one fails.',
+  models: 'Several models, each with the fields of `model` except `fallback`.',
+  tools: 'A list of [tool sources](../agent-tools.md), or the path of an `.mcp.json` file.',
+  'tools.mcp': 'Command or URL of an MCP server.',
+  'tools.agent': 'Name or DID of an agent that shares its tools. Use it instead of `mcp`.',
+  'tools.key': 'Source of the bearer token: `env:NAME` or `file:PATH`.',
+  'tools.env': 'Environment variables for the command.',
+  'tools.headers': 'Extra HTTP headers for a remote server.',
+  'tools.only': 'The tools that the agent may use. The default is all of them.',
+  'tools.may': '`read` removes the tools that write.',
+  'tools.reads': 'The tools that count as read-only. The default is those with `readOnlyHint`.',
+  'tools.approve':
+    "Calls that need a person's approval: `writes` (the default), `all`, `none` or a list of tools.",
+  'tools.price': 'Cost of one call.',
+  'tools.budget': 'Limit for one job or task: `{ calls: 20, cost: 0.50 }`.',
+  'tools.timeout': 'Time limit of a call, in seconds.',
+  'tools.share': 'Agents that may call these tools: `true`, or a list of DIDs.',
+  code: 'Let the model call its tools from a sandboxed JavaScript program.',
+  search: 'Let the agent search the [documents](../documents.md) that others share.',
+  divide: 'Let the agent [split its work into tasks](../jobs.md).',
+  checkpoints: 'With `shared`, another agent can resume from the checkpoints of this one.',
+  memory: '`true` gives the agent [memory](../agent-memory.md) between requests.',
+  'memory.per': 'Keep one memory for the agent, or one for each requester.',
+  'memory.skills': 'Keep learned skills private, or share them with the mesh.',
+  'memory.shared': 'Memory blocks shared in a space: `{ name: style, space: commons, may: read }`.',
+  budget: 'Spending limits for each agent.',
+  'budget.tokens': 'Token limit.',
+  'budget.cost': 'Cost limit. It counts only models and tools that have a `price`.',
+  'budget.per': 'When the limits reset. The default is `day` (UTC).',
+  'budget.callsAtOnce': 'Concurrency limit for LLM calls.',
+  'budget.steps': 'Maximum number of LLM calls for one answer.',
+  priority: "Priority of the agent's calls at a shared model server.",
+  serve: 'Settings for [autoscaling](../autoscaling.md).',
+  needs: 'Resources that the node must offer.',
+  'needs.gpuMemory': 'GPU memory, such as `16GB`.',
+  'needs.model': 'Model names.',
+  'needs.tools': 'Program names, such as `ffmpeg`.',
+};
+
+export function renderAgentFilePage(): string {
+  return renderPage('Agent file reference', [
+    'An agent file is YAML. [LLM agents](../agents.md) has examples. A list with one item may be written as that item.',
+    renderFieldTable(agentFields, descriptions),
+  ]);
+}

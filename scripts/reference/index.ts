@@ -1,0 +1,18 @@
+/** Generates `docs/reference/` from the command tree, the settings table and the file schemas. */
+import { renderAgentFilePage } from './agent-file-page.ts';
+import { renderCliPage, renderSettingsPage } from './cli-page.ts';
+import { renderHttpPage } from './http-page.ts';
+import { renderWorkflowFilePage } from './workflow-file-page.ts';
+
+export const referenceFolder = new URL('../../docs/reference/', import.meta.url);
+
+/** Returns the text of each page by file name. */
+export async function renderReference(): Promise<Readonly<Record<string, string>>> {
+  return {
+    'agent-file.md': renderAgentFilePage(),
+    'cli.md': await renderCliPage(),
+    'http-api.md': renderHttpPage(),
+    'settings.md': renderSettingsPage(),
+    'workflow-file.md': renderWorkflowFilePage(),
+  };
+}
