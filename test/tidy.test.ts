@@ -111,7 +111,7 @@ function isException(from: string, target: string): boolean {
   return from.startsWith('sim/live/') && target.startsWith('node/');
 }
 
-/** Rooms of a layer, from the ground up: each may use those before it, through their index. */
+/** Modules of a layer, lowest first: each may use those before it, through their index. */
 const modules: Record<string, readonly string[]> = {
   'node/runtime': [
     'core',

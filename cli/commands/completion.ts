@@ -11,7 +11,7 @@ export function addCompletionCommand(program: Command): void {
       'Examples:\n  source <(ampmesh completion bash)     add this line to ~/.bashrc\n  source <(ampmesh completion zsh)      add this line to ~/.zshrc\n',
     )
     .addArgument(new Argument('<shell>', 'your shell').choices(['bash', 'zsh']))
-    .action((shell: string) => print(renderCompletion(program, shell)));
+    .action((shell: string) => print(...renderCompletion(program, shell).split('\n')));
 }
 
 function renderCompletion(program: Command, shell: string): string {

@@ -14,7 +14,11 @@ export { mustAdvice, mustForm } from './definition/constraints.ts';
 export {
   type Flow,
   type FlowStep,
+  flowForm,
   flowNameForm,
+  type StepKind,
+  stepForms,
+  stepKinds,
   type WrittenFlow,
   type WrittenRules,
   type WrittenStep,

@@ -1,7 +1,8 @@
 /** The stored state of a coalition's requester, and the invitation that describes it to a member. */
 import type { Did } from '../brand.ts';
 import type { Result } from '../contract-net/bodies.ts';
-import type { AskerCandidate, AskerInit } from './asker-types.ts';
+import type { Persist } from '../machine.ts';
+import type { AskerCandidate, AskerEffect, AskerInit } from './asker-types.ts';
 import type { Invite, UnsignedOutcome } from './bodies.ts';
 import type { TeamItem } from './conclude-team.ts';
 import type { RosterSeat } from './team-seats.ts';
@@ -82,4 +83,19 @@ export function invitationFor(
     itemMs: init.itemMs,
     endsAt: init.endsAt,
   };
+}
+
+/** Returns the effect that stores the state. */
+export function persistState({ coalition }: AskerInit, state: AskerState): Persist {
+  return { type: 'persist', bucket: askerBucket, key: coalition, value: JSON.stringify(state) };
+}
+
+/** Returns the effect that sends the outcome to everybody who was invited. */
+export function dissolveEffect(
+  { coalition }: AskerInit,
+  state: AskerState,
+  outcome: UnsignedOutcome,
+): AskerEffect {
+  const to = state.seats.map((seat) => seat.member.agent);
+  return { type: 'dissolve-team', to, body: { coalition, reason: outcome.reason }, outcome };
 }

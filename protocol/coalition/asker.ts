@@ -15,13 +15,12 @@ import {
   type Ignored,
   ignore,
   type Machine,
-  type Persist,
   type SetTimer,
   type TimerFired,
 } from '../machine.ts';
-import { askerBucket, type Item, invitationFor, loadAskerState } from './asker-state.ts';
+import { dissolveEffect, type Item, invitationFor, loadAskerState, persistState } from './asker-state.ts';
 import type { AskerCandidate, AskerEffect, AskerInit, AskerInput } from './asker-types.ts';
-import type { Review, UnsignedOutcome } from './bodies.ts';
+import type { Review } from './bodies.ts';
 import { rankCoordinators } from './choose-coordinator.ts';
 import { chooseTeam, type TeamCandidate } from './choose-team.ts';
 import { concludeTeam } from './conclude-team.ts';
@@ -100,7 +99,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     const isComplete = seats.invited().length === 0;
     const start = isComplete ? startWork(atMs) : [];
     return [
-      persist(),
+      persistState(init, state),
       ...before,
       ...invited.map(
         ({ member, grant }): AskerEffect => ({ type: 'open-grant', grant: member.agent, amount: grant }),
@@ -130,7 +129,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     // The team has no coordinator, and the member that just answered is known to be alive.
     if (state.phase === 'working')
       return silentAppointments > 0 ? appoint(input.atMs, undefined, input.from) : announceRoster();
-    return isComplete ? [...startWork(input.atMs)] : [persist()];
+    return isComplete ? [...startWork(input.atMs)] : [persistState(init, state)];
   }
 
   function startWork(atMs: number): readonly AskerEffect[] {
@@ -158,12 +157,12 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
   function awaitAnyone(atMs: number): readonly AskerEffect[] {
     if (seats.invited().length === 0) return dissolve(atMs, 'nobody-left');
     ledAtMs = atMs;
-    return [persist(), armTimer('leader', atMs + leaderlessLeases * init.leaseMs)];
+    return [persistState(init, state), armTimer('leader', atMs + leaderlessLeases * init.leaseMs)];
   }
 
   function announceRoster(more: readonly AskerEffect[] = []): readonly AskerEffect[] {
     state.version += 1;
-    return [persist(), ...more, ...seats.members().map((one) => sendInvite(one))];
+    return [persistState(init, state), ...more, ...seats.members().map((one) => sendInvite(one))];
   }
 
   function replaceDecliner(input: AskerInput & { type: 'decline-received' }): readonly AskerEffect[] {
@@ -211,7 +210,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     item.holder = body.winner;
     const parked = item.parked;
     item.parked = null;
-    return [persist(), ...(parked ? recordResult(parked.from, parked.body) : [])];
+    return [persistState(init, state), ...(parked ? recordResult(parked.from, parked.body) : [])];
   }
 
   function recordHeartbeat(input: AskerInput & { type: 'progress-received' }): readonly AskerEffect[] {
@@ -236,14 +235,14 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     item.judging = body.fencing;
     item.shortfall = body.complete ? null : (body.reason ?? 'incomplete');
     seats.reportSpent(seats.of(from)!, item.task, body.spent);
-    return [persist(), { type: 'judge-item', from, body }];
+    return [persistState(init, state), { type: 'judge-item', from, body }];
   }
 
   /** Holds a result whose award has not arrived yet, at most one per item. */
   function park(item: Item, from: Did, body: Result): readonly AskerEffect[] {
     if (item.parked && item.parked.body.fencing >= body.fencing) return ignore('unknown-fencing');
     item.parked = { from, body };
-    return [persist()];
+    return [persistState(init, state)];
   }
 
   function answerShortage(input: AskerInput & { type: 'failure-received' }): readonly AskerEffect[] {
@@ -276,10 +275,10 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     if (skill === undefined) return ignore('no-use');
     state.candidates = [...state.candidates.filter((one) => one.agent !== candidate.agent), candidate];
     // An agent gets one grant of budget only: a second would be settled twice.
-    if (!isWanted || seated !== undefined || state.phase !== 'working') return [persist()];
+    if (!isWanted || seated !== undefined || state.phase !== 'working') return [persistState(init, state)];
     state.refused = state.refused.filter((agent) => agent !== candidate.agent);
     const effects = seatBest(atMs, skill, [candidate]);
-    return effects[0]?.type === 'ignored' ? [persist()] : effects;
+    return effects[0]?.type === 'ignored' ? [persistState(init, state)] : effects;
   }
 
   /** Within what is left of size and budget. */
@@ -301,7 +300,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     const one = seat(choice.members[0]!);
     const rosters = instead === undefined ? [] : announceRoster();
     return [
-      persist(),
+      persistState(init, state),
       ...rosters.filter((effect) => effect.type === 'persist'),
       ...settled,
       { type: 'open-grant', grant: one.member.agent, amount: one.grant },
@@ -321,7 +320,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     item.accepted = { agent, fencing: item.fencing, quality: input.quality ?? null };
     const review = sendReview(item, seats.team());
     if (state.items.every((each) => each.accepted)) return dissolve(input.atMs, 'done', [review]);
-    return [persist(), review];
+    return [persistState(init, state), review];
   }
 
   /** Returns an item for revision under the same fencing number. After too many returns it is reassigned. */
@@ -333,7 +332,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
       verdict: 'change',
       ...(content === undefined ? {} : { content }),
     };
-    return [persist(), { type: 'send-review', to: [...new Set([agent, leader()!])], body }];
+    return [persistState(init, state), { type: 'send-review', to: [...new Set([agent, leader()!])], body }];
   }
 
   function sendReview(item: Item, to: readonly Did[]): AskerEffect & { type: 'send-review' } {
@@ -366,7 +365,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
         ];
       }
       case 'ended':
-        return [dissolveEffect(state.outcome!)];
+        return [dissolveEffect(init, state, state.outcome!)];
     }
   }
 
@@ -392,7 +391,7 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
       seats.vacate(one);
       state.refused.push(one.member.agent);
     }
-    return state.phase === 'forming' ? inviteTeam(atMs, settled) : [persist(), ...settled];
+    return state.phase === 'forming' ? inviteTeam(atMs, settled) : [persistState(init, state), ...settled];
   }
 
   function replaceLeader(atMs: number): readonly AskerEffect[] {
@@ -411,7 +410,10 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
       open.find((one) => one.holder === agent) ?? open.find((one) => skills.includes(one.skill)) ?? open[0];
     const substitute = item === undefined ? [] : inviteSubstitute(atMs, item);
     const effects = [settled, ...substitute, ...appoint(atMs)];
-    return [persist(), ...effects.filter(({ type }) => type !== 'persist' && type !== 'ignored')];
+    return [
+      persistState(init, state),
+      ...effects.filter(({ type }) => type !== 'persist' && type !== 'ignored'),
+    ];
   }
 
   /** Records a message from the current coordinator. */
@@ -444,13 +446,13 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
       spent: seats.spent(),
     });
     return [
-      persist(),
+      persistState(init, state),
       ...settled,
       ...['end', 'forming', 'leader'].map(
         (name): CancelTimer => ({ type: 'cancel-timer', timer: timerName(name) }),
       ),
       ...before,
-      dissolveEffect(state.outcome),
+      dissolveEffect(init, state, state.outcome),
     ];
   }
 
@@ -458,17 +460,9 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
     return seats.settle(seat, state.phase === 'forming');
   }
 
-  function dissolveEffect(outcome: UnsignedOutcome): AskerEffect {
-    const to = state.seats.map((seat) => seat.member.agent);
-    return { type: 'dissolve-team', to, body: { coalition, reason: outcome.reason }, outcome };
-  }
-
   function sendInvite(one: RosterSeat | undefined): AskerEffect {
-    return {
-      type: 'send-invite',
-      to: one!.member.agent,
-      body: invitationFor(init, state, seats.members(), one!),
-    };
+    const body = invitationFor(init, state, seats.members(), one!);
+    return { type: 'send-invite', to: one!.member.agent, body };
   }
 
   function ignoreOutsider(from: Did): readonly Ignored[] | undefined {
@@ -490,9 +484,5 @@ export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {
 
   function timerName(name: string): string {
     return `coalition/${coalition}/${name}`;
-  }
-
-  function persist(): Persist {
-    return { type: 'persist', bucket: askerBucket, key: coalition, value: JSON.stringify(state) };
   }
 }

@@ -1,10 +1,5 @@
 /** Generates the workflow file reference page. */
-import {
-  flowForm,
-  type StepKind,
-  stepForms,
-  stepKinds,
-} from '../../client/workflow/definition/flow-fields.ts';
+import { flowForm, type StepKind, stepForms, stepKinds } from '../../client/workflow/index.ts';
 import { type Descriptions, renderFieldTable } from './field-table.ts';
 import { renderPage } from './markdown.ts';
 

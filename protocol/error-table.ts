@@ -1,0 +1,461 @@
+/**
+ * Every error code with its short name and the advice that ends its message. `docs/protocol.md` is generated from it.
+ *
+ * Ranges: 10xx messages, 11xx identity and signatures, 12xx the agent socket, 13xx storage and delivery,
+ * 14xx spaces, threads and jobs, 15xx configuration and command line, 16xx discovery, 17xx knowledge graph,
+ * 18xx coalitions and decisions, 19xx simulator, 20xx jobs and queues, 21xx LLM agents, 22xx integrations,
+ * 23xx maintenance, 24xx answer cache and ratings, 25xx web UI, 26xx workflows.
+ */
+export const errorTable = {
+  'AMP-1001': { name: 'not-json', todo: 'Send one UTF-8 JSON object per text message.' },
+  'AMP-1002': {
+    name: 'too-large',
+    todo: 'Send less than the stated limit; put large content into a blob and attach its hash.',
+  },
+  'AMP-1003': { name: 'too-deep', todo: 'Reduce the nesting depth or the number of keys.' },
+  'AMP-1004': {
+    name: 'forbidden-key',
+    todo: 'Rename the key: __proto__, constructor and prototype are never accepted.',
+  },
+  'AMP-1005': {
+    name: 'schema',
+    todo: 'Correct the field at the given path; protocol/schema/ holds the schemas.',
+  },
+  'AMP-1006': { name: 'unknown-type', todo: 'Use one of the message types of protocol/schema/.' },
+  'AMP-1007': { name: 'unknown-version', todo: 'Use the protocol version named in `welcome.features`.' },
+  'AMP-1008': {
+    name: 'bad-number',
+    todo: 'Send finite numbers, and safe integers where an integer is required.',
+  },
+  'AMP-1009': {
+    name: 'unknown-key',
+    todo: 'Remove the key, or put your own data under `ext` (at most 4 KiB).',
+  },
+  'AMP-1010': { name: 'duplicate', todo: 'No action is needed: the node already accepted this message.' },
+  'AMP-1011': { name: 'expired', todo: 'Send it again with a fresh `at`, or a longer `ttlMs`.' },
+  'AMP-1012': {
+    name: 'from-the-future',
+    todo: 'Set the clock of the sending machine: it is more than 60 s ahead.',
+  },
+  'AMP-1013': {
+    name: 'conflicting-duplicate',
+    todo: 'Use a new id for each message; this id was used with other content.',
+  },
+  'AMP-1101': {
+    name: 'bad-signature',
+    todo: 'Sign the canonical bytes (RFC 8785) with the key that `from` names.',
+  },
+  'AMP-1102': {
+    name: 'key-not-here',
+    todo: 'Attach the agent to this node first, or answer its sign_request.',
+  },
+  'AMP-1103': { name: 'bad-did', todo: 'Use a did:key of an Ed25519 public key (did:key:z6Mk…).' },
+  'AMP-1104': {
+    name: 'bad-attachment',
+    todo: 'Sign a new attachment for this node, with a higher `seq` and a lifetime of at most 24 h.',
+  },
+  'AMP-1105': { name: 'wrong-mesh', todo: 'Join the mesh that the node serves; `welcome.mesh` names it.' },
+  'AMP-1106': { name: 'out-of-scope', todo: 'Attach with a scope that covers this action.' },
+  'AMP-1201': { name: 'join-first', todo: 'Send a `join` message before anything else.' },
+  'AMP-1202': {
+    name: 'denied',
+    todo: "Send a valid token in `join.token`. The token for agents is the file `agent-token` in the node's data folder. If your token has expired or was revoked, ask the operator for a new one.",
+  },
+  'AMP-1203': {
+    name: 'slow-down',
+    todo: 'The rate limit was exceeded. Wait for `facts.retryAfterMs` before you send more.',
+  },
+  'AMP-1204': { name: 'join-timeout', todo: 'Send `join` within the stated time after connecting.' },
+  'AMP-1205': {
+    name: 'name-taken',
+    todo: 'Choose another name, or join with the `resume` secret from the first `welcome`. `ampmesh/client` stores that secret in `$AMPMESH_HOME/agents`, for one running program at a time.',
+  },
+  'AMP-1206': { name: 'already-joined', todo: 'Open another connection for another agent.' },
+  'AMP-1207': {
+    name: 'forbidden-origin',
+    todo: 'Open the page from an origin that the node allows (setting `origins`).',
+  },
+  'AMP-1208': { name: 'not-text', todo: 'Send text messages, one JSON object in each.' },
+  'AMP-1209': {
+    name: 'superseded',
+    todo: 'No action is needed: a newer connection of the same agent replaced this one.',
+  },
+  'AMP-1210': {
+    name: 'stopping',
+    todo: 'This node is shutting down. Reconnect in a moment, or connect to another node.',
+  },
+  'AMP-1211': { name: 'closed', todo: 'Reconnect the agent to continue.' },
+  'AMP-1212': {
+    name: 'no-right',
+    todo: 'Use the operator’s key (file `token` in the node’s data folder), or a token with this permission (`ampmesh token create`).',
+  },
+  'AMP-1213': {
+    name: 'bad-token',
+    todo: 'Give the token a unique name, valid permissions and an expiry in the future. `ampmesh token list` shows the existing tokens.',
+  },
+  'AMP-1214': { name: 'unknown-token', todo: 'Name a token that `ampmesh token list` shows.' },
+  'AMP-1220': { name: 'bad-admission', todo: 'See `ampmesh mesh members` for the nodes and their DIDs.' },
+  'AMP-1221': {
+    name: 'too-many-connections',
+    todo: 'Close connections that are not needed, or attach to another node.',
+  },
+  'AMP-1301': {
+    name: 'store-failed',
+    todo: 'Free disk space or repair the disk, then restart the node. Nothing was acknowledged.',
+  },
+  'AMP-1302': {
+    name: 'store-in-use',
+    todo: 'Stop the other process, or give this node a data folder of its own with --data.',
+  },
+  'AMP-1303': {
+    name: 'store-damaged',
+    todo: 'Restore the file from a backup, or start with an empty data folder and join again.',
+  },
+  'AMP-1304': {
+    name: 'store-bad-text',
+    todo: 'Store well-formed text only: replace lone surrogates, or store bytes.',
+  },
+  'AMP-1310': {
+    name: 'over-transport-limit',
+    todo: 'Send less than `bytesMax`; put large content into a blob and attach its hash.',
+  },
+  'AMP-1311': {
+    name: 'transport-start-failed',
+    todo: 'Check the listen addresses: the port may be in use or the address not on this machine.',
+  },
+  'AMP-1312': {
+    name: 'no-swarm-key',
+    todo: 'Give the node the swarm key of its closed mesh, or open the mesh in the configuration.',
+  },
+  'AMP-1313': {
+    name: 'unknown-topic',
+    todo: 'Use one of the topics that the transport was created with.',
+  },
+  'AMP-1314': {
+    name: 'dial-failed',
+    todo: 'Check the address, that the other node runs, and that both have the same swarm key.',
+  },
+  'AMP-1330': { name: 'wrong-hash', todo: 'Upload content whose SHA-256 matches the hash in the URL.' },
+  'AMP-1331': { name: 'blob-too-large', todo: 'Send a smaller file, or raise the setting `blobBytesMax`.' },
+  'AMP-1332': {
+    name: 'wrong-offset',
+    todo: 'Send HEAD to learn how many bytes the node has, and continue from that offset.',
+  },
+  'AMP-1333': { name: 'bad-hash', todo: 'Name a blob by 64 lower-case hexadecimal digits.' },
+  'AMP-1334': { name: 'blob-not-found', todo: 'Try again when a node that stores the blob is online.' },
+  'AMP-1335': {
+    name: 'blob-busy',
+    todo: 'The node is at its limit of concurrent transfers. Try again in a moment.',
+  },
+  'AMP-1401': {
+    name: 'not-a-member',
+    todo: 'Join the space first: its owner sends `invite`, and you reply with `accept`.',
+  },
+  'AMP-1402': { name: 'unknown-space', todo: 'Name a space that this agent belongs to.' },
+  'AMP-1403': {
+    name: 'unknown-reference',
+    todo: 'Refer to a message that was sent in this thread or space.',
+  },
+  'AMP-1404': { name: 'not-the-owner', todo: 'Ask an owner of the space to do this.' },
+  'AMP-1405': { name: 'space-closed', todo: 'Open another space: this one is closed.' },
+  'AMP-1406': {
+    name: 'nobody-offered',
+    todo: 'Fix any agent that is listed as failing. Otherwise rephrase the request, or start an agent that can handle it.',
+  },
+  'AMP-1407': {
+    name: 'task-not-done',
+    todo: 'Give the task to another agent, or fix the cause given in `facts.reason`.',
+  },
+  'AMP-1408': {
+    name: 'task-not-delivered',
+    todo: 'Give the task to another agent; `ampmesh mail` shows the dead letter.',
+  },
+  'AMP-1410': {
+    name: 'channel-closed',
+    todo: 'Open another channel; `facts.reason` says why this one ended.',
+  },
+  'AMP-1411': {
+    name: 'channel-refused',
+    todo: 'Check that the other agent is connected and accepts channels; `facts.reason` gives the cause.',
+  },
+  'AMP-1412': {
+    name: 'channel-content',
+    todo: 'Send at most 64 KiB at a time, and await each send; put large content into a blob.',
+  },
+  'AMP-1420': {
+    name: 'bad-moderation',
+    todo: 'See `ampmesh space show` for the members and the quarantined entries of a space.',
+  },
+  'AMP-1421': {
+    name: 'quarantined',
+    todo: 'Ask an owner of the space to release the entry, or rephrase it.',
+  },
+  'AMP-1422': {
+    name: 'no-such-space',
+    todo: 'Give an id that `ampmesh space list` shows, or ask another node with --node.',
+  },
+  'AMP-1501': { name: 'bad-config', todo: 'Correct the setting at the given place.' },
+  'AMP-1502': { name: 'bad-usage', todo: 'See `ampmesh help`.' },
+  'AMP-1503': {
+    name: 'no-node',
+    todo: 'Start one with `ampmesh node`, or a mesh with agents with `ampmesh demo` (in a clone `npm start`), or name one with --node ws://host:port.',
+  },
+  'AMP-1504': {
+    name: 'bad-join-link',
+    todo: 'Copy the whole link that `ampmesh init` or the other node printed.',
+  },
+  'AMP-1505': { name: 'timed-out', todo: 'Try again with a longer --timeout, or check `ampmesh status`.' },
+  'AMP-1506': {
+    name: 'bad-behaviour',
+    todo: 'Export by default a function `(index, agentCount) => ({ on(message, context) {} })`; `ampmesh sim new` writes one.',
+  },
+  'AMP-1507': {
+    name: 'model-failed',
+    todo: 'Check that the model server is running, and check `url`, `name` and `key` under `model` in the agent file.',
+  },
+  'AMP-1590': {
+    name: 'bad-bench-data',
+    todo: 'Correct the row; test/data/agent-search/README.md describes the format.',
+  },
+  'AMP-1601': { name: 'bad-record', todo: 'Write the record as canonical JSON (RFC 8785) of its schema.' },
+  'AMP-1602': { name: 'record-lifetime', todo: 'Sign a new record with a lifetime of at most 24 h.' },
+  'AMP-1603': {
+    name: 'record-authority',
+    todo: 'Sign with the agent’s key, or with a session key attached with the scope `records`.',
+  },
+  'AMP-1604': {
+    name: 'rolled-back',
+    todo: 'Sign the record with a higher `seq` than any the agent used before.',
+  },
+  'AMP-1605': { name: 'record-quota', todo: 'Withdraw records that are no longer needed, or wait.' },
+  'AMP-1606': {
+    name: 'other-space',
+    todo: 'Vectors from different embedding models cannot be compared. Embed the text again with the requested model.',
+  },
+  'AMP-1607': { name: 'bad-query', todo: 'Search with a text, or with one to 32 skills.' },
+  'AMP-1608': {
+    name: 'no-dht-index',
+    todo: 'Start the node with `--index dht` or `--index both`, or search with --via gossip.',
+  },
+  'AMP-1609': {
+    name: 'unfit-input',
+    todo: "Send content that matches the capability's `input` schema, or ask another agent.",
+  },
+  'AMP-1610': {
+    name: 'unfit-output',
+    todo: 'The result was still delivered. Check it before you use it.',
+  },
+  'AMP-1690': {
+    name: 'embedder-failed',
+    todo: 'Check the URL, key and model of the configured embedder. The built-in embedder is used until it works.',
+  },
+  'AMP-1701': { name: 'bad-frame', todo: 'Send the record in the form that crdt/README.md shows.' },
+  'AMP-1702': {
+    name: 'bad-edit',
+    todo: 'Write JSON values (no NaN, bigint, undefined or forbidden key) of at most 32 KiB to a key of at most 256 bytes.',
+  },
+  'AMP-1703': {
+    name: 'no-fork',
+    todo: 'A fork proof must contain two different frames that one author signed for the same position.',
+  },
+  'AMP-1704': { name: 'no-writer', todo: 'Open a writer for this author in this space first.' },
+  'AMP-1705': {
+    name: 'bad-claim',
+    todo: 'Correct the field at the given path; crdt/graph/README.md lists the entities and their fields.',
+  },
+  'AMP-1706': { name: 'unknown-entity', todo: 'Use an entity id from a query result.' },
+  'AMP-1707': {
+    name: 'memory-quota',
+    todo: 'This author has used up its quota in the space. Retract entries or wait.',
+  },
+  'AMP-1708': {
+    name: 'daily-writes',
+    todo: 'Write again after midnight UTC, or import with the operator’s key.',
+  },
+  'AMP-1720': { name: 'lease-held', todo: 'Wait until it expires, or ask its holder to release it.' },
+  'AMP-1721': {
+    name: 'outside-write-scope',
+    todo: 'Write to a block that the space’s policy allows for this agent, or ask an owner for access.',
+  },
+  'AMP-1722': {
+    name: 'outside-read-scope',
+    todo: 'Read a block that the space’s policy allows for this agent, or ask an owner for access.',
+  },
+  'AMP-1723': {
+    name: 'lying-node',
+    todo: "Connect to another node: this one forwarded data that does not match the author's signature.",
+  },
+  'AMP-1802': { name: 'over-budget-bid', todo: 'Bid no more than the budget in the call for proposals.' },
+  'AMP-1803': {
+    name: 'unfit-bid',
+    todo: 'Bid only with announced skills that the call requests, and with at least its minimum confidence.',
+  },
+  'AMP-1804': {
+    name: 'bad-opening',
+    todo: 'Reveal a sealed bid with the same offer and nonce that sealed it.',
+  },
+  'AMP-1810': {
+    name: 'bad-budget',
+    todo: 'Request non-negative whole amounts within the remaining budget.',
+  },
+  'AMP-1811': {
+    name: 'bad-team-request',
+    todo: 'Name one to 16 different skills and a team size of one or more.',
+  },
+  'AMP-1851': {
+    name: 'bad-roster',
+    todo: 'Build a valid roster: sorted, with one voter per node and at most f voters per owner.',
+  },
+  'AMP-1852': {
+    name: 'bad-certificate',
+    todo: 'Do not act on it; ask another member of the roster for its certificate.',
+  },
+  'AMP-1853': {
+    name: 'foreign-vote',
+    todo: 'Send votes only to the instance and roster that they name.',
+  },
+  'AMP-1854': {
+    name: 'bad-evidence',
+    todo: 'No action is needed: the two messages do not prove misbehaviour.',
+  },
+  'AMP-1855': {
+    name: 'bad-ballot',
+    todo: 'Sign one ballot per voter, in the format that the decision requires.',
+  },
+  'AMP-1856': {
+    name: 'outcome-mismatch',
+    todo: 'Do not act on it: a recount of the signed ballots gives a different outcome.',
+  },
+  'AMP-1857': {
+    name: 'bad-decision',
+    todo: 'Name voters who are members of the space, a known voting rule and a deadline in the future.',
+  },
+  'AMP-1858': { name: 'unknown-decision', todo: 'Vote on a decision that reached this node and is open.' },
+  'AMP-1859': {
+    name: 'unknown-approval',
+    todo: 'Name a pending request; `ampmesh approvals list` shows them.',
+  },
+  'AMP-1860': { name: 'not-approved', todo: 'Do not act: a person denied it or did not answer in time.' },
+  'AMP-1861': {
+    name: 'too-much-waits',
+    todo: 'Too many approval requests are pending. Try again after a person has answered some (`ampmesh approvals list`).',
+  },
+  'AMP-1901': {
+    name: 'too-many-live-messages',
+    todo: 'Publish less often, or shorten `seenTtlMs`.',
+  },
+  'AMP-1902': {
+    name: 'bad-scenario',
+    todo: 'Correct the scenario file at the given line and column.',
+  },
+  'AMP-1903': {
+    name: 'bad-experiment',
+    todo: 'Give a scenario, seeds and grid that exist; `ampmesh sim list` shows the built-in scenarios.',
+  },
+  'AMP-1904': {
+    name: 'broken-invariant',
+    todo: 'Replay the seed with the printed command, then shrink it.',
+  },
+  'AMP-1905': {
+    name: 'not-deterministic',
+    todo: 'Look for a clock, a global generator or an unordered iteration before the named event.',
+  },
+  'AMP-1906': {
+    name: 'live-worker-failed',
+    todo: 'Run fewer nodes or more workers, or stop other load on the machine.',
+  },
+  'AMP-1907': {
+    name: 'behaviour-failed',
+    todo: 'Fix the behaviour at the given line. An agent stops when its behaviour throws.',
+  },
+  'AMP-2001': {
+    name: 'no-majority',
+    todo: 'Start the missing nodes. If they are lost for good, follow "Lost quorum" in docs/runbooks.md.',
+  },
+  'AMP-2002': {
+    name: 'no-such-task',
+    todo: 'Check the id. Ended tasks and jobs are deleted after 7 days by default. A job is visible only to the key that started it (the file `key` in AMPMESH_HOME).',
+  },
+  'AMP-2003': {
+    name: 'no-result',
+    todo: 'The `show` command lists each attempt with its error, and `retry` starts again.',
+  },
+  'AMP-2004': {
+    name: 'wrong-task-state',
+    todo: 'The `show` command prints the current state and the checkpoints.',
+  },
+  'AMP-2005': { name: 'queues-full', todo: 'Wait until tasks have ended, or start more workers.' },
+  'AMP-2006': {
+    name: 'bad-schedule',
+    todo: 'Give a cron pattern such as "0 6 * * MON" and a time zone such as Europe/Berlin.',
+  },
+  'AMP-2007': { name: 'keepers-busy', todo: 'Repeat the request with the same ticket.' },
+  'AMP-2008': {
+    name: 'lease-ended',
+    todo: 'Stop working on the task: the lease has ended, and further results of this attempt are rejected.',
+  },
+  'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name a fallback.' },
+  'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the task tree. None of its tasks was started.' },
+  'AMP-2011': {
+    name: 'nothing-to-recover',
+    todo: 'Run the command on a node that was a keeper, or restore a backup of one and run it there.',
+  },
+  'AMP-2601': {
+    name: 'bad-flow',
+    todo: 'Nothing was run. docs/reference/workflow-file.md lists all fields.',
+  },
+  'AMP-2602': {
+    name: 'step-failed',
+    todo: 'Run `ampmesh flow show` to see why the step failed.',
+  },
+  'AMP-2603': {
+    name: 'against-the-rules',
+    todo: 'Run `ampmesh flow rules` to see the workflow policy of the mesh.',
+  },
+  'AMP-2604': {
+    name: 'no-plan',
+    todo: 'Rephrase or narrow the goal, or write the workflow yourself.',
+  },
+  'AMP-2101': {
+    name: 'prompt-too-long',
+    todo: 'Raise `model.window`, or give the agent fewer tools or shorter instructions.',
+  },
+  'AMP-2102': { name: 'agent-budget-used-up', todo: 'Raise `budget` in the agent’s file, or ask for less.' },
+  'AMP-2103': { name: 'tool-server-failed', todo: 'Check its entry under `tools` in the agent’s file.' },
+  'AMP-2104': {
+    name: 'no-fitting-node',
+    todo: 'Choose a node that has the resource (`ampmesh node --has …`), or change `needs`.',
+  },
+  'AMP-2105': { name: 'bad-agent-data', todo: 'See `ampmesh agent --help`.' },
+  'AMP-2106': { name: 'agent-runs', todo: 'Stop it first.' },
+  'AMP-2201': {
+    name: 'no-such-agent',
+    todo: 'Use a name or DID from the find_agents tool or from `ampmesh agents`.',
+  },
+  'AMP-2202': { name: 'no-such-id', todo: 'The read_inbox and job tools list the valid ids.' },
+  'AMP-2203': { name: 'too-much-open', todo: 'Wait for some to end, or cancel them.' },
+  'AMP-2204': {
+    name: 'file-out-of-reach',
+    todo: 'Ask the user before you send this file in any form. `ampmesh mcp --files FOLDER` sets the folder that may be read.',
+  },
+  'AMP-2205': { name: 'member-not-usable', todo: 'See docs/members.md.' },
+  'AMP-2301': {
+    name: 'newer-format',
+    todo: 'Run the newer release, or restore a backup from before the upgrade.',
+  },
+  'AMP-2302': { name: 'bad-backup-folder', todo: 'See "Backup and restore" in docs/operating.md.' },
+  'AMP-2303': { name: 'cannot-forget', todo: 'Run `ampmesh agents` to see the node of each agent.' },
+  'AMP-2304': { name: 'no-room-for-upkeep', todo: 'Free some space on the disk of the data folder.' },
+  'AMP-2305': { name: 'nothing-to-reload', todo: 'Restart the node with its new settings.' },
+  'AMP-2306': { name: 'older-node', todo: 'Upgrade that node, or leave the field out until then.' },
+  'AMP-2401': { name: 'word-table-unreadable', todo: 'Install ampmesh again.' },
+  'AMP-2402': {
+    name: 'answer-not-shared',
+    todo: 'Store lasting knowledge as a claim with `ampmesh graph claim`.',
+  },
+  'AMP-2403': { name: 'too-few-opinions', todo: 'Name at least two agents that accept tasks.' },
+  'AMP-2404': { name: 'no-answer-to-rate', todo: 'Rate within a week, as the user who ran `ampmesh ask`.' },
+  'AMP-2501': { name: 'link-spent', todo: 'Get a new link: `ampmesh open`.' },
+  'AMP-2502': { name: 'job-not-shown', todo: 'Open the web UI of the node where the job was started.' },
+  'AMP-2503': { name: 'changed-meanwhile', todo: 'Reload to see the current state.' },
+} as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;
