@@ -73,7 +73,7 @@ export const errorTable = {
   'AMP-1206': { name: 'already-joined', todo: 'Open another connection for another agent.' },
   'AMP-1207': {
     name: 'forbidden-origin',
-    todo: 'Open the page from an origin that the node allows (setting `origins`).',
+    todo: 'Add the origin of your web page to the setting `origins`.',
   },
   'AMP-1208': { name: 'not-text', todo: 'Send text messages, one JSON object in each.' },
   'AMP-1209': {

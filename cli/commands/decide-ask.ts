@@ -1,4 +1,4 @@
-/** `ampmesh decisions ask`: find a group by meaning and let it decide, with as much care as the matter deserves. */
+/** `ampmesh decisions ask`: find a group by semantic search and let it decide, with as much care as the matter deserves. */
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import {

@@ -26,7 +26,7 @@ export function addOpenCommand(program: Command): void {
       if (flags.json === true) return print(json({ url, expiresAt }));
       print(url);
       note(
-        `The page of ${name}. The link works once, within 15 minutes; the browser then stays signed in for 30 days.`,
+        `The web UI of ${name}. The link works once, within 15 minutes; the browser then stays signed in for 30 days.`,
       );
     });
 }

@@ -281,7 +281,7 @@ async function retry(asked: Asked): Promise<void> {
   });
   if (hasFiles)
     note(
-      'Files go as they were added. Add a mended file anew, and dismiss its old task with "queue cancel".',
+      'A retry uses the file as it was added. To use a corrected file, add it again and dismiss its old task with "queue cancel".',
     );
 }
 

@@ -129,7 +129,7 @@ test('the command line sends files along, says which results are missing, and kn
     code: 1,
     text: expect.stringContaining('3 done, 1 dead'),
   });
-  expect((await run('retry', 'sums', '--dead')).text).toContain('Files go as they were added');
+  expect((await run('retry', 'sums', '--dead')).text).toContain('A retry uses the file as it was added');
   expect(await run('result', 'sums', '--wait', '--out', out)).toMatchObject({
     code: 0,
     text: expect.stringMatching(/ONE.*TWO.*THREE/s),
