@@ -20,8 +20,10 @@ export function renderFieldTable(schema: z.ZodType, descriptions: Descriptions):
   const described = Object.keys(descriptions);
   const fields = listFields(schema, '', described);
   const paths = fields.map(({ path }) => path);
-  const unmatched = new Set(paths).symmetricDifference(new Set(described));
-  if (unmatched.size > 0) throw new Error(`Fields and descriptions differ: ${[...unmatched].join(', ')}.`);
+  const unmatched = [...paths, ...described].filter(
+    (path) => paths.includes(path) !== described.includes(path),
+  );
+  if (unmatched.length > 0) throw new Error(`Fields and descriptions differ: ${unmatched.join(', ')}.`);
   const rows = fields.flatMap(({ path, isRequired, fallback, choices }) => {
     const text = descriptions[path];
     if (!text) return [];
