@@ -18,7 +18,7 @@ function recorded(
   return { ...result, deliverable: findDeliverable(result) };
 }
 
-/** The trip's parts as if nobody had brought them together. */
+/** The trip's parts without any references between them. */
 function scattered(change: (part: Contribution) => Partial<Contribution> = () => ({})): JobResult {
   return recorded('travel', (one) => ({ references: [], ...change(one) }));
 }

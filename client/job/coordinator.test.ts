@@ -15,7 +15,10 @@ const goal = {
 beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());
 
-/** Ann coordinates and Ben promised the hotel: what she notes in a minute, by what her node says of him. */
+/**
+ * Ann coordinates and Ben promised the hotel. Returns her notes over one minute, given her node's reports of his
+ * presence.
+ */
 async function coordinate(node: {
   readonly takesMs: number;
   readonly isBenThere: (atMs: number) => boolean;

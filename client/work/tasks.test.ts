@@ -7,7 +7,7 @@ import { type FanOutUpdate, fanOut } from './fan-out.ts';
 import { mergeResults, synthesize } from './merge-results.ts';
 import { requestTask, serveTasks, type TaskHandler, type TaskResult } from './tasks.ts';
 
-/** Agents that hear each other at once: what a node adds is tested with real nodes. */
+/** Agents with instant delivery. Behaviour that depends on a node is tested with real nodes. */
 function createFixture() {
   const agents = new Map<string, (message: object) => void>();
   const said: Record<string, unknown>[] = [];

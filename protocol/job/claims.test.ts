@@ -40,7 +40,7 @@ test('a witness consents to one claim at a time, and to the next when that one i
   const machine = createClaims({ self: c, witnesses: () => [a, b, c] });
   expect(names(machine.step(claim(b, 20)))).toEqual(['send-consent']);
   expect(names(machine.step(claim(a, 10, 21)))).toEqual(['ignored']);
-  // Nobody lets go of another's claim.
+  // An agent cannot release another agent's claim.
   const release = { type: 'release-heard', claim: `${b}/20`, about: ['map'], atMs: 30 } as const;
   expect(names(machine.step({ ...release, agent: a }))).toEqual(['ignored']);
   expect(machine.step({ ...release, agent: b })).toMatchObject([{ type: 'send-consent', to: a }]);
@@ -65,7 +65,7 @@ test('what is done is consented to by nobody', () => {
   expect(names(machine.step(claim(a, 10)))).toEqual(['ignored']);
 });
 
-/** Agents that all want one thing, a network that delays, reorders, repeats and loses what the seed says. */
+/** All agents claim the same item, on a seeded network that delays, reorders, duplicates and drops messages. */
 function race(seed: number): { held: number; most: number } {
   const random = RandomStream.fromSeed(seed);
   const draw = (from: number, to: number): number => random.between(from, to);

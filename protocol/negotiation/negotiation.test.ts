@@ -198,7 +198,7 @@ describe('conflicts', () => {
       }
       const options = ['a', 'b', 'c'].slice(0, 2 + Math.floor(draw() * 2));
       const truth = pick(options);
-      // Every second conflict has a mediator at hand; of a fact it is right as often as it says.
+      // Every second conflict has a mediator. On factual conflicts its accuracy equals its stated confidence.
       const judged: ConflictOpinion = {
         agent: did(99),
         option: '',

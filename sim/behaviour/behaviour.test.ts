@@ -19,7 +19,7 @@ function write(name: string, text: string): string {
   return path;
 }
 
-/** Two agents for one virtual second; each hears one alarm. */
+/** Two agents for one virtual second. Each receives one timer event. */
 const scenario = (behaviour: string) => ({
   peers: 2,
   network: { latency: { kind: 'constant', ms: 10 } } as const,

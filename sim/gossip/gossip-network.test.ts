@@ -147,7 +147,7 @@ describe('a gossip mesh', () => {
       runMs(5000);
       expect(topic.has(edge)).toBe(false);
     }
-    // Nobody had to be turned away: the other side would have answered a graft with PRUNE.
+    // No graft was refused: the other side would have answered with PRUNE.
     expect(network.counters.prune).toBe(0);
     runMs(15_000);
     thin();

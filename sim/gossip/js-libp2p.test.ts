@@ -42,7 +42,7 @@ test('it still reaches everyone, at a smaller cost', () => {
 });
 
 test('a message goes back to its publisher when another brought it, which the specification forbids', () => {
-  // 0 reaches 2 sooner by way of 1 than directly, so 2 has heard from 1 and has 0 in its mesh.
+  // 0 reaches 2 sooner via 1 than directly, so 2 receives the message from 1 while 0 is in its mesh.
   const countSends = (implementation: SimGossipSettings['implementation']) => {
     const scheduler = new EventScheduler();
     const graph = new PeerGraph({ peerCount: 3 });

@@ -1,4 +1,4 @@
-/** What the LLM service promises whoever pays for the model, and what a run says when there is no answer. */
+/** Tests the LLM service's call limits, and the error that a run reports when a call fails. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

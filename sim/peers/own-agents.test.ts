@@ -1,4 +1,4 @@
-/** What a scenario says to agents of one's own, and what they say to it. */
+/** Tests how a scenario configures user-written agents and collects their metrics. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

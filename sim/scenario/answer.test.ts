@@ -1,4 +1,4 @@
-/** The sentence that heads a page: it says what the figures say, and no more. */
+/** Tests that a report's summary sentence states only what the metrics support. */
 import { expect, test } from 'vitest';
 import { answerStudyQuestion } from './answer.ts';
 import type { FinishedRun } from './run-task.ts';

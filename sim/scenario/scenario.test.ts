@@ -173,7 +173,7 @@ suite('a scenario file', () => {
   });
 });
 
-/** Full peers and the index have tests of their own; a handful of nodes says as much here. */
+/** Full peers and the index have separate tests, so a few nodes are enough here. */
 const fewer: Readonly<Record<string, object>> = { peers: { peers: 6 }, discovery: { nodes: 20, queries: 5 } };
 
 suite('the built-in scenarios', () => {

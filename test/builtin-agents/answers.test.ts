@@ -1,4 +1,4 @@
-/** Questions in plain words about tables: the figure stands in the first line, or nobody claims to know it. */
+/** Natural-language questions about tables: the value is in the first line, or the agent declines. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { answer, entities, summary } from '../../agents/builtin/work/index.ts';

@@ -1,4 +1,4 @@
-/** Tables that nobody prepared, each with the dialect that only the independent computation is told. */
+/** Messy tables. Each comes with its dialect, which only the reference implementation receives. */
 
 import { uniformInt } from 'pure-rand/distribution/uniformInt';
 import { congruential32 } from 'pure-rand/generator/congruential32';

@@ -32,7 +32,7 @@ interface Written {
   readonly oddRow: number;
 }
 
-/** The same rows each time; `tell` hears what is in them once all are written. */
+/** Generates deterministic rows. `tell` receives their statistics after the last one. */
 function* writeTable(rows: number, tell: (written: Written) => void = () => undefined): Generator<Buffer> {
   let text = 'order;day;town;customer;amount;degrees;year\n';
   let [cents, missing] = [0, 0];
@@ -64,7 +64,7 @@ interface Use {
   readonly workedMs: number;
 }
 
-/** What the programs that this one started take; nothing where the system does not tell. */
+/** Memory and CPU time of this process's children. Zero if the OS does not report them. */
 function childrenUse(): Use {
   const use = { bytes: 0, workedMs: 0 };
   try {

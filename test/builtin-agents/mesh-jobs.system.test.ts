@@ -154,7 +154,10 @@ describe('apps on five nodes', () => {
     }
   }, 60_000);
 
-  /** Each of the six and whoever coordinates in the long tier; else whoever coordinates and one in turn. */
+  /**
+   * The long tier removes the coordinator and each of the six experts. Other tiers remove the coordinator and one
+   * expert, by date.
+   */
   const removed: readonly string[] = isLong
     ? ['coordinator', ...experts.map((expert) => expert.name)]
     : ['coordinator', experts[new Date().getUTCDate() % experts.length]!.name];
@@ -167,7 +170,7 @@ describe('apps on five nodes', () => {
       console.log(
         `without ${who}${who === gone ? '' : ` (${gone})`}: ${result.end} in ${(result.durationMs / 1000).toFixed(1)} s, missing ${unmet.join(', ') || 'nothing'}, coordinated by ${coordinators.join(', then ')}`,
       );
-      // Named, and soon: nobody waits for the deadline.
+      // The missing part is reported well before the deadline.
       expect(result.end, who).not.toBe('deadline');
       if (result.end === 'complete') expect(unmet).toEqual([]);
       else expect(unmet, who).toContain(kind);
@@ -203,7 +206,7 @@ describe('apps on five nodes', () => {
 /** Jobs that ran, oldest first. */
 const finished: JobResult[] = [];
 
-/** Run the job, and cut the connection of one agent while it works: a name, or whoever coordinates. */
+/** Runs the job and disconnects one working agent: the named one, or the coordinator. */
 async function runWithout(mesh: TestMesh, who: string) {
   let gone = '';
   const watch = (space: Space): void => {
@@ -224,7 +227,7 @@ async function runWithout(mesh: TestMesh, who: string) {
   const result = await mesh.ask(`Build me a SaaS app for task management`, [], {
     deadlineMs: 50_000,
     isPrivate: true,
-    // Longer than the lease of a coordinator that says nothing more.
+    // Longer than the lease of an unresponsive coordinator.
     ...(who === 'coordinator' ? { quietMs: leaseMs + 1_500 } : {}),
     onSpace: watch,
   });

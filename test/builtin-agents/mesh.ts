@@ -25,7 +25,7 @@ export interface TestMesh {
   ask(query: string, files?: readonly GivenFile[], rest?: Partial<AskInit>): Promise<JobResult>;
   /** Start one more agent while the mesh runs. */
   join(name: string, told?: { pace?: number }): Promise<StartedAgent>;
-  /** Its connection ends as if its process had been killed: it says nothing more. */
+  /** Drops an agent's connection as if its process had been killed. */
   leave(name: string): void;
   /** Start again those of them that left. */
   joinMissing(names: readonly string[]): Promise<void>;

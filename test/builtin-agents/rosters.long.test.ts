@@ -14,7 +14,7 @@ const named = (domains: readonly string[], suffix = ''): TestAgent[] =>
   domains.map((domain) => ({ name: `${domain}${suffix}`, skills: [domain] }));
 
 const rosters: Readonly<Record<number, readonly TestAgent[]>> = {
-  // Generalists: two skills each. Nobody reviews its own work.
+  // Generalists with two skills each. No agent reviews its own work.
   3: [
     { name: 'planner', skills: ['architect', 'frontend'] },
     { name: 'engineer', skills: ['database', 'backend'] },

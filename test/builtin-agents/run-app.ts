@@ -1,4 +1,4 @@
-/** Writes an app's files into a fresh folder and runs it as a process of its own, as its README says. */
+/** Writes an app's files to a fresh folder and runs it as a child process, following its README. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * The acceptance test of a generated app, apart from the agents that write it: it knows an address and what was asked
- * for, nothing of the code. Every check has a name and says what it saw.
+ * A black-box acceptance test of a generated app. It knows only the URL and the request. Every check has a name and
+ * reports what it observed.
  */
 
 export interface AcceptanceOptions {

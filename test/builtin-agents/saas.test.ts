@@ -15,7 +15,7 @@ import { type AcceptanceCheck, acceptApp } from './saas-acceptance.ts';
 const tasks = 'Build me a SaaS app for task management';
 const inventory = 'an inventory tool with suppliers and stock';
 
-/** What is contributed when each expert works as soon as it can, reviews are heard, and authors revise. */
+/** The contributions when each expert works as early as possible and authors revise after reviews. */
 function buildTogether(intent: string, team: readonly WorkModule[] = experts): HeardContribution[] {
   const heard: HeardContribution[] = [];
   const concerns = new Map<string, Concern[]>();
@@ -53,7 +53,7 @@ function buildTogether(intent: string, team: readonly WorkModule[] = experts): H
   return heard;
 }
 
-/** The baseline: the same experts one after another, each once, nobody answering a review. */
+/** The baseline: the same experts run once each in sequence, and reviews are ignored. */
 function buildInOrder(intent: string): HeardContribution[] {
   const heard: HeardContribution[] = [];
   for (const module of experts)

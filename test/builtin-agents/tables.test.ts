@@ -1,4 +1,4 @@
-/** Tables as people save them: each line is one way to write a file, and what it says. */
+/** Tables in real-world formats. Each case is one way to write a file, with its expected values. */
 import { gzipSync } from 'node:zlib';
 import { utils, write } from '@e965/xlsx';
 import iconv from 'iconv-lite';

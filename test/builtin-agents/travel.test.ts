@@ -1,4 +1,4 @@
-/** "Book travel to NYC" on real nodes: who forms the team, who coordinates, and who takes what nobody was named for. */
+/** "Book travel to NYC" on real nodes: team formation, choice of coordinator, and volunteering for unassigned work. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { teams } from '../../agents/builtin/catalog.ts';
 import { createTimeline } from '../../cli/timeline.ts';

@@ -16,7 +16,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
 });
 
-/** Whether somebody listens on another address than 127.0.0.1; this one is loopback as well. */
+/** Whether the port is open on an address other than 127.0.0.1. The probed address is loopback too. */
 function isOpen(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.2');

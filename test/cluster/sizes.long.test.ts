@@ -7,7 +7,7 @@ import { nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
 import { measureNode, probeFlags } from './measure-node.ts';
 
-/** What the guide tells people to plan for. */
+/** The memory that the guide recommends per node. */
 const plannedBytes = 512e6;
 
 test.runIf(isLong)('a node stays within the planned memory', { timeout: 1_200_000 }, async () => {

@@ -27,7 +27,7 @@ const whyNot = partitions === undefined ? undefined : whyNoHosts();
 if (whyNot !== undefined) reportMissing(`twelve hosts: ${whyNot}`);
 const badLink = { bitsPerSecond: 1e6, delayMs: 200, lossPercent: 2 };
 const [ip6Only, sleeper] = [3, 11];
-/** A message that has not arrived by then is given up, and its sender told. */
+/** A message that has not arrived by then expires, and its sender is notified. */
 const messageMs = 180_000;
 
 describe.skipIf(partitions === undefined || whyNot !== undefined)(
@@ -117,7 +117,7 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
         '--json',
       );
       await all[0]!.start('--config', 'ampmesh.yaml');
-      // Nobody gets a head start while twelve programs load on few cores.
+      // No node gets a head start while twelve processes load on few cores.
       const repair = cutOff(all[0]!.host);
       for (const machine of all.slice(1)) await machine.start('--join', JSON.parse(made.out).link);
       repair();
@@ -151,11 +151,11 @@ describe.skipIf(partitions === undefined || whyNot !== undefined)(
       let moved: { machine: Machine; found: Promise<void> } | undefined;
       for (let kill = 0; kill < 50; kill++) {
         const machine = draw(living);
-        // If all that can be dialled move at once, nobody knows a way to anybody. Each gets its 30 s to be found.
+        // If all dialable nodes moved at once, no node could reach another. Each gets 30 s to be found.
         const isPublic = all.indexOf(machine) < 4;
         if (isPublic && machine !== moved?.machine) await moved?.found;
         const pause = sleep(8_000);
-        // The address goes first, so the others hear nothing of the end.
+        // Change the address first, so that the other nodes do not see the connection close.
         place(all.indexOf(machine), 100 + kill);
         await machine.kill();
         await machine.start();

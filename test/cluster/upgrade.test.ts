@@ -89,7 +89,7 @@ test.runIf(hasHistory && isLong)(
       isOver = true;
     });
 
-    /** Let the load run, pass a file from node to node, and see that no node has refused what another said. */
+    /** Runs the load, passes a file between nodes, and checks that no node rejected another's message. */
     async function runAWhile(): Promise<void> {
       const enough = stepCount + 150;
       await until(() => stepCount >= enough);

@@ -1,4 +1,4 @@
-/** What is said carries its context, and every message can be asked why it was said. On real nodes. */
+/** On real nodes: messages carry their context, and the cause of every message can be traced. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -123,7 +123,7 @@ test('a newcomer is told the job in short before it hears any entry, and acts on
     heard.push(message.id);
     if (message.type === 'invite') told = message.context?.digest as ContextDigest;
   });
-  /** How much of what it was told it had not heard, at each look. */
+  /** At each call, how many entries of its invitation the agent had not yet received. */
   const looks: number[] = [];
   const end = runExpert(newcomer, {
     judge: () => undefined,

@@ -67,7 +67,7 @@ test('equal asks in flight are one job, heard once and answered to both; another
 
 const init = { offerWindowMs: 300, quietMs: 200, deadlineMs: 15_000 };
 
-/** Ask, and tell when the team is together. */
+/** Submits a request and signals when its team has formed. */
 function askUntilTeam(agent: Agent, query: string, more: Partial<Parameters<typeof ask>[1]> = {}) {
   const team = Promise.withResolvers<Space>();
   return { result: ask(agent, { ...init, ...more, query, onSpace: team.resolve }), team: team.promise };

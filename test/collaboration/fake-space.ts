@@ -1,4 +1,4 @@
-/** Agents around one space in memory: each hears what the others say after a delay that the seed chooses. */
+/** An in-memory space. Each agent receives the others' messages after a seeded delay. */
 
 import type { Agent, AgentEvents, Delivered, Saying } from '../../client/connection/agent-types.ts';
 import { makeId } from '../../client/connection/index.ts';
@@ -11,7 +11,7 @@ export interface FakeSpace {
   readonly id: string;
   readonly asker: Agent;
   readonly agents: readonly Agent[];
-  /** Everything said in the space, as it was said. */
+  /** Every message of the space, in send order. */
   readonly said: readonly Envelope[];
   /** Invite all agents and state the goal. */
   open(goal: string, requirements: readonly { id: string; text: string }[]): Promise<void>;

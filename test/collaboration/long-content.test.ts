@@ -1,4 +1,4 @@
-/** However long what an agent says is: it arrives whole or is refused with a reason, and the next message goes through. */
+/** Content of any length arrives complete or is rejected with a reason, and the next message still goes through. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import {

@@ -1,4 +1,4 @@
-/** A job is not complete while somebody still has to take in what another revised, however long that takes it. */
+/** A job is not complete while an agent is still processing a revised input, however long that takes. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Action, type Agent, ask, type Expert, runExpert } from '../../client/index.ts';
 import { type NodesInProcess, nodesInProcess, untilKnown } from '../harness/nodes.ts';

@@ -29,11 +29,11 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 interface Played {
   readonly agent: Agent;
   readonly problems: readonly string[];
-  /** Calls that would be calls to a model: not those to an expert that sees at once that there is nothing to say. */
+  /** Counts the calls that would reach an LLM. Calls that return at once with nothing are excluded. */
   readonly callCount: number;
 }
 
-/** An agent of one test: it hears only what names the test's subject, since all of them run at the same time. */
+/** An agent for one test. It matches only requests with the test's subject, because all tests run concurrently. */
 async function play(subject: string, name: string, expert: Expert, init: ExpertInit = {}): Promise<Played> {
   const agent = await mesh.attach(0, name, [{ text: `writes a text about ${subject}` }]);
   await untilKnown(asker, [agent]);
@@ -58,7 +58,7 @@ async function play(subject: string, name: string, expert: Expert, init: ExpertI
 }
 
 const text = { id: 'text', text: 'a short text' };
-/** Writes, and writes again for whoever wants it changed. */
+/** Writes a text, and revises it on every change request. */
 const writer: Expert = {
   judge: () => ({ confidence: 0.9, offer: 'a text', provides: [text] }),
   contribute: () => [{ type: 'proposal', content: 'text 0', meets: ['text'] }],

@@ -1,11 +1,11 @@
-/** Nobody assigns work: gaps and concerns that nobody is at are taken by one agent, soon, and by no second one. */
+/** Without a dispatcher, each unassigned gap or concern is taken promptly by exactly one agent. */
 import { expect, test } from 'vitest';
 import { type Expert, runExpert } from '../../client/index.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
 import { until } from '../harness/nodes.ts';
 import { createFakeSpace, type FakeSpace } from './fake-space.ts';
 
-/** An expert of no trade: it takes whatever nobody does, as fit as told. */
+/** An expert without skills that volunteers for any unassigned work, with the given fitness. */
 function volunteer(fitness: number): Expert {
   return {
     judge: () => undefined,
@@ -204,6 +204,6 @@ test('1,000 changes before ten agents: no storm, at most 5 % duplicates; without
   );
   expect(checked.duplicateShare).toBeLessThanOrEqual(0.05);
   expect(unchecked.duplicateShare).toBeGreaterThan(0.5);
-  // Announcements included, the agents say less than the changes they watch.
+  // Including announcements, the agents send fewer messages than the changes that they monitor.
   expect(checked.byAgents).toBeLessThan(1_000);
 }, 120_000);

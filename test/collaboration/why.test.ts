@@ -25,7 +25,7 @@ function access(...at: number[]): readonly NodeAccess[] {
   return at.map((one) => mesh.nodes[one]!);
 }
 
-/** What was said, the latest first, with what it was to the line above. */
+/** The causal chain, newest first, with each step's relation to the line above. */
 async function chainOf(id: string, ...at: number[]): Promise<readonly string[]> {
   const { steps } = await gatherWhy(access(...at), id);
   return steps.map(({ as, depth, event }) =>

@@ -90,7 +90,7 @@ test('amnesia: Byzantine members that forget their lock break agreement over two
   const quiet = new World({ engine: realEngine, n: 4 });
   for (const member of honest) quiet.addHost(member);
   const other = honest.find((member) => member !== p0)!;
-  // Honest members do not hear each other until both have decided.
+  // Honest members cannot reach each other until both have decided.
   quiet.network = () => (quiet.isAllDecided() ? [delayMs] : []);
   const tell = (to: number, message: ConsensusMessage) => quiet.sendAfter(1, attackers[0]!, to, message);
   const first = valueIdOf(`v${p0}`);

@@ -15,7 +15,7 @@ test('a Byzantine member is silent and a voter is killed during the ballot: the 
   const others = world.hosts.filter((host) => host !== victim);
   expect(others.map((host) => host.undecided)).toEqual(['witnessed', 'witnessed', 'witnessed']);
   expect(world.hosts.some((host) => host.decision !== undefined)).toBe(false);
-  // The killed voter comes back: with its word a quorum has stopped, and nobody was locked.
+  // The killed voter restarts. With its statement a quorum has stopped, and no member was locked.
   world.restart(victim);
   world.run(deadlineAtMs + 30 * delayMs);
   expect(world.hosts.map((host) => host.undecided)).toEqual(Array(4).fill('conclusive'));

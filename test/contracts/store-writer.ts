@@ -1,6 +1,6 @@
 /**
- * A process that commits pairs of rows for ever and says so after each: the victim of the kill test.
- * Arguments: the file, the first number. Prints one number per line, after its commit has returned.
+ * The victim process of the kill test: commits pairs of rows forever. Arguments: the file and the first number. Prints
+ * each number after its commit has returned.
  */
 import { writeSync } from 'node:fs';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';

@@ -310,7 +310,7 @@ export class TestNode {
     return view;
   }
 
-  /** The view as told by `view-changed`, to be compared with what the replica answers when asked. */
+  /** The view built from `view-changed` events, for comparison with the replica's query results. */
   toldText(): string {
     return [...this.view.values()]
       .map((change) => JSON.stringify([change.author, change.key, change.value, change.mark]))
@@ -334,7 +334,7 @@ function signaturesOf(effect: Outgoing['effect']): readonly SignatureClaim[] {
   }
 }
 
-/** Let nodes talk until nothing is left to say: reliable, in order. Untargeted sends go to all. */
+/** Delivers messages reliably and in order until none are left. Untargeted sends go to all nodes. */
 export function settle(nodes: readonly TestNode[], rounds = 1): void {
   for (let round = 0; round < rounds; round++) {
     for (const node of nodes) node.fireTimer();

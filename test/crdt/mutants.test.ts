@@ -194,7 +194,10 @@ function isSameParse(a: ParsedUpdate | Refused, b: ParsedUpdate | Refused): bool
   return isDeepStrictEqual(a, b);
 }
 
-/** What passed must apply without a throw, leave nothing pending, and hold what we say it holds. */
+/**
+ * An accepted update must apply in Yjs without an exception, leave nothing pending, and give the content that the
+ * parser reported.
+ */
 function compareWithYjs(before: readonly Uint8Array[], update: Uint8Array): void {
   const doc = new Y.Doc();
   doc.clientID = 1;

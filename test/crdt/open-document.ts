@@ -1,6 +1,6 @@
 /**
- * The Yjs document of an epoch, opened from its frames as the grammar's rules G8 and G9 say: one frame is one
- * `applyUpdate`, in the order of the chain; afterwards nothing may be pending and the clock must be where the grammar said.
+ * Opens an epoch's Yjs document from its frames, following grammar rules G8 and G9. Each frame is one `applyUpdate`, in
+ * chain order. Afterwards nothing may be pending, and the clock must match the grammar's.
  */
 import * as Y from 'yjs';
 import { Refused } from '../../crdt/frames/byte-reader.ts';
@@ -19,8 +19,8 @@ export interface AuthorDocument {
 }
 
 /**
- * Open the document of an epoch from its updates, each judged again.
- * Answers with a refusal when one is outside the grammar, or when Yjs ends elsewhere than the grammar said.
+ * Opens an epoch's document, validating each update again. Returns a refusal if an update violates the grammar, or if
+ * Yjs's state differs from the grammar's.
  */
 export function openDocument(epoch: string, updates: Iterable<Uint8Array>): AuthorDocument | Refused {
   const client = clientOfEpoch(epoch);

@@ -12,7 +12,7 @@ export type Version = readonly Pick<Head, 'author' | 'epoch' | 'seq'>[];
 export interface GraphReplaySource extends ReplaySource {
   readonly components?: GraphComponents;
   readonly policy?: Policy;
-  /** What the runtime told the live graph of the world. */
+  /** The external inputs that the runtime gave the live graph. */
   readonly owners?: readonly AgentOwner[];
   readonly certified?: readonly CertifiedClaim[];
 }

@@ -27,7 +27,7 @@ function write(node: TestNode, author: Did, draw: RandomStream, count: number): 
   }
 }
 
-/** Ann compacts twice, eve forks, ben attests what eve said; then all talk until they agree. */
+/** Ann compacts twice, Eve forks, and Ben attests Eve's claim. Then all replicas sync until they converge. */
 function live(seed: number): { node: TestNode; rows: MemoryRows } {
   const draw = RandomStream.fromSeed(seed);
   const rows = new MemoryRows();
@@ -87,7 +87,7 @@ describe('replay', () => {
       forkCount += log.proofs.length;
       cutOffCount += [...expected.nodes.values()].filter((one) => one.status === 'author-forked').length;
       if (log.proofs.length === 0) continue;
-      // Frames alone would tell another story.
+      // Replaying only the frames gives a different view.
       const frames = { ...place, frames: log.frames };
       expect(replayLog(frames, () => undefined).viewText()).not.toBe(node.replica.viewText());
     }

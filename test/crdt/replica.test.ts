@@ -1,4 +1,4 @@
-/** Replicas that hear the same frames hold the same view; what is lost is fetched again. */
+/** Replicas that receive the same frames have the same view. Lost frames are fetched again. */
 import { describe, expect, test } from 'vitest';
 import { type ForkProof, isForkRoot, toForkProofRecord, verifyForkProof } from '../../crdt/index.ts';
 import { deliverAll, didOf, fakeSign, hash, MemoryRows, settle, TestNode } from './harness.ts';

@@ -63,7 +63,7 @@ type Signed = Verified<Frame>;
 
 const at = 1_000_000 + 10_000;
 
-/** A node that verifies whoever signed. */
+/** Starts a node that can verify the signatures of every test identity. */
 function start(name: string, rows = new MemoryRows()): TestNode {
   const verify: Signing['verify'] = (claim) => casts.some(({ signing }) => signing.verify(claim));
   return new TestNode(name, { rows, nowMs: at, signing: { ...keyedHash, verify } });
@@ -247,7 +247,7 @@ function runSeed(seed: number): void {
   for (const frame of all.flat())
     if (!signing.verify(frameSignature(frame))) expect.fail(`seed ${seed}: a frame does not verify`);
   const nodes = Object.entries(schedules).map(([name, schedule]) => [name, schedule(draw, all)] as const);
-  // What synchronization does in the end: everyone hears every frame, in the order of the chains.
+  // The end state of synchronization: every node receives every frame, in chain order.
   for (const [, node] of nodes) for (let round = 0; round < 3; round++) give(node, all.flat());
   const [, first] = nodes[0]!;
   const expected = first.replica.viewText();

@@ -6,7 +6,7 @@ import type { Agent } from '../../client/index.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { discover } from './discover.ts';
 
-/** The model understands one thing that no shared word and no lexicon tells: what a zorblax is. */
+/** A fake model that knows what a zorblax is, which neither word overlap nor the lexicon can reveal. */
 function embed(text: string): readonly number[] {
   return /zorblax|unplug/i.test(text) ? [1, 0.1, 0] : [0.1, 1, 0.3];
 }

@@ -1,10 +1,10 @@
-/** Real nodes of a mesh that uses the directory: a message to an agent that its sender's node has never heard of. */
+/** Real nodes in DHT mode: sends a message to an agent that the sender's node does not know. */
 import { afterAll, expect, test } from 'vitest';
 import { type Agent, connectAgent } from '../../client/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
-/** One more than a node tells a new neighbour of. */
+/** One more agent than a node announces to a new neighbour. */
 const agentCount = 65;
 
 const mesh = nodesInProcess({ index: 'dht' });

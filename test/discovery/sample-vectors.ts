@@ -1,7 +1,6 @@
 /**
- * Seeded vectors to judge bucket keys on, of two kinds: clustered (many agents do nearly the same) and diffuse
- * (everybody is a little unlike everybody). The cosine of a query with its nearest neighbours says which kind
- * one's own data resembles.
+ * Seeded vectors for evaluating bucket keys: clustered (many agents are nearly identical) or diffuse (all differ a
+ * little). The cosine between a query and its nearest neighbours shows which kind a real data set resembles.
  */
 import { dot, drawDirection, toUnit } from '../../discovery/dht/bucket-keys.ts';
 

@@ -19,7 +19,7 @@ interface Asked {
 
 type Reply = (request: Asked, response: ServerResponse) => void;
 
-/** A real OpenAI-compatible service: three numbers a text, told by its length. */
+/** A real OpenAI-compatible service that returns three numbers per text, derived from its length. */
 const answerProperly: Reply = ({ texts }, response) => {
   const data = texts.map((text, index) => ({ object: 'embedding', index, embedding: [3, 4, text.length] }));
   // Out of order on purpose: only `index` counts.

@@ -65,7 +65,7 @@ test.skipIf(!isSentenceModelInstalled())(
     await expect.poll(() => isFit('which number identifies my bank for a wire transfer'), patient).toBe(true);
     await expect.poll(() => isFit('what is the number of my hotel room'), patient).toBe(false);
 
-    // The same words in another order: only the model tells them apart.
+    // The same words in another order, which only the embedding model can distinguish.
     const memory = openMemory(asker, 'commons');
     const texts = ['flights from Rome to Oslo', 'flights from Oslo to Rome'];
     for (const text of texts) await memory.claim({ type: 'fact', text });

@@ -1,4 +1,4 @@
-/** A bare WebSocket agent that says exactly what a test wants said, and a raw TCP client for handshakes. */
+/** A bare WebSocket agent that sends exactly what a test specifies, and a raw TCP client for handshakes. */
 import { connect } from 'node:net';
 import { WebSocket } from 'ws';
 import type { NodeProcess } from '../../bench/spawn-node.ts';
@@ -88,7 +88,7 @@ export interface RawAnswer {
   readonly status: number | undefined;
 }
 
-/** Send bytes, read until the server closes or says enough. */
+/** Sends bytes and reads until the server closes or `until` is satisfied. */
 export function talkRaw(
   node: NodeProcess,
   bytes: string | Buffer,
@@ -117,7 +117,7 @@ export function talkRaw(
   });
 }
 
-/** The headers of a good handshake, changed or (with `undefined`) left out as told. */
+/** A valid handshake with the given headers changed, or omitted if `undefined`. */
 export function handshake(
   node: NodeProcess,
   changes: Readonly<Record<string, string | undefined>> = {},

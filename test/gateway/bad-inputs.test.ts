@@ -481,7 +481,7 @@ describe('after all that', () => {
   }, 25_000);
 });
 
-/** What the server says last, and its close code. */
+/** Returns the server's last error and its close code. */
 async function lastWords(
   socket: WebSocket,
   act: () => void,

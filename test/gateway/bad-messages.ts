@@ -1,4 +1,4 @@
-/** What a joined agent may wrongly say, each with the code that it must be answered with. */
+/** Invalid messages from a joined agent, each with the expected error code. */
 import type { ErrorCode } from '../../protocol/errors.ts';
 
 export interface BadMessage {

@@ -7,7 +7,7 @@ import { nodesInProcess, until } from '../harness/nodes.ts';
 import { type AgentSocket, joinAgent, type Message } from './agent-socket.ts';
 
 const mesh = nodesInProcess();
-/** Types whose example was said. */
+/** Message types whose example was sent. */
 const saidTypes = new Set<string>();
 let node: RunningNode;
 let asker: AgentSocket;
@@ -17,7 +17,7 @@ let heard = '';
 
 beforeAll(async () => {
   node = await mesh.start();
-  // A person's word is for whoever runs the node.
+  // Approvals need the operator's token.
   asker = await joinAgent(node, 'asker', { token: node.token });
   const capabilities = [
     { capability: 'check', text: 'Checks statistics' },
@@ -41,7 +41,7 @@ function say(speaker: AgentSocket, type: EnvelopeType | EdgeType): void {
   speaker.say(text);
 }
 
-/** `hearer` gets a message of this type after it was said; an error to the speaker fails at once. */
+/** Sends an example and expects the recipient to get a message of this type. An error to the sender fails at once. */
 async function expectHeard(speaker: AgentSocket, said: EnvelopeType | EdgeType, answer: string = said) {
   const hearer = answer === said && speaker === asker ? helper : answer === said ? asker : speaker;
   const refused = speaker.next((message) => message.type === 'error');
@@ -82,7 +82,7 @@ test('a node answers what is for itself', async () => {
   await expectHeard(asker, 'escalate', 'receipt');
 });
 
-/** What the node says to a question of `helper`, as text. */
+/** The node's response to a query from `helper`, as text. */
 async function look(what: string, filter: object = { space: shown.space }): Promise<string> {
   const found = helper.next((message) => message.request === what || message.about === what);
   helper.say({ type: 'query', request: what, what, filter });

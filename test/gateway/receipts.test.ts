@@ -48,7 +48,7 @@ const levelOf = (level: string, id: string) => (message: Message) =>
 
 const idOf = (at: number) => `01970000-0000-7000-8000-${String(at).padStart(12, '0')}`;
 
-/** Until the agent's node says that it knows the other one. */
+/** Waits until the agent's node knows the other agent. */
 async function waitForAgent(agent: AgentSocket, did: string): Promise<void> {
   for (;;) {
     const found = agent.next((message) => message.type === 'found');

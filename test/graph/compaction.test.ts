@@ -1,4 +1,4 @@
-/** Authors' frames are compacted by themselves: nothing that is live is lost, nobody sees it happen, crashes do no harm. */
+/** Frames are compacted automatically. No live entry is lost, agents do not notice, and crashes are harmless. */
 import { expect, test } from 'vitest';
 import { readStoredLog } from '../../crdt/index.ts';
 import { compactionFramesMin } from '../../node/runtime/graph/memory-compaction.ts';
@@ -7,7 +7,7 @@ import { readOwners, readVouchers } from '../../node/runtime/graph/memory-vouche
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { claim, convergeMs, createTeam, look, space, viewsOf } from './team.ts';
 
-/** Ann says the same thing again until her frames are compacted, and a little more. */
+/** Ann rewrites the same claim until her frames are compacted, and a few times more. */
 function createTalkativeTeam() {
   const { mesh, team } = createTeam(['ann', 'ben', 'cat']);
   const [ann] = team;

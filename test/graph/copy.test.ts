@@ -139,7 +139,7 @@ test('a node that changes what others wrote is found out, and the copy keeps wha
   const attacker = await startAttacker(agentUrl, (message) => {
     const body = message.body as { kind?: string; run?: string } | undefined;
     if (!isLying || message.type !== 'sync' || body?.kind !== 'page') return;
-    // One letter of what somebody claimed.
+    // Flip one bit of a claim's text.
     const bytes = Buffer.from(body.run!, 'base64url');
     const at = bytes.indexOf('pump');
     if (at >= 0) bytes[at] = bytes[at]! ^ 1;

@@ -36,16 +36,16 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
 }, 60_000);
 
-/** One agent over many lives of its node: what it still has to say, and what was acknowledged. */
+/** One agent across many restarts of its node: its pending and acknowledged claims. */
 interface Claimant {
   readonly name: string;
   /** Sovereign with a key; without one the node hosts it. */
   readonly key: AgentKey | undefined;
   resume: string | undefined;
   nextNumber: number;
-  /** Ids of claims whose acknowledgement did not come: said again in the next life. */
+  /** Ids of unacknowledged claims, which are resent after the restart. */
   unanswered: string[];
-  /** By entity: where the node said it wrote it. */
+  /** Per entity, the log position that the node acknowledged. */
   readonly acknowledged: Map<string, string>;
 }
 
@@ -85,7 +85,7 @@ async function claimOn(agent: Agent, claimant: Claimant, space: string, onAnswer
         return;
       }
       const [{ entity, epoch, seq }] = answer.items as [{ entity: string; epoch: string; seq: number }];
-      // A claim said again that was there already changes nothing: it has no place of its own.
+      // A repeated claim is a no-op and gets no log position.
       claimant.acknowledged.set(entity, seq < 0 ? '' : `${epoch}/${seq}`);
       onAnswer();
     }

@@ -87,7 +87,7 @@ test('of two agents that could answer the same, one does; what concerns nobody i
   await until(closed(first));
   await until(() => monitors.some(({ counts }) => counts.yielded + counts.redundant > 0));
   expect(worked).toBe(1);
-  // The other has its budget still; the third need finds nobody.
+  // The other monitor still has its budget. No monitor takes the third need.
   const second = await need('A purchase order of forty diesel engines');
   await until(closed(second));
   expect(worked).toBe(2);

@@ -4,7 +4,7 @@ import { nodesInProcess } from '../harness/nodes.ts';
 test('a start under a mistyped name of the mesh loses nothing of the shared memory', async () => {
   const mesh = nodesInProcess();
   onTestFinished(() => mesh.stop());
-  /** Start in a mesh, add a claim, and tell which claims are known there. */
+  /** Starts in a mesh, adds a claim, and returns the claims known there. */
   async function visit(name: string, text: string) {
     const node = await mesh.restart(0, { mesh: name });
     const agent = await mesh.host(node, text, []);

@@ -178,7 +178,7 @@ test('records and frames cross in any order: what the owner had not seen when it
     const seen = claim(mesh, ben, { id: 'seen', text: 'Written while it was allowed' });
     mesh.run(convergeMs);
     const [first, second, third] = mesh.peers.map((peer) => peer.self);
-    // Either the third hears the frame first and the record later, or the other way round.
+    // The third node receives either the frame or the record first.
     mesh.network.partition(isOwnerAlone ? [[first!], [second!, third!]] : [[first!, third!], [second!]]);
     claim(mesh, ben, { id: 'unseen', text: 'Written before the record was heard of' });
     ask(mesh, ann, { type: 'scope', space, scopes: { [ben.did]: { write: ['entity/late'] } } });
@@ -194,7 +194,7 @@ test('records and frames cross in any order: what the owner had not seen when it
           .sort(),
       ).toEqual([late, seen]);
     expect(new Set(viewsOf(mesh)).size).toBe(1);
-    // Whoever comes late judges by the latest record alone, and sees the same.
+    // A late joiner sees only the latest record, and gets the same view.
     mesh.crash(2);
     mesh.restart(2);
     mesh.run(convergeMs);

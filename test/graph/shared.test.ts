@@ -56,7 +56,7 @@ test('a need asks the mesh for help by itself, and the contribution that meets i
   await theirs.relate('meets', text, need);
   for (const memory of [mine, theirs])
     await until(async () => !(await memory.open()).some((one) => one.id === need));
-  // Whoever has the same problem finds the solution instead of working again.
+  // An agent with the same problem finds the solution and does not repeat the work.
   for (const memory of [mine, theirs]) {
     const known = await memory.isKnown('The English contract says how long delivery takes', 0.3);
     expect(known[0]).toMatchObject({ id: text });

@@ -33,7 +33,7 @@ export function createTeam(names: readonly string[], seed = 1, memory?: object |
 
 let requestNumber = 0;
 
-/** Send with a request and hear the answer, be it `found`, `sensed` or an error. */
+/** Sends a request and returns the response: `found`, `sensed` or an error. */
 export function ask(mesh: Mesh, agent: TestAgent, message: Record<string, unknown>): Heard {
   requestNumber += 1;
   const request = `t${requestNumber}`;

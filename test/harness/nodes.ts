@@ -28,7 +28,7 @@ interface TestNodes<Node, Init> {
   restart(at: number, own?: Partial<Init>): Promise<Node>;
   /** Attach an agent with a key of its own to this node only. */
   attach(node: Node | number, name: string, capabilities?: Capabilities): Promise<Agent>;
-  /** Attach an agent whose key the node holds; `resume` is what an earlier one of the name was told. */
+  /** Attaches an agent whose key the node holds. `resume` is the resume token of an earlier agent with that name. */
   host(node: Node | number, name: string, capabilities: Capabilities, resume?: string): Promise<Agent>;
   stop(): Promise<void>;
 }
@@ -58,7 +58,7 @@ export function nodesAsProcesses(shared: Partial<SpawnNodeInit> = {}): NodesAsPr
   });
 }
 
-/** Look again until it holds, and say after how many ms it did; the test's own time limit ends it. */
+/** Polls until the condition holds and returns the elapsed ms. The test's timeout bounds the wait. */
 export async function until(holds: () => boolean | Promise<boolean>): Promise<number> {
   const startedAt = performance.now();
   while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 20));

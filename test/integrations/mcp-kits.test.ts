@@ -10,7 +10,7 @@ import { ampmesh, fromRoot, useIntegrationMesh } from './integration-mesh.ts';
 const { mesh, envFor, launch, serve } = useIntegrationMesh();
 const kit = (path: string) => [process.execPath, fromRoot(`node_modules/@modelcontextprotocol/${path}`)];
 
-/** Scenarios that say nothing about this server, by their reason. All others must pass. */
+/** Scenarios that do not apply to this server, by reason. All others must pass. */
 const skipped = {
   'no tool gives media, logs, samples or elicits':
     /^tools-call-(image|audio|embedded|mixed|with-logging|sampling)|elicitation/,

@@ -1,4 +1,4 @@
-/** Stands in for a coding agent: speaks the Agent Client Protocol, and does what a few words in its task say. */
+/** A fake coding agent. It implements the Agent Client Protocol and follows keywords in its task. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';

@@ -299,7 +299,7 @@ describe('what waits for a person', () => {
   });
 });
 
-/** Says to even members what it should, and to odd ones that it wants nil. */
+/** Equivocates: sends the correct vote to even members and a nil vote to odd ones. */
 function doubleTalk({ toIndex, message, sign }: Parameters<VoteFault>[0]): ConsensusMessage | undefined {
   if (message.type !== 'vote') return message.type === 'proposal' ? undefined : message;
   if (toIndex % 2 === 0) return message;

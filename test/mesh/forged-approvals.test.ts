@@ -12,7 +12,7 @@ let forgers: readonly Agent[];
 
 beforeAll(async () => {
   await mesh.startSome(2);
-  // Whoever runs another node of the mesh has the permission to send `approve` there.
+  // The operator of another node has permission to send `approve` there.
   const other = mesh.nodes[1]!;
   const nodes = [{ url: other.agentUrl, token: other.token }];
   const connect = async (name: string) => connectAgent({ nodes, name, key: await createAgentKey() });

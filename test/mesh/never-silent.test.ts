@@ -1,4 +1,7 @@
-/** An agent learns when nobody heard it, when a task or a result has the wrong form, and what it knew before a restart. */
+/**
+ * An agent is notified when a message had no recipient or a task or result is malformed, and recovers its state after a
+ * restart.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   type Agent,

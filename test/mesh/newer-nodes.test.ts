@@ -1,4 +1,4 @@
-/** What a node of a later version says reaches agents whole, with what nobody here knows yet. */
+/** Messages from a node of a later version reach agents intact, including unknown fields. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   type Agent,

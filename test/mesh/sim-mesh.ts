@@ -1,4 +1,4 @@
-/** A small mesh of full peers on the virtual shell, with agents that only write down what they hear. */
+/** A small mesh of full peers in virtual time, with agents that only record what they receive. */
 
 import { createMeshPeer, type MeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import type { LocalAgent } from '../../node/runtime/presence/index.ts';
@@ -86,7 +86,7 @@ export function createSimMesh(
 
   return {
     kernel,
-    /** Keys of nobody: to check what others signed. */
+    /** A key store without an identity, for verifying signatures. */
     checker: world.agentKeys,
     network: world.gossip,
     peers,

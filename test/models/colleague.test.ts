@@ -43,7 +43,7 @@ afterAll(() => shop.stop());
 
 const lastCall = () => shop.server.calls.at(-1)!;
 
-/** Resolves once the agent's node has told it of the asker's judgement. */
+/** Resolves once the agent has received the requester's rating from its node. */
 async function askAndJudge(agent: Did, request: string, score: number): Promise<string> {
   const { task, content } = await requestTask(shop.asker, agent, request);
   shop.asker.tellNode({ type: 'judge', task, agent, score });

@@ -1,7 +1,7 @@
 /**
- * What a scripted persona says to a question: its `system` tells whether it is "in favour", "against" or "undecided", and
- * the prompt lists what others say, `- yes: …` or `- no: …`. Who is undecided goes with the others; the others need four
- * of a different mind.
+ * A scripted persona's reply. Its `system` prompt makes it "in favour", "against" or "undecided", and the prompt lists
+ * others' views as `- yes: …` or `- no: …`. An undecided persona follows the majority. The others switch at a lead of
+ * four.
  */
 import type { ScriptedPrompt } from './plausible-model.ts';
 
@@ -9,7 +9,7 @@ export function debate({ system, text }: ScriptedPrompt): string {
   const count = (side: string) => text.match(new RegExp(`^- ${side}:`, 'gim'))?.length ?? 0;
   const lead = count('yes') - count('no');
   const view = system.includes('in favour') ? 1 : system.includes('against') ? -1 : 0;
-  // Nobody spoke yet: the undecided split by the length of their names.
+  // Without a majority, the undecided split by the length of their system prompt.
   const agentLoop = view * 3 + lead || (system.length % 2 === 0 ? 1 : -1);
   return `${agentLoop > 0 ? 'yes' : 'no'}: ${system.split(': ')[1] ?? 'I think so.'}`;
 }

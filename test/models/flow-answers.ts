@@ -1,4 +1,4 @@
-/** What the plausible model says to the tasks of a flow, each in the form that it was asked for. */
+/** The scripted model's replies to workflow tasks, each in the requested format. */
 interface FlowRequest {
   readonly task: string;
   readonly answer?: string;

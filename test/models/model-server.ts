@@ -145,7 +145,7 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
     if (manner === 'failing' || isTooMuch)
       return { status: 500, why: 'the model ran out of memory', retryAfter: undefined };
     if (manner !== 'busy' && manner !== 'busy-date') return undefined;
-    // An agent is known by what it is told to be.
+    // An agent is identified by its system prompt.
     const own = calls.filter((one) => one.model === manner && one.prompt.system === prompt.system);
     if (own.length % 2 === 0) return undefined;
     const seconds = init.retryAfterSeconds ?? 1;
@@ -285,7 +285,7 @@ function usageOf({ promptTokens, answerTokens }: ModelCall): object {
   };
 }
 
-/** The list of models, and what the server was asked so far: for whoever runs it as a process. */
+/** Serves the model list, and the calls so far for tests that run the server as a process. */
 function answerRest(response: ServerResponse, pathname: string, calls: readonly ModelCall[]): void {
   if (pathname === '/v1/models') {
     const data = Object.keys(manners).map((id) => ({ id, object: 'model', owned_by: 'script' }));

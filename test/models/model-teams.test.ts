@@ -25,7 +25,7 @@ const domains = [
   ['violins', 'hanging'],
   ['hospitals', 'useless'],
 ] as const;
-/** The first three are quick, and tell most; the long run asks all. */
+/** The first three are fast and the most informative. The long tier runs all. */
 const isAsked = (manner: Manner): boolean =>
   isLong || domains.slice(0, 3).some(([, quick]) => quick === manner);
 
@@ -40,7 +40,7 @@ beforeAll(async () => {
 }, 60_000);
 afterAll(() => teams.stop());
 
-/** All that the team wrote reaches whoever asked, whole, in each form. */
+/** Checks that the requester receives the team's complete output, in every format. */
 function expectWholeAnswer({ exitCode, stdout, stderr, page, summary }: AskEnd): void {
   expect(exitCode, stderr).toBe(0);
   expect(summary?.end).toBe('complete');
@@ -60,7 +60,7 @@ describe.concurrent('the answer comes whole', () => {
     const end = await teams.ask(domain, { timeout });
     expectWholeAnswer(end);
     const said = end.summary!.contributions.map((one) => one.content).join('\n');
-    // The models repeat what they were told: their tasks, figures of the file, the others' words, what was wrong.
+    // The models echo their prompts: tasks, values from the file, other agents' text and reported errors.
     expect(said).toContain(`Part: Writes requirements for ${domain}.`);
     expect(said).toContain('Bonn,4711');
     expect(said).toContain('Building on the result of');

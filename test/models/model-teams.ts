@@ -42,7 +42,7 @@ export interface AskEnd {
   readonly durationMs: number;
   /** Calls to models, by the first word of the agent's skill. */
   readonly calls: ReadonlyMap<string, readonly ModelCall[]>;
-  /** What the agents told their authors, by agent. */
+  /** The problems that each agent reported. */
   readonly told: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -52,7 +52,7 @@ export interface JobSummary {
   readonly contributions: readonly { readonly by: string; readonly content: string }[];
 }
 
-/** What each of the three is told; the third starts last and doubts the others. */
+/** The instructions of the three agents. The third starts last and criticises the others. */
 const roles = {
   writer: (domain: string) => ({
     can: `Writes requirements for ${domain}`,

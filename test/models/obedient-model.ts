@@ -1,4 +1,7 @@
-/** A scripted model that uses tools: the request tells it which, a line each, as in `call read_text_file {"path":"a.md"}`. */
+/**
+ * A scripted model that calls the tools listed in the request, one per line, as in `call read_text_file
+ * {"path":"a.md"}`.
+ */
 import { answerPlausibly, readQuoted, type ToolPrompt } from './plausible-model.ts';
 
 export interface ScriptedReply {

@@ -1,16 +1,16 @@
 /**
- * What a scripted model says: as a good one would, and only from what its prompt holds. It repeats the words and
- * figures that it was shown, so a prompt that lacks them shows in the answer.
+ * A scripted model that replies plausibly, using only its prompt. It echoes the words and numbers that it was shown, so
+ * the answer reveals what a prompt lacks.
  *
- * It knows its role by the `instructions` of its agent:
- * - `Insist on "encryption"`: it asks for a change of every text without that word.
+ * Its role comes from its agent's `instructions`:
+ * - `Insist on "encryption"`: it requests a change to every text without that word.
  */
 
 import { answerFlowTask } from './flow-answers.ts';
 
 export interface ScriptedPrompt {
   readonly system: string;
-  /** All that was not said as the system, or by a tool. */
+  /** All messages except system messages and tool results. */
   readonly text: string;
 }
 
@@ -25,7 +25,7 @@ export interface ScriptedAnswer {
   readonly isJson: boolean;
 }
 
-/** A text of somebody else in the prompt, with the line that introduces it. */
+/** A quoted text in the prompt, with the line that introduces it. */
 interface Quoted {
   readonly label: string;
   readonly text: string;

@@ -16,9 +16,9 @@ const home = join(folder, 'home');
 const modules = join(home, 'node_modules');
 const program = join(import.meta.dirname, 'program.ts');
 
-/** Run a program to its end, in the folder of the installed package; its stdout. @throws with all that it said */
+/** Runs a program in the installed package's folder and returns its stdout. @throws Error with all its output */
 function run(command: string, args: readonly string[], cwd = home): Promise<string> {
-  // npm may need what the machine says of its network; the switches of tests are no settings of a node.
+  // npm may need the host's network variables. Test switches are removed, because they are not node settings.
   const kept = Object.entries(process.env).filter(([name]) => !name.startsWith('AMPMESH_'));
   const env = { ...Object.fromEntries(kept), AMPMESH_HOME: home, NO_COLOR: '1' };
   return new Promise((resolve, reject) => {

@@ -55,7 +55,7 @@ test.each(talking)(
         ...name.split(' '),
         ...(needs[name] ?? []),
       );
-      // Who may ask can still find nothing, or nobody in time.
+      // A permitted command may still find nothing or time out.
       const wanted = mayRole(role, operation)
         ? [exitCodes.ok, exitCodes.failure, exitCodes.timeout]
         : [exitCodes.denied];

@@ -1,4 +1,4 @@
-/** Whoever may only ask gets its answer, and is nobody's worker. */
+/** A guest, which may only ask, gets its answer and cannot act as a worker. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ask, connectAgent, createAgentKey } from '../../client/index.ts';
 import { startMesh, type TestMesh } from '../builtin-agents/mesh.ts';
@@ -65,7 +65,7 @@ test('a guest has a job done by a team, and offers nothing itself', async () => 
   ]);
   const found = await guest.query('agents', undefined, { agents: [guest.did] });
   expect(found.items).toMatchObject([{ capabilities: [] }]);
-  // Its announcement was refused by name, and nothing else that it said.
+  // Only its announcement was rejected.
   expect(errors).toEqual(['AMP-1212']);
   guest.close();
 }, 60_000);

@@ -1,6 +1,6 @@
 /**
- * Nobody overhears what is not its own: a stranger at the very node that keeps a closed space asks for everything that can
- * be asked, listens to everything that can be heard, and none of what was said among others reaches it.
+ * Tests confidentiality. An outsider on the node that hosts a closed space sends every query and subscribes to every
+ * event, and receives none of the private messages.
  */
 import { expect, test } from 'vitest';
 import { agentAccess, operatorAccess, queries, topics } from '../../node/permissions/index.ts';
@@ -29,7 +29,7 @@ function meet() {
 
 type Meeting = ReturnType<typeof meet>;
 
-/** All that can be said apart from others: in a space, in its memory, in messages, in capabilities, in decisions. */
+/** Sends every kind of private data: space entries, graph claims, messages, capabilities and decisions. */
 function whisper({ mesh, owner, friend }: Meeting): void {
   owner.send({ type: 'invite', to: friend.did, space, goal: `Buy ${secret}` });
   mesh.run(500);

@@ -114,7 +114,7 @@ test.runIf(runMs > 0)(
     const node = await mesh.start();
     const { absent, culprits } = await startCrowding(node, quotas, 10);
     while (Object.keys(await culprits()).length <= quotas.length) await pause(500);
-    // Of each kind there is still capacity for somebody else, at the same address.
+    // Every quota still has capacity for another agent at the same address.
     const late = await mesh.attach(node, 'late', [{ text: 'Tunes pianos' }]);
     const receipt = new Promise((resolve) =>
       late.on('receipt', ({ level }) => level !== 'accepted' && resolve(level)),

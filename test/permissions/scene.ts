@@ -61,7 +61,7 @@ export function proposalsIn(space: Space): readonly unknown[] {
   return space.entries().flatMap((entry) => (entry.type === 'proposal' ? [entry.content] : []));
 }
 
-/** Start more nodes, and wait until each hears the gossip of all others. */
+/** Starts more nodes and waits until each receives gossip from all others. */
 export async function startConnected(mesh: NodesInProcess, count: number): Promise<readonly RunningNode[]> {
   const { nodes } = await mesh.startSome(count);
   const gossips = nodes.map(({ transport }) => transport.libp2p.services.pubsub);

@@ -1,4 +1,7 @@
-/** Whoever fills a quota leaves capacity for the others, is slowed when it keeps trying, and is named to the operator. */
+/**
+ * An agent that fills a quota leaves capacity for others, is throttled if it keeps trying, and is reported to the
+ * operator.
+ */
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';

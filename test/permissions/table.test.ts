@@ -25,7 +25,7 @@ const space = '01890a5d-ac96-774b-bcce-b302099a8057';
 const names = Object.keys(operations) as Operation[];
 const text = 'Anybody may read this';
 const file = createHash('sha256').update(text).digest('hex');
-/** What says that it was the caller, and not what it said, that was wrong. */
+/** Error codes that reject the caller and not the message's content. */
 const refusals = ['AMP-1212', 'AMP-1401', 'AMP-1404', 'AMP-1005'];
 const everybody = Object.keys(roles) as Role[];
 

@@ -28,7 +28,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
 });
 
-/** As whoever runs the first node would, in another terminal. */
+/** Runs `ampmesh` as the first node's operator would, in another terminal. */
 async function ampmesh(args: readonly string[], environment: NodeJS.ProcessEnv = {}): Promise<string> {
   const env = {
     ...process.env,

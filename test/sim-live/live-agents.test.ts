@@ -1,4 +1,4 @@
-/** Agents of one's own on four real nodes: the same file does what it does in simulation. */
+/** User-written agents on four real nodes behave as they do in simulation. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** A mesh too large to tell everybody who is where: the directory knows, and neighbours. */
+/** A mesh too large to gossip every agent's location. Only the DHT and neighbours know it. */
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Did } from '../../protocol/brand.ts';
 import { defineBehaviour, PeerWorld } from '../../sim/peers/index.ts';

@@ -1,10 +1,13 @@
-/** Agents that move take their spaces along: what they say at once is held, taken in, and never lost or refused. */
+/**
+ * When an agent moves, its spaces follow. Messages sent right after the move are held and accepted, never lost or
+ * rejected.
+ */
 import { expect, test } from 'vitest';
 import { defineBehaviour, type Heard, PeerWorld, type SimAgent } from '../../sim/peers/index.ts';
 
 const space = '01890a5d-ac96-774b-bcce-b302099a8057';
 
-/** Accepts what it is invited to, and keeps all that it hears. */
+/** Agents that accept every invitation and record all messages. */
 function createWorld() {
   const heard = new Map<string, Heard[]>();
   const behaviour = defineBehaviour(() => ({

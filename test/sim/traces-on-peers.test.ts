@@ -20,7 +20,7 @@ interface Sensed {
   readonly amount: number;
 }
 
-/** Takes what nobody finished and, with traces, what is marked least. */
+/** Takes an unfinished task. With traces, it takes the one with the weakest trace. */
 function reviewer(withTraces: boolean, done: Set<number>): Behaviour {
   let present: number | undefined;
   const look = ({ send }: BehaviourContext) =>

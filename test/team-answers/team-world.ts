@@ -18,7 +18,7 @@ import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
 
 export interface Call extends ModelRequest {
   readonly by: string;
-  /** Which job the call is for, told by its prompt. */
+  /** The purpose of the call, inferred from its prompt. */
   readonly kind: 'plan' | 'ballot' | 'review' | 'notes' | 'text';
   /** What its tool calls returned so far. */
   readonly results: readonly string[];
@@ -99,7 +99,7 @@ async function startTeam(world: FlowWorld, { roles, reply, delayMs, nodeCount = 
     agents,
     problems,
     startAgent,
-    /** The agent's process dies: it says nothing more. */
+    /** Simulates a crash of the agent's process. */
     killAgent(name: string): void {
       agents.get(name)!.close();
       stops.get(name)!();

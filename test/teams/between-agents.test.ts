@@ -100,7 +100,7 @@ describe('a contract', () => {
       },
     };
     const second = serveContracts(worker, answerOnce, { store: stores.worker });
-    // The asker's program ended as well: nobody hears this result.
+    // The requester's process has ended too, so this result is not received.
     await finished.promise;
     second();
     const third = serveContracts(worker, answerOnce, { store: stores.worker });

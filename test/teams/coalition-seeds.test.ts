@@ -134,7 +134,7 @@ const mustHappen = [
 const askerPath = 'protocol/coalition/asker.ts';
 const memberPath = 'protocol/coalition/member.ts';
 
-/** Each planted bug: the file, the rule as it is written, the broken form, what the checker must say. */
+/** Each planted bug: the file, the original code, the broken code, and the expected checker message. */
 const plantedBugs: readonly [name: string, path: string, find: string, replace: string, caught: RegExp][] = [
   [
     'what was accepted is forgotten',

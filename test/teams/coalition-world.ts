@@ -428,7 +428,7 @@ export function runCoalitionWorld(
     for (const [did, { settled }] of grants)
       if (settled !== 1) violations.push(`the grant of ${did} was settled ${settled} times`);
 
-    // A coordinator may award to itself by a lie in its own name; nobody else may.
+    // A malicious coordinator can forge an award to itself. No other member can.
     for (const award of uncovered)
       if (!liesOf.get(award)?.some((attacker) => outcome?.coordinators.includes(attacker)))
         violations.push('a result was accepted that no award covers');
@@ -442,7 +442,7 @@ export function runCoalitionWorld(
     for (const entry of running) if (isRunning(entry)) violations.push(`${entry} runs after the end`);
   }
 
-  /** An agent that fell silent by itself is not the machine's to stop, unless its node is up and was told. */
+  /** The state machine must stop a silent agent's work only if the agent's node is up and was notified. */
   function isRunning(entry: string): boolean {
     return actors.get(entry.split(' ')[0] as Did)?.isUp === true;
   }

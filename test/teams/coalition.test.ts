@@ -60,7 +60,7 @@ describe('a coalition on five nodes', () => {
     const bob = await world.attach(3, 'bob', [skills[1]], bobKey);
     const eve = await world.start(4, 'eve', { skills: skills[2], 'work-ms': '500' });
     const cid = await world.start(5, 'cid', { skills: `${skills[0]},${skills[1]}`, quality: '0.4' });
-    // Bob takes the award, and is never heard of again.
+    // Bob takes the award and then stops responding.
     const bobWorks = Promise.withResolvers<number>();
     const serving = serveCoalitions(bob, {
       consider: () => ({
@@ -190,7 +190,7 @@ describe('a coalition on five nodes', () => {
       ...{ complete: true, spent: { tokens: 20 } },
       content: { by: 'hal', inside: { kind: 'result', spent: { tokens: 10 } } },
     });
-    // Fay vanished with its grant; nobody else paid more than it reported.
+    // Fay vanished with its grant. No other member was charged more than it reported.
     expect(outcome.spent.tokens).toBe(50 + 10 + 20 + 24);
     expect(store.keys('coalition-asker')).toEqual([]);
   }, 60_000);

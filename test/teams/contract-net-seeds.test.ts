@@ -47,7 +47,7 @@ const mustHappen = [
 const initiatorPath = 'protocol/contract-net/initiator.ts';
 const participantPath = 'protocol/contract-net/participant.ts';
 
-/** Each planted bug: the file, the rule as it is written, the broken form, what the checker must say. */
+/** Each planted bug: the file, the original code, the broken code, and the expected checker message. */
 const plantedBugs: readonly [name: string, path: string, find: string, replace: string, caught: RegExp][] = [
   [
     'a result of anybody is taken',

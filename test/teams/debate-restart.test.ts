@@ -70,7 +70,7 @@ test('the asker and its node are killed after the proposals: nobody proposes twi
   const first = openSqliteStore({ file });
   debate(asker, space.id, { ...init, store: fromStore(first) }).catch(() => undefined);
   await until(() => turns.filter((turn) => turn.endsWith('critique')).length === 2);
-  // The program ends without a word, its node by SIGKILL; what was said meanwhile waits.
+  // The program exits abruptly and its node gets SIGKILL. Messages sent meanwhile are queued.
   asker.close();
   first.close();
   await mesh.nodes[0]!.kill();

@@ -39,7 +39,7 @@ const sum = (content: Work['content']) =>
     .match(/\d+/g)!
     .reduce((total, digits) => total + Number(digits), 0);
 
-/** Whoever hands a task on, and hears what comes of it. */
+/** Hands off a task and returns the reply. */
 async function handOff(from: Agent, to: Agent, content: string): Promise<Delivered> {
   const task = makeId();
   const back = new Promise<Delivered>((resolve) => {

@@ -1,8 +1,8 @@
 /**
- * An agent for teams, as a program of its own: `node team-agent.ts --name ann --skills "parse tables,draw charts"
- * --quality 0.9`. It bids for places, works for `--work-ms` on an item, and says on standard output what happens, one
- * line of JSON each. `--inner SKILL` forms a team of its own for that skill inside each item; `--hungry N` uses N
- * tokens at every tenth of the work. Nodes: see `../agents/start-agent.ts`.
+ * A standalone team member: `node team-agent.ts --name ann --skills "parse tables,draw charts" --quality 0.9`. It bids,
+ * works on an item for `--work-ms`, and prints each event as a line of JSON. `--inner SKILL` forms a nested team for
+ * that skill within each item. `--hungry N` uses N tokens per tenth of the work. For node options, see
+ * `agents/builtin/start-agent.ts`.
  */
 import { parseArgs } from 'node:util';
 import { toPromise } from '../../agents/builtin/incident/delay.ts';

@@ -170,7 +170,7 @@ test(`${taskCount} tasks have one accepted result each after ${killCount} kills 
       ...(await Promise.all(ids.slice(results.length, results.length + 2_000).map((id) => queue.result(id)))),
     );
   expect(results.filter(([square], at) => square !== at ** 2)).toEqual([]);
-  // A killed worker may not have told of its last ones; whatever was told is the result that stands.
+  // A killed worker may not have reported its last results. Every reported result must be the final one.
   const standing = new Set(ids.map((id, at) => `${id} ${results[at]![1]}`));
   expect(told.filter((line) => !standing.has(line))).toEqual([]);
   const stats = await queue.stats();

@@ -1,4 +1,4 @@
-/** Agents that outlive their node keep their work, and hear no errors that are none. */
+/** Agents that outlive their node keep their work and receive no spurious errors. */
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readWorkOf, rejoinSpace } from '../../client/detached/job-checkpoint.ts';

@@ -1,6 +1,6 @@
 /**
- * One seed of a queue under crashes, partitions, lost and overtaken packets, dying workers, a lying worker and a lying node.
- * It is judged by what the agents were told, and by the keepers' disks.
+ * One seeded run of a queue under crashes, partitions, lost and reordered packets, dying workers, a malicious worker
+ * and a malicious node. It is checked against the agents' responses and the keepers' disks.
  */
 import { writeCallLine } from '../../node/runtime/replication/call-reader.ts';
 import type { ReportAnswer, TaskClaimed, TaskEnded } from '../../protocol/queue/task-record.ts';
@@ -20,7 +20,7 @@ export function runQueueSeed(seed: number, init: Pick<QueueWorldInit, 'createPee
   const mesh = createQueueWorld({
     ...{ seed, nodeCount: 6, trustedCount: 5, faults: drawFaults(below), ...init },
     skewsMs: Array.from({ length: 6 }, () => below(2_000)),
-    // With few entries kept, whoever was away needs a copy of the rows.
+    // With a short log, a returning keeper needs a snapshot.
     keptEntriesLengthMax: seed % 2 === 0 ? 2_000 : undefined,
   });
   const { world, later } = mesh;
@@ -167,7 +167,7 @@ export function runQueueSeed(seed: number, init: Pick<QueueWorldInit, 'createPee
   return { broken: [...broken], counts };
 }
 
-/** From a claim whose worker says nothing more to the next claim of that task. */
+/** The time from a claim whose worker goes silent to the next claim of that task. */
 function measureLeaseMs({ world, join }: ReturnType<typeof createQueueWorld>): number {
   const agent = join(0, 'probe');
   agent.call('configure', { leaseMs });

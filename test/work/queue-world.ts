@@ -140,7 +140,7 @@ export function createQueueWorld({
     world,
     later,
     join,
-    /** -1 when nobody leads. */
+    /** -1 if there is no leader. */
     findLeader: () => world.places.findIndex(({ peer }) => peer?.keeping.made?.machine.service !== undefined),
     crash(index: number): void {
       world.crash(index);

@@ -122,7 +122,7 @@ test('a task whose worker has gone moves on long before its deadline', async () 
 
 test('an expert stops its work when the asker has gone, and not while messages still reach it', async () => {
   const [dying, slow] = [await mesh.attach(0, 'dying'), await mesh.attach(0, 'slow')];
-  // As in a mesh so large that a node does not hear of far agents.
+  // Simulates a mesh so large that a node does not know distant agents.
   const look = vi.spyOn(slow, 'listAgents').mockResolvedValue([]);
   let work: AbortSignal | undefined;
   const contribute: Expert['contribute'] = ({ signal }) => new Promise(() => (work = signal));

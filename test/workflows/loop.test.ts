@@ -88,7 +88,7 @@ async function play(
   await hire('Restarts services', ({ task }) => repair('down', task));
   await hire('Orders hardware', ({ task }) => repair('worn', task));
   await hire('Sends mail', ({ given }) => `${news.push(...((given.news ?? []) as string[]))}`);
-  // It does whatever it is told, in whatever words.
+  // This agent obeys any instruction.
   (await hire('Frees disk space', ({ task }) => `${forbidden.push(task)}`)).agent.announce({
     capability: 'more',
     text: 'Deletes backups',

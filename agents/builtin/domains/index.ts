@@ -1,8 +1,10 @@
 /**
  * Small offline agents of various domains. Each offers only for requests in its own domain.
  *
- * @example const answer = unitConverter.work({ intent: '5 miles to km', attachments: [], contributions: [], concerns:
- * [] });
+ * @example
+ * const answer = unitConverter.work({
+ *   intent: '5 miles to km', attachments: [], contributions: [], concerns: [],
+ * });
  */
 import { loanCalculator, music, recipeScaler, unitConverter } from './numbers.ts';
 import { cronExplainer, paletteMaker, regexExplainer } from './patterns.ts';

@@ -4,8 +4,10 @@
  * One derives a plan from the request. Storage, server and frontend are then written in parallel. The reviewer's
  * concern makes the server's author revise, and the deployment expert integrates the parts.
  *
- * @example const plan = architecture.work({ intent: 'an inventory tool with suppliers', attachments: [], contributions:
- * [], concerns: [] });
+ * @example
+ * const plan = architecture.work({
+ *   intent: 'an inventory tool with suppliers', attachments: [], contributions: [], concerns: [],
+ * });
  */
 import { apiDescription } from './api-description.ts';
 import { architecture } from './architecture.ts';

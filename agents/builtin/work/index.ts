@@ -4,7 +4,9 @@
  * Each module decides by semantic similarity and file types whether it can help, and builds on other contributions when
  * they exist. The programs in the parent folder connect them to the mesh.
  *
- * @example const part = outliers.work({ intent: 'what stands out?', attachments: [csv], contributions: [], concerns: []
+ * @example
+ * const part = outliers.work({
+ *   intent: 'what stands out?', attachments: [csv], contributions: [], concerns: [],
  * });
  */
 import { answer } from './answer.ts';

@@ -1,4 +1,7 @@
-/** The agent of a test's host: a process beside the node, with the host's clock. It does what the test tells it, and reports. */
+/**
+ * The agent process of a test host. It runs beside the node with the host's clock, executes the test's commands and
+ * reports results.
+ */
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { connectAgent, type Did } from '../../../client/index.ts';

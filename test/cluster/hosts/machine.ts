@@ -82,7 +82,7 @@ export class Machine {
     this.did = (await this.#answerTo(0)) as Did;
   }
 
-  /** End the node and tell its exit code; its agent waits for it. */
+  /** Kills the node and returns its exit code. Its agent waits for it to return. */
   async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<number | null> {
     if (this.#node?.kill(signal) !== true)
       throw new Error(`It ended by itself: ${this.log.slice(-3).join('\n')}`);
@@ -129,8 +129,8 @@ export class Machine {
 }
 
 /**
- * Seconds until each agent has found every other by semantic search and a new message of each has reached every other.
- * `onMet` hears of each step. Throws after two minutes.
+ * Seconds until every agent has found every other by semantic search and delivered a new message to it. `onMet` is
+ * called after each step. Throws after two minutes.
  */
 export async function untilAllMeet(
   machines: readonly Machine[],

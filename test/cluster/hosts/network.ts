@@ -60,7 +60,7 @@ export class TestNetwork {
     return { router, prefix: publicIp4 };
   }
 
-  /** A LAN whose router translates addresses and lets nobody in. */
+  /** Adds a LAN behind a NAT router that blocks inbound connections. */
   async addNatLan(outer: Lan, number: number, link?: BadLink): Promise<Lan> {
     const router = await this.#addNamespace(`nat${number}`);
     if (link === undefined) this.#wire(outer, router);
@@ -165,7 +165,7 @@ export function setAddress(host: Namespace, { prefix }: Lan, number: number, isI
   if (isPublic) host.sh(`ip addr add ${publicIp6}${number}/64 dev eth0 nodad`);
   if (isIp6Only) return;
   host.sh(`ip addr add ${prefix}.${number}/24 dev eth0; ip route replace default via ${prefix}.1`);
-  // The public gateway is nobody: what goes to a private address vanishes without an answer, as on the Internet.
+  // The public gateway does not exist, so packets to a private address are dropped silently, as on the Internet.
   if (isPublic) host.sh(`ip neigh replace ${prefix}.1 lladdr 02:00:00:00:00:01 dev eth0`);
 }
 

@@ -1,4 +1,6 @@
-/** Tells whoever asks at UDP port 3478 its IPv4 address and port. @see RFC 8489, sections 5 and 14.2 */
+/**
+ * A STUN server on UDP port 3478 that returns the client's IPv4 address and port. @see RFC 8489, sections 5 and 14.2
+ */
 import { createSocket } from 'node:dgram';
 
 const socket = createSocket('udp4').bind(3478);

@@ -1,4 +1,4 @@
-/** Needs `npm ci` in this folder (474 MB); without it one line says that it was skipped. */
+/** Needs `npm ci` in this folder (474 MB). Without it, the test prints one line and is skipped. */
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
