@@ -24,7 +24,7 @@ export async function main(args: readonly string[]): Promise<void> {
   }
 }
 
-/** Whoever reads the output has had enough (`| head`): stop, as any program does. */
+/** Exits quietly when the reader closes the pipe, as with `| head`. */
 function endWithReader(error: NodeJS.ErrnoException): void {
   if (error.code !== 'EPIPE') throw error;
   process.exit(exitCodes.ok);

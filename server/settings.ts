@@ -1,6 +1,6 @@
 /**
- * The settings of a node, in one table: each is a flag, an `AMPMESH_*` variable and a key of the YAML file.
- * Flag beats environment beats file beats what a joined node remembers beats default.
+ * The table of a node's settings. Each is a flag, an `AMPMESH_*` variable and a YAML key. Precedence, highest first:
+ * flag, environment, file, values saved when joining, default.
  */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';

@@ -1,4 +1,4 @@
-/** The commands around an agent with a model: make its file, pause it, see what it called, move it. Each is loaded when called. */
+/** The subcommands for LLM agents: create, pause, audit, export and import. Each is loaded on demand. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { pauseFileOf } from '../../agents/host/agent-home.ts';

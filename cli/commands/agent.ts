@@ -247,7 +247,7 @@ export function describeSaid(message: Said): string {
   return `${message.type}${whom === undefined ? '' : ` to ${whom}`}${quoteContent(message)}`;
 }
 
-/** What an agent heard. Receipts of every message would drown the rest: only the bad ones are news. */
+/** Describes a received message. Only dead-letter receipts are shown, because the others would flood the output. */
 export function describeHeard(message: Heard): string | undefined {
   const { type, from, name, reason, level } = message;
   if (type === 'receipt') return level === 'dead' ? `that a message found nobody (${reason})` : undefined;

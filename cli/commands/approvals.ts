@@ -72,7 +72,7 @@ async function list(flags: ApprovalFlags): Promise<void> {
   }
 }
 
-/** Whoever reads it decides by it: all of the question, and of what would be done. */
+/** Prints the full question and action, because the reader decides based on them. */
 async function show(id: string, flags: ApprovalFlags): Promise<void> {
   const one = await findOne(findNodes(flags, 'operator')[0]!, id);
   if (flags.json === true) return print(json(one));

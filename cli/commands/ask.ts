@@ -210,7 +210,7 @@ export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolea
   }
 }
 
-/** Who can answer a question about a file offers only when it is there. */
+/** Suggests attaching a file when no agent offers, because file-based agents offer only if one is attached. */
 function adviseFile(error: unknown): unknown {
   if (!(error instanceof AmpError) || error.code !== 'AMP-1406') return error;
   // Agents that failed say why: no file is missing.

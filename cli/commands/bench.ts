@@ -1,4 +1,4 @@
-/** `ampmesh bench <name>`: measure, compare, and say whether the goals are met. */
+/** `ampmesh bench <name>`: runs a benchmark and reports whether its targets are met. */
 import Table from 'cli-table3';
 import { type Command, Option } from 'commander';
 import { type BenchFlags, type BenchSize, benches, benchSizes } from '../../bench/index.ts';

@@ -105,7 +105,7 @@ function readCertificate(file: string): string {
   }
 }
 
-/** Checking needs no key of its own: nothing is stored, nothing is drawn. */
+/** Keys for verification only, backed by a no-op store and generator. */
 export function createCheckingKeys(): ReturnType<typeof createEd25519Keys> {
   const store: Store = {
     get: () => undefined,

@@ -22,7 +22,7 @@ interface AskFlags extends NodeChoice {
   readonly option: readonly string[];
   readonly who: string;
   readonly count: string;
-  /** Whether a person typed it: then those who were not found count as asked, too. */
+  /** True if the user set `--count`. Voters that were not found then count as asked. */
   readonly isCountGiven: boolean;
   readonly quorum?: string;
   readonly tier: string;

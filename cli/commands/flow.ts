@@ -1,4 +1,4 @@
-/** `ampmesh flow`: fixed ways of working, from a file. */
+/** `ampmesh flow`: runs workflows defined in YAML. */
 import type { Command } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
 import { type FlowShown, type Flows, openFlows } from '../../client/workflow/index.ts';

@@ -205,7 +205,10 @@ async function showEvents(flags: EventsFlags): Promise<void> {
   if (!stop.signal.aborted) note('No more events: the node has stopped, or the token has ended.');
 }
 
-/** Whether anybody sits in the middle: messages and awards by agent, several nodes' copies of one counted once. */
+/**
+ * Shows each agent's share of messages and awards, to reveal a central bottleneck. Copies from several nodes count
+ * once.
+ */
 function showShares(
   events: readonly MeshEvent[],
   isAboutJob: (event: MeshEvent) => boolean,

@@ -1,6 +1,6 @@
 /**
- * `ampmesh log verify|replay`: a stopped node's memory, checked and replayed from its own files: every row whole,
- * every chain unbroken, every signature good, and the same state in whatever order the frames are read.
+ * `ampmesh log verify|replay`: checks a stopped node's knowledge graph from its files. It verifies every row, hash
+ * chain and signature, and that the state is the same in any replay order.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

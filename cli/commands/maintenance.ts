@@ -1,4 +1,4 @@
-/** `ampmesh link|backup|restore|compact|forget`: looking after a node. */
+/** `ampmesh link|backup|restore|compact|forget`: node maintenance. */
 import { cpSync, existsSync, fchmodSync, fstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';

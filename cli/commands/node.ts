@@ -1,4 +1,4 @@
-/** `ampmesh node`: run one node until it is told to stop. */
+/** `ampmesh node`: runs one node until it is stopped. */
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { RunningNode } from '../../node/start-node.ts';

@@ -1,4 +1,4 @@
-/** `ampmesh open`: a link to the node's page. */
+/** `ampmesh open`: prints a link to the node's web UI. */
 import type { Command } from 'commander';
 import { findNodes } from '../find-nodes.ts';
 import { callAsOperator, type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';

@@ -215,7 +215,7 @@ async function printResults({ agent, queue, id, flags }: Asked): Promise<void> {
   process.exitCode = exitCodes.failure;
 }
 
-/** In the order in which they were added. `lack` tells of those that have no result. */
+/** Ids of finished tasks in submission order. `lack` describes the tasks that have no result. */
 async function listDone(asked: Asked): Promise<{ ids: string[]; lack?: string }> {
   const { queue, flags } = asked;
   const list = (state: QueuedState) =>
@@ -245,7 +245,7 @@ async function listDone(asked: Asked): Promise<{ ids: string[]; lack?: string }>
   return missing.length === 0 ? { ids } : { ids, lack };
 }
 
-/** A guest is not told the counts. */
+/** Prints the queue's progress. Guests are not permitted to read the counts. */
 async function noteProgress(queue: Queue): Promise<void> {
   const stats = await queue.stats().catch((error: AmpError) => {
     if (error.code !== 'AMP-1212') throw error;
@@ -255,7 +255,7 @@ async function noteProgress(queue: Queue): Promise<void> {
   note(`${done} done, ${working} working, ${waiting} waiting, ${dead} dead; workers: ${workers}.`);
 }
 
-/** When nothing was found: a mistyped name is no empty queue. A guest is not told which there are. */
+/** Distinguishes a mistyped queue name from an empty queue. Guests are not permitted to list queues. */
 async function checkQueueExists({ agent, queue }: Pick<Asked, 'agent' | 'queue'>): Promise<void> {
   const all = await Array.fromAsync(new QueueLink(agent, undefined).page<QueueStats>('stats', {})).catch(
     (error: AmpError) => {

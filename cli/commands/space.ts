@@ -56,7 +56,7 @@ async function show(id: string, flags: OperatorFlags): Promise<void> {
   const rows = space.members.map(({ did, name, role }) => [name ?? '', `…${did.slice(-8)}`, role]);
   print(headOf(space), table(['agent', 'DID', 'role'], rows));
   for (const { entry, why } of space.quarantined ?? []) {
-    // Whoever releases an entry must have seen every word of it, in whatever field.
+    // Show every field, because the person who releases an entry must see all of its content.
     const said = Object.entries({ ...entry, context: { ...entry.context, digest: undefined } })
       .filter(([field]) => !headFields.has(field))
       .map(([field, value]) => `${field}: ${typeof value === 'string' ? value : JSON.stringify(value)}`)

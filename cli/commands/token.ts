@@ -1,4 +1,4 @@
-/** `ampmesh token`: tokens for people, programs and groups, each with its rights and its end. */
+/** `ampmesh token`: manages tokens for people, programs and groups, each with permissions and an expiry. */
 import type { Command } from 'commander';
 import type { RevokedToken, ShownToken } from '../../node/operator/index.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';

@@ -162,8 +162,8 @@ async function showWhy(id: string, flags: WhyFlags): Promise<void> {
 }
 
 /**
- * Ask every node for its part of the chain, again for what a part names and nobody said yet, until nothing is new.
- * `missing` says which nodes hold a part and did not answer, or were not asked.
+ * Queries every node for its part of the causal chain, repeating for newly referenced messages until none are new.
+ * `missing` lists nodes that hold a part but did not answer or were not asked.
  * @throws AmpError AMP-1503 when no node answers, AMP-1403 when none knows the message.
  */
 export async function gatherWhy(

@@ -38,7 +38,7 @@ export async function asPerson(
     reachMs: 5_000,
   });
   try {
-    await act(agent, { owner, patienceMs: 20_000 });
+    await act(agent, { owner, timeoutMs: 20_000 });
   } finally {
     agent.close();
   }

@@ -6,7 +6,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
 import { block, print } from '../screen.ts';
 
-/** Published results, brought forth again; each names its source and its band. */
+/** Adds the command that reproduces published results and compares them with their sources. */
 export function addReplicate(sim: Command): void {
   sim
     .command('replicate')

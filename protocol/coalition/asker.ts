@@ -30,7 +30,7 @@ import { createTeamSeats, lessGranted, type RosterSeat } from './team-seats.ts';
 
 /** Invitation rounds before forming fails. The caller should then try again with other terms. */
 export const formingRoundsMax = 4;
-/** The asker appoints a coordinator itself when nobody has led for so many leases. */
+/** After this many lease periods without a coordinator, the requester appoints one. */
 export const leaderlessLeases = 3;
 
 export function createAsker(init: AskerInit): Machine<AskerInput, AskerEffect> {

@@ -77,7 +77,7 @@ interface Running {
   readonly said: string;
 }
 
-/** Resolves at the end of a command, or when one that stays up has said what is expected. */
+/** Resolves when a command exits, or when a long-running command has printed the expected text. */
 function run(
   line: string,
   { says, staysUp }: Expected,

@@ -82,7 +82,7 @@ test('mail lists 10,000 dead letters in pages, and says how many gave way', asyn
   const node = await mesh.start({ keepDeadLetters: 10_000 });
   for (let n = 0; n < 10_003; n++) {
     const mail = {
-      id: `letter-${n}` as MessageId,
+      id: `message-${n}` as MessageId,
       from: node.did,
       receiver: node.did,
       text: '{}',
@@ -93,7 +93,7 @@ test('mail lists 10,000 dead letters in pages, and says how many gave way', asyn
   // Their one commit comes first.
   await new Promise(setImmediate);
   expect((await runCommand(node, 'mail', '--page', '50')).text).toMatch(
-    /letter-10002.*Page 50 of 50, 10000 messages.*\n3 older dead letters/s,
+    /message-10002.*Page 50 of 50, 10000 messages.*\n3 older dead letters/s,
   );
 }, 60_000);
 

@@ -55,7 +55,11 @@ interface Cast {
 
 const ed25519 = makeEd25519();
 const casts = [keyedHash, ed25519].map((signing): Cast => {
-  const [first, second, attacker] = ['honest-1', 'honest-2', 'liar'].map(signing.didOf) as [Did, Did, Did];
+  const [first, second, attacker] = ['honest-1', 'honest-2', 'attacker'].map(signing.didOf) as [
+    Did,
+    Did,
+    Did,
+  ];
   return { signing, honest: [first, second], attacker };
 }) as [Cast, Cast];
 
