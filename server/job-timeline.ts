@@ -67,11 +67,11 @@ function describeEntry(entry: Envelope, space: Space): string | undefined {
     case 'revise':
       return `revises: ${briefly(entry.content)}`;
     case 'concern':
-      return `doubts what ${authorsOf([...(entry.references ?? []), entry.parent], entry, space) || 'was said'} said: ${briefly(entry.content)}`;
+      return `raises a concern about ${authorsOf([...(entry.references ?? []), entry.parent], entry, space) || 'a contribution'}: ${briefly(entry.content)}`;
     case 'question':
       return `asks: ${briefly(entry.content)}`;
     case 'review':
-      return entry.verdict === 'change' ? `wants a change: ${briefly(entry.content ?? '')}` : undefined;
+      return entry.verdict === 'change' ? `requests a change: ${briefly(entry.content ?? '')}` : undefined;
     case 'progress': {
       const doing =
         typeof entry.content === 'object' ? (entry.content.doing ?? describeNote(entry, space)) : undefined;
@@ -112,7 +112,7 @@ function listOpen(space: Space, names: ReadonlyMap<string, string>): string {
     .map(({ id, text }) => {
       const worker = running.find((one) => one.about.includes(id))?.agent;
       const by = worker === undefined ? undefined : names.get(worker);
-      return `${printableLine(text, 60)}${by === undefined ? '' : ` (${by} is at it)`}`;
+      return `${printableLine(text, 60)}${by === undefined ? '' : ` (${by} is working on it)`}`;
     })
     .join('; ');
 }

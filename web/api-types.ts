@@ -31,7 +31,7 @@ export interface ShownNow {
   readonly jobs: readonly ShownJob[];
   readonly runningCount: number;
   readonly events: readonly { readonly atMs: number; readonly text: string }[];
-  /** Messages a second over the last two minutes, oldest first. */
+  /** Messages per second over the last two minutes, oldest first. */
   readonly rates: readonly number[];
 }
 

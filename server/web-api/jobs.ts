@@ -133,7 +133,7 @@ export function openJobViews(observability: Observability) {
       !seesAll && 'Offers and costs of others are for the asker: you see your own.',
       seesAll &&
         !head.isAskedHere &&
-        `Asked at ${who[head.asker]?.node ?? 'another node'}, whose page has all offers and costs. Here are those of this node’s agents.`,
+        `Asked at ${who[head.asker]?.node ?? 'another node'}, whose web UI has all offers and costs. This view shows only those of this node’s agents.`,
       journal.isFull(head) && `Only the first ${head.noteCount} offers and reports of costs are counted.`,
     ].filter((gap) => gap !== false);
     return {

@@ -55,7 +55,7 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
     await go('Inbox');
     await page.getByLabel('What you can do').fill('Checks legal contracts');
     await press('Save');
-    await page.getByText('You are found as Ada L').waitFor();
+    await page.getByText('Requesters find you as Ada L').waitFor();
     ada = (await asker.listAgents()).find(({ name }) => name === 'Ada L')!.did;
     await page.evaluate(
       'document.hasFocus = () => false; Notification = class extends Notification { constructor(...all) { super(...all); window.told = this.body } }; 0',
@@ -101,7 +101,7 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
       onSpace: space.resolve,
       offerWindowMs: 3_000,
     });
-    await page.getByLabel('The part that you would make').fill('a legal check');
+    await page.getByLabel('What you would contribute').fill('a legal check');
     await press('Offer');
     await page.getByRole('link', { name: 'See the job' }).click();
     await press('Review');
@@ -180,14 +180,14 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
     await inspect('memory');
     await page.getByLabel('Semantic search').fill('northern regional income');
     await press('Search');
-    expect(await region('Nearest in meaning').getByRole('link').first().textContent()).toBe(fact);
+    expect(await region('Most similar claims').getByRole('link').first().textContent()).toBe(fact);
     await page.getByRole('link', { name: fact }).click();
     await page.getByLabel('Your reason').fill('net prices');
     await press('Dispute');
     await region('History').getByText('Ada L disputes it; evidence: net prices').waitFor();
     await page.getByText('2 for, 1 against').waitFor();
-    await page.getByText('Only independent voices').waitFor();
-    await press('Take it back');
+    await page.getByText('Only independent agents').waitFor();
+    await press('Withdraw');
     await page.getByText('2 for, 0 against').waitFor();
   });
 

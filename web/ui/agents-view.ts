@@ -61,7 +61,7 @@ export function AgentsView({ now, node }: { readonly now: ShownNow; readonly nod
       labelled('Filter by name, skill or node', { type: 'search', onInput }),
       value === undefined
         ? loading(error)
-        : rows.length > 0 && rowsTable(['Agent', 'State', 'Node', 'Can', 'Model cost here'], rows),
+        : rows.length > 0 && rowsTable(['Agent', 'State', 'Node', 'Can', 'LLM cost on this node'], rows),
       more,
     ),
     node === null && now.me.may.includes('operate') && h(FolderCard, null),
@@ -73,7 +73,7 @@ export function AgentView({ now, did }: { readonly now: ShownNow; readonly did: 
   const { value: detail, error } = usePolled<AgentDetail>(`page/agents/${did}`, 3_000);
   if (all.value === undefined || detail === undefined) return loading(error ?? all.error);
   const agent = all.value.agents.find((one) => one.did === did);
-  if (agent === undefined) return h1('', 'This agent is not known here any more.');
+  if (agent === undefined) return h1('', 'This node no longer knows this agent.');
   const kindOf = ({ name }: ShownAgent) => name.replace(/-\d+$/, '');
   const versions = all.value.agents.filter(
     (one) => one.version !== undefined && kindOf(one) === kindOf(agent),
@@ -85,7 +85,7 @@ export function AgentView({ now, did }: { readonly now: ShownNow; readonly did: 
       : [`${inPercent(record.mean)} good`, small(`by ${counted(record.raterCount, 'asker')}`)],
   ]);
   const costs = Object.entries({
-    'in the jobs known here': agent.spent,
+    'in the jobs that this node knows': agent.spent,
     'in all its work since this node started': detail.modelUse,
   }).flatMap(([where, spent]) =>
     hasSpent(spent) ? [div('big', costText(spent.cost)), small(`${usageText(spent)} ${where}`)] : [],
@@ -98,7 +98,7 @@ export function AgentView({ now, did }: { readonly now: ShownNow; readonly did: 
       para(
         'row',
         loadBadge(agent),
-        detail.rankFactor < 1 && badge('warning', 'Its answers drift'),
+        detail.rankFactor < 1 && badge('warning', 'Drift detected'),
         small(`at ${nodeText(now, agent.node)} · ${did}`),
       ),
     ),
@@ -107,10 +107,12 @@ export function AgentView({ now, did }: { readonly now: ShownNow; readonly did: 
       div(
         'stack',
         card(
-          'Skills and record',
-          skills.length === 0 ? para('quiet', 'It announces none.') : rowsTable(['Can', 'Record'], skills),
+          'Skills and track record',
+          skills.length === 0
+            ? para('quiet', 'This agent announces no skills.')
+            : rowsTable(['Can', 'Record'], skills),
         ),
-        card('Its latest jobs', listJobs(detail.jobs)),
+        card('Recent jobs', listJobs(detail.jobs)),
       ),
       div(
         'stack',

@@ -107,11 +107,11 @@ export function AskForm() {
       'Budget and review',
       div(
         'row',
-        labelled('Cost at most', { name: 'cost', type: 'number', min: 0, step: 'any' }),
-        labelled('Tokens at most', { name: 'tokens', type: 'number', min: 1 }),
+        labelled('Maximum cost', { name: 'cost', type: 'number', min: 0, step: 'any' }),
+        labelled('Maximum tokens', { name: 'tokens', type: 'number', min: 1 }),
         labelled('Agents that vote', { name: 'vote', type: 'number', min: 2, max: 32 }),
       ),
-      checkable('Another agent must judge each part', { name: 'review', type: 'checkbox' }),
+      checkable('Another agent must review each part', { name: 'review', type: 'checkbox' }),
       checkable('Run again even if cached', { name: 'fresh', type: 'checkbox' }),
     ),
   );

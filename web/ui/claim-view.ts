@@ -79,7 +79,9 @@ export function ClaimView({
     [relations, others],
   );
   if (claim === undefined)
-    return found === undefined ? loading(error) : h1('', 'This node holds no such claim for you.');
+    return found === undefined
+      ? loading(error)
+      : h1('', 'This claim is not on this node, or you cannot read it.');
   const { body, status, lacks } = claim;
   const own = claim.attestations.find(({ author }) => author === me)?.stance ?? 'abstain';
   const [pro, contra] = ['support', 'dispute'].map(
@@ -121,7 +123,7 @@ export function ClaimView({
         ),
         card(
           'Around it',
-          relations.length === 0 ? para('quiet', 'Nothing is related to it.') : picture,
+          relations.length === 0 ? para('quiet', 'This claim has no relations.') : picture,
           relations
             .filter(({ from, to }) => from === id || to === id)
             .map(({ from, kind, to }) => para('', end(from), ' ', strong(kind), ' ', end(to))),
@@ -130,7 +132,7 @@ export function ClaimView({
       div(
         'stack',
         card(
-          'What it stands on',
+          'Evidence and support',
           body.text.length > 200 && para('said', body.text),
           body.value !== undefined &&
             pre(
@@ -141,7 +143,7 @@ export function ClaimView({
           (pro !== claim.support || contra !== claim.dispute) &&
             para(
               '',
-              `Toward its status count ${claim.support} for and ${claim.dispute} against. Only independent voices count: as a rule one for each node, and none from the author’s own node.`,
+              `Its status is based on ${claim.support} for and ${claim.dispute} against. Only independent agents count: by default one per node, and none on the author’s node.`,
             ),
           lacks !== undefined && para('quiet', `Not yet a fact: ${lacks}`),
           h(
@@ -151,7 +153,7 @@ export function ClaimView({
               buttons: {
                 support: 'Support',
                 dispute: 'Dispute',
-                ...(own !== 'abstain' && { abstain: 'Take it back' }),
+                ...(own !== 'abstain' && { abstain: 'Withdraw' }),
               },
               onSend: (act, fields) =>
                 doAct({
@@ -181,7 +183,7 @@ export function ClaimView({
 }
 
 function tellChange({ key, value }: ClaimChange, quote: (id: string) => string): string {
-  if (!value) return 'takes an entry back';
+  if (!value) return 'retracts an entry';
   const evidence = value.evidence ? `; evidence: ${[value.evidence].flat().join('; ')}` : '';
   if (key.startsWith('a/')) return `${stances[String(value.stance)]}${evidence}`;
   if (key.startsWith('r/'))

@@ -1,4 +1,4 @@
-/** Runs of flows: in a list, and one with its steps and what it asks of a person. */
+/** Workflow runs: in a list, and one with its steps and what it asks of a person. */
 import { h } from 'preact';
 import type { ListedRuns, ShownRun } from '../../server/web-api/flows.ts';
 import { FileList } from './parts/agent-files.ts';
@@ -47,7 +47,7 @@ export function FlowsCard() {
     stateBadge(endedAt === undefined ? 'running' : 'ended'),
     momentText(addedAt),
   ]);
-  return card('Runs of flows', failure(error), rowsTable(['Flow', 'State', 'Started'], rows), more);
+  return card('Workflow runs', failure(error), rowsTable(['Flow', 'State', 'Started'], rows), more);
 }
 
 export function FlowRunView({ id }: { readonly id: string }) {

@@ -30,10 +30,10 @@ const kinds = {
     title: 'A question that you could help with',
     answer: 'Offer',
     pass: 'Pass',
-    field: 'The part that you would make',
+    field: 'What you would contribute',
   },
   part: {
-    title: 'The team waits for your part',
+    title: 'The team is waiting for your part',
     answer: 'Contribute',
     pass: 'Give it up',
     field: 'Your part',
@@ -71,7 +71,7 @@ export function InboxView({
         'stack',
         waitingCount === 0 &&
           card(
-            'Nothing waits for you',
+            'Your inbox is empty',
             para(
               'quiet',
               `${me.may.includes('approve') ? `Approvals for the agents of ${node}, ballots` : 'Ballots'} and work for you appear here.`,
@@ -105,8 +105,8 @@ export function InboxView({
             para(
               'quiet',
               me.skill === ''
-                ? 'Say what you can do, and questions, calls for bids and ballots that fit will come to you.'
-                : `You are found as ${me.name} by these words. Empty them to leave.`,
+                ? 'Describe your skills to receive matching questions, calls for bids and ballots.'
+                : `Requesters find you as ${me.name} by this description. Clear it to stop receiving work.`,
             ),
             h(
               ActForm,
@@ -242,7 +242,7 @@ export function drawInboxItem({
           div(
             'row',
             labelled('Your price', { name: 'cost', ...amount, defaultValue: 0 }),
-            labelled('Minutes it takes', { name: 'minutes', ...amount, defaultValue: 10 }),
+            labelled('Estimated minutes', { name: 'minutes', ...amount, defaultValue: 10 }),
           ),
       ),
     ),
@@ -262,7 +262,7 @@ export function useNotifications(now: ShownNow | undefined): void {
     if (fresh === undefined || permission() !== 'granted' || document.hasFocus()) return;
     // Use a timer, because mobile browsers throw here and that must not break rendering.
     setTimeout(() => {
-      new Notification('Something waits for you', {
+      new Notification('New item in your inbox', {
         body: printableLine(fresh.text, 200),
         tag: fresh.id,
       }).onclick = () => {

@@ -79,7 +79,7 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
     [endBadge(job.end), small(waitsText(job))],
     [momentText(job.at), small(job.askerName && `by ${job.askerName}`)],
     durationText((job.end?.at ?? now.nowMs) - job.at),
-    job.isAskedHere ? drawSpent(job.spent) : small('known at the asker’s node'),
+    job.isAskedHere ? drawSpent(job.spent) : small('shown on the requester’s node'),
   ]);
   return [
     h1('', 'Jobs'),
@@ -87,7 +87,7 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
     h(FlowsCard, null),
     card(
       'Asked or worked on at this node',
-      labelled('Filter by words, asker or state', { type: 'search', onInput }),
+      labelled('Filter by text, requester or state', { type: 'search', onInput }),
       jobs === undefined
         ? loading(error)
         : rows.length === 0

@@ -77,13 +77,13 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
     div(
       'split',
       card(
-        text === '' ? 'What is known' : 'Nearest in meaning',
+        text === '' ? 'What is known' : 'Most similar claims',
         found === undefined && loading(error),
         failure(inJobs.error),
         isWide && para('quiet', 'In the commons, and among the claims of the latest 30 jobs.'),
         found !== undefined &&
           all.length === 0 &&
-          para('quiet', text === '' ? 'Nothing was written here yet.' : 'Nothing is near these words.'),
+          para('quiet', text === '' ? 'Nothing was written here yet.' : 'No claim matches this search.'),
         ul(
           'list',
           claims.map((one) =>
@@ -112,9 +112,9 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
           'Traces',
           para(
             'quiet',
-            'Marks that agents leave for each other at places of their work. They fade with time.',
+            'Agents leave traces for each other where they work (stigmergy). Traces fade over time.',
           ),
-          traces.length === 0 ? para('quiet', 'No agent has left a mark here.') : drawHeat(traces),
+          traces.length === 0 ? para('quiet', 'No agent has left a trace here.') : drawHeat(traces),
           cutNote(traces, '“ampmesh traces” has all.'),
         ),
       ),

@@ -49,7 +49,7 @@ export function drawMesh(nodes: readonly ShownNode[], { agents, talk }: ShownAge
         span('shades'),
         'busy. ',
         dots.length <= namedMax && dots.some(({ isSquare }) => isSquare) && 'Square: a person. ',
-        dots.some(({ isDown }) => isDown) && 'Hollow or red: away. ',
+        dots.some(({ isDown }) => isDown) && 'Hollow or red: offline. ',
         edges.length > 0 && 'Lines: who spoke to whom lately, as this node saw it.',
       ),
     ),

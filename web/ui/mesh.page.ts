@@ -122,7 +122,7 @@ function Entrance() {
     failure(linkError),
     card(
       'Sign in with a link',
-      para('', 'On the machine of the node, this prints one:'),
+      para('', 'Run this on the node’s machine to get a link:'),
       pre('', 'ampmesh open'),
     ),
     card(

@@ -59,7 +59,7 @@ export function NowView({ now }: { readonly now: ShownNow }) {
           'At this node',
           rates.length > 1 &&
             h(CurveView, {
-              name: 'Messages a second',
+              name: 'Messages per second',
               points: rates.map((value, atMs) => ({ atMs, value })),
               lengthMs: rates.length - 1,
               atMs: rates.length - 1,

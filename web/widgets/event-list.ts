@@ -15,7 +15,7 @@ export function EventList({
   return h(
     'ol',
     { class: 'events', tabIndex: 0, 'aria-label': 'Latest events' },
-    rows.length === 0 && h('li', null, 'Nothing was said yet.'),
+    rows.length === 0 && h('li', null, 'No messages yet.'),
     rows.map(({ atMs, text }) => h('li', null, h('small', null, formatTime(atMs)), h('bdi', null, text))),
   );
 }

@@ -51,7 +51,7 @@ export function JobPage({ now, id }: { readonly now: ShownNow; readonly id: stri
   if (story !== undefined) return h(StoryView, { now, told: story });
   return value === undefined || error !== undefined
     ? loading(error)
-    : para('quiet', 'Your question is on its way, or waits at a gate of this node for an approval.');
+    : para('quiet', 'Your question is being sent, or is waiting for approval on this node.');
 }
 
 function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobStory }) {
@@ -149,7 +149,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
     ),
     isOpen &&
       awaited.length > 0 &&
-      div('narrow-only', jumpTo('An approval waits for you', '[aria-label="Approval wanted"]')),
+      div('narrow-only', jumpTo('Your approval is needed', '[aria-label="Approval wanted"]')),
     head.end === undefined ? tiles : drawn.answer,
     div(
       'split job',
@@ -225,7 +225,7 @@ function drawAnswer(
     end === undefined ? 'The answer so far' : 'The answer',
     answer.text === '' ? para('quiet', 'Nobody has contributed.') : h(Prose, { text: answer.text, files }),
     answer.open.length > 0 && [
-      h3('', end === undefined ? 'Still open' : 'What stayed open'),
+      h3('', end === undefined ? 'Still open' : 'Unresolved'),
       ul(
         '',
         answer.open.map((line) => li('', end === undefined ? line.replace(' (nobody did it)', '') : line)),
@@ -276,7 +276,7 @@ function useWholeStory(told: JobStory) {
         .then((response) => response.json())
         .then((entry: Envelope) => setWhole((old) => ({ ...old, [id]: entry })))
         .catch(({ message }: Error) =>
-          setError(`Of a long contribution only the beginning is shown. ${message}`),
+          setError(`Only the beginning of a long contribution is shown. ${message}`),
         );
     }
   }, [told]);

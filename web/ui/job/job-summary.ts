@@ -26,7 +26,7 @@ export function drawStand({ story, holdUps, view, end, offers }: JobMoment, atMs
   if (view.goalId === undefined)
     return card(
       'Progress',
-      div('big', end === undefined ? 'Finding a team' : 'No team came together'),
+      div('big', end === undefined ? 'Finding a team' : 'No team was formed'),
       small(end?.why ?? counted(offers.length, 'offer')),
       end !== undefined && h(AwayAgents, null),
     );
@@ -34,14 +34,14 @@ export function drawStand({ story, holdUps, view, end, offers }: JobMoment, atMs
     return card(
       'Progress',
       div('big', parts),
-      small(end?.why ?? (end ? describeEnd(end.how) : 'Nobody holds it up.')),
+      small(end?.why ?? (end ? describeEnd(end.how) : 'No agent is delaying this job.')),
     );
   const rows = holdUps.slice(0, holdUpsMax).map(({ agent, why, doing, sinceMs, blocks }) => [
     div('big', nameIn(story, agent)),
     div('', `${shortly(why, 140)} for ${durationText(atMs - sinceMs)}.`),
     isLive &&
       story.who[agent]?.isAway &&
-      div('failed', `It is away from its node, ${story.who[agent].node}.`),
+      div('failed', `This agent is disconnected from its node, ${story.who[agent].node}.`),
     // The command in it is for those who have no page.
     doing &&
       div(
@@ -64,13 +64,13 @@ export function drawCost({ notes, end, story }: JobMoment) {
   const title =
     story.gaps.length > 0 ? 'Part of the model cost' : end === undefined ? 'Model cost so far' : 'Model cost';
   if (!hasSpent(spent))
-    return card(title, div('big', 'None reported'), small('No agent has told of a call to a model.'));
+    return card(title, div('big', 'None reported'), small('No agent has reported an LLM call.'));
   return card(
     title,
     div('big', spent.cost > 0 ? costText(spent.cost) : 'No price stated'),
     div('', usageText(spent)),
     small(
-      'By the prices in the agents’ files, in their currency. What an agent buys with a tool is not included.',
+      'Based on the prices in the agent files, in their currency. Purchases made through tools are not included.',
     ),
   );
 }
@@ -105,7 +105,7 @@ export function RestsOn({
       const drawn = known
         ? drawClaim('commons', known, nameOf)
         : [pageLink(claimPlace('commons', id), text), div('', statusBadge(status))];
-      return li('', drawn, small(`Given to the team from memory, as a ${status}.`));
+      return li('', drawn, small(`Given to the team from the knowledge graph, as a ${status}.`));
     }),
     ...made
       .filter(({ body, at }) => !body.tags?.includes('known') && (isLive || at <= atMs))
@@ -116,9 +116,9 @@ export function RestsOn({
   const [shown, more] = useFirst(all, 3);
   return card(
     'The answer rests on',
-    all.length === 0 ? para('quiet', 'No claim or fact of the shared memory.') : ul('list', shown),
+    all.length === 0 ? para('quiet', 'No claims from the knowledge graph.') : ul('list', shown),
     more,
-    !isLive && all.length > 0 && small('With their status of today.'),
+    !isLive && all.length > 0 && small('Claims are shown with their current status.'),
   );
 }
 
@@ -155,6 +155,6 @@ export function drawDecisions({ story }: JobMoment, atMs: number) {
 
 function describeEnd(how: string): string {
   return how === 'moved'
-    ? 'So far it came here; then the job was handed on.'
-    : 'The job has ended; nobody holds it up.';
+    ? 'This team stopped here, and the job was handed to another.'
+    : 'The job has ended.';
 }

@@ -116,7 +116,7 @@ function ReviewDialog({
   return h(
     Dialog,
     { title: `The part of ${nameIn(story, agent)}`, onClose },
-    isRevised && para('failed', 'Its author has revised it meanwhile.'),
+    isRevised && para('failed', 'The author has since revised this part.'),
     h(
       ActForm,
       {

@@ -27,7 +27,7 @@ export function TeamCard({ moment }: { readonly moment: JobMoment }) {
     drawSpent(sumSpent(notes.filter(({ agent }) => agent === did).map(({ spent }) => spent))) ||
     small('none reported');
   function stateOf(did: string) {
-    if (holdUps.some(({ agent }) => agent === did)) return badge('warning', 'Holds it up');
+    if (holdUps.some(({ agent }) => agent === did)) return badge('warning', 'Delaying the job');
     if (holdUps.some(({ blocks }) => blocks.includes(did))) return badge('plain', 'Waits');
     if (view.contributions.some(({ author }) => author === did)) return badge('good', 'Delivered');
     return view.gaveUps.some(({ agent }) => agent === did)
@@ -91,12 +91,12 @@ function explainAbsence(moment: JobMoment, did: string) {
     if (offer !== undefined)
       return `It offered, ${inPercent(offer.confidence ?? 0)} sure. ${explainPassing(moment, offer)}`;
     if (declined?.text !== undefined) return `It failed before it could offer: ${declined.text}`;
-    if (declined !== undefined) return 'It judged the question and found that it is not its trade.';
-    if (find('judging') !== undefined) return 'It began to judge the question, and has not offered.';
-    if (find('heard') !== undefined) return 'It heard the question and stayed silent.';
+    if (declined !== undefined) return 'It evaluated the question and found it out of scope.';
+    if (find('judging') !== undefined) return 'It started to evaluate the question and has made no offer.';
+    if (find('heard') !== undefined) return 'It received the question and did not respond.';
     return find('asleep') === undefined
-      ? 'No offer came; its own node knows whether it heard.'
-      : 'It was not woken: the question is too far from its skills.';
+      ? 'No offer arrived. Only its own node knows whether it received the question.'
+      : 'It was not notified, because the question does not match its skills.';
   }
   return [why(), similarity !== undefined && small(nearText(similarity))];
 }
@@ -112,6 +112,6 @@ function explainPassing(moment: JobMoment, offer: JobNote): string {
     return `${nameIn(story, alone.agent)} could answer alone${offer.suffices ? ' too, and promised more by its confidence and record' : ''}.`;
   const rival = rivalsOf(moment, offer).find(({ agent }) => team.has(agent));
   return rival === undefined
-    ? 'The asker did not invite it.'
+    ? 'The requester did not invite it.'
     : `${nameIn(story, rival.agent)} was preferred for the same part, as happens when its record in such jobs is clearly better.`;
 }

@@ -85,9 +85,7 @@ export function FilePreview({
     (currentTarget as HTMLIFrameElement).contentWindow?.postMessage({ html: value }, '*');
   return div(
     '',
-    small(
-      'Made by an agent. It runs apart from this page and cannot act in your name; type no secrets into it.',
-    ),
+    small('Made by an agent. It runs in a sandbox and cannot act in your name. Do not type secrets into it.'),
     tag('iframe')({ sandbox: 'allow-scripts', src: 'page/frame', title: file.name, onLoad }),
   );
 }

@@ -19,7 +19,7 @@ export async function callNode(path: string, init: RequestInit = {}): Promise<Re
     dispatchEvent(new Event('storage'));
   }
   if (response.status === 401)
-    throw new Error('The node does not take this token: it is wrong, has ended or was revoked.');
+    throw new Error('The node rejected this token. It is invalid, expired or revoked.');
   const { error } = response.headers.get('content-type')?.includes('json')
     ? await response.json()
     : { error: undefined };
